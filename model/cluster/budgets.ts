@@ -93,7 +93,7 @@ const table = {
   reconfigurations: {
     role: "fault",
     nouns: ["membership change", "membership changes"],
-    help: "arbitrary single membership changes",
+    help: "arbitrary membership changes",
     action: "change",
   },
   reads: {

@@ -169,7 +169,7 @@ export function resolveVariant(name: string): RaftVariant {
   if (isModuleOrLibraryVariantName(name))
     return loadModuleOrEtcdLibraryVariant(name, resolveVariant);
   if (isJsonFile(name)) return readVariantFile(name);
-  if (isModuleOrLibraryVariantName(name.replace(/\+[\w-]+$/, "")))
+  if (isModuleOrLibraryVariantName(name.replace(/\+[\w+-]+$/, "")))
     throw new UsageError(
       `${name}: unknown suffix for a variant module. Use --pre-vote or --no-pre-vote, or set variant.extends in the module.`,
     );

@@ -277,15 +277,12 @@ function parseChange(
   });
   if (change.kind === "leaveJoint") return change;
   if (change.kind !== "enterJoint") return parseSingle(change);
+  const changes = change.changes.map(parseSingle);
   rejectDuplicate(
-    change.changes.map(({ member }) => String(member)),
+    changes.map(({ member }) => names[member - 1] ?? String(member)),
     `${where}:`,
   );
-  return {
-    kind: change.kind,
-    changes: change.changes.map(parseSingle),
-    autoLeave: change.autoLeave ?? true,
-  };
+  return { kind: change.kind, changes, autoLeave: change.autoLeave ?? true };
 }
 
 function rejectDuplicate(values: readonly string[], prefix: string): void {

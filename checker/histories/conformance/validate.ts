@@ -126,6 +126,7 @@ const createRules = (members: readonly MemberSeenInLogs[], target: ValidationTar
   ...target.variant.rules,
   // The logs are those of etcd's library, even in a program with the options of raft-basic.
   changeCounts: "onceApplied" as const,
+  firstChange: "afterOldEntries" as const,
   members: members.map(({ node }) => node),
   electionTick: target.electionTick,
   heartbeatTick: 1,
