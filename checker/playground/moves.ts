@@ -1,7 +1,16 @@
 /** The moves that a reader can make. Each is deterministic, so a list of them identifies a branch. */
 
 import type { ClusterAction } from "../../model/cluster/actions.ts";
-import { etcdVariants } from "../../model/cluster/variants.ts";
+import {
+  appendTimeRules,
+  appendTimeSuffix,
+  etcdVariants,
+  jointSuffix,
+  selectJointRules,
+  withSetting,
+  type RaftVariant,
+} from "../../model/cluster/variants.ts";
+import { allowsJointChanges } from "../../model/raft/rules.ts";
 import { findClosestVariant } from "../../traces/render/configuration.ts";
 import { formatDuration } from "../../traces/util/format.ts";
 import { listEnabledSteps } from "../methods/exhaustive/concrete-steps.ts";
@@ -111,7 +120,7 @@ const moves = {
   release(branch, name) {
     const variant = etcdVariants.find((known) => known.name === name);
     if (variant === undefined) throw new UsageError("There is no such release.");
-    return { branch: switchVariant(branch, variant, "timers") };
+    return { branch: switchVariant(branch, keepMembershipRules(branch, variant), "timers") };
   },
   prevote(branch, setting) {
     const { variant } = getTip(branch).setup;
@@ -127,6 +136,25 @@ const moves = {
   string,
   (branch: Branch, argument: string) => Pick<Position, "branch" | "outcome">
 >;
+
+/** Adds the suffixes with which a release goes on changing the membership as the branch does. */
+function keepMembershipRules(branch: Branch, release: RaftVariant): RaftVariant {
+  const { state, cluster } = getTip(branch);
+  const nodes = state.localStates.map(({ node }) => node);
+  if (nodes[0]!.applied === undefined) return release;
+  const countsAppended = release.rules.changeCounts === "onceAppended";
+  const isAppendTime = nodes.every(({ membership }) => membership !== undefined);
+  if (!isAppendTime && (countsAppended || nodes.some(({ membership }) => membership)))
+    throw new UsageError("A running member cannot switch when its membership changes take effect.");
+  const variant =
+    isAppendTime && !countsAppended
+      ? withSetting(release, appendTimeSuffix, appendTimeRules)
+      : release;
+  if (!cluster.memberRules.some(allowsJointChanges)) return variant;
+  const rules = selectJointRules(release.rules);
+  if (rules === null) throw new UsageError(`${release.name} has no joint consensus.`);
+  return withSetting(variant, jointSuffix, rules);
+}
 
 /** These limits keep a link from occupying the browser for long. */
 const [maxMoves, maxNewSteps] = [500, 2 * maxRunSteps];

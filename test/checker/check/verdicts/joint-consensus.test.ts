@@ -6,7 +6,11 @@ import { test } from "vitest";
 
 import { exportTrace, replay, type UserProperty } from "../../../../checker/api.ts";
 import { resolveModelOptions, resolveVariant } from "../../../../checker/check/options/setup.ts";
-import type { ScenarioFile } from "../../../../traces/format/documents.ts";
+import { getTip, openBranch } from "../../../../checker/playground/branch.ts";
+import { makeMove } from "../../../../checker/playground/moves.ts";
+import { adaptUserProperty } from "../../../../checker/properties/user-property.ts";
+import { planForVariant } from "../../../../checker/replay/other-variant.ts";
+import type { ScenarioFile, ScenarioFileChange } from "../../../../traces/format/documents.ts";
 import { formatCounterexample } from "../../../../traces/render/counterexample.ts";
 import { check } from "../../../support/api.ts";
 
@@ -44,7 +48,18 @@ for (const [variant, changes] of [
     assert.ok(trace && replay(trace).ok);
     const text = formatCounterexample(trace).join("\n");
     assert.match(text, /<oov>[^]*<-lv>/);
-    assert.match(await exportTrace(trace, "itf"), /enterJoint\(remove mn-0, addLearner mn-1/);
+    const itf = await exportTrace(trace, "itf");
+    assert.match(itf, /enterJoint\(remove mn-0, addLearner mn-1/);
+    assert.match(itf, /"voters":\["sn-2"\],"learners":\[\],"outgoing":\["mn-0","mn-1","sn-2"\]/);
+    const asked = adaptUserProperty(property, property.name);
+    assert.throws(() => planForVariant(trace, resolveVariant("etcd-3.6"), asked), /3\.6 does not/);
+
+    const switchTo = (argument: string) =>
+      makeMove({ branch: openBranch(trace), moves: [] }, { after: 1, kind: "release", argument });
+    const { name } = getTip(switchTo("etcd-3.7").branch).setup.variant;
+    assert.equal(name, variant.replace(/3\.\d(\+prevote)?/, "3.7"));
+    assert.throws(() => switchTo("etcd-3.1.4"), /no joint consensus/);
+    if (!name.includes("append")) assert.throws(() => switchTo("raft-basic"), /cannot switch/);
   });
 }
 
@@ -62,10 +77,15 @@ test("impossible joint changes are errors", () => {
   assert.throws(resolve(joint, { changes: unleft }), /change 2 must follow .* leaveJoint/);
   const twice = { ...enter, changes: [removal, removal] };
   assert.throws(resolve(joint, { changes: [twice] }), /"mn-0" is listed twice/);
-  const cluster = ["a", "b"].map((name) => ({
-    name,
-    term: 1,
-    log: [{ term: 1, last: 1, change: leave }],
-  }));
-  assert.throws(resolve(joint, { cluster }), /cluster\[0\]\.log: expected leaveJoint/);
+  const memberOverrides = { "mn-1": { jointChanges: "none" } } as const;
+  assert.throws(resolve(joint, { changes: [enter], memberOverrides }), /at every member/);
+  const resolveLog = (change: ScenarioFileChange) =>
+    resolve(joint, {
+      cluster: ["a", "b"].map((name) => ({ name, term: 1, log: [{ term: 1, last: 1, change }] })),
+    });
+  const remove = (...members: (string | number)[]) =>
+    resolveLog({ ...enter, changes: members.map((member) => ({ kind: "remove", member })) });
+  assert.throws(resolveLog(leave), /cluster\[0\]\.log: expected leaveJoint/);
+  assert.throws(remove("a", 1), /"a" is listed twice/);
+  assert.throws(remove("a", "b"), /at least one voter/);
 });
