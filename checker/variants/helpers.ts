@@ -31,7 +31,8 @@ export function isMessage<Input extends VariantStepInput, Type extends MessageTy
 
 /**
  * Returns the IDs of the voters and learners that are in effect at a member, in ascending order. As
- * in etcd, a change counts once the member has applied it, unless the node has a `membership`.
+ * in etcd, a change counts once the member has applied it; with `+append-time`, once it is appended.
+ * In joint consensus, `outgoing` describes the membership that is being left.
  */
 export function appliedMembership(
   node: Pick<VariantNode, "log" | "applied" | "membership">,
