@@ -108,12 +108,16 @@ const knownBugs: readonly KnownBug[] = [
   },
 ];
 
-/** The bugs of PreVote that leave a trap, each with the rule that has mended it. */
-const knownTraps: Record<string, Partial<VersionRules>> = {
-  "etcd#8243": { preVoteGrantTerm: "requests" },
-  "etcd#8501": { lowerTermPreVote: "rejected" },
-  "etcd#10355": { preCandidateKeeps: "neither" },
-};
+/** Lists the bugs that can leave a trap under these rules, each with the rule that has mended it. */
+const listKnownTraps = ({ preVote }: VersionRules): Record<string, Partial<VersionRules>> => ({
+  ...(preVote && {
+    "etcd#8243": { preVoteGrantTerm: "requests" },
+    "etcd#8501": { lowerTermPreVote: "rejected" },
+    "etcd#10355": { preCandidateKeeps: "neither" },
+  }),
+  // Two leaders then commit different entries at one index, and their logs can never agree again.
+  "etcd#12134": { timeoutNow: "asTimeout" },
+});
 
 /** Returns a step function for one execution, which loses the inputs that would trigger these bugs. */
 function avoidBugs(
@@ -184,14 +188,14 @@ for (const variant of variants) {
       await context.annotate(report);
   });
 
-  test(`${variant.name} has no trap but the known ones of PreVote`, async (context) => {
+  test(`${variant.name} has no trap but those of its known bugs`, async (context) => {
     const seed = getTestSeed(context);
     const trap = await findTrap(variant, seed);
     if (trap === null) return;
     // The search ends at its first trap, so it is repeated without the known ones.
     let { rules } = variant;
-    for (const [report, fix] of Object.entries(knownTraps)) {
-      if (!rules.preVote || isEqual({ ...rules, ...fix }, rules)) continue;
+    for (const [report, fix] of Object.entries(listKnownTraps(rules))) {
+      if (isEqual({ ...rules, ...fix }, rules)) continue;
       await context.annotate(`${trap}; mending ${report}`);
       rules = { ...rules, ...fix };
     }
