@@ -186,14 +186,18 @@ for (const [name, on, off] of depthPreservingReductions) {
 
 /**
  * Returns the minimum depth of each canonical state, and the depth up to which the search is
- * complete.
+ * complete. A search that reports the bound "largeGap" no longer claims to be exact (canonical.ts),
+ * so it is cut short before that step.
  */
 async function computeCanonicalDepths(
   cluster: ClusterTransitionSystem,
   canonical: ClusterTransitionSystem,
-) {
-  const limits = { maxStates: stateLimit };
+  maxStates = stateLimit,
+): Promise<Depths> {
+  const limits = { maxStates };
   const explored = await exploreWithTestDefaults(cluster, { limits, keepsGraph: true });
+  if (explored.boundHits["largeGap"] && maxStates > 1)
+    return computeCanonicalDepths(cluster, canonical, Math.floor(0.8 * maxStates));
   const depths = new Map<string, number>();
   for (let id = 0; id < explored.states; id += 1) {
     const state: State = explored.stateAt(id);
@@ -204,7 +208,10 @@ async function computeCanonicalDepths(
   return { depths, completeDepth: explored.stopReason === null ? Infinity : explored.depth - 1 };
 }
 
-type Depths = Awaited<ReturnType<typeof computeCanonicalDepths>>;
+interface Depths {
+  readonly depths: ReadonlyMap<string, number>;
+  readonly completeDepth: number;
+}
 
 /** Returns the states that only one search finds, or that the two find at different depths. */
 function listDifferences(a: Depths, b: Depths): readonly string[] {
