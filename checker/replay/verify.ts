@@ -112,6 +112,10 @@ function deriveClaim(
       ? deriveProgressClaim(replayed, property)
       : deriveEventuallyClaim(replayed, property?.kind === "eventually" ? property : null);
   if (found !== null) return property === null ? { ...found, ...unloaded } : found;
+  const network = { ...trace.network, fairTimeouts: false } as const;
+  const unfair = { ...replayed, trace: { ...trace, network } };
+  if (property?.kind === "progress" && deriveProgressClaim(unfair, property) !== null)
+    return "the cycle needs endless collisions of timeouts, which the trace assumes to stop";
   return kind === "deadlock"
     ? "there is no deadlock: only the trace's bounds can keep time from passing"
     : `the ${kind === "lasso" ? "cycle" : "execution"} does not violate ${name}`;
