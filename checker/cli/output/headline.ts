@@ -135,5 +135,5 @@ function explainPass({ name, rows, results }: VariantSummary): string {
   const fixed = findCuredLivelock(results);
   if (fixed === undefined) return `${name}: ${finding}`;
   const scenario = fixed.check!.scenarioSettings.name;
-  return `${name}: ${finding}, and the livelock of ${fixed.base!.variant} is gone from ${scenario}`;
+  return `${name}: ${finding}; ${fixed.base!.variant}'s livelock is gone from ${scenario}`;
 }
