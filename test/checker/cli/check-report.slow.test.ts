@@ -101,7 +101,7 @@ test("replay ignores the wording of a claim, and rejects an edited value", async
   }
 });
 
-test("a verdict supersedes the earlier files on its property, and no others", async (context) => {
+test("no later verdict deletes a counterexample", async (context) => {
   const [directory, file] = [
     createTempDirectory(context),
     join(createTempDirectory(context), "a.json"),
@@ -124,7 +124,7 @@ test("a verdict supersedes the earlier files on its property, and no others", as
   assert.deepEqual(await run("etcd-3.4", liveness), saved);
   assert.deepEqual(await run("etcd-3.4+prevote", "ElectionSafety"), saved);
   assert.deepEqual(await run("etcd-3.4", liveness, "--max-states", "1"), saved);
-  assert.deepEqual(await run("etcd-3.4+prevote", liveness), []);
+  assert.deepEqual(await run("etcd-3.4+prevote", liveness), saved);
 });
 
 test("a pass fits in 16 lines, and a failure traces its rows to the livelock", async () => {

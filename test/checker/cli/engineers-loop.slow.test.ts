@@ -34,12 +34,7 @@ test("a step that spoils a module's own state is shown", async (context) => {
 });
 
 test("a check that ends at a livelock suggests one that finds the loss of data", async () => {
-  const first = await runQuorate(
-    "check",
-    `${cases}/plan/livelock-and-loss.mjs`,
-    "--max-states",
-    "5000",
-  );
+  const first = await runQuorate("check", `${cases}/plan/livelock-and-loss.mjs`);
   expect(first.out).toMatch(/^FAIL .* livelock[^]*Safety was barely searched/);
   expect((await follow(first.out)).out).toMatch(/Safety \(10 invariants\) +violated/);
 });
