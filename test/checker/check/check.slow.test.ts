@@ -14,7 +14,9 @@ import { runQuorate } from "../cli/in-process.ts";
 test("a violation of safety stops the later questions, and discards even their errors", async () => {
   const questions = resolvePlan("mutant:minority-quorum", { maxEntries: 1, delay: 0 });
   const run: QuestionRunner = async (question, budget) => {
-    if (question === questions[0]) return await answerQuestion(question, budget);
+    const isAboutBase = !question.isAboutChange;
+    const isFirst = question.scope === questions[0]!.scope;
+    if (isFirst || isAboutBase) return await answerQuestion(question, budget);
     while (!budget.isSpent()) await setImmediate();
     throw new Error("discarded");
   };
