@@ -103,8 +103,11 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
       ({ variant, property, optional }) =>
         variant === result.variant && listNamed(name).includes(property) && !optional,
     );
+    // A quick check may omit the very question that would meet it, and then leaves it undecided.
+    const isUnmet =
+      expected === "violated" && !required.some(({ verdict }) => verdict === expected);
+    if (isUnmet && result.notChecked === "quick") return { ...result, expected };
     if (expected === undefined || (result.optional && required.length > 0)) return result;
-    // A quick check may have omitted the very question that would meet it.
     const mayBeOmitted = results.some(
       (other) => other.variant === result.variant && other.notChecked === "quick",
     );

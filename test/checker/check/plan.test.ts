@@ -245,13 +245,13 @@ test("a quick check is the start of a full one, which says when that much has pa
   );
 });
 
-test("a quick check need not meet the violation that is expected", async () => {
+test("a quick check that does not meet an expected violation is undecided", async () => {
   const { result } = await checkAndListNotes(
     resolvePlan(json, { quick: true }),
     createRunner(() => false),
   );
   const expectations = new Map([["EventuallyStableLeader", "violated" as const]]);
-  expect(buildCheckReport([result], expectations).verdict).toBe("pass");
+  expect(buildCheckReport([result], expectations).verdict).toBe("unknown");
 });
 
 test.for<[string, ModelOptions]>([
