@@ -3,10 +3,13 @@
  * plain JavaScript because launch.js loads it without tsx.
  */
 
-import { readdirSync } from "node:fs";
-import { basename, join } from "node:path";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, join, resolve } from "node:path";
+import process from "node:process";
 import { fileURLToPath } from "node:url";
 
+import { parse } from "acorn";
+import { simple } from "acorn-walk";
 import { build } from "esbuild";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
@@ -52,5 +55,29 @@ export async function bundleSources(options) {
     jsxImportSource: "preact",
     external,
   });
+  if (process.versions.node.startsWith("20."))
+    for (const [name, { inputs }] of Object.entries(metafile.outputs))
+      if (Object.keys(inputs).some((input) => /^(model|checker)\//.test(input))) {
+        const path = resolve(root, name);
+        writeFileSync(path, shareHiddenClasses(readFileSync(path, "utf8")));
+      }
   return metafile;
+}
+
+/**
+ * In Node 20, an object literal that begins with a spread gets a hidden class of its own, as soon as it
+ * has a further field or is frozen. A check would create 100,000 of them, and all code that reads states
+ * would slow down. An empty spread in front avoids that, and changes neither a result nor a line number.
+ *
+ * @param {string} code
+ */
+export function shareHiddenClasses(code) {
+  const starts = [];
+  simple(parse(code, { ecmaVersion: "latest", sourceType: "module" }), {
+    ObjectExpression({ properties: [first] }) {
+      if (first?.type === "SpreadElement") starts.push(first.start);
+    },
+  });
+  starts.sort((a, b) => a - b);
+  return [0, ...starts].map((start, i) => code.slice(start, starts[i])).join("...null, ");
 }
