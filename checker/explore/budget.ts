@@ -52,7 +52,7 @@ const unlimited: BudgetOptions = {
 };
 
 const msBetweenYields = 60;
-const msBetweenMemoryChecks = 10;
+const msBetweenMemoryChecks = 25;
 
 /** The fraction of a budget's time that {@link Budget.allot} reserves for its tasks. */
 const reservedFraction = 1 / 4;
