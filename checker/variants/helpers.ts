@@ -3,6 +3,8 @@
  * result return a new one, which keeps the messages and events so far.
  */
 
+import { isPlainObject } from "es-toolkit";
+
 import { becomeFollower, startElection } from "../../model/raft/election.ts";
 import { noNode, type LogIndex } from "../../model/raft/ids.ts";
 import { runStepUnfrozen, type RaftHandlerContext } from "../../model/raft/inputs.ts";
@@ -155,7 +157,8 @@ export function andThen<R extends Result>(result: R, step: (node: R["node"]) => 
   if (typeof step !== "function") rejectCall("andThen", "step must be a function of a node");
   if (result.panic != null) return result;
   const next = step(result.node);
-  assertArgument("andThen", "result", next);
+  if (!(next as Partial<R> | undefined)?.node)
+    rejectCall("andThen", "step must return the result of a step");
   const readStates = [...(result.readStates ?? []), ...(next.readStates ?? [])];
   return {
     ...next,
@@ -172,7 +175,7 @@ export function andThen<R extends Result>(result: R, step: (node: R["node"]) => 
  */
 export function deliverToSelf<R extends Result>(
   result: R,
-  { type, ...fields }: Partial<Message> & { readonly type: MessageType },
+  message: Partial<Message> & { readonly type: MessageType },
   input: VariantStepInput,
   rules: VariantRules,
   base: (node: R["node"], input: VariantStepInput, rules: VariantRules) => R,
@@ -181,9 +184,10 @@ export function deliverToSelf<R extends Result>(
   assertArgument("deliverToSelf", "input", input);
   assertArgument("deliverToSelf", "rules", rules);
   if (typeof base !== "function") rejectCall("deliverToSelf", "base must be the base of a step");
-  const message = buildMessage("deliverToSelf", result, result.node.id, type, fields);
+  if (!isPlainObject(message)) rejectCall("deliverToSelf", "message must be an object with a type");
+  const built = buildMessage("deliverToSelf", result, result.node.id, message.type, message);
   return andThen(result, (node) =>
-    base(node, { kind: "deliver", message, draws: input.draws }, rules),
+    base(node, { kind: "deliver", message: built, draws: input.draws }, rules),
   );
 }
 

@@ -132,6 +132,10 @@ async function replayOnVariant(
       result: plan && buildUnstartedResult(plan),
     };
   });
+  if (replays.length > 1 && replays.every(({ plan }) => plan === null))
+    throw new UsageError(
+      "--on: no trace claims a violation. To compare the steps of one, give it alone.",
+    );
   const buildReport = (some: typeof replays): CheckReport => ({
     ...buildCheckReport(some.flatMap(({ result }) => result ?? [])),
     ...(options.out !== undefined && { traceDirectory: options.out }),

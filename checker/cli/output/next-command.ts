@@ -34,6 +34,7 @@ interface CheckArguments extends SearchLimitOptions {
   readonly modelOptions: ModelOptions;
   readonly property: readonly string[];
   readonly expect: readonly string[];
+  readonly out?: string | false;
 }
 
 interface Suggestion {
@@ -53,6 +54,7 @@ export function formatNextCommand(report: CheckReport, given: CheckArguments): s
       ...given.modelOptions,
       property: given.property.length > 0 ? given.property : undefined,
       maxSeconds: given.maxSeconds,
+      out: given.out,
       ...changes,
     };
     // An expectation is an error unless its property is checked.
@@ -146,7 +148,7 @@ function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArgumen
   };
   if (modelOptions.quick)
     return {
-      purpose: "To take all the samples",
+      purpose: "To run the full check",
       changes: { quick: undefined, maxSeconds: undefined },
     };
   if (culprit.suspected) return sampleMore;

@@ -1,8 +1,9 @@
 /** Formats the result of `replay --on`. */
 
-import { groupBy, omit, pick, uniq } from "es-toolkit";
+import { groupBy, omit, partition, pick, uniq } from "es-toolkit";
 
 import type { CheckReport, PropertyResult, Trace } from "../../../traces/format/documents.ts";
+import { readScenario } from "../../../traces/format/record.ts";
 import { describeTraceConfiguration } from "../../../traces/render/configuration.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
@@ -11,6 +12,7 @@ import type { TimelineStep } from "../../../traces/render/timeline.ts";
 import { formatMessageFields, formatValue } from "../../../traces/render/values.ts";
 import { formatCountWithNoun, quoteForShell, wrapText } from "../../../traces/util/format.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
+import { isSampledByDefault } from "../../check/questions.ts";
 import { summarizeCheck } from "../../check/summary.ts";
 import { formatCommandHint } from "../../command-hint.ts";
 import { isRepeatable } from "../../methods/repetition.ts";
@@ -65,17 +67,16 @@ function formatVerdict({ verdict }: CheckReport, text: string, indent = "") {
 
 /** Formats the answers for several traces, those that fail first. */
 export function formatReplayTable(report: CheckReport, answers: readonly ReplayAnswer[]): string[] {
-  const { fail = [], unknown = [], pass = [] } = groupBy(answers, (each) => each.report.verdict);
-  const [{ variant, args }, all] = [answers[0]!, `${answers.length} traces`];
+  const [judged, walks] = partition(answers, (each) => each.report.results.length > 0);
+  const { fail = [], unknown = [], pass = [] } = groupBy(judged, (each) => each.report.verdict);
+  const [{ variant, args }, all] = [answers[0]!, formatCountWithNoun(judged.length, "trace")];
   const headline = {
     fail: `${variant.name} fails ${fail.length} of ${all}.`,
     unknown: `${variant.name} leaves ${unknown.length} of ${all} undecided.`,
     pass: `${variant.name} passes all ${all}. That says nothing about other executions.`,
   }[report.verdict];
   const [worst] = [...fail, ...unknown];
-  const next = worst
-    ? ["replay", worst.path, "--on", args[0]!, ...worst.traceArgs]
-    : ["check", ...args];
+  const details = worst && ["replay", worst.path, "--on", args[0]!, ...worst.traceArgs];
   return [
     ...formatVerdict(report, headline),
     ...[...fail, ...unknown, ...pass].flatMap((answer) => [
@@ -83,15 +84,32 @@ export function formatReplayTable(report: CheckReport, answers: readonly ReplayA
       answer.path,
       ...formatVerdict(answer.report, describeAnswer(answer), "  "),
     ]),
+    ...walks.flatMap(({ path }) => ["", path, "  Skipped, because it claims no violation."]),
     "",
-    worst ? "For the details of the first:" : "To search others:",
-    `  ${formatCommandHint(next.map(quoteForShell).join(" "))}`,
+    ...(details ? formatStep("For the details of the first", details) : suggestSearch(judged, "")),
   ];
+}
+
+const formatStep = (purpose: string, args: readonly string[]): readonly string[] => [
+  `${purpose}:`,
+  `  ${formatCommandHint(args.map(quoteForShell).join(" "))}`,
+];
+
+/** Only the samples of a default check are sure to finish, but they cannot find every trace's bug. */
+function suggestSearch(answers: readonly ReplayAnswer[], start: string): readonly string[] {
+  const isCovered = answers.every(({ trace }) => {
+    const { propertyFile, property } = trace.claim;
+    const isBuiltIn = propertyFile === undefined && findProperty(property)?.kind !== "counter";
+    return isBuiltIn && isSampledByDefault(readScenario(trace));
+  });
+  if (isCovered) return formatStep(`${start}To search others`, ["check", ...answers[0]!.args]);
+  const traces = answers.length > 1 ? "each trace" : "the trace";
+  return wrapText(`${start}To search others, repeat the check that saved ${traces}.`, "", "");
 }
 
 /** Formats the answer for one trace, with the steps in which the variant differs if they are known. */
 export function formatReplayAnswer(answer: ReplayAnswer, comparison: Comparison | null): string[] {
-  const { trace: original, report, findTrace, args } = answer;
+  const { trace: original, report, findTrace } = answer;
   const [result] = report.results;
   const differences = comparison ? listDifferences(original, comparison) : [];
   const where = differences[0]
@@ -113,15 +131,7 @@ export function formatReplayAnswer(answer: ReplayAnswer, comparison: Comparison 
     ];
   const isRuledOut = report.verdict === "pass" && result !== undefined;
   const start = isRuledOut ? "That rules out one execution only. " : "";
-  // Only the samples of a default check are sure to finish, but they know only these properties.
-  const { kind = "safety" } = findProperty(original.claim.property) ?? {};
-  if (original.claim.propertyFile !== undefined || kind === "counter")
-    return [
-      ...lines,
-      ...wrapText(`${start}To search others, repeat the check that saved the trace.`, "", ""),
-    ];
-  const command = ["check", ...args].map(quoteForShell).join(" ");
-  return [...lines, `${start}To search others:`, `  ${formatCommandHint(command)}`];
+  return [...lines, ...suggestSearch([answer], start)];
 }
 
 function formatDifferences(

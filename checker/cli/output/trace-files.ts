@@ -18,6 +18,7 @@ import {
 import type { CheckResult } from "../../check/results.ts";
 import type { Property } from "../../properties/properties.ts";
 import { isSampledScope } from "../../methods/method.ts";
+import { isRepeatable } from "../../methods/repetition.ts";
 import { UsageError } from "../../usage-error.ts";
 import { findCheckoutDirectory } from "../../variants/load.ts";
 import { toCanonicalJson } from "../sweep/store.ts";
@@ -58,8 +59,8 @@ export class TraceFileSaver {
 
   /**
    * Saves each counterexample as JSON and HTML. If the user chose the directory, worst-case
-   * executions are saved too, as JSON. Only another counterexample to the same question replaces
-   * an earlier one, which can thus serve as a regression test.
+   * executions are saved too, as JSON. An earlier counterexample serves as a regression test, so
+   * it is replaced only by one for which `replay --on` asks the same.
    *
    * @returns The result, with the names of the files.
    */
@@ -120,7 +121,8 @@ export class TraceFileSaver {
   /**
    * Identifies the question that a trace answers, and names its file. The name includes that ID if
    * another question has taken the plain one. The user's variants and properties count by their
-   * paths, so that the question stays the same while a bug is being fixed.
+   * paths, so that the question stays the same while a bug is being fixed. A finite counterexample
+   * counts by its actions, because another one may show another bug.
    */
   #chooseFile(
     { checks }: CheckResult,
@@ -133,20 +135,24 @@ export class TraceFileSaver {
     const paths = [
       findCheckoutDirectory(variant) ?? /^.*\.(json|[cm]?[jt]s)\b/.exec(variant)?.[0],
       property && "origin" in property ? property.origin : undefined,
-      ...(source === undefined ? [] : [source]),
+      ...(source === undefined || isRepeatable(trace) ? [] : [source]),
     ].map((path) => path && resolve(path));
     const check = checks.find((each) => each.question === id)!;
-    const settings = isSampledScope(check)
+    const bounds = isSampledScope(check)
       ? omit(modelOptions, ["effort", "quick"])
       : pick(check, ["scenarioSettings", "network", "bounds", "maxEntries"]);
+    const actions = trace.steps.map(({ action }) => action);
+    const settings = isRepeatable(trace) ? [trace.scenarioSettings, actions] : bounds;
     // A worst case must not take the place of a counterexample.
     const kind = verdict === "violated" ? [] : ["worst case"];
     const question = hashForFileName(toCanonicalJson([paths, settings, ...kind]));
     const plain = formatTraceFileName(trace);
     const suffixed = plain.replace(/trace\.json$/, `${question}.$&`);
+    // The command may have saved an earlier stage of this result, which it now replaces.
+    const isOwn = this.#saved.get(trace.variant)?.includes(plain);
     const needsSuffix =
       existsSync(join(this.directory!, suffixed)) ||
-      answersOtherQuestion(join(this.directory!, plain), question);
+      (!isOwn && answersOtherQuestion(join(this.directory!, plain), question));
     return { name: needsSuffix ? suffixed : plain, question };
   }
 

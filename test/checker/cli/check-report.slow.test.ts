@@ -56,8 +56,7 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
     out,
     /^Bounds +any network: 3 members;.*\n +rejoin: 3 members; instant messages; timeout 3 × 300 ms; no new faults$/m,
   );
-  // Five lines say what was omitted, and how to go on.
-  assert.ok(lines.length <= 32 + 5, out);
+  assert.ok(lines.length <= 32, out);
   assert.match(out, /start +F 151 +F 152 +L 151\n/);
   assert.match(out, /repeats every .*, \d terms? higher[^]*mn-1 campaigns; .* (ignore|reject)/);
   assert.deepEqual(

@@ -1,7 +1,7 @@
 /** Tests `quorate replay --on`. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
@@ -86,6 +86,85 @@ test("a search that is cut short is unknown", async () => {
   const { code, out } = await runQuorate(...args);
   assert.equal(code, 3);
   assert.match(out, /^UNKNOWN [^]*--max-states/);
+});
+
+/** Saves a module that extends etcd 3.6, and gives `base` the node that an expression returns. */
+const saveModule = (name: string, node: string): string =>
+  save(
+    name,
+    `export const variant = { extends: "etcd-3.6", step(node, input, rules, base) {
+      const { type, term } = input.message ?? {};
+      const asks = type === "MsgVote" && term === node.term;
+      return base(${node}, input, rules);
+    } };`,
+  );
+const yields = `asks && node.role === "candidate" ? { ...node, vote: 0 } : node`;
+const forgets = `asks && node.role === "follower" ? { ...node, vote: 0 } : node`;
+
+test("a finite counterexample that there is no time to repeat is unknown", async () => {
+  const [module, out] = [saveModule("late.mjs", yields), join(directory, "late")];
+  await runQuorate("check", module, "--quick", "--out", out);
+  const replayed = await runQuorate("replay", out, "--on", module, "--max-seconds", "1ms");
+  // A machine that is fast enough repeats the violation.
+  assert.ok([1, 3].includes(replayed.code), replayed.out);
+});
+
+test("a second bug leaves the first one's traces, and a replay adds no copies", async () => {
+  const out = join(directory, "two-bugs");
+  const read = () =>
+    readdirSync(out)
+      .filter((name) => name.endsWith(".trace.json"))
+      .map((name) => JSON.stringify(readTraceFile(join(out, name)).steps.map((s) => s.action)));
+  await runQuorate("check", saveModule("edited.mjs", yields), "--quick", "--out", out);
+  const first = read();
+  await runQuorate("check", saveModule("edited.mjs", forgets), "--quick", "--out", out);
+  const both = read();
+  assert.ok(both.length > first.length && first.every((actions) => both.includes(actions)));
+  const module = saveModule("edited.mjs", yields);
+  assert.equal((await runQuorate("replay", out, "--on", module, "--out", out)).code, 1);
+  const afterReplay = read().length;
+  await runQuorate("replay", out, "--on", module, "--out", out);
+  assert.equal(read().length, afterReplay);
+});
+
+test("a mended module that takes only its base's steps passes its old livelock", async () => {
+  const out = join(directory, "mended");
+  const deaf = (test: string) =>
+    save(
+      "deaf.mjs",
+      `export const variant = { extends: "etcd-3.6", step: (node, input, rules, base) =>
+        input.message?.type === "MsgVote" && ${test} ? { node, sent: [], events: [] } : base(node, input, rules) };`,
+    );
+  const narrow = ["--scenario", "rejoin", "--property", "EventuallyStableLeader", "--out", out];
+  const broken = await runQuorate("check", deaf("node.leadTransferee === 0"), ...narrow);
+  const mended = await runQuorate("replay", out, "--on", deaf("node.leadTransferee !== 0"));
+  assert.deepEqual([broken.code, mended.code], [1, 0]);
+});
+
+test("no default check is suggested for a cluster that it does not sample", async () => {
+  const out = join(directory, "seven");
+  await runQuorate(
+    "check",
+    saveModule("seven.mjs", yields),
+    "--quick",
+    "--members",
+    "7",
+    "--out",
+    out,
+  );
+  const replayed = await runQuorate("replay", out, "--on", "etcd-3.6");
+  assert.match(replayed.out, /^PASS[^]*repeat\s+the\s+check\s+that\s+saved/);
+});
+
+test("traces that claim nothing are not counted as passed", async () => {
+  const { claim, ...livelock } = readTraceFile("traces/examples/livelock.trace.json");
+  const walk = save("walk.json", {
+    ...livelock,
+    claim: { kind: "walk", property: claim.property },
+  });
+  const mixed = await runQuorate("replay", walk, incident, "--on", "etcd-3.4+prevote");
+  assert.match(mixed.out, /^PASS .* all 1 trace\.[^]*Skipped, because it claims no violation/);
+  assert.equal((await runQuorate("replay", walk, walk, "--on", "etcd-3.4")).code, 2);
 });
 
 test("a folder of traces is a regression test, with a report and new counterexamples", async () => {
