@@ -1,9 +1,9 @@
 /**
  * Checks Raft's invariants directly on log lines, without running the model. A violation is proved
- * by lines that are present, never by the absence of one, so the logs may be filtered or truncated.
+ * by lines that are present, never by the absence of one. Missing lines can only leave it undecided.
  */
 
-import { uniqBy, windowed } from "es-toolkit";
+import { partition, uniqBy, windowed } from "es-toolkit";
 
 import { isLeaderMessageType } from "../../../traces/format/election-events.ts";
 import type { LogStatement } from "../../../traces/format/incident.ts";
@@ -14,7 +14,8 @@ import type {
   MemberHistory,
   RaftLogLine,
 } from "../../../traces/logs/history/history.ts";
-import { splitByLineage } from "../../../traces/logs/history/lineages.ts";
+import { mayHideRepair, splitByLineage } from "../../../traces/logs/history/lineages.ts";
+import { collectLogObservations } from "../../../traces/logs/history/observations.ts";
 import {
   collectLoggedFacts,
   type LogEndFact,
@@ -26,6 +27,7 @@ import {
 
 export interface InvariantViolationInLogs extends LogStatement {
   readonly check: ServerLogInvariantName;
+  readonly lines: readonly (LoggedLine & Partial<TermFact>)[];
 }
 
 type ServerLogInvariantName = keyof typeof serverLogInvariantDescriptions;
@@ -51,6 +53,7 @@ const createViolation = (
   ...lines: readonly LoggedLine[]
 ): InvariantViolationInLogs => ({
   check,
+  lines,
   message: `${message}. ${serverLogInvariantDescriptions[check]}`,
   evidence: lines.map(({ member, line: { location, text } }) => ({
     message: text,
@@ -62,11 +65,23 @@ const createViolation = (
 /**
  * Returns all invariant violations that the logs prove. The list is empty for a healthy cluster.
  * Raft promises nothing across a restore or a new bootstrap, so each lineage is checked alone.
+ * `doubt` describes the first conflict that an unlogged repair may explain, or is null.
  */
-export const findInvariantViolationsInLogs = (
-  history: LogHistory,
-): readonly InvariantViolationInLogs[] =>
-  splitByLineage(history, true).flatMap(findViolationsInLineage);
+export function findInvariantViolationsInLogs(history: LogHistory) {
+  const conflicts = splitByLineage(history, true).flatMap(findViolationsInLineage);
+  if (conflicts.length === 0) return { violations: [], doubt: null };
+  const logs = collectLogObservations(history);
+  const eventByLine = new Map(logs.order.all.map((event) => [event.line, event]));
+  const [[doubtful], violations] = partition(conflicts, ({ lines }) => {
+    const ids = lines.flatMap(({ member, subject = member.id }) => [member.id, subject]);
+    const events = lines.map(({ line }) => eventByLine.get(line)!);
+    return lines.length > 1 && mayHideRepair(events, ids, logs);
+  });
+  if (doubtful === undefined) return { violations, doubt: null };
+  const places = doubtful.evidence.map(({ file, line }) => `${file}:${line}`).join(" and ");
+  const doubt = `${doubtful.check} is undecided: ${places} conflict, but a repair that the logs do not show would explain that. Give the whole log of every member`;
+  return { violations, doubt };
+}
 
 function findViolationsInLineage(history: LogHistory): InvariantViolationInLogs[] {
   const { members } = history;

@@ -50,8 +50,14 @@ export async function validateLogsAgainstVariants(
   };
   let likely = variant === "auto" ? rankLikelyVariants(history) : [variant];
   let found = maxBy(await validateEach(likely), scoreValidation)!;
-  const violations = listViolations(history);
-  if (!hasLinesToValidate(history)) {
+  const { violations: proved, doubt } = findInvariantViolationsInLogs(history);
+  const violations = proved.map(({ check, message, evidence }) => ({
+    invariant: check,
+    message,
+    lines: evidence.map(({ message: text, ...place }) => ({ ...place, text })),
+  }));
+  if (doubt !== null) unchecked.push(doubt);
+  if (doubt === null && !hasLinesToValidate(history)) {
     throw new UsageError(
       "the logs do not contain any Raft lines about terms, votes or leaders, so there is nothing to validate. " +
         "Provide info-level logs that include a restart or an election.",
@@ -60,6 +66,10 @@ export async function validateLogsAgainstVariants(
   if (violations.length > 0) {
     const notes = [...unchecked, ...(found.notes ?? [])];
     return { ...found, verdict: "nonconforming", violations, otherConformingVariants: [], notes };
+  }
+  if (doubt !== null) {
+    const undecided = { firstImpossibleLine: null, nearMisses: [], otherConformingVariants: [] };
+    return { ...found, ...undecided, verdict: "unknown", violations, notes: unchecked };
   }
 
   let others = budget.isSpent() ? [] : await validateEach(etcdVariants.map(({ name }) => name));
@@ -111,14 +121,7 @@ function combine(a: VariantValidation, b: VariantValidation): VariantValidation 
 /** Tests whether logs have a line that the model or an invariant can judge. */
 export const hasLinesToValidate = (history: LogHistory): boolean =>
   listMembersSeenInLogs(history).some(({ lines }) => lines?.[0] !== undefined) ||
-  listViolations(history).length > 0;
-
-const listViolations = (history: LogHistory): LogValidationReport["violations"] =>
-  findInvariantViolationsInLogs(history).map(({ check, message, evidence }) => ({
-    invariant: check,
-    message,
-    lines: evidence.map(({ message: text, ...place }) => ({ ...place, text })),
-  }));
+  findInvariantViolationsInLogs(history).violations.length > 0;
 
 /** With this many missing lines, a mismatch is more likely due to another gap than to a fault. */
 const minLinesOfLossyLog = 5;

@@ -25,8 +25,9 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
   const described = outages.map((outage) => describeOutage(outage, analysis));
   const states = findLastStates(analysis);
   const end = describeEnd(analysis);
+  const { violations, doubt } = findInvariantViolationsInLogs(history);
   return {
-    unread: describeUnreadInput(history),
+    unread: describeUnreadInput(history) ?? (doubt && `${doubt}.`),
     leader: end.state === "leads" ? nameOf(leader.member!) : null,
     end,
     files: history.sources.map(({ file }) => file),
@@ -47,7 +48,7 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
       exit: downtime.exit,
       ongoing: isIntervalOngoing(downtime),
     })),
-    violations: findInvariantViolationsInLogs(history).map(({ check, message, evidence }) => ({
+    violations: violations.map(({ check, message, evidence }) => ({
       invariant: check,
       message: `${check} is violated: ${message}`,
       evidence: evidence.map((line) => ({

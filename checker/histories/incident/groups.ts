@@ -16,6 +16,8 @@ interface FinalGroup {
   /** Whether they still have a leader. No claim names it if it was elected before the logs begin. */
   readonly isLed: boolean;
   readonly claim: LoggedLeaderClaim | undefined;
+  /** Whether a log lacks the lines about connections, which show that a peer has exited. */
+  readonly isFiltered: boolean;
 }
 
 export interface FinalGroups {
@@ -23,6 +25,13 @@ export interface FinalGroups {
   readonly groups: readonly FinalGroup[];
   /** The oldest lineage that still has a leader, or else that of the last line. */
   readonly mainLineage: number;
+}
+
+/** Tests whether a log begins after a repair, and shows neither the member's data nor its leader. */
+function isLate(id: string, { periods }: LogEvidence): boolean {
+  const repairMs = periods.find(({ lineage }) => lineage !== 0)?.first.timeMs ?? Infinity;
+  const own = periods.filter(({ first }) => first.member.id === id);
+  return own.every(({ first, data, contact }) => first.timeMs > repairMs && !data && !contact);
 }
 
 /** @param divergedMs - When the latest lineage began. */
@@ -34,7 +43,8 @@ function findLeaderOfGroup(members: readonly string[], divergedMs: number, logs:
     running.flatMap(({ claims }) => claims.slice(-1)),
     ({ event }) => event.position,
   );
-  const isRunning = (id: string) => !summaries.has(id) || running.includes(summaries.get(id)!);
+  const isRunning = (id: string) =>
+    !summaries.has(id) || (!unavailable.includes(id) && (members.includes(id) || isLate(id, logs)));
   // A server that is killed logs nothing. One that runs reports the peer that left, unless a
   // filter removed even the connections after its start. Then a leader counts until it is missed.
   const voters = (claim && logs.listVoters(claim.event.timeMs)) ?? members;
@@ -45,15 +55,17 @@ function findLeaderOfGroup(members: readonly string[], divergedMs: number, logs:
       ({ lostLeader, startMs, isStart }) =>
         !isStart && lostLeader === claim.leader && startMs > claim.event.timeMs,
     );
+  const isFiltered = running.some(
+    ({ member }) =>
+      member.processes.at(-1)!.begins && !member.server.some(({ event }) => "peer" in event),
+  );
   const isAlive = running.some(
     ({ events, member }) =>
       Math.max(events.at(-1)!.timeMs, findLogEndMs(member.id, logs, true)) >= divergedMs ||
-      (isUnchallenged &&
-        member.processes.at(-1)!.begins &&
-        !member.server.some(({ event }) => "peer" in event)),
+      (isUnchallenged && isFiltered),
   );
   const isLed = isAlive && (claim === undefined || isRunning(claim.leader));
-  return { isLed, claim: isLed ? claim : undefined };
+  return { isLed, isFiltered, claim: isLed ? claim : undefined };
 }
 
 /** Sets aside the elections that other lineages held beside the main one. */
@@ -71,7 +83,9 @@ export function followMainLineage(logs: LogEvidence): LogEvidence & FinalGroups 
           .contacts.get(id)
           ?.some((contact) => contact.timeMs > timeMs),
     );
-  const ids = [...summaries.keys()].filter((id) => !findSuccessor(id, logs) && !outlivesLog(id));
+  const ids = [...summaries.keys()].filter(
+    (id) => !findSuccessor(id, logs) && !outlivesLog(id) && !isLate(id, logs),
+  );
   const findStartMs = (lineage: number, line: "first" | "sign" = "first"): number =>
     lineage === 0 ? -Infinity : periods.find((period) => period.lineage === lineage)![line].timeMs;
   const byLineage = sortBy(

@@ -103,8 +103,10 @@ function composeHeadline(
   logs: LogAnalysis,
 ): string {
   const { alarms } = findings;
-  if (findings.end.state === "split")
-    return ["the members form separate clusters, each with a leader", ...alarms].join("; ");
+  const old = logs.groups.slice(0, -1).find(({ isLed, isFiltered }) => isLed && isFiltered);
+  const unless = old ? `, unless a filter hid that ${logs.formatNames(old.members)} stopped` : "";
+  const split = `the members form separate clusters, each with a leader${unless}`;
+  if (findings.end.state === "split") return [split, ...alarms].join("; ");
   const summary = [...alarms, summarize(findings, analyzed, logs)].join("; ");
   const isRenewed = logs.periods.some(({ lineage, data }) => lineage !== 0 && data !== null);
   return isRenewed ? `${summary.replace(/\.$/, "")}. A new history began.` : summary;

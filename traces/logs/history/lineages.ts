@@ -15,6 +15,7 @@ import {
 import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
 import { inferClusterSize, listLoggedVoters, listMembersWithoutLog } from "./membership.ts";
 import { readReceipt } from "./message-edges.ts";
+import { defaultElectionMs } from "./timers.ts";
 
 /** The processes of a member from the start of its log, or from a change of its data, to the next. */
 export interface DataPeriod {
@@ -201,6 +202,52 @@ export function findLineages(history: LogHistory, order: CausallyOrderedEvents):
   for (const period of sortBy(periods, [(any) => dateOf(any)?.position ?? Infinity]))
     period.lineage = choose(period);
   return { periods, lineageOf };
+}
+
+/** A repaired member has to start and to time out before it takes part in an election. */
+const minRepairMs = defaultElectionMs;
+
+/**
+ * Tests whether a repair that the logs do not show may lie between lines of one lineage.
+ *
+ * @param ids - The members that wrote the lines, or that the lines are about.
+ */
+export function mayHideRepair(
+  events: readonly HistoryEvent[],
+  ids: readonly string[],
+  { periods, order }: Lineages & { readonly order: CausallyOrderedEvents },
+): boolean {
+  // A forced member is its only voter, whether or not the line about its start was kept.
+  const isAlone = ({ member, line }: HistoryEvent): boolean => {
+    const raft = member.raft.filter(({ process }) => process === line.process);
+    return [...listLoggedVoters({ ...member, raft }).values()].at(-1)?.length === 1;
+  };
+  if (new Set(ids).size > 1 && events.some(isAlone)) return true;
+  const repairs = periods.filter(({ lineage }) => lineage !== 0).map(({ first }) => first);
+  // A repair repeats terms. Matching the messages of two lineages then looks like a clock's offset.
+  for (const { offsetMs, isContradictory } of repairs.length > 0 ? order.clocks.offsets : [])
+    if (isContradictory || Math.abs(offsetMs ?? 0) > minRepairMs) return true;
+  const startMs = Math.min(...[...events, ...repairs].map(({ timeMs }) => timeMs));
+  const endMs = Math.max(...events.map(({ timeMs }) => timeMs));
+  /** Tests whether a member's log spans that time, and would show a start. */
+  function isLogged(id: string): boolean {
+    const own = periods.filter(({ first }) => first.member.id === id);
+    if (own[0] === undefined || (own[0].first.timeMs > startMs && own[0].data === null))
+      return false;
+    const { raft, server } = own[0].first.member;
+    return (
+      order.byMember.get(id)!.at(-1)!.timeMs > endMs - minRepairMs &&
+      own.every(({ data, contact }) => data === null || contact !== undefined) &&
+      (raft.some(({ parsed }) => parsed.kind === "newRaft") ||
+        server.some(({ event }) => event.kind === "streamUp"))
+    );
+  }
+  // Only its first leader shows whether a member whose data was replaced stayed in its cluster.
+  const leaders = periods
+    .filter(({ data, first }) => data !== null && ids.includes(first.member.id))
+    .filter(({ first }) => first.timeMs >= startMs && first.timeMs <= endMs)
+    .flatMap(({ contact }) => (contact && readLeader(contact)?.id) ?? []);
+  return endMs - startMs > minRepairMs && ![...ids, ...leaders].every(isLogged);
 }
 
 /**

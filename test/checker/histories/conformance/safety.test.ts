@@ -76,7 +76,7 @@ for (const [description, from, to, invariant, lines] of [
   ],
 ] as const) {
   test(`reports ${invariant} for ${description}`, async () => {
-    const violations = findInvariantViolationsInLogs(await readLog(legal.replace(from, to)));
+    const { violations } = findInvariantViolationsInLogs(await readLog(legal.replace(from, to)));
     const found = violations.find(({ check }) => check === invariant);
     assert.deepEqual(
       found?.evidence.map(({ line }) => line),

@@ -36,7 +36,9 @@ async function findViolations(
     "a.log": ownLines.map(line).join("\n"),
     "b.log": [`${peerId} became follower at term 2`, ...peerLog].join("\n"),
   };
-  return findInvariantViolationsInLogs(await readHistoryFromTexts(files)).map(({ check }) => check);
+  return findInvariantViolationsInLogs(await readHistoryFromTexts(files)).violations.map(
+    ({ check }) => check,
+  );
 }
 
 /**

@@ -8,7 +8,7 @@ import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 
-import { mapValues, omit } from "es-toolkit";
+import { mapValues, omit, pick } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { validate } from "../../../../checker/api.ts";
@@ -109,6 +109,58 @@ test.for(["m1.log", "m2.log", "m3.log"])(
     }
   },
 );
+
+const cutStart = (files: LogFiles, name: string, pattern: RegExp): LogFiles => ({
+  ...files,
+  [name]: files[name]!.replace(pattern, ""),
+});
+const grep = (files: LogFiles, pattern: RegExp): LogFiles =>
+  mapValues(files, (text) =>
+    text
+      .split("\n")
+      .filter((line) => pattern.test(line))
+      .join("\n"),
+  );
+const throughLastStart = /^[^]*newRaft.*\n/;
+
+test.for<[string, string, (files: LogFiles) => LogFiles]>([
+  ["3.7/all-restored", "a late log", (files) => cutStart(files, "m3.log", throughLastStart)],
+  [
+    "3.7/forced-beside-quorum",
+    "a late log",
+    (files) => cutStart(files, "m3.log", throughLastStart),
+  ],
+  [
+    "3.4/two-wiped-and-third-back",
+    "a late log",
+    (files) => cutStart(files, "m2.log", throughLastStart),
+  ],
+  ["3.4/two-wiped-and-third-back", "the survivor's log", (files) => pick(files, ["m3.log"])],
+  ["3.4/forced-beside-quorum", "only Raft's lines", (files) => grep(files, /^raft/)],
+  ["3.4/two-wiped", "no start", (files) => grep(files, /became|elected/)],
+])("%s with %s leaves an invariant undecided", async ([name, , cut]) => {
+  const files = cut(samples[name]!);
+  const { findings } = await explain(files);
+  expect(findings.violations).toEqual([]);
+  expect(findings.unread).toMatch(/^\w+ is undecided: .*\.log:\d+ and .* a repair/);
+  const report = await validate(Object.entries(files).map(([name, text]) => ({ name, text })));
+  expect(report).toMatchObject({ verdict: "unknown", violations: [] });
+  expect(report.notes!.join()).toContain("is undecided");
+});
+
+test("a log that begins after the election of a restored cluster makes no split", async () => {
+  const files = cutStart(samples["3.4/all-restored"]!, "m1.log", /^[^]*elected leader.*\n/);
+  const { findings } = await explain(files);
+  expect([findings.end.state, findings.remedy]).toEqual(["unknown", null]);
+});
+
+test("a split is stated without a condition only if the logs would show an exit", async () => {
+  for (const name of ["3.7/forced-after-power-cut", "3.7/forced-while-running"]) {
+    const { title } = await explain(grep(samples[name]!, /"raft[":]|forcing/));
+    expect(title).toMatch(/, unless a filter hid that m1 and m2 stopped$/);
+  }
+  expect((await explain(samples["3.4/forced-beside-quorum"]!)).title).toMatch(/with a leader$/);
+});
 
 test("an old leader that has no quorum left does not make a split", async () => {
   const files = mapValues(samples["3.7/all-restored"]!, (text, name) =>
