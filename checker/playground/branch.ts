@@ -2,7 +2,7 @@
 
 import { mapValues, omit, pick, unionBy } from "es-toolkit";
 
-import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
+import { clusterStateKey, createUnreducedCluster } from "../../model/cluster/cluster.ts";
 import { overrideSearchConfig, type NetworkModel } from "../../model/cluster/config.ts";
 import { nodeStateKey } from "../../model/cluster/member.ts";
 import { listScenarioMembers } from "../../model/cluster/scenarios.ts";
@@ -133,8 +133,13 @@ export const extendBranch = (branch: Branch, steps: readonly ClusterStepWithOutp
   steps: [...branch.steps, ...steps],
 });
 
+/** Tests whether a branch needs two variants. One that is chosen in its own initial state does not. */
 export const hasSwitch = ({ stages }: Branch): boolean =>
-  stages.some(({ change }) => change === "variant");
+  stages.some(
+    ({ change, from, start, cluster }) =>
+      change === "variant" &&
+      (from > 0 || clusterStateKey(start) !== clusterStateKey(cluster.initial[0])),
+  );
 
 export const hasMessages = ({ localStates }: ModelClusterState): boolean =>
   localStates.some(({ inbox, up, paused }) => inbox.length > 0 && up && paused === undefined);

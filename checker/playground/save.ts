@@ -11,8 +11,9 @@ function download(name: string, text: string): void {
 
 export async function saveTrace(branch: Branch): Promise<string> {
   const name = "what-if.trace.json";
-  download(name, JSON.stringify(await saveBranch(branch)));
-  const option = hasUserModule(branch.trace.rules) ? " --variant FILE" : "";
+  const trace = await saveBranch(branch);
+  download(name, JSON.stringify(trace));
+  const option = hasUserModule(trace.rules) ? " --variant FILE" : "";
   return `To verify it: quorate replay ${name}${option}`;
 }
 

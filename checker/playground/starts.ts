@@ -108,12 +108,12 @@ export function listStarts(
     },
     {
       title: "A split vote",
-      hint: "The leader is down: let S2 time out, then S3, and only then deliver everything.",
+      hint: "This start has three members, and their leader is down: let S2 time out, then S3, and only then deliver everything.",
       trace: record(buildCluster(variant, [crashed, follower, follower])),
     },
     {
       title: "A leader in the minority",
-      hint: "Mark S1 and S2 and part them, give S1 a write, let S3 time out and deliver everything; then heal, and run until stable to see what becomes of the write.",
+      hint: "This start has five members: mark S1 and S2 and part them, give S1 a write, let S3 time out and deliver everything; then heal, and run until stable to see what becomes of the write.",
       trace: record(buildCluster(variant, listHealthyMembers(5))),
     },
     {

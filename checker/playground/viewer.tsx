@@ -15,7 +15,7 @@ import {
   formatStepUrlHash,
   useKeyboardShortcuts,
 } from "../../traces/render/html/page-helpers.tsx";
-import { openBranch } from "./branch.ts";
+import { getTip, openBranch } from "./branch.ts";
 import { Controls, describeFailure } from "./controls.tsx";
 import { KeyHelp } from "./keys.tsx";
 import { loadPageModule, type EmbeddedModule } from "./modules.ts";
@@ -146,7 +146,11 @@ function present({ branch }: Position, original: ViewerProps["data"]) {
   );
   const violated = violations.map(({ claim }) => claim.property).join(", ");
   const safe = "No step violates a built-in safety invariant. A branch checks no other property.";
-  const header = { ...buildPageHeaderData(data), paragraphs };
+  const { name: variant, rules } = getTip(branch).setup.variant;
+  const header = {
+    ...buildPageHeaderData({ ...data, trace: { ...trace, variant, rules } }),
+    paragraphs,
+  };
   const start = original.options?.starts?.[readStart()];
   if (start === undefined) {
     header.title = `What if: ${variants}, in a branch after step ${branch.shared}`;

@@ -119,3 +119,13 @@ test("a switch that is taken back at once leaves a branch that can be saved", as
   const { branch } = play("A healthy cluster", "tick 0", "prevote", "prevote off");
   assert.equal((await saveBranch(branch)).variant, "raft-basic");
 });
+
+test.for(["A healthy cluster", "The incident's reboot"])(
+  "%s with PreVote from the start saves as a trace of that variant",
+  async (title) => {
+    const { branch } = play(title, "prevote", "tick 0", "timeout 3", "deliver");
+    const saved = await saveBranch(branch);
+    assert.ok(saved.rules.preVote && saved.steps.length === branch.steps.length);
+    assert.ok(verifyTrace(parseTrace(JSON.stringify(saved)), null).ok);
+  },
+);

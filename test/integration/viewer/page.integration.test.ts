@@ -216,6 +216,7 @@ describe("What if", () => {
       await page.keyboard.press("Enter");
       await pressButton(page, "Turn PreVote on");
       await waitForText(page, ".marker", /etcd-3.4\+prevote/);
+      await waitForText(page, "header", /Model: etcd-3.4\+prevote/);
       await pressButton(page, "Run 100 times");
       await pressButton(page, "Show the longest");
       await pressButton(page, "Save trace");
