@@ -36,7 +36,11 @@ export function LogTable({ before, after }: Pick<TimelineStep, "before" | "after
     return (
       <td class={`entry ${termCssClassOf(term)}${index <= commit ? " committed" : ""}`}>
         {oldRun?.term === term ? term : <u>{term}</u>}
-        {change && index === last && <Prose text={` ${formatChange(change)}`} />}
+        {change && index === last && (
+          <small>
+            <Prose text={` ${formatChange(change)}`} />
+          </small>
+        )}
       </td>
     );
   }
