@@ -6,6 +6,8 @@ import { join, sep } from "node:path";
 
 import { defineConfig, type Plugin } from "vitest/config";
 
+import { shareHiddenClasses } from "./checker/cli/bundle.js";
+
 const slowFiles = "test/**/*.slow.test.ts";
 const integrationFiles = "test/**/*.integration.test.ts";
 
@@ -57,8 +59,17 @@ const constantExports: Plugin = {
   },
 };
 
+/** Gives the tests the code that the bundle has, which is also faster. */
+const sharedHiddenClasses: Plugin = {
+  name: "shared-hidden-classes",
+  transform: (code, id) =>
+    /\.ts$/.test(id) && !id.includes("/test/")
+      ? { code: shareHiddenClasses(code), map: null }
+      : null,
+};
+
 export default defineConfig({
-  plugins: [constantExports],
+  plugins: [sharedHiddenClasses, constantExports],
   resolve: { tsconfigPaths: true },
   test: {
     // Loading the sources takes longer than running most files, so files share a process.

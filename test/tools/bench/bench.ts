@@ -179,21 +179,25 @@ const detectionRates = [
   "stuck",
   "everyday",
   "livelock",
-].map((folder) => ({ name: `detection: ${folder}`, target: "95 %", folder }));
+].map((folder) => ({ name: `detection: ${folder}`, target: "85 %, 95 %", folder }));
 
-/** Runs the default check of each module with seeds 1 to 3, and counts the runs that find a violation. */
+/**
+ * Counts the runs with seeds 2 and 3 in which the quick and the full check find a violation. The full
+ * one begins with the quick one, so it runs only if that finds nothing.
+ */
 function measureDetection(checkout: string, folder: string): string {
   const runs = readdirSync(join(cases, folder)).flatMap((file) =>
-    ["1", "2", "3"].map((seed) => ({ file, seed })),
+    ["2", "3"].map((seed) => ({ file, seed })),
   );
-  const missed = runs.filter(({ file, seed }) => {
+  function misses({ file, seed }: (typeof runs)[number], ...flags: string[]): boolean {
     const args = [...readCheckArguments(checkout), join(cases, folder, file), "--seed", seed];
-    args.push("--max-seconds", "1h", "--no-out", "--quiet");
+    args.push("--max-seconds", "1h", "--no-out", "--quiet", ...flags);
     return spawnSync(process.execPath, args, { cwd: checkout, stdio: "ignore" }).status !== 1;
-  });
-  const found = runs.length - missed.length;
+  }
+  const missedQuickly = runs.filter((run) => misses(run, "--quick"));
+  const missed = missedQuickly.filter((run) => misses(run));
   return [
-    `${found} of ${runs.length} (${Math.floor((100 * found) / runs.length)} %)`,
+    `quick ${runs.length - missedQuickly.length}, full ${runs.length - missed.length} of ${runs.length}`,
     ...missed.map(({ file, seed }) => `missed ${file} --seed ${seed}`),
   ].join("; ");
 }

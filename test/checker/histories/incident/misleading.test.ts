@@ -82,6 +82,7 @@ test("the screen omits routine warnings, and shortens every long list", async ()
     warnings: repeat(report.warnings).map((warning) => ({ ...warning, routine: false })),
   });
   expect(screen.match(/^[ *] \d+\. /gm)).toHaveLength(12);
+  // An operator picks an outage from these 12 lines, and needs each member's last state.
   expect(screen.split("\n").length).toBeLessThanOrEqual(35);
   expect(screen).toMatch(/\* 2\. .*more outages.*Cause: .*more events.*more messages/s);
 });
