@@ -277,7 +277,7 @@ const boundOptions = {
   quick: {
     schema: Type.Boolean(),
     syntax: "switch",
-    help: "a quick check of a change: only its first searches, in about 5 s",
+    help: "a quick check of a change: only its first searches, in a few seconds",
   },
   noReduction: {
     schema: listOf(stringEnum(...reductionSwitchNames), "reductions"),
