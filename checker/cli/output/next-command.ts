@@ -54,7 +54,7 @@ export function formatNextCommand(report: CheckReport, given: CheckArguments): s
       ...given.modelOptions,
       property: given.property.length > 0 ? given.property : undefined,
       maxSeconds: given.maxSeconds,
-      out: given.out,
+      out: given.out || undefined,
       ...changes,
     };
     // An expectation is an error unless its property is checked.
