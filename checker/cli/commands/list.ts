@@ -80,7 +80,7 @@ const topics = {
 } as const;
 
 const combinationsHint =
-  'Variant names accept suffixes, as in etcd-3.4+prevote.\nRun "quorate list combinations" to see the combinations.';
+  'Other releases since 3.1 can be named too, such as etcd-3.2 or etcd-3.3.10.\nVariant names accept suffixes, as in etcd-3.4+prevote.\nRun "quorate list combinations" to see the combinations.';
 
 /**
  * Describes the entries of one topic, or lists the names of the variants, scenarios and properties

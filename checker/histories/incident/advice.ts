@@ -60,7 +60,9 @@ export function adviseOnQuorum(
     let who = formatNames(usable);
     if (needed === 1) who = usable.map(nameOf).sort().join(" or ");
     else if (needed < usable.length) who = `${needed} of ${who}`;
-    return `Bring back ${who}, with ${needed === 1 ? "its" : "their"} data: ${quorum}.`;
+    const mayRun = usable.some((id) => states.get(id)!.state === "unreachable");
+    const otherwise = mayRun ? ", or mend the network" : "";
+    return `Bring back ${who}, with ${needed === 1 ? "its" : "their"} data${otherwise}: ${quorum}.`;
   }
   // No line shows that the others failed, but a member has campaigned for a while without a quorum.
   const period = { startMs: lastMs - failoverMs, endMs: lastMs };

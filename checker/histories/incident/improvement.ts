@@ -533,7 +533,7 @@ function describeLivelock({ asItWas, upgraded }: Columns): string[] {
       `Without it, the livelock ends only by chance: ${formatChance(tail.chance)} of such outages last ${tail.ms / 1000} s or more.`,
     );
   if (upgraded !== null && verdictOf(upgraded) === "violated")
-    sentences.push("Upgrading alone is not enough.");
+    sentences.push("Upgrading without it is not enough.");
   return sentences;
 }
 

@@ -237,7 +237,7 @@ test("a quick check is the start of a full one, which says when that much has pa
   const runner = createRunner(() => false);
   const quick = await checkAndListNotes(resolvePlan(json, { quick: true }), runner);
   const full = await checkAndListNotes(resolvePlan(json, {}), runner);
-  expect(full.notes.indexOf("[quick check: no violation] ")).toBe(quick.notes.length);
+  expect(full.notes.indexOf("[quick part: no violation] ")).toBe(quick.notes.length);
   const screen = formatCheckReport(buildCheckReport([quick.result]), () => undefined, false);
   expect(screen[0]).toBe("PASS  without-lead-fix: no violation found in a quick check.");
   expect(screen.join(" ").replaceAll(/ +/g, " ")).toContain(
