@@ -105,8 +105,7 @@ test("a finite counterexample that there is no time to repeat is unknown", async
   const [module, out] = [saveModule("late.mjs", yields), join(directory, "late")];
   await runQuorate("check", module, "--quick", "--out", out);
   const replayed = await runQuorate("replay", out, "--on", module, "--max-seconds", "1ms");
-  // A machine that is fast enough repeats the violation.
-  assert.ok([1, 3].includes(replayed.code), replayed.out);
+  assert.equal(replayed.code, 3, replayed.out);
 });
 
 test("a second bug leaves the first one's traces, and a replay adds no copies", async () => {
