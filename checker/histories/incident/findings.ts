@@ -2,7 +2,7 @@
 
 import { basename } from "node:path";
 
-import { maxBy, uniqBy } from "es-toolkit";
+import { compact, maxBy, uniqBy } from "es-toolkit";
 
 import type { LogFindings, LoggedOutage } from "../../../traces/format/incident.ts";
 import { formatCountWithNoun, formatDuration, formatList } from "../../../traces/util/format.ts";
@@ -27,7 +27,7 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
   const end = describeEnd(analysis);
   const { violations, doubt } = findInvariantViolationsInLogs(history);
   return {
-    unread: describeUnreadInput(history) ?? (doubt && `${doubt}.`),
+    unread: compact([describeUnreadInput(history), doubt && `${doubt}.`]).join(" ") || null,
     leader: end.state === "leads" ? nameOf(leader.member!) : null,
     end,
     files: history.sources.map(({ file }) => file),

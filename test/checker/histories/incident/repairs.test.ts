@@ -19,6 +19,7 @@ import { createTempDirectory } from "../../../support/temp-directory.ts";
 import { runQuorate } from "../../cli/in-process.ts";
 import { runIncident } from "../../cli/incident-logs.support.ts";
 import { explain, type LogFiles } from "./causes.support.ts";
+import { filterLines } from "./misleading.support.ts";
 import { readSamples } from "./samples.ts";
 
 const samples = readSamples<Record<string, LogFiles>>("repairs");
@@ -114,13 +115,7 @@ const cutStart = (files: LogFiles, name: string, pattern: RegExp): LogFiles => (
   ...files,
   [name]: files[name]!.replace(pattern, ""),
 });
-const grep = (files: LogFiles, pattern: RegExp): LogFiles =>
-  mapValues(files, (text) =>
-    text
-      .split("\n")
-      .filter((line) => pattern.test(line))
-      .join("\n"),
-  );
+const grep = (files: LogFiles, pattern: RegExp) => filterLines(files, (line) => pattern.test(line));
 const throughLastStart = /^[^]*newRaft.*\n/;
 
 test.for<[string, string, (files: LogFiles) => LogFiles]>([
@@ -146,6 +141,14 @@ test.for<[string, string, (files: LogFiles) => LogFiles]>([
   const report = await validate(Object.entries(files).map(([name, text]) => ({ name, text })));
   expect(report).toMatchObject({ verdict: "unknown", violations: [] });
   expect(report.notes!.join()).toContain("is undecided");
+});
+
+test("an undecided invariant is stated beside a file that was not read", async (context) => {
+  const directory = createTempDirectory(context);
+  writeFileSync(join(directory, "m3.log"), samples["3.4/two-wiped-and-third-back"]!["m3.log"]!);
+  writeFileSync(join(directory, "m1.log.xz"), Buffer.from("fd377a585a000004", "hex"));
+  const { out } = await runQuorate("incident", directory, "--no-out", "--max-seconds", "1ms");
+  expect(out.replaceAll(/\s+/g, " ")).toMatch(/m1\.log\.xz.* is undecided: /);
 });
 
 test("a log that begins after the election of a restored cluster makes no split", async () => {
