@@ -17,10 +17,10 @@ const integrationFiles = "test/**/*.integration.test.ts";
  * garbage collections. The test of failed allocations collects garbage many times.
  */
 const longFiles = [
-  "test/checker/check/plan.slow.test.ts",
-  "test/checker/check/verdicts/{false-verdicts,initial-states,metamorphic.slow}.test.ts",
+  "test/checker/plan/plan.slow.test.ts",
+  "test/checker/plan/verdicts/{false-verdicts,initial-states,metamorphic.slow}.test.ts",
   "test/checker/explore/memory.slow.test.ts",
-  "test/checker/histories/incident/{incidents,recorded-traces}.slow.test.ts",
+  "test/checker/apps/incident/diagnosis/{incidents,recorded-traces}.slow.test.ts",
   "test/checker/methods/proofs/{any-state-edits,async-safety,untimed}.slow.test.ts",
   "test/checker/methods/recovery.slow.test.ts",
   "test/checker/variants/{examples,random-search,safety}.slow.test.ts",

@@ -13,11 +13,11 @@ import { Socket } from "node:net";
 import type { Writable } from "node:stream";
 import { fileURLToPath } from "node:url";
 
-import { isFromUserCode } from "../user-code.ts";
+import { isFromUserCode } from "../user-code/stack-frames.ts";
 import { describeSystemError, escapeUntrustedText, toPlainLine } from "../../traces/util/format.ts";
-import type { SourceLocation } from "../../traces/logs/history/history.ts";
-import { tuneCompiler } from "../check/threads/tune-compiler.ts";
-import { graceMs, startWorker, watchForOverrun } from "../check/threads/worker-entry.ts";
+import type { SourceLocation } from "../../traces/format/incident.ts";
+import { tuneCompiler } from "../plan/threads/tune-compiler.ts";
+import { graceMs, startWorker, watchForOverrun } from "../plan/threads/worker-entry.ts";
 import { createStatusLine } from "./output/status-line.ts";
 import type { CommandMessage, PartialReport, SupervisorData } from "./output/supervisor.ts";
 import { escapeControlCharacters } from "./output/terminal.ts";

@@ -13,7 +13,7 @@ import { addPlayCommand } from "./commands/play.ts";
 import { addSweepCommand } from "./commands/sweep.ts";
 import { addValidateLogsCommand } from "./commands/validate.ts";
 import { escapeControlCharacters } from "./output/terminal.ts";
-import { UsageError } from "../usage-error.ts";
+import { UsageError } from "../../traces/util/usage-error.ts";
 
 export interface OutputStreams {
   readonly out: (line: string) => void;

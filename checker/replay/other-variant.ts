@@ -4,10 +4,10 @@ import { attempt } from "es-toolkit";
 
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/format/documents.ts";
-import { rejectImpossibleChanges } from "../check/options/ineffective-options.ts";
-import type { PlanItem } from "../check/plan-item.ts";
-import { planAlone } from "../check/plan.ts";
-import { askAboutTrace } from "../check/questions.ts";
+import { rejectImpossibleChanges } from "../plan/options/ineffective-options.ts";
+import type { PlanItem } from "../plan/plan-item.ts";
+import { planAlone } from "../plan/plan.ts";
+import { askAboutTrace } from "../plan/questions.ts";
 import { followTrace } from "../methods/repetition.ts";
 import { eventuallyStableLeader } from "../properties/progress-properties.ts";
 import { findProperty, type Property } from "../properties/properties.ts";

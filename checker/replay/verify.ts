@@ -22,7 +22,7 @@ import { createReplayModel } from "../methods/repetition.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { findProperty, type Property } from "../properties/properties.ts";
 import type { UserLivenessProperty } from "../properties/user-property.ts";
-import { UsageError } from "../usage-error.ts";
+import { UsageError } from "../../traces/util/usage-error.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
 import {
   deriveEventuallyClaim,

@@ -10,8 +10,8 @@ import { compileFunction } from "node:vm";
 
 import type * as Esbuild from "esbuild";
 
-import { UsageError } from "../usage-error.ts";
-import { userScriptName } from "../user-code.ts";
+import { UsageError } from "../../traces/util/usage-error.ts";
+import { userScriptName } from "../user-code/stack-frames.ts";
 import { addCoverage, recordCoverage } from "./coverage.ts";
 import * as helpers from "./helpers.ts";
 import { instrumentStatements, probeName, type ModuleStatement } from "./instrument.ts";
@@ -21,7 +21,7 @@ import {
   runWithoutClocksOrRandomness,
   type InspectableModule,
   type ModuleTopLevelVariables,
-} from "../purity.ts";
+} from "../user-code/purity.ts";
 
 /** Tests whether a name has the extension of a JavaScript or TypeScript file. */
 export const isModulePath = (name: string): boolean => /\.[cm]?[jt]s$/.test(name);

@@ -12,7 +12,7 @@ import type { NodeState, VariantModuleState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { stepNodeUnfrozen } from "../../model/raft/step.ts";
 import { copyNode, copyWith } from "../../model/raft/update.ts";
-import { freeze } from "../freeze.ts";
+import { freeze } from "../user-code/freeze.ts";
 import { update } from "./helpers.ts";
 import { findMutantModule, mutantVariants } from "./mutants.ts";
 import type {

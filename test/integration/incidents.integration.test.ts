@@ -7,9 +7,9 @@ import assert from "node:assert/strict";
 
 import { describe, test, type TestContext } from "vitest";
 
-import { validateLogsAgainstVariants } from "../../checker/histories/conformance/select-variant.ts";
-import { Budget } from "../../checker/explore/budget.ts";
-import { readLogHistoryOrThrow } from "../checker/histories/helpers.ts";
+import { validateLogsAgainstVariants } from "../../checker/apps/incident/conformance/select-variant.ts";
+import { Budget } from "../../checker/explore/limits.ts";
+import { readLogHistoryOrThrow } from "../checker/apps/incident/helpers.ts";
 import { UnreliableRecordingError } from "../tools/incidents/cluster.ts";
 import { recordIncident } from "../tools/incidents/record.ts";
 import { listMeasuredOutages, type IncidentRecording } from "../tools/incidents/recording.ts";

@@ -10,9 +10,9 @@ import { isEqual, range, uniqWith } from "es-toolkit";
 import { test } from "vitest";
 
 import { withoutStateSpaceReductions } from "../../checker/methods/exhaustive/reductions.ts";
-import { buildModel, resolveVariant } from "../../checker/check/options/setup.ts";
-import { Budget } from "../../checker/explore/budget.ts";
-import { trapSearch } from "../../checker/methods/recovery/method.ts";
+import { buildModel, resolveVariant } from "../../checker/plan/options/setup.ts";
+import { Budget } from "../../checker/explore/limits.ts";
+import { trapSearch } from "../../checker/methods/recovery/trap-search.ts";
 import { RandomSearch } from "../../checker/methods/sampling/random-search.ts";
 import { ScheduleRunner } from "../../checker/methods/sampling/runner.ts";
 import { linearizableReadsInvariant } from "../../checker/properties/invariants.ts";

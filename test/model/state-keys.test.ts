@@ -9,7 +9,7 @@ import {
   buildPeerProgress,
   type FixtureOverrides,
 } from "../support/builders.ts";
-import { buildModel } from "../../checker/check/options/setup.ts";
+import { buildModel } from "../../checker/plan/options/setup.ts";
 import {
   environmentKey,
   createInitialEnvironment,

@@ -6,9 +6,9 @@
 import assert from "node:assert/strict";
 
 import * as api from "../../checker/api.ts";
-import type { Plan } from "../../checker/check/plan-item.ts";
-import { exitCodes } from "../../checker/check/verdict.ts";
-import { summarizeCheck } from "../../checker/check/summary.ts";
+import type { Plan } from "../../checker/plan/plan-item.ts";
+import { exitCodes } from "../../checker/plan/verdict.ts";
+import { summarizeCheck } from "../../checker/plan/summary.ts";
 
 /** A time limit that no test reaches, in seconds. */
 const unreachedSeconds = 3600;

@@ -3,8 +3,8 @@
 import { sumBy } from "es-toolkit";
 
 import { testSeed } from "./seeded.ts";
-import type { PlanItem } from "../../checker/check/plan-item.ts";
-import { resolvePlan } from "../../checker/check/plan.ts";
+import type { PlanItem } from "../../checker/plan/plan-item.ts";
+import { resolvePlan } from "../../checker/plan/plan.ts";
 import type { Question } from "../../checker/methods/method.ts";
 import type { Property } from "../../checker/properties/properties.ts";
 import type { ModelOptions } from "../../traces/format/options.ts";

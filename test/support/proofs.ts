@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 
-import { BudgetSpentError } from "../../checker/explore/budget.ts";
+import { BudgetSpentError } from "../../checker/explore/limits.ts";
 import { ProofFailure } from "../../checker/methods/method.ts";
 import { assertAnyStateProofApplies } from "../../checker/methods/proofs/any-state/applicability.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";

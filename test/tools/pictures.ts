@@ -8,8 +8,8 @@ import { join } from "node:path";
 
 import type { Page } from "playwright-core";
 
-import { resolveVariant } from "../../checker/check/options/setup.ts";
-import { listStarts } from "../../checker/playground/starts.ts";
+import { resolveVariant } from "../../checker/plan/options/setup.ts";
+import { listStarts } from "../../checker/apps/playground/starts.ts";
 import { renderTracePage } from "../../traces/render/html/page.tsx";
 import { repositoryRoot } from "../support/repository.ts";
 import { closeBrowser, openHtmlInBrowser } from "../integration/viewer/browser.ts";

@@ -199,3 +199,11 @@ export const incidentReportSchema = createDocumentSchema(
   },
 );
 export type IncidentReport = InferReadonly<typeof incidentReportSchema>;
+
+/** A line of a log file. */
+export interface SourceLocation {
+  /** The path as given, or "-" for standard input. */
+  readonly file: string;
+  /** The one-based line number. */
+  readonly line: number;
+}

@@ -13,16 +13,16 @@ import {
   type ModelOptions,
   type SearchLimitOptions,
 } from "../../../traces/format/options.ts";
-import { check, buildUnstartedResult, type QuestionRunner } from "../../check/check.ts";
-import { acceptExpectedViolations, parseExpectedVerdicts } from "../../check/expectations.ts";
-import { getDefaultMaxSeconds, validateSearchLimits } from "../../check/limits.ts";
-import type { Plan } from "../../check/plan-item.ts";
-import { answerItem } from "../../check/base.ts";
-import { resolvePlan } from "../../check/plan.ts";
-import { buildCheckReport, type CheckResult } from "../../check/results.ts";
-import { loadProperties } from "../../check/options/user-files.ts";
-import { WorkerPool } from "../../check/threads/worker-pool.ts";
-import { UsageError } from "../../usage-error.ts";
+import { check, buildUnstartedResult, type QuestionRunner } from "../../plan/check.ts";
+import { acceptExpectedViolations, parseExpectedVerdicts } from "../../plan/expectations.ts";
+import { getDefaultMaxSeconds, validateSearchLimits } from "../../plan/default-limits.ts";
+import type { Plan } from "../../plan/plan-item.ts";
+import { answerItem } from "../../plan/base.ts";
+import { resolvePlan } from "../../plan/plan.ts";
+import { buildCheckReport, type CheckResult } from "../../plan/results.ts";
+import { loadProperties } from "../../plan/options/user-files.ts";
+import { WorkerPool } from "../../plan/threads/worker-pool.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
 import { assertDistinctVariantNames } from "../../variants/load.ts";
 import { hasUserModule } from "../../variants/mutants.ts";
 import {
@@ -40,8 +40,8 @@ import { formatJunitReport } from "../output/junit.ts";
 import { formatExportCommand, formatNextCommand } from "../output/next-command.ts";
 import { TraceFileSaver } from "../output/trace-files.ts";
 import { setPartialReport, startCommandClock, type PartialReport } from "../output/supervisor.ts";
-import type { Budget } from "../../explore/budget.ts";
-import { exitCodes } from "../../check/verdict.ts";
+import type { Budget } from "../../explore/limits.ts";
+import { exitCodes } from "../../plan/verdict.ts";
 
 interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
   readonly property: readonly string[];

@@ -6,8 +6,8 @@ import { dirname } from "node:path";
 import { Option, type Command } from "commander";
 
 import { ensureDirectory } from "../../../traces/format/write.ts";
-import { traceExporters, verifyAndExportTrace } from "../../histories/export-trace.ts";
-import { UsageError } from "../../usage-error.ts";
+import { traceExporters, verifyAndExportTrace } from "../../apps/export-trace.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
 import type { CommandContext } from "./options.ts";
 import { readTraceFile, variantHelp } from "./replay.ts";
 import { describeSystemError } from "../../../traces/util/format.ts";

@@ -13,22 +13,22 @@ import { pick } from "es-toolkit";
 
 import { toCliArguments } from "../../../traces/format/options.ts";
 import { replaceReportFiles, serializeQuorateDocument } from "../../../traces/format/write.ts";
-import type { LogSource } from "../../../traces/logs/ingest/read-files.ts";
+import type { LogSource } from "../../apps/files/sources.ts";
 import { quoteForShell } from "../../../traces/util/format.ts";
-import { answerQuestion } from "../../check/answer.ts";
-import { defaultMaxSeconds } from "../../check/limits.ts";
-import { formatCommandHint, isRunningFromSource } from "../../command-hint.ts";
-import type { Budget } from "../../explore/budget.ts";
-import type { QuestionRunner } from "../../check/check.ts";
-import type { IncidentAnalysis, IncidentOptions } from "../../histories/incident/incident.ts";
+import { answerQuestion } from "../../plan/answer.ts";
+import { defaultMaxSeconds } from "../../plan/default-limits.ts";
+import { formatCommandHint, isRunningFromSource } from "../../../traces/util/command-hint.ts";
+import type { Budget } from "../../explore/limits.ts";
+import type { QuestionRunner } from "../../plan/check.ts";
+import type { IncidentAnalysis, IncidentOptions } from "../../apps/incident/diagnosis/incident.ts";
 import {
   buildIncidentReport,
   listIncidentTraces,
   isReportFileName,
   listScenarioFiles,
-} from "../../histories/incident/report.ts";
-import { WorkerPool } from "../../check/threads/worker-pool.ts";
-import { unwrapOrThrowUsageError } from "../../usage-error.ts";
+} from "../../apps/incident/diagnosis/report.ts";
+import { WorkerPool } from "../../plan/threads/worker-pool.ts";
+import { unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
 import {
   addLogOptions,
   addQuietOption,
@@ -131,10 +131,10 @@ export async function runIncidentCommand(
 ): Promise<number> {
   const startSearches = startCommandClock(options);
   // Other commands need no log parser, so these modules are loaded on demand.
-  const { parseMemberAlias } = await import("../../../traces/logs/ingest/members.ts");
-  const { readHistoryFromFiles } = await import("../../../traces/logs/ingest/read-files.ts");
+  const { parseMemberAlias } = await import("../../apps/incident/parse/members.ts");
+  const { readHistoryFromFiles } = await import("../../apps/incident/parse/read-files.ts");
   const { checkIncident, describeIncident, mayHaveTable } =
-    await import("../../histories/incident/incident.ts");
+    await import("../../apps/incident/diagnosis/incident.ts");
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const sources = paths.length > 0 ? paths : [readDefaultLog()];
   const history = unwrapOrThrowUsageError(
@@ -212,8 +212,8 @@ async function runOnTwoThreads(
 
 /** Writes the scenario, the traces and the HTML pages, and returns `directory`. */
 async function writeReportFiles(analysis: IncidentAnalysis, directory: string): Promise<string> {
-  const { renderIncidentFiles } = await import("../../../traces/render/html/page.tsx");
-  const { buildLogPageData } = await import("../../histories/incident/log-page.ts");
+  const { renderIncidentFiles } = await import("../../apps/incident/render/pages.tsx");
+  const { buildLogPageData } = await import("../../apps/incident/diagnosis/log-page.ts");
   const { logs, analyzed, model } = analysis;
   const report = buildIncidentReport(analysis, directory);
   const page = buildLogPageData(logs, report, analyzed);

@@ -17,8 +17,8 @@ import { toScenarioFile } from "../../../traces/format/scenario-file.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { formatUnknownNameError } from "../../../traces/util/suggest.ts";
 import { wrapText } from "../../../traces/util/format.ts";
-import { UsageError } from "../../usage-error.ts";
-import { traceExporters } from "../../histories/export-trace.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
+import { traceExporters } from "../../apps/export-trace.ts";
 import type { CommandContext } from "./options.ts";
 
 export function addListCommand(program: Command, { out }: CommandContext): void {

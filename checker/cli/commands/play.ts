@@ -5,9 +5,9 @@ import { join } from "node:path";
 import type { Command } from "commander";
 
 import { sanitizeFileName } from "../../../traces/format/write.ts";
-import { resolveVariant } from "../../check/options/setup.ts";
-import { listStarts } from "../../playground/starts.ts";
-import { UsageError } from "../../usage-error.ts";
+import { resolveVariant } from "../../plan/options/setup.ts";
+import { listStarts } from "../../apps/playground/starts.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
 import { findModuleScript, isLibraryVariant } from "../../variants/load.ts";
 import { saveExport } from "./export.ts";
 import { createIntegerParser, type CommandContext } from "./options.ts";

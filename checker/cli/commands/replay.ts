@@ -16,16 +16,16 @@ import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { describeTraceConfiguration } from "../../../traces/render/configuration.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { quoteForShell } from "../../../traces/util/format.ts";
-import { buildUnstartedResult, check } from "../../check/check.ts";
-import { defaultMaxSeconds } from "../../check/limits.ts";
-import { resolveVariant, withPreVote } from "../../check/options/setup.ts";
+import { buildUnstartedResult, check } from "../../plan/check.ts";
+import { defaultMaxSeconds } from "../../plan/default-limits.ts";
+import { resolveVariant, withPreVote } from "../../plan/options/setup.ts";
 import {
   findBuiltInVariant,
   loadUserProperties,
   readTextFile,
-} from "../../check/options/user-files.ts";
-import { buildCheckReport } from "../../check/results.ts";
-import { exitCodes } from "../../check/verdict.ts";
+} from "../../plan/options/user-files.ts";
+import { buildCheckReport } from "../../plan/results.ts";
+import { exitCodes } from "../../plan/verdict.ts";
 import { findProperty, type Property } from "../../properties/properties.ts";
 import { compareSteps, planForVariant } from "../../replay/other-variant.ts";
 import { findMisusedName } from "../../replay/trace-names.ts";
@@ -34,7 +34,7 @@ import {
   findKindMismatch,
   verifyTrace,
 } from "../../replay/verify.ts";
-import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
+import { UsageError, unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
 import { hasUserModule } from "../../variants/mutants.ts";
 import { formatFields } from "../output/bounds.ts";
 import { formatReplayAnswer, formatReplayTable } from "../output/replay-report.ts";

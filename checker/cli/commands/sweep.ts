@@ -12,12 +12,12 @@ import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import type { SweepReport, SweepCell } from "../../../traces/format/sweep.ts";
 import { formatChance, formatEstimate } from "../../../traces/render/estimate.ts";
 import { formatCountWithNoun, wrapText } from "../../../traces/util/format.ts";
-import { resolveVariant } from "../../check/options/setup.ts";
+import { resolveVariant } from "../../plan/options/setup.ts";
 import { createThreadPoolExecutor, type JobOutcome } from "../sweep/executor.ts";
 import { readSweepPlan } from "../sweep/plan.ts";
 import { createRedisQueueExecutor, runRedisQueueWorker } from "../sweep/queue.ts";
 import { getQuorateSourceHash, openResultCache } from "../sweep/store.ts";
-import { UsageError } from "../../usage-error.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
 import {
   addQuietOption,
   createFormatOption,
@@ -28,8 +28,8 @@ import {
 import { nameBriefly } from "../output/bounds.ts";
 import { createInterruptSignal, createProgressReporter } from "../output/supervisor.ts";
 import { formatCsvTable, formatSplitTable, type TextTable } from "../output/table.ts";
-import { exitCodes, judge } from "../../check/verdict.ts";
-import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
+import { exitCodes, judge } from "../../plan/verdict.ts";
+import { summarizeCheck, type ScopedResult } from "../../plan/summary.ts";
 import { describeRow } from "../output/check-report.ts";
 import { describeResult, listQualifications } from "../output/result-text.ts";
 

@@ -14,11 +14,8 @@ import {
   isSkippedFile,
   readClientHistory,
   type ClassifiedFile,
-} from "../../../traces/jepsen/client-files.ts";
-import type {
-  ClientHistory,
-  HistoryReadingOptions,
-} from "../../../traces/jepsen/client-history.ts";
+} from "../../apps/jepsen/client-files.ts";
+import type { ClientHistory, HistoryReadingOptions } from "../../apps/jepsen/client-history.ts";
 import {
   abbreviate,
   describeViolation,
@@ -28,13 +25,13 @@ import {
   involvedColumns,
   listHistoryNotes,
   maxShownViolations,
-} from "../../../traces/render/linearizability.ts";
+} from "../../apps/jepsen/render/linearizability.ts";
 import { formatCountWithNoun, formatList, wrapText } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import type { Result } from "../../../traces/util/result.ts";
-import { defaultMaxSeconds } from "../../check/limits.ts";
-import { checkLinearizability } from "../../histories/linearizability/linearizability.ts";
-import { UsageError } from "../../usage-error.ts";
+import { defaultMaxSeconds } from "../../plan/default-limits.ts";
+import { checkLinearizability } from "../../apps/jepsen/linearizability.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
 import { formatTerminalTable } from "../output/table.ts";
 import { formatReportNote } from "../output/validation-report.ts";
 import { setPartialReport, startCommandClock } from "../output/supervisor.ts";
@@ -129,7 +126,7 @@ async function saveTimeline(
   result: LinearizabilityResult,
   directory: string,
 ): Promise<Result<string>> {
-  const { renderClientHistoryPage } = await import("../../../traces/render/html/page.tsx");
+  const { renderClientHistoryPage } = await import("../../apps/jepsen/render/page.tsx");
   const name = `${sanitizeFileName(basename(history.file))}.${hashForFileName(history)}.html`;
   return writeFileAtomic(directory, name, await renderClientHistoryPage(history, result));
 }

@@ -4,8 +4,8 @@ import { Option, type Command } from "commander";
 
 import { dataTypeNames } from "../../../traces/format/linearizability.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
-import { defaultMaxSeconds } from "../../check/limits.ts";
-import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
+import { defaultMaxSeconds } from "../../plan/default-limits.ts";
+import { UsageError, unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
 import {
   addLogOptions,
   createFormatOption,
@@ -78,14 +78,14 @@ export async function runValidateLogsCommand(
   givenFlags: readonly string[] = [],
 ): Promise<number> {
   const startSearches = startCommandClock(options);
-  const { classifyFiles } = await import("../../../traces/jepsen/client-files.ts");
-  const { parseMemberAlias } = await import("../../../traces/logs/ingest/members.ts");
-  const { notText } = await import("../../../traces/logs/ingest/lines.ts");
-  const { noEtcdLine } = await import("../../../traces/logs/ingest/read-logs.ts");
-  const { readHistoryFromFiles } = await import("../../../traces/logs/ingest/read-files.ts");
+  const { classifyFiles } = await import("../../apps/jepsen/client-files.ts");
+  const { parseMemberAlias } = await import("../../apps/incident/parse/members.ts");
+  const { notText } = await import("../../apps/files/lines.ts");
+  const { noEtcdLine } = await import("../../apps/incident/parse/read-logs.ts");
+  const { readHistoryFromFiles } = await import("../../apps/incident/parse/read-files.ts");
   const { hasLinesToValidate, validateLogsAgainstVariants } =
-    await import("../../histories/conformance/select-variant.ts");
-  const { listRepairNotes } = await import("../../histories/incident/repairs.ts");
+    await import("../../apps/incident/conformance/select-variant.ts");
+  const { listRepairNotes } = await import("../../apps/incident/diagnosis/repairs.ts");
   const { listSkipNotes, validateClientHistories } = await import("./validate-histories.ts");
   const files = unwrapOrThrowUsageError(await classifyFiles(paths));
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));

@@ -8,9 +8,9 @@ import type {
   SearchStatistics,
 } from "../../../traces/format/documents.ts";
 import { formatWithThousandsSeparators, wrapText } from "../../../traces/util/format.ts";
-import { formatLocations } from "../../check/module-coverage.ts";
-import { methodTitles } from "../../check/order.ts";
-import { isSameQuestion } from "../../check/summary.ts";
+import { formatLocations } from "../../plan/module-coverage.ts";
+import { methodTitles } from "../../plan/order.ts";
+import { isSameQuestion } from "../../plan/summary.ts";
 import { isSampledScope } from "../../methods/method.ts";
 
 /** The texts that describe one variant or cell of a table, keyed by their titles in the report. */

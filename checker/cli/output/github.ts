@@ -4,8 +4,8 @@ import { stripVTControlCharacters } from "node:util";
 
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { formatScopeBounds } from "./bounds.ts";
-import { listUnexpectedResults, isInconclusiveVerdict } from "../../check/verdict.ts";
-import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
+import { listUnexpectedResults, isInconclusiveVerdict } from "../../plan/verdict.ts";
+import { summarizeCheck, type ScopedResult } from "../../plan/summary.ts";
 import { formatCheckReport } from "./check-report.ts";
 import { describeResult } from "./result-text.ts";
 

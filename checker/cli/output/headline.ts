@@ -10,11 +10,11 @@ import {
   type CheckSummary,
   type ScopedResult,
   type VariantSummary,
-} from "../../check/summary.ts";
+} from "../../plan/summary.ts";
 import { eventuallyStableLeader } from "../../properties/progress-properties.ts";
 import { summarizeRecoveryTime } from "./recovery-time.ts";
-import { followsFromLivelock } from "../../check/expectations.ts";
-import { isSafetyResult, isSharedWithBase, sortByImportance } from "../../check/verdict.ts";
+import { followsFromLivelock } from "../../plan/expectations.ts";
+import { isSafetyResult, isSharedWithBase, sortByImportance } from "../../plan/verdict.ts";
 
 /** Returns the sentences that follow PASS, FAIL or UNKNOWN. */
 export function explainVerdict(summary: CheckSummary): string {

@@ -10,7 +10,11 @@ import type {
   LoggedOutage,
   LogStatement,
 } from "../../../traces/format/incident.ts";
-import { formatCitations, shortenNames, shortenPaths } from "../../../traces/render/citations.ts";
+import {
+  formatCitations,
+  shortenNames,
+  shortenPaths,
+} from "../../apps/incident/render/citations.ts";
 import { formatCountWithNoun, wrapText, toUnicodeEscape } from "../../../traces/util/format.ts";
 import { terminalColors } from "./terminal.ts";
 

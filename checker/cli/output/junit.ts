@@ -3,8 +3,8 @@
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { formatScopeBounds } from "./bounds.ts";
 import { describeResult } from "./result-text.ts";
-import { summarizeCheck, type ScopedResult } from "../../check/summary.ts";
-import { listUnexpectedResults } from "../../check/verdict.ts";
+import { summarizeCheck, type ScopedResult } from "../../plan/summary.ts";
+import { listUnexpectedResults } from "../../plan/verdict.ts";
 
 export function formatJunitReport(report: CheckReport): string {
   const { results } = summarizeCheck(report);

@@ -15,16 +15,16 @@ import {
   quoteForShell,
   wrapText,
 } from "../../../traces/util/format.ts";
-import { defaultMaxSeconds } from "../../check/limits.ts";
-import type { Plan } from "../../check/plan-item.ts";
+import { defaultMaxSeconds } from "../../plan/default-limits.ts";
+import type { Plan } from "../../plan/plan-item.ts";
 import { isModulePath } from "../../variants/compile.ts";
 import { findCheckoutDirectory, listModuleStatements } from "../../variants/load.ts";
-import { formatCommandHint } from "../../command-hint.ts";
-import { isSameQuestion, summarizeCheck, type ScopedResult } from "../../check/summary.ts";
+import { formatCommandHint } from "../../../traces/util/command-hint.ts";
+import { isSameQuestion, summarizeCheck, type ScopedResult } from "../../plan/summary.ts";
 import { findGoTestObstacle, formatGoTestFileName } from "../../variants/etcd-library/go-test.ts";
-import { rejectModelWithoutProbabilities } from "../../check/options/ineffective-options.ts";
-import { sampleOptions } from "../../check/options/request.ts";
-import { isSafetyResult } from "../../check/verdict.ts";
+import { rejectModelWithoutProbabilities } from "../../plan/options/ineffective-options.ts";
+import { sampleOptions } from "../../plan/options/request.ts";
+import { isSafetyResult } from "../../plan/verdict.ts";
 import { findProgressProperty, findInvariant } from "../../properties/properties.ts";
 
 /** The arguments of `quorate check`, and the questions for each of its variants. */

@@ -6,9 +6,9 @@
 import { parentPort, workerData } from "node:worker_threads";
 
 import type { SearchLimitOptions } from "../../../traces/format/options.ts";
-import type { SourceLocation } from "../../../traces/logs/history/history.ts";
-import { startBudget } from "../../check/limits.ts";
-import type { Budget } from "../../explore/budget.ts";
+import type { SourceLocation } from "../../../traces/format/incident.ts";
+import { startBudget } from "../../plan/default-limits.ts";
+import type { Budget } from "../../explore/limits.ts";
 import { silentProgressReporter, type ProgressReporter } from "../../explore/progress-reporter.ts";
 
 export interface SupervisorData {

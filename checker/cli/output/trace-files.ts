@@ -15,11 +15,11 @@ import {
   replaceReportFiles,
   serializeQuorateDocument,
 } from "../../../traces/format/write.ts";
-import type { CheckResult } from "../../check/results.ts";
+import type { CheckResult } from "../../plan/results.ts";
 import type { Property } from "../../properties/properties.ts";
 import { isSampledScope } from "../../methods/method.ts";
 import { isRepeatable } from "../../methods/repetition.ts";
-import { UsageError } from "../../usage-error.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
 import { findCheckoutDirectory } from "../../variants/load.ts";
 import { toCanonicalJson } from "../sweep/store.ts";
 

@@ -1,13 +1,13 @@
 /** Defines how the jobs of a sweep are run, and runs them on this machine. See also queue.ts. */
 
 import type { CheckReport } from "../../../traces/format/documents.ts";
-import { buildCheckReport } from "../../check/results.ts";
-import { UsageError } from "../../usage-error.ts";
-import { check } from "../../check/check.ts";
-import { getDefaultMaxSeconds, startBudget } from "../../check/limits.ts";
-import { restoreQuestion, type CheckJob } from "../../check/threads/job.ts";
+import { buildCheckReport } from "../../plan/results.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
+import { check } from "../../plan/check.ts";
+import { getDefaultMaxSeconds, startBudget } from "../../plan/default-limits.ts";
+import { restoreQuestion, type CheckJob } from "../../plan/threads/job.ts";
 import type { SweepJob } from "./plan.ts";
-import { WorkerPool } from "../../check/threads/worker-pool.ts";
+import { WorkerPool } from "../../plan/threads/worker-pool.ts";
 
 /** The report of a job, or the reason why it failed. */
 export interface JobOutcome {

@@ -18,12 +18,12 @@ import type {
   SweepPlan,
 } from "../../../traces/format/sweep.ts";
 import { quoteForShell } from "../../../traces/util/format.ts";
-import { resolvePlan } from "../../check/plan.ts";
-import { resolveProperties, readTextFile, isJsonFile } from "../../check/options/user-files.ts";
-import { UsageError, unwrapOrThrowUsageError } from "../../usage-error.ts";
+import { resolvePlan } from "../../plan/plan.ts";
+import { resolveProperties, readTextFile, isJsonFile } from "../../plan/options/user-files.ts";
+import { UsageError, unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
 import { isModulePath } from "../../variants/compile.ts";
 import { findCheckoutDirectory } from "../../variants/load.ts";
-import { serializeQuestion, type CheckJob } from "../../check/threads/job.ts";
+import { serializeQuestion, type CheckJob } from "../../plan/threads/job.ts";
 import { toCanonicalJson, computeContentHash } from "./store.ts";
 
 /** A job that belongs to a sweep plan. */

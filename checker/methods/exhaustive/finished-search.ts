@@ -8,7 +8,7 @@ import type { ModelClusterState } from "../../../traces/format/record.ts";
 import type { ClusterSearchResult } from "./search-gaps.ts";
 import { withZeroCounts } from "../../explore/counters.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
-import type { Budget } from "../../explore/budget.ts";
+import type { Budget } from "../../explore/limits.ts";
 import { canonicalizeState } from "../../explore/successors.ts";
 import type { MethodSearch } from "../method.ts";
 

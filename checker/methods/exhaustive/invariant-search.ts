@@ -15,7 +15,7 @@ import type { Trace } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
 import { listSearchGaps, withinCampaignBound } from "./search-gaps.ts";
 import { exploreStateSpace, type InvariantViolation } from "../../explore/explore.ts";
-import type { Budget } from "../../explore/budget.ts";
+import type { Budget } from "../../explore/limits.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { isUserProperty, withFullStateObservation } from "../../properties/user-property.ts";
 import {

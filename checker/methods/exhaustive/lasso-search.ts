@@ -9,7 +9,7 @@ import { createCluster } from "../../../model/reductions/compose.ts";
 import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
 import { listTimeoutAssignments, withFixedTimeouts } from "./fixed-timeouts.ts";
 import { analyzeProgressProperties } from "./progress-analysis.ts";
-import type { Budget } from "../../explore/budget.ts";
+import type { Budget } from "../../explore/limits.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
 import { completeEvidence } from "../../properties/evidence.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";

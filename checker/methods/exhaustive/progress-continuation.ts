@@ -7,7 +7,7 @@
 
 import { withFixedTimeouts } from "./fixed-timeouts.ts";
 import { findStateOnFairCycle, flagStatesWithLeader } from "./progress-analysis.ts";
-import type { Budget } from "../../explore/budget.ts";
+import type { Budget } from "../../explore/limits.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
 import {
   exploreStateGraph,

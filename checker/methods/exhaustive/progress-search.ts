@@ -18,7 +18,7 @@ import {
   BudgetSpentError,
   type Budget,
   type BreadthFirstStopReason,
-} from "../../explore/budget.ts";
+} from "../../explore/limits.ts";
 import type { StepSelection } from "../../explore/system.ts";
 import {
   countsCollisions,

@@ -19,7 +19,7 @@ import {
 import { checkAlwaysEventually } from "./liveness.ts";
 import { findStateOnFairCycle, flagStatesWhere } from "./progress-analysis.ts";
 import { listSearchGaps } from "./search-gaps.ts";
-import type { Budget } from "../../explore/budget.ts";
+import type { Budget } from "../../explore/limits.ts";
 import { eventuallyCommitted } from "../../properties/progress-properties.ts";
 import {
   exploreStateGraph,

@@ -8,7 +8,7 @@ import { createCluster } from "../../../model/reductions/compose.ts";
 import { replayTraceSteps } from "../../../traces/format/replay.ts";
 import { createUnreducedStateMachine } from "./concretize.ts";
 import { analyzeGoal } from "./progress-analysis.ts";
-import type { Budget } from "../../explore/budget.ts";
+import type { Budget } from "../../explore/limits.ts";
 import { repeatCycle, sampledCycleNote } from "../../properties/growing-cycle.ts";
 import {
   userLivenessViolationText,

@@ -10,7 +10,7 @@ import { noNode, type NodeId } from "../../../model/raft/ids.ts";
 import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { nameMembers, numberMembers } from "../../../traces/format/member-names.ts";
-import type { Budget } from "../../explore/budget.ts";
+import type { Budget } from "../../explore/limits.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
 import { VariantModuleContractError } from "../../variants/step-call.ts";
 import { ScheduleRunner, type Execution, type ScheduleAction } from "./runner.ts";

@@ -20,7 +20,7 @@ import { fileURLToPath } from "node:url";
 
 import { difference, memoize, omit } from "es-toolkit";
 
-import { UsageError } from "../../usage-error.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
 import { hashSourceTexts } from "../compile.ts";
 import { listIgnoredLines, type ModuleStatement } from "../instrument.ts";
 

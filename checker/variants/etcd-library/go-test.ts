@@ -26,7 +26,7 @@ import { readScenario, type ModelClusterState } from "../../../traces/format/rec
 import { hashForFileName } from "../../../traces/format/write.ts";
 import { findInvariant } from "../../properties/properties.ts";
 import { recoveryGoals } from "../../properties/recovery.ts";
-import { UsageError } from "../../usage-error.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
 import { findLibrary, loadVariantSteps } from "../load.ts";
 import { callStepForAllTimeouts } from "../timeouts.ts";
 import { decodeForbiddenState, type ForbiddenStateCause } from "./forbidden-state.ts";

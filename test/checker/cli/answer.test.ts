@@ -7,8 +7,8 @@ import { test } from "vitest";
 import {
   attachExpectedVerdicts,
   parseExpectedVerdicts,
-} from "../../../checker/check/expectations.ts";
-import { judge } from "../../../checker/check/verdict.ts";
+} from "../../../checker/plan/expectations.ts";
+import { judge } from "../../../checker/plan/verdict.ts";
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { check } from "../../support/api.ts";
 import { formatSplitTable } from "../../../checker/cli/output/table.ts";

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
-import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
+import { unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { check } from "../../support/api.ts";

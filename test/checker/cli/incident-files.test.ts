@@ -14,7 +14,7 @@ import type { RecordedLogFile } from "../../tools/incidents/recording.ts";
 import { runQuorate } from "./in-process.ts";
 import { spawnQuorate } from "./sweep/processes.ts";
 
-const twoKilled = join(repositoryRoot, "test/traces/logs/samples/two-killed");
+const twoKilled = join(repositoryRoot, "test/checker/apps/incident/parse/samples/two-killed");
 const withoutSearch = ["--quiet", "--max-seconds", "0.001"];
 const preload = createRequire(import.meta.url).resolve("./await-signal.cjs");
 const awaitsSignal = { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` };
@@ -22,7 +22,10 @@ const awaitsSignal = { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` };
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
   test(`${signal} stops the search for a trace, and the report is still written`, async (context) => {
     const [logs, directory] = [createTempDirectory(context), createTempDirectory(context)];
-    const path = join(repositoryRoot, "test/checker/histories/incident/samples/current.json.br");
+    const path = join(
+      repositoryRoot,
+      "test/checker/apps/incident/diagnosis/samples/current.json.br",
+    );
     const samples = JSON.parse(String(brotliDecompressSync(readFileSync(path)))) as Record<
       string,
       RecordedLogFile[]

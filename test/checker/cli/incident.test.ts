@@ -7,12 +7,12 @@ import { join } from "node:path";
 import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
-import { unwrapOrThrowUsageError } from "../../../checker/usage-error.ts";
+import { unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { repositoryRoot } from "../../support/repository.ts";
-import { readLogHistoryOrThrow } from "../histories/helpers.ts";
-import { assertTraceMatchesLogs } from "../histories/reproduction/matching.ts";
+import { readLogHistoryOrThrow } from "../apps/incident/helpers.ts";
+import { assertTraceMatchesLogs } from "../apps/incident/reproduction/matching.ts";
 import { examples, exampleFiles } from "./incident.support.ts";
 
 const readExample = (file: string): Trace =>

@@ -7,7 +7,7 @@ import { join } from "node:path";
 
 import { afterAll, test } from "vitest";
 
-import { resolveVariant } from "../../../checker/check/options/setup.ts";
+import { resolveVariant } from "../../../checker/plan/options/setup.ts";
 import { readTraceFile } from "../../../checker/cli/commands/replay.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { check } from "../../support/api.ts";

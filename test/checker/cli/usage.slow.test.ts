@@ -9,7 +9,7 @@ import { omit } from "es-toolkit";
 import { test } from "vitest";
 
 import type { ScenarioFile, UserProperty } from "../../../checker/api.ts";
-import { buildModel } from "../../../checker/check/options/setup.ts";
+import { buildModel } from "../../../checker/plan/options/setup.ts";
 import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { createInitialState } from "../../../model/cluster/initial-state.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";

@@ -6,8 +6,8 @@ import { join } from "node:path";
 
 import { test, vi, type TestContext } from "vitest";
 
-import { resolveVariant } from "../../../checker/check/options/setup.ts";
-import { loadProperties } from "../../../checker/check/options/user-files.ts";
+import { resolveVariant } from "../../../checker/plan/options/setup.ts";
+import { loadProperties } from "../../../checker/plan/options/user-files.ts";
 import { optionGroups, toFlagName } from "../../../traces/format/options.ts";
 import { check } from "../../support/api.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";

@@ -14,7 +14,7 @@ import { repositoryRoot } from "../../support/repository.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 
-const samples = join(repositoryRoot, "test/checker/histories/linearizability/clients");
+const samples = join(repositoryRoot, "test/checker/apps/jepsen/clients");
 const [good, stale] = [join(samples, "linearizable.edn"), join(samples, "stale-read.edn")];
 
 test("exits with 0, 1, 2 or 3, and explains a violation", async () => {

@@ -6,7 +6,7 @@ import {
   type SearchResult,
 } from "../../../checker/explore/explore.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
-import { Budget, type BudgetOptions } from "../../../checker/explore/budget.ts";
+import { Budget, type BudgetOptions } from "../../../checker/explore/limits.ts";
 import type { StateObserver, TransitionSystem } from "../../../checker/explore/system.ts";
 import { generateRandomWalk } from "../../support/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";

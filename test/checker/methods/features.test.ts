@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { methodOrder } from "../../../checker/check/order.ts";
-import { resolvePlan } from "../../../checker/check/plan.ts";
-import { Budget, BudgetSpentError } from "../../../checker/explore/budget.ts";
+import { methodOrder } from "../../../checker/plan/order.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { Budget, BudgetSpentError } from "../../../checker/explore/limits.ts";
 import { ProofFailure, type Question } from "../../../checker/methods/method.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { isReductionApplicable } from "../../../model/reductions/applicability.ts";

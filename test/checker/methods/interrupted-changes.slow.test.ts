@@ -6,11 +6,11 @@ import { fileURLToPath } from "node:url";
 import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
-import { check } from "../../../checker/check/check.ts";
-import { buildModel } from "../../../checker/check/options/setup.ts";
-import { parseScenarioDocument } from "../../../checker/check/options/user-files.ts";
-import { resolvePlan } from "../../../checker/check/plan.ts";
-import { Budget } from "../../../checker/explore/budget.ts";
+import { check } from "../../../checker/plan/check.ts";
+import { buildModel } from "../../../checker/plan/options/setup.ts";
+import { parseScenarioDocument } from "../../../checker/plan/options/user-files.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
 import {
   hasUninformedVoter,
   listInterruptedChanges,

@@ -1,9 +1,9 @@
 import assert from "node:assert/strict";
 import { join } from "node:path";
 
-import { check } from "../../../checker/check/check.ts";
-import { resolvePlan } from "../../../checker/check/plan.ts";
-import { Budget } from "../../../checker/explore/budget.ts";
+import { check } from "../../../checker/plan/check.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
 import { eventuallyRecovers } from "../../../checker/properties/recovery.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { testSeed } from "../../support/seeded.ts";

@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { once } from "es-toolkit";
 import { test } from "vitest";
 
-import { buildModel } from "../../../checker/check/options/setup.ts";
-import { resolvePlan } from "../../../checker/check/plan.ts";
+import { buildModel } from "../../../checker/plan/options/setup.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { verifyTrace } from "../../../checker/replay/verify.ts";
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import { searchWayOut, withStopOfFaults } from "../../../checker/methods/recovery/trap.ts";

@@ -6,10 +6,10 @@ import { countBy } from "es-toolkit";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 
-import { check as runPlan } from "../../../checker/check/check.ts";
-import { resolveVariant } from "../../../checker/check/options/setup.ts";
-import { Budget } from "../../../checker/explore/budget.ts";
-import { verifyAndExportTrace } from "../../../checker/histories/export-trace.ts";
+import { check as runPlan } from "../../../checker/plan/check.ts";
+import { resolveVariant } from "../../../checker/plan/options/setup.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
+import { verifyAndExportTrace } from "../../../checker/apps/export-trace.ts";
 import { progressProperties } from "../../../checker/properties/progress-properties.ts";
 import { planForVariant } from "../../../checker/replay/other-variant.ts";
 import { verifyTrace } from "../../../checker/replay/verify.ts";

@@ -7,11 +7,11 @@ import { gunzipSync } from "node:zlib";
 
 import { test } from "vitest";
 
-import { buildModel } from "../../../checker/check/options/setup.ts";
+import { buildModel } from "../../../checker/plan/options/setup.ts";
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import { verifyTrace } from "../../../checker/replay/verify.ts";
 import { nameVariant } from "../../../checker/replay/trace-names.ts";
-import { verifyAndExportTrace } from "../../../checker/histories/export-trace.ts";
+import { verifyAndExportTrace } from "../../../checker/apps/export-trace.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { recordTrace, type ClusterStepWithOutputs } from "../../../traces/format/record.ts";

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { check as checkQuestions } from "../../../checker/check/check.ts";
-import { attachExpectedVerdicts } from "../../../checker/check/expectations.ts";
-import { resolvePlan } from "../../../checker/check/plan.ts";
-import { Budget } from "../../../checker/explore/budget.ts";
+import { check as checkQuestions } from "../../../checker/plan/check.ts";
+import { attachExpectedVerdicts } from "../../../checker/plan/expectations.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
 import { safetyProperties, type Property } from "../../../checker/properties/properties.ts";
 import { checkSmall, writeModule } from "./coverage.support.ts";
 import { computeCheckExitCode } from "../../support/api.ts";

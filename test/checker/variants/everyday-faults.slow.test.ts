@@ -6,13 +6,13 @@ import { fileURLToPath } from "node:url";
 import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
-import { check } from "../../../checker/check/check.ts";
-import { acceptExpectedViolations } from "../../../checker/check/expectations.ts";
-import { resolvePlan } from "../../../checker/check/plan.ts";
-import { buildCheckReport } from "../../../checker/check/results.ts";
+import { check } from "../../../checker/plan/check.ts";
+import { acceptExpectedViolations } from "../../../checker/plan/expectations.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { buildCheckReport } from "../../../checker/plan/results.ts";
 import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
-import { Budget } from "../../../checker/explore/budget.ts";
-import { isEverydayFault, type Plan } from "../../../checker/check/plan-item.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
+import { isEverydayFault, type Plan } from "../../../checker/plan/plan-item.ts";
 import { resolveExampleVariantPath } from "./support.ts";
 
 const findCase = (name: string): string =>

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { runCheckAndParseReport, resolveExampleVariantPath } from "./support.ts";
-import { isSafetyResult } from "../../../checker/check/verdict.ts";
+import { isSafetyResult } from "../../../checker/plan/verdict.ts";
 import { combineVerdicts } from "../../support/api.ts";
 
 const oneDown = resolveExampleVariantPath("one-down.json");

@@ -21,7 +21,7 @@ import {
   type VariantNode,
   type VariantStepResult,
 } from "../../../checker/api.ts";
-import { resolveVariant } from "../../../checker/check/options/setup.ts";
+import { resolveVariant } from "../../../checker/plan/options/setup.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { check } from "../../support/api.ts";
 import { buildModelSetup } from "../../support/model.ts";

@@ -6,7 +6,7 @@ import { basename } from "node:path";
 import { test } from "vitest";
 
 import { parseTrace, replay, type UserProperty } from "../../../checker/api.ts";
-import { resolveVariant } from "../../../checker/check/options/setup.ts";
+import { resolveVariant } from "../../../checker/plan/options/setup.ts";
 import { expandSweepPlan } from "../../../checker/cli/sweep/plan.ts";
 import { loadStepFunction } from "../../../checker/variants/load.ts";
 import { check } from "../../support/api.ts";

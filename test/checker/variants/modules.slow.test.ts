@@ -7,10 +7,10 @@ import { test } from "vitest";
 import { replay } from "../../../checker/api.ts";
 import { check } from "../../support/api.ts";
 import { runCheckAndParseReport } from "./support.ts";
-import { Budget } from "../../../checker/explore/budget.ts";
-import { WorkerPool } from "../../../checker/check/threads/worker-pool.ts";
-import { resolvePlan } from "../../../checker/check/plan.ts";
-import { resolveProperties } from "../../../checker/check/options/user-files.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
+import { WorkerPool } from "../../../checker/plan/threads/worker-pool.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
 import { unchanged, writeLoadDetectingModule, writeModule } from "./modules.support.ts";
 
 test("a worker thread rejects a job whose module has not already been loaded", async (context) => {

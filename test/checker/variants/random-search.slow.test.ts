@@ -8,13 +8,13 @@ import { minBy } from "es-toolkit";
 import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
-import { check } from "../../../checker/check/check.ts";
+import { check } from "../../../checker/plan/check.ts";
 import type { Question } from "../../../checker/methods/method.ts";
 import { safetyProperties, type Property } from "../../../checker/properties/properties.ts";
-import { randomSearch } from "../../../checker/methods/sampling/method.ts";
-import { resolvePlan } from "../../../checker/check/plan.ts";
-import { Budget } from "../../../checker/explore/budget.ts";
-import { resolveProperties } from "../../../checker/check/options/user-files.ts";
+import { randomSearch } from "../../../checker/methods/sampling/safety-sample.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
+import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { computeCheckExitCode } from "../../support/api.ts";

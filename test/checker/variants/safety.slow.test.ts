@@ -9,11 +9,11 @@ import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
 import type { Method } from "../../../checker/methods/method.ts";
-import { randomSearch } from "../../../checker/methods/sampling/method.ts";
-import { termByTermProof } from "../../../checker/methods/proofs/any-network/method.ts";
-import { resolvePlan } from "../../../checker/check/plan.ts";
-import { resolveProperties } from "../../../checker/check/options/user-files.ts";
-import { Budget } from "../../../checker/explore/budget.ts";
+import { randomSearch } from "../../../checker/methods/sampling/safety-sample.ts";
+import { termByTermProof } from "../../../checker/methods/proofs/any-network/term-by-term-proof.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { runQuorate } from "../cli/in-process.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { Budget } from "../../../checker/explore/budget.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
 import { RandomSearch } from "../../../checker/methods/sampling/random-search.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import {

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { resolveVariant } from "../../../checker/check/options/setup.ts";
+import { resolveVariant } from "../../../checker/plan/options/setup.ts";
 import { loadStepFunction } from "../../../checker/variants/load.ts";
 import type { InputWithChosenTimeouts } from "../../../checker/variants/step-call.ts";
 import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";

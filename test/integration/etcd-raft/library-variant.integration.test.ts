@@ -13,9 +13,9 @@ import { fileURLToPath } from "node:url";
 import { test, type TestContext } from "vitest";
 
 import { exportTrace, replay } from "../../../checker/api.ts";
-import { check } from "../../../checker/check/check.ts";
-import { resolveVariant } from "../../../checker/check/options/setup.ts";
-import { Budget } from "../../../checker/explore/budget.ts";
+import { check } from "../../../checker/plan/check.ts";
+import { resolveVariant } from "../../../checker/plan/options/setup.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
 import { generateExecutions } from "../../../checker/methods/sampling/random.ts";
 import { ScheduleRunner, type ScheduleAction } from "../../../checker/methods/sampling/runner.ts";
 import { recordCounterexamples } from "../../../checker/methods/sampling/trace.ts";

@@ -24,7 +24,7 @@ import {
 import { renderIncidentLogPage } from "../../traces/render/incident.ts";
 import { findCounterexample, repeatTraceSteps } from "../../traces/render/traces.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
-import { figure8Trace, incidentTrace } from "../../checker/playground/traces.ts";
+import { figure8Trace, incidentTrace } from "../../checker/apps/playground/traces.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 
 const stepDownTrace = findCounterexample("etcd-3.1.4", "StepDowns:1");

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { resolveModelOptions } from "../../../checker/check/options/setup.ts";
+import { resolveModelOptions } from "../../../checker/plan/options/setup.ts";
 import { withoutStateSpaceReductions } from "../../../checker/methods/exhaustive/reductions.ts";
 import { viewMembershipAt } from "../../../checker/properties/membership.ts";
 import type { ObservableMemberState } from "../../../model/cluster/member.ts";

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { verifyTrace } from "../../../checker/replay/verify.ts";
-import { Budget } from "../../../checker/explore/budget.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import {
   propagateFlagsToPredecessors,

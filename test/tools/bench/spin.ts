@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
-import { Budget } from "../../../checker/explore/budget.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
 import { exploreStateSpace } from "../../../checker/explore/explore.ts";
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
 import {

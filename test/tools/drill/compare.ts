@@ -4,9 +4,9 @@ import { join } from "node:path";
 
 import { mean, sumBy } from "es-toolkit";
 
-import { simulateRecovery } from "../../checker/methods/probability/simulate.support.ts";
+import { simulateRecovery } from "../../checker/methods/simulation/simulate.support.ts";
 import { buildModelSetup } from "../../support/model.ts";
-import { selectVariantForEtcdVersion } from "../../../traces/logs/history/versions.ts";
+import { selectVariantForEtcdVersion } from "../../../checker/apps/incident/history/versions.ts";
 import type { LogValidationReport } from "../../../traces/format/documents.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
 import { memberNames, type EtcdServerSettings } from "./cluster.ts";

@@ -10,9 +10,9 @@ import { test } from "vitest";
 
 import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
 import { escapeControlCharacters } from "../../../checker/cli/output/terminal.ts";
-import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.ts";
-import { collectLogFindings } from "../../../checker/histories/incident/findings.ts";
-import { UsageError } from "../../../checker/usage-error.ts";
+import { analyzeLogHistory } from "../../../checker/apps/incident/diagnosis/analysis.ts";
+import { collectLogFindings } from "../../../checker/apps/incident/diagnosis/findings.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
 import { findJsonDepthOrProtoKeyError } from "../../../traces/format/parse-json.ts";
 import { selectBySuite } from "../../support/suite.ts";
 import {
@@ -20,7 +20,7 @@ import {
   readHistoryFromTexts,
   sampleMemberId,
   formatZapLine,
-} from "../../traces/logs/fixtures.ts";
+} from "../../checker/apps/incident/parse/fixtures.ts";
 import { createFuzzRootDirectory, runFuzzCase } from "./run.ts";
 
 const seed = 4711;

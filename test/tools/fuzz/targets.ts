@@ -9,11 +9,11 @@ import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 
 import { runIncidentCommand } from "../../../checker/cli/commands/incident.ts";
-import { traceExporters, verifyAndExportTrace } from "../../../checker/histories/export-trace.ts";
+import { traceExporters, verifyAndExportTrace } from "../../../checker/apps/export-trace.ts";
 import { runReplayCommand, readTraceFile } from "../../../checker/cli/commands/replay.ts";
 import { runValidateLogsCommand } from "../../../checker/cli/commands/validate.ts";
 import { escapeControlCharacters } from "../../../checker/cli/output/terminal.ts";
-import { readScenarioFile, readVariantFile } from "../../../checker/check/options/user-files.ts";
+import { readScenarioFile, readVariantFile } from "../../../checker/plan/options/user-files.ts";
 import type { SeededRandom } from "../../support/random-walks.ts";
 import { readSweepPlan } from "../../../checker/cli/sweep/plan.ts";
 import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";

@@ -3,9 +3,9 @@
  * certain about an excerpt, but must not report anything false.
  */
 
-import { collectLogFindings } from "../../../checker/histories/incident/findings.ts";
-import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.ts";
-import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
+import { collectLogFindings } from "../../../checker/apps/incident/diagnosis/findings.ts";
+import { analyzeLogHistory } from "../../../checker/apps/incident/diagnosis/analysis.ts";
+import { readHistoryFromFiles } from "../../../checker/apps/incident/parse/read-files.ts";
 import type { LogFindings } from "../../../traces/format/incident.ts";
 import type { TransformedIncidentLogs } from "./collections.ts";
 import {

@@ -11,10 +11,10 @@ import { join } from "node:path";
 import { Command } from "commander";
 
 import { parseTrace, replay } from "../../../checker/api.ts";
-import { Budget } from "../../../checker/explore/budget.ts";
-import { validateLogsAgainstVariants } from "../../../checker/histories/conformance/select-variant.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
+import { validateLogsAgainstVariants } from "../../../checker/apps/incident/conformance/select-variant.ts";
 import type { IncidentReport } from "../../../traces/format/incident.ts";
-import { readLogHistoryOrThrow } from "../../checker/histories/helpers.ts";
+import { readLogHistoryOrThrow } from "../../checker/apps/incident/helpers.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { generateRearrangedLogs } from "./collections.ts";
 import { findFalseAnswerToExcerpt, generateLogExcerpts } from "./excerpts.ts";

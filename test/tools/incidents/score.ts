@@ -5,9 +5,9 @@
 
 import assert from "node:assert/strict";
 
-import { collectLogFindings } from "../../../checker/histories/incident/findings.ts";
-import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.ts";
-import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
+import { collectLogFindings } from "../../../checker/apps/incident/diagnosis/findings.ts";
+import { analyzeLogHistory } from "../../../checker/apps/incident/diagnosis/analysis.ts";
+import { readHistoryFromFiles } from "../../../checker/apps/incident/parse/read-files.ts";
 import type { LogFindings, LoggedDowntime, LoggedOutage } from "../../../traces/format/incident.ts";
 import {
   listMeasuredOutages,

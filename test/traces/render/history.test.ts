@@ -8,10 +8,10 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { analyzeLogHistory } from "../../../checker/histories/incident/analysis.ts";
-import type { LogHistory } from "../../../traces/logs/history/history.ts";
-import { readHistoryFromFiles } from "../../../traces/logs/ingest/read-files.ts";
-import { buildLogTimeline } from "../../../traces/render/from-logs.ts";
+import { analyzeLogHistory } from "../../../checker/apps/incident/diagnosis/analysis.ts";
+import type { LogHistory } from "../../../checker/apps/incident/history/history.ts";
+import { readHistoryFromFiles } from "../../../checker/apps/incident/parse/read-files.ts";
+import { buildLogTimeline } from "../../../checker/apps/incident/render/from-logs.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../../../traces/render/timeline.ts";
 import { parsePageData, serializePageData } from "../../../traces/render/html/page-data.ts";
 import { createTimeScale, formatStepTime } from "../../../traces/render/html/time-scale.ts";

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { resolveModelOptions } from "../../../checker/check/options/setup.ts";
+import { resolveModelOptions } from "../../../checker/plan/options/setup.ts";
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import { ensureVariantModuleLoaded } from "../../../checker/variants/load.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";

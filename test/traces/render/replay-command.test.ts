@@ -9,7 +9,7 @@ import { test } from "vitest";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
 import { TraceSummaryPanel } from "../../../traces/render/html/step-panel.tsx";
-import { figure8Trace } from "../../checker/playground/traces.ts";
+import { figure8Trace } from "../../checker/apps/playground/traces.ts";
 
 function readCommand(trace: Trace): string | undefined {
   const props = { trace, timeline: buildTraceTimeline(trace), jsonPath: "a.json" };

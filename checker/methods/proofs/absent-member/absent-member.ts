@@ -47,7 +47,7 @@ import { hasCycle } from "../../exhaustive/scc.ts";
 import { listSearchGaps, type ClusterSearchResult } from "../../exhaustive/search-gaps.ts";
 import { featureGroups, type Feature } from "../../../../model/cluster/features.ts";
 import { assertCovered, ProofFailure } from "../../method.ts";
-import { BudgetSpentError, type Budget } from "../../../explore/budget.ts";
+import { BudgetSpentError, type Budget } from "../../../explore/limits.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
 import { exploreStateSpace } from "../../../explore/explore.ts";

@@ -6,7 +6,7 @@
 
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import type { Trace } from "../../../../traces/format/documents.ts";
-import type { Budget, SearchStopReason } from "../../../explore/budget.ts";
+import type { Budget, SearchStopReason } from "../../../explore/limits.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
 import { Dice } from "../../dice.ts";

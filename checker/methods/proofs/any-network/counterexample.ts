@@ -12,7 +12,7 @@ import type { NodeState } from "../../../../model/raft/node.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 import type { Execution, ScheduleAction, ScheduleRunner } from "../../sampling/runner.ts";
-import type { Budget } from "../../../explore/budget.ts";
+import type { Budget } from "../../../explore/limits.ts";
 import { selectInvariantsAsBitmask, type MemberReachableStatesCache } from "./local-closure.ts";
 import { createLogTermRanker, type LogAndCommitIndex } from "./term-model.ts";
 import {

@@ -9,7 +9,7 @@
 import { groupBy } from "es-toolkit";
 
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
-import { BudgetSpentError, type Budget } from "../../../explore/budget.ts";
+import { BudgetSpentError, type Budget } from "../../../explore/limits.ts";
 import { hasLeaderWithQuorum, isLogCommittedOnAll } from "../../../properties/invariants.ts";
 import { ProofFailure } from "../../method.ts";
 import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";

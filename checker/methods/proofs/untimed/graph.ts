@@ -8,7 +8,7 @@
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
 import { findSccsCached, hasCycle, unionOfLabelsByComponent } from "../../exhaustive/scc.ts";
 import { StateGraphBuilder, type StateGraph } from "../../../explore/graph.ts";
-import type { Budget } from "../../../explore/budget.ts";
+import type { Budget } from "../../../explore/limits.ts";
 import { ProofFailure } from "../../method.ts";
 import type { UntimedEdge, UntimedMember, UntimedModel, UntimedState } from "./model.ts";
 import { createStateNumbering } from "./symmetry.ts";

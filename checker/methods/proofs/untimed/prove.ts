@@ -12,7 +12,7 @@ import type { NodeState } from "../../../../model/raft/node.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import { countEdgesWithLabel, findWorstCasePath } from "../../exhaustive/worst-case.ts";
 import { isLibraryVariant } from "../../../variants/load.ts";
-import type { Budget } from "../../../explore/budget.ts";
+import type { Budget } from "../../../explore/limits.ts";
 import { RowTable } from "../../../explore/row-table.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { VariantModuleContractError } from "../../../variants/step-call.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { WorkerPool } from "../../../../checker/check/threads/worker-pool.ts";
+import { WorkerPool } from "../../../../checker/plan/threads/worker-pool.ts";
 import { runSweepJob } from "../../../../checker/cli/sweep/executor.ts";
 import { openResultCache } from "../../../../checker/cli/sweep/store.ts";
 import { parseQuorateDocument } from "../../../../traces/format/read.ts";

@@ -4,7 +4,7 @@ import { expandSweepPlan } from "../../../../checker/cli/sweep/plan.ts";
 import type { SweepPlan } from "../../../../traces/format/sweep.ts";
 import { check } from "../../../support/api.ts";
 import { repositoryRoot } from "../../../support/repository.ts";
-import { buildCheckReport } from "../../../../checker/check/results.ts";
+import { buildCheckReport } from "../../../../checker/plan/results.ts";
 
 export const createPlan = (
   overrides: Partial<SweepPlan> & Pick<SweepPlan, "matrix">,

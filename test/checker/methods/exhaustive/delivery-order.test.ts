@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { buildModel } from "../../../../checker/check/options/setup.ts";
+import { buildModel } from "../../../../checker/plan/options/setup.ts";
 import { orderDeliveries } from "../../../../checker/methods/exhaustive/delivery-order.ts";
 import { withoutPartialOrder } from "../../../../checker/methods/exhaustive/reductions.ts";
 import { safetyProperties } from "../../../../checker/properties/properties.ts";

@@ -11,7 +11,7 @@ import {
   StepGraph,
   type LinkedState,
   type Outcome,
-} from "../../../../checker/methods/probability/steps.ts";
+} from "../../../../checker/methods/simulation/steps.ts";
 import {
   defaultSearchConfig,
   overrideSearchConfig,

@@ -2,9 +2,9 @@
 
 import { verifyAbsentMemberCannotDisrupt } from "../../../../checker/methods/proofs/absent-member/absent-member.ts";
 import type { ModelOptions } from "../../../../checker/api.ts";
-import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
+import { resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
 import { tryProof } from "../../../support/proofs.ts";
-import { Budget } from "../../../../checker/explore/budget.ts";
+import { Budget } from "../../../../checker/explore/limits.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 
 export const partition = (variant: string, options: ModelOptions = {}): ModelSetup =>

@@ -7,8 +7,8 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { buildModel } from "../../../../checker/check/options/setup.ts";
-import { Budget } from "../../../../checker/explore/budget.ts";
+import { buildModel } from "../../../../checker/plan/options/setup.ts";
+import { Budget } from "../../../../checker/explore/limits.ts";
 import { exploreStateGraph } from "../../../../checker/methods/exhaustive/finished-search.ts";
 import { analyzeProgressProperties } from "../../../../checker/methods/exhaustive/progress-analysis.ts";
 import { proveFromAnyState } from "../../../../checker/methods/proofs/any-state/prove.ts";

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { buildModel } from "../../../../checker/check/options/setup.ts";
-import { Budget } from "../../../../checker/explore/budget.ts";
+import { buildModel } from "../../../../checker/plan/options/setup.ts";
+import { Budget } from "../../../../checker/explore/limits.ts";
 import { progressSearch } from "../../../../checker/methods/exhaustive/progress-search.ts";
 import { deriveVerdict } from "../../../../checker/properties/evidence.ts";
 import { eventuallyStableLeader } from "../../../../checker/properties/progress-properties.ts";

@@ -1,7 +1,7 @@
 /** Shared by any-state.test.ts and any-state.slow.test.ts. */
 
-import { buildModel } from "../../../../checker/check/options/setup.ts";
-import { Budget } from "../../../../checker/explore/budget.ts";
+import { buildModel } from "../../../../checker/plan/options/setup.ts";
+import { Budget } from "../../../../checker/explore/limits.ts";
 import { proveFromAnyState } from "../../../../checker/methods/proofs/any-state/prove.ts";
 import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";

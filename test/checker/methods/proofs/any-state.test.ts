@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { buildModel } from "../../../../checker/check/options/setup.ts";
-import { resolvePlan } from "../../../../checker/check/plan.ts";
+import { buildModel } from "../../../../checker/plan/options/setup.ts";
+import { resolvePlan } from "../../../../checker/plan/plan.ts";
 import type { ScenarioFile } from "../../../../traces/format/documents.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { isAnyStateProofApplicable } from "../../../support/proofs.ts";

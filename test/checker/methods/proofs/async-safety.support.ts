@@ -1,7 +1,7 @@
 /** Shared by async-safety.test.ts and async-safety.slow.test.ts. */
 
-import { resolvePlan } from "../../../../checker/check/plan.ts";
-import { Budget } from "../../../../checker/explore/budget.ts";
+import { resolvePlan } from "../../../../checker/plan/plan.ts";
+import { Budget } from "../../../../checker/explore/limits.ts";
 import {
   checkAsyncSafety,
   type AsyncSafetyRequest,

@@ -8,9 +8,9 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { check as checkQuestions } from "../../../../checker/check/check.ts";
-import { resolvePlan } from "../../../../checker/check/plan.ts";
-import { Budget } from "../../../../checker/explore/budget.ts";
+import { check as checkQuestions } from "../../../../checker/plan/check.ts";
+import { resolvePlan } from "../../../../checker/plan/plan.ts";
+import { Budget } from "../../../../checker/explore/limits.ts";
 import { currentTermPlaceholder } from "../../../../checker/methods/proofs/any-network/term-model.ts";
 import {
   electionSafetyInvariant,

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
+import { resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
 import { untimedFeatures } from "../../../../checker/methods/proofs/untimed/model.ts";
 import { listUncoveredFeatures } from "../../../../model/cluster/features.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";

@@ -2,13 +2,13 @@
 
 import assert from "node:assert/strict";
 
-import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
-import { resolveProperties } from "../../../../checker/check/options/user-files.ts";
-import { Budget } from "../../../../checker/explore/budget.ts";
+import { resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
+import { resolveProperties } from "../../../../checker/plan/options/user-files.ts";
+import { Budget } from "../../../../checker/explore/limits.ts";
 import { invariantSearch } from "../../../../checker/methods/exhaustive/invariant-search.ts";
 import { progressSearch } from "../../../../checker/methods/exhaustive/progress-search.ts";
 import type { Finding, Method, Question } from "../../../../checker/methods/method.ts";
-import { untimedProof } from "../../../../checker/methods/proofs/untimed/method.ts";
+import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed-proof.ts";
 import { loadVariantModuleObject } from "../../../../checker/variants/load.ts";
 import type { VariantModule } from "../../../../checker/variants/types.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";

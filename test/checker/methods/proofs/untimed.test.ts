@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { resolveModelOptions } from "../../../../checker/check/options/setup.ts";
+import { resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
 import { createUnreducedStateMachine } from "../../../../checker/methods/exhaustive/concretize.ts";
 import { listExercisedInvariants } from "../../../../checker/methods/exhaustive/lasso-search.ts";
 import { withoutStateSpaceReductions } from "../../../../checker/methods/exhaustive/reductions.ts";
@@ -16,7 +16,7 @@ import {
   exploreUntimedModel,
   findFairRecurrence,
 } from "../../../../checker/methods/proofs/untimed/graph.ts";
-import { untimedProof } from "../../../../checker/methods/proofs/untimed/method.ts";
+import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed-proof.ts";
 import {
   UntimedModel,
   toModelMembers,

@@ -1,0 +1,115 @@
+/** Gives the advice that follows from the logs alone. No step in it can lose data. */
+
+import { quorumSize } from "../../../../model/raft/quorum.ts";
+import type { LastMemberState, OutageCause } from "../../../../traces/format/incident.ts";
+import { inferPreVote } from "../conformance/validate.ts";
+import type { LogAnalysis } from "./analysis.ts";
+import { findMinority } from "./contact.ts";
+import { hasLostLog } from "./repairs.ts";
+
+/** Returns the last line in which a member accepted a leader. A mere change of term is not one. */
+const findLastLeader = (id: string, { raftEvents }: LogAnalysis) =>
+  raftEvents("electedLeader").findLast(({ member }) => member.id === id);
+
+/** Returns the exit of a member's last process, if it never had a leader or found its log lost. */
+function findFailedStart(id: string, logs: LogAnalysis) {
+  const down = logs.downtimes.find(({ member, endMs }) => member === id && endMs === Infinity);
+  if (down?.exit !== "crashed" && down?.exit !== "removed") return undefined;
+  const { line, member } = down.exitLine!;
+  if (line.source === "raft" && line.parsed.kind === "commitOutOfRange") return down.exit;
+  const hadLeader = findLastLeader(id, logs)?.line.process === line.process;
+  return member.processes[line.process]!.begins && !hadLeader ? down.exit : undefined;
+}
+
+/** Advises saving the data if members end in different histories, unless the old one is over. */
+export function adviseOnDivergence(logs: LogAnalysis): string | null {
+  const old = logs.groups[0]?.members ?? [];
+  if (old.every((id) => findFailedStart(id, logs) === "removed")) return null;
+  const only = logs.history.absent.length === 0 && logs.groups.length === 2 ? "only " : "";
+  return `First save the data directories: the histories have diverged, and ${only}${logs.formatNames(old)} kept the old one.`;
+}
+
+/** Tests whether a member failed to start, or lost its log and has had no leader since. */
+function isBroken(id: string, logs: LogAnalysis): boolean {
+  const period = logs.periods.findLast(({ first }) => first.member.id === id);
+  const claimMs = findLastLeader(id, logs)?.timeMs ?? -Infinity;
+  const lacksLog = period !== undefined && hasLostLog(period) && claimMs < period.first.timeMs;
+  return lacksLog || findFailedStart(id, logs) !== undefined;
+}
+
+/** Says which members a quorum needs, if the logs end without one. `states` is keyed by ID. */
+export function adviseOnQuorum(
+  states: ReadonlyMap<string, LastMemberState>,
+  logs: LogAnalysis,
+): string | null {
+  const { nameOf, formatNames, leader, lastMs, failoverMs } = logs;
+  const voters = logs.listVoters(Infinity) ?? [...states.keys()];
+  const size = logs.listVoters(Infinity)?.length ?? logs.history.clusterSize;
+  if (leader.state === "leads" || size !== voters.length) return null;
+  // These members run, but under another cluster ID.
+  if (voters.some((id) => logs.history.otherClusterMembers?.includes(nameOf(id)))) return null;
+  const quorum = `a quorum is ${quorumSize(size)} of ${size}`;
+  const gone = voters.filter((id) =>
+    ["down", "unreachable"].some((state) => state === states.get(id)?.state),
+  );
+  const usable = gone.filter((id) => !isBroken(id, logs));
+  const needed = quorumSize(size) - (size - gone.length);
+  if (needed > usable.length)
+    return `Too few members have their data and can start: ${quorum}. Save the data directories before any repair.`;
+  if (needed > 0) {
+    let who = formatNames(usable);
+    if (needed === 1) who = usable.map(nameOf).sort().join(" or ");
+    else if (needed < usable.length) who = `${needed} of ${who}`;
+    const mayRun = usable.some((id) => states.get(id)!.state === "unreachable");
+    const otherwise = mayRun ? ", or mend the network" : "";
+    return `Bring back ${who}, with ${needed === 1 ? "its" : "their"} data${otherwise}: ${quorum}.`;
+  }
+  // No line shows that the others failed, but a member has campaigned for a while without a quorum.
+  const period = { startMs: lastMs - failoverMs, endMs: lastMs };
+  const waiting = logs.leaderless.filter(
+    ({ member, campaigns, endMs }) =>
+      endMs === Infinity && campaigns.length > 1 && !gone.includes(member),
+  );
+  const groups = waiting.map(({ member }) => findMinority(member, period, logs));
+  if (groups.length === 0 || groups.some(({ length }) => length === 0)) return null;
+  const running = voters.filter(
+    (id) =>
+      groups.flat().includes(id) ||
+      (!gone.includes(id) &&
+        (logs.summaries.get(id)?.events.at(-1)?.timeMs ?? -Infinity) > period.startMs),
+  );
+  const others = voters.filter((id) => !running.includes(id) && !isBroken(id, logs));
+  if (others.length === 0)
+    return running.length < quorumSize(size)
+      ? null
+      : `Reconnect the members that run: they do not hear each other, and ${quorum}.`;
+  if (others.every((id) => states.get(id)?.state === "down"))
+    return `Bring back ${formatNames(others)}, or reconnect the members that run: ${quorum}.`;
+  return `Bring back or reconnect ${formatNames(others)}, from which ${formatNames(running)} got no answer: ${quorum}.`;
+}
+
+const needsQuorum = "PreVote does not help here: no leader can be elected without a quorum.";
+const needsElection =
+  "PreVote does not prevent this: a leader that is gone or unheard must be replaced.";
+
+const effectsOfPreVote: Record<OutageCause["kind"], string> = {
+  fatalError: "PreVote does not help against a fatal error.",
+  quorumDown: needsQuorum,
+  quorumUnreachable: needsQuorum,
+  transfer: "PreVote does not help here: a leadership transfer skips the pre-vote.",
+  higherTerm:
+    "PreVote addresses this kind of cause, since a member that cannot win keeps its term. It needs etcd 3.4 or later, with --pre-vote on every member.",
+  leaderDown: needsElection,
+  leaderStalled: needsElection,
+  leaderLostQuorum: needsElection,
+  leaderSilent:
+    "PreVote does not prevent this if the leader failed. It helps only if a quorum still heard the leader.",
+  unknown:
+    "PreVote helps only if a member with a higher term deposed the leader, which these logs do not show.",
+};
+
+/** Says whether PreVote addresses a kind of cause in general. */
+export function adviseOnPreVote({ kind }: OutageCause, { history }: LogAnalysis): string {
+  const isOn = history.members.every((member) => inferPreVote([member]));
+  return `${effectsOfPreVote[kind]} This was not checked by the model.${isOn ? " The logs show that PreVote is on." : ""}`;
+}

@@ -1,0 +1,60 @@
+/** Quotes log lines as evidence, and describes a member's downtime. */
+
+import type { CitedLogLine } from "../../../../traces/format/incident.ts";
+import { formatLogTimeOfDay, sanitizeToSingleLine, type LogAnalysis } from "./analysis.ts";
+import type { HistoryEvent } from "../history/causal-order.ts";
+import { shortenMessage } from "../parse/server-warnings.ts";
+import { isFailedAttempt, type MemberDowntime, type ProcessExitKind } from "./lifecycle.ts";
+
+export const replaceIdsWithNames = (text: string, { nameOf }: LogAnalysis): string =>
+  text.replaceAll(/\b[0-9a-f]{8,16}\b/g, nameOf);
+
+export function citeLine({ member, line }: HistoryEvent, analysis: LogAnalysis): CitedLogLine {
+  // The text of a structured line lacks the fatal error, which is in a separate field.
+  const text =
+    line.source === "server" && line.event.kind === "panic" ? line.event.message : line.text;
+  return {
+    message: sanitizeToSingleLine(replaceIdsWithNames(shortenMessage(text), analysis)),
+    member: member.name,
+    ...line.location,
+  };
+}
+
+/** The predicate of a sentence about a member that exits in the given way. */
+export const exitPhrases: Readonly<Record<ProcessExitKind, string>> = {
+  stopped: "was stopped",
+  crashed: "exited with a fatal error",
+  reportedByHost: "exited",
+  rebooted: "went down with its host",
+  removed: "was removed from the cluster",
+  unlogged: "went down",
+};
+
+/** Formats a time as " at 10:00:00", or as "" if the logs have no timestamps. */
+export function formatAtTime(timeMs: number, analysis: LogAnalysis, preposition = "at"): string {
+  const time = formatLogTimeOfDay(analysis, timeMs);
+  return time === null ? "" : ` ${preposition} ${time}`;
+}
+
+/**
+ * Describes an exit and any restart. A fatal error, or the host's report of the exit, is quoted.
+ *
+ * @param showsExitTime - Whether to state the time of the exit, if the logs show it.
+ */
+export function describeDowntime(
+  { member, exit, startMs, earliestStartMs, endMs, exitLine, restartLine }: MemberDowntime,
+  showsExitTime: boolean,
+  analysis: LogAnalysis,
+): string {
+  let text = `${analysis.nameOf(member)} ${exitPhrases[exit]}`;
+  if (showsExitTime && earliestStartMs === startMs) text += formatAtTime(startMs, analysis);
+  else if (isFailedAttempt(exitLine))
+    text += showsExitTime ? formatAtTime(startMs, analysis, "by") : " by then";
+  if (exitLine !== null && (exit === "crashed" || exit === "reportedByHost"))
+    text += ` ("${citeLine(exitLine, analysis).message}")`;
+  if (restartLine !== null) text += `. It restarted${formatAtTime(endMs, analysis)}`;
+  return `${text}.`;
+}
+
+export const listDowntimeLines = ({ exitLine, restartLine }: MemberDowntime): HistoryEvent[] =>
+  [exitLine, restartLine].filter((line) => line !== null);

@@ -1,0 +1,263 @@
+/**
+ * Analyzes the logs of an incident in four parts: what happened, why, the trace that matches the
+ * logs, and whether PreVote would have helped. It neither prints nor writes files.
+ */
+
+import type { ScenarioFile } from "../../../../traces/format/documents.ts";
+import type { LogFindings, LogStatement } from "../../../../traces/format/incident.ts";
+import { listOutageEvents } from "./causes.ts";
+import {
+  collectLogFindings,
+  describePresentSubject,
+  describeSubject,
+  findDefaultOutage,
+  listReportedOutages,
+} from "./findings.ts";
+import { analyzeLogHistory, type LogAnalysis } from "./analysis.ts";
+import type { LogHistory } from "../history/history.ts";
+import type { LeaderOutage } from "./leadership.ts";
+import { filterElectionEventsByKind } from "../history/observations.ts";
+import { formatCountWithNoun } from "../../../../traces/util/format.ts";
+import type { Budget } from "../../../explore/limits.ts";
+import { UsageError } from "../../../../traces/util/usage-error.ts";
+import { checkImprovement, type ImprovementResult } from "./improvement.ts";
+import type { QuestionRunner } from "../../../plan/check.ts";
+import { createOutageScenario } from "./outage-scenario.ts";
+import { OutageTraceFinder, type OutageReproduction } from "./outage-trace.ts";
+import { quoteWarnings } from "./warnings.ts";
+import { inferPreVote } from "../conformance/validate.ts";
+import { resolveTimers, type TimerOptions } from "../history/timers.ts";
+import { adviseOnPreVote } from "./advice.ts";
+import { leavesNoQuorum } from "./contact.ts";
+import { findDisconnectedMembers, listMembers } from "./lifecycle.ts";
+
+export interface IncidentOptions extends TimerOptions {
+  /** The one-based number of the outage to analyze. The default is an ongoing one, or the longest. */
+  readonly outage?: number;
+}
+
+export interface IncidentAnalysis {
+  readonly title: string;
+  readonly logs: LogAnalysis;
+  readonly findings: LogFindings;
+  /** The index of the analyzed outage in `findings.outages`, or null if there is no outage. */
+  readonly analyzed: number | null;
+  /** The result for each outage, by index. An outage has none if no time was left for it. */
+  readonly reproductions: ReadonlyMap<number, OutageReproduction>;
+  /** What PreVote does about this kind of cause. It stands in for `model` once a trace was sought. */
+  readonly uncheckedAdvice?: string;
+  /** It is null unless the analyzed outage has a trace. */
+  readonly model: (ImprovementResult & { readonly scenario: ScenarioFile }) | null;
+}
+
+/** The shares of the time limit for the trace of the analyzed outage, and for all other traces. */
+const timeShares = { analyzed: 0.6, others: 0.15 };
+
+/** The maximum number of outages for which a trace is searched, starting with the longest. */
+const maxReproducedOutages = 20;
+
+/**
+ * Derives the parts that need only the logs: what happened, and why.
+ *
+ * @throws UsageError if the selected outage does not exist.
+ */
+export function describeIncident(history: LogHistory, options: IncidentOptions): IncidentAnalysis {
+  const logs = analyzeLogHistory(history, options);
+  let findings = collectLogFindings(logs);
+  const analyzed = selectOutage(findings, options.outage);
+  const title = `${findLoggedRelease(findings) ?? "etcd"}: ${composeHeadline(findings, analyzed, logs)}`;
+  if (analyzed !== null)
+    findings = { ...findings, warnings: quoteWarnings(listReportedOutages(logs)[analyzed]!, logs) };
+  return {
+    title,
+    logs,
+    findings: quoteErrorsOnce(findings, analyzed),
+    analyzed,
+    reproductions: new Map(),
+    model: null,
+  };
+}
+
+/** Keeps only the first quotation of each fatal error: in the cause, the outage's events, or an exit. */
+function quoteErrorsOnce(findings: LogFindings, analyzed: number | null): LogFindings {
+  const quoted = new Set<string>();
+  const shorten = <Statement extends LogStatement>(statement: Statement): Statement => {
+    const error = `"${statement.evidence[0]?.message}"`;
+    if (quoted.has(error))
+      return { ...statement, message: statement.message.replace(` (${error})`, "") };
+    if (statement.message.includes(error)) quoted.add(error);
+    return statement;
+  };
+  const outages = findings.outages.map((outage, i) =>
+    i === analyzed
+      ? { ...outage, cause: shorten(outage.cause), events: outage.events.map(shorten) }
+      : outage,
+  );
+  return { ...findings, outages, downtimes: findings.downtimes.map(shorten) };
+}
+
+/** What is still wrong at the end of the logs comes before the outage. */
+function composeHeadline(
+  findings: LogFindings,
+  analyzed: number | null,
+  logs: LogAnalysis,
+): string {
+  const { alarms } = findings;
+  const old = logs.groups.slice(0, -1).find(({ isLed, isFiltered }) => isLed && isFiltered);
+  const unless = old ? `, unless a filter hid that ${logs.formatNames(old.members)} stopped` : "";
+  const split = `the members form separate clusters, each with a leader${unless}`;
+  if (findings.end.state === "split") return [split, ...alarms].join("; ");
+  const summary = [...alarms, summarize(findings, analyzed, logs)].join("; ");
+  const isRenewed = logs.periods.some(({ lineage, data }) => lineage !== 0 && data !== null);
+  return isRenewed ? `${summary.replace(/\.$/, "")}. A new history began.` : summary;
+}
+
+function summarize(findings: LogFindings, analyzed: number | null, logs: LogAnalysis): string {
+  const { unread, outages, end, states, warnings } = findings;
+  if (analyzed === null) {
+    if (unread !== null) return "it is unknown whether there was an outage";
+    const missing = logs.claims.length + logs.electionEvents.length > 0 ? "outage" : "election";
+    return `the logs show no ${missing}${findings.alarms.length === 0 && warnings.some(({ serious }) => serious) ? ", but serious warnings" : ""}`;
+  }
+  const { length, cause, ongoing, time, previousLeader } = outages[analyzed]!;
+  const period = listReportedOutages(logs)[analyzed]!;
+  const duration = length === null ? "" : ` for ${length}`;
+  if (!ongoing || (end.state !== "none" && !states.some(({ state }) => state === "leaderless")))
+    return (
+      describeSubject(period, logs) +
+      duration +
+      (cause.clause === null ? "" : ` after ${cause.clause}`)
+    );
+  const since =
+    time === null
+      ? ""
+      : ` since ${time}${previousLeader === null || period.earliestStartMs < period.startMs - logs.maxTimeoutMs ? " or earlier" : ""}${duration && ","}`;
+  const outlook = isClusterStillDown(period, logs)
+    ? "The outage goes on"
+    : "The others may have one";
+  return `${describePresentSubject(period, logs)}${since}${duration}. ${outlook}.`;
+}
+
+/** Tests whether an ongoing outage is the cluster's, since a minority may merely be cut off. */
+function isClusterStillDown({ isClusterWide }: LeaderOutage, logs: LogAnalysis): boolean {
+  const unavailable = [
+    ...listMembers([...logs.leaderless, ...logs.downtimes], Infinity),
+    ...findDisconnectedMembers(logs.lastMs, logs).keys(),
+  ];
+  return isClusterWide || leavesNoQuorum(unavailable, logs);
+}
+
+/**
+ * Adds the parts that need the model: the traces, and the checks with and without PreVote.
+ *
+ * @param onPartial - Receives the analysis whenever a part has been added.
+ */
+export async function checkIncident(
+  described: IncidentAnalysis,
+  options: IncidentOptions,
+  runners: readonly QuestionRunner[],
+  budget: Budget,
+  onPartial?: (analysis: IncidentAnalysis) => void,
+): Promise<IncidentAnalysis> {
+  const { logs, findings, analyzed } = described;
+  if (analyzed === null) return described;
+  const { history } = logs;
+  const reproductions = new Map<number, OutageReproduction>();
+  const uncheckedAdvice = adviseOnPreVote(findings.outages[analyzed]!.cause, logs);
+  const result = { ...described, reproductions, uncheckedAdvice };
+  const totalMs = budget.remainingMs;
+  budget.progress.note("Reproducing the logs");
+  const timers = resolveTimers(logs, options);
+  const finder = new OutageTraceFinder(logs, timers);
+  const periods = listReportedOutages(logs);
+  const reproduction = await finder.find(
+    periods[analyzed]!,
+    budget.within(timeShares.analyzed * totalMs),
+  );
+  reproductions.set(analyzed, reproduction);
+  onPartial?.(result);
+  const others = budget.within(timeShares.others * totalMs);
+  const longestFirst = [...periods.keys()].sort(
+    (a, b) => findings.outages[b]!.durationMs - findings.outages[a]!.durationMs,
+  );
+  for (const i of longestFirst.slice(0, maxReproducedOutages))
+    if (i !== analyzed && !others.isSpent())
+      reproductions.set(i, await finder.find(periods[i]!, others));
+  const { trace } = reproduction;
+  await budget.yieldIfDue();
+  if (trace === null || budget.options.isInterrupted()) return result;
+
+  const outage = findings.outages[analyzed]!;
+  const scenario = createOutageScenario(trace, outage, periods[analyzed]!, logs);
+  const release = findLoggedRelease(history);
+  const addModel = (checked: ImprovementResult): IncidentAnalysis => {
+    let bounds = `${checked.improvement.bounds} (${timers.source}).`;
+    if (release === undefined)
+      bounds += ` The logs do not state the version; ${trace.variant} is one that matches them.`;
+    const improvement = { ...checked.improvement, bounds };
+    if (
+      improvement.preVote === "alreadyOn" &&
+      release === undefined &&
+      !inferPreVote(history.members)
+    ) {
+      improvement.preVote = "unknown";
+      improvement.conclusion = "Unknown: the logs do not show whether PreVote is on.";
+    }
+    if (outage.cause.kind === "leaderStalled")
+      improvement.conclusion +=
+        " The model does not explain the stall. A shorter election timeout would let more stalls depose the leader.";
+    return { ...result, model: { ...checked, improvement, scenario } };
+  };
+  const checked = await checkImprovement({
+    outage,
+    rounds: countRounds(periods[analyzed]!, logs),
+    isStateKnown:
+      logs.hasAllLogs(periods[analyzed]!.startMs) &&
+      reproduction.isPartial !== true &&
+      outage.cause.kind !== "unknown",
+    scenario,
+    variant: trace.variant,
+    release: release ?? trace.variant,
+    runners,
+    budget,
+    onPartial: (partial) => onPartial?.(addModel(partial)),
+  }).catch((error: unknown) => {
+    // Logs can describe a cluster that `check` does not accept, such as one with extreme timers.
+    if (error instanceof UsageError) return error.message;
+    throw error;
+  });
+  if (typeof checked === "string") {
+    const note = `The state at the start of the outage cannot be checked: ${checked}`;
+    return { ...result, findings: { ...findings, notes: [...findings.notes, note] } };
+  }
+  return addModel(checked);
+}
+
+/** Tests whether the logs leave room for a comparison with PreVote. */
+export const mayHaveTable = ({ logs }: IncidentAnalysis) => !inferPreVote(logs.history.members);
+
+/** Counts the campaigns of an outage. The terms also show those of members without a log. */
+function countRounds(outage: LeaderOutage, logs: LogAnalysis): number | null {
+  const { previous, next } = outage;
+  const { length } = filterElectionEventsByKind("campaign", listOutageEvents(outage, logs));
+  const isComplete = previous?.term != null && next?.term != null;
+  return isComplete && (length > 1 || next.term === previous.term + 1) ? Math.max(1, length) : null;
+}
+
+function selectOutage(findings: LogFindings, number: number | undefined): number | null {
+  const { outages } = findings;
+  if (number === undefined) {
+    const outage = findDefaultOutage(findings);
+    return outage === undefined ? null : outages.indexOf(outage);
+  }
+  if (number <= outages.length) return number - 1;
+  throw new UsageError(
+    `--outage ${number}: the logs contain ${formatCountWithNoun(outages.length, "outage")}. Omit the option to list them.`,
+  );
+}
+
+/** Returns a name such as "etcd 3.1.4" if a log states a well-formed version. */
+function findLoggedRelease({ members }: Pick<LogFindings, "members">): string | undefined {
+  const stated = members.find(({ version }) => /^\d\.\d{1,2}\.\d{1,3}$/.test(version ?? ""));
+  return stated && `etcd ${stated.version}`;
+}

@@ -1,0 +1,156 @@
+/** Quotes the servers' own warnings and errors. They are counted, but not interpreted. */
+
+import { basename } from "node:path";
+
+import { partition, sortBy, sumBy, uniq, uniqBy } from "es-toolkit";
+
+import type { LoggedWarning } from "../../../../traces/format/incident.ts";
+import type { ServerWarning } from "../history/history.ts";
+import type { TimeInterval } from "../history/intervals.ts";
+import { toComparableVersion } from "../history/versions.ts";
+import { formatCountWithNoun, formatList } from "../../../../traces/util/format.ts";
+import { groupToMap } from "../../../../traces/util/group.ts";
+import { sanitizeToSingleLine, type LogAnalysis } from "./analysis.ts";
+import { formatAtTime, replaceIdsWithNames } from "./citations.ts";
+import type { LeaderOutage } from "./leadership.ts";
+import { listMembers, type MemberInterval } from "./lifecycle.ts";
+
+interface PlacedWarning extends ServerWarning {
+  readonly member: string;
+  /** The time on the axis of the analysis, or null if it is unknown. */
+  readonly timeMs: number | null;
+}
+
+const countLines = (group: readonly PlacedWarning[]) => sumBy(group, ({ count }) => count);
+
+/** Takes the member and the clock of each warning from the nearest earlier line of its stream. */
+function placeWarnings({ history, order }: LogAnalysis): PlacedWarning[] {
+  const eventsByFile = groupToMap(order.all, ({ line }) => line.location.file);
+  const placed = history.sources.flatMap(({ file, raft, server, serverWarnings }) => {
+    const events = sortBy(eventsByFile.get(file) ?? [], [({ line }) => line.location.line]);
+    // The file belongs to another cluster.
+    if (events.length === 0 && raft + server > 0 && order.all.length > 0) return [];
+    const isShared = events.some(({ member }) => member !== events[0]!.member);
+    let next = 0;
+    return serverWarnings.map((warning): PlacedWarning => {
+      const { location, timestamp, origin } = warning;
+      while ((events[next + 1]?.line.location.line ?? Infinity) <= location.line) next += 1;
+      const anchor = events[next] ?? order.all[0];
+      const member =
+        (isShared ? origin : null) ?? events[next]?.member.name ?? origin ?? basename(file);
+      const reference = anchor?.line.timestamp;
+      if (timestamp === null || timestamp.basis !== reference?.basis)
+        return { ...warning, member, timeMs: events[next]?.timeMs ?? null };
+      return { ...warning, member, timeMs: anchor!.timeMs + timestamp.ms - reference.ms };
+    });
+  });
+  // Files may overlap.
+  return uniqBy(
+    sortBy(placed, [({ timeMs }) => timeMs ?? Infinity]),
+    ({ member, timestamp, location, text }) =>
+      [member, timestamp?.ms ?? location.line, text].join(" "),
+  );
+}
+
+/** Describes the alarms that a line shows as raised, unless they were disarmed or restored away since. */
+export function describeRaisedAlarms(analysis: LogAnalysis): string[] {
+  const { serverEvents, periods, mainLineage, history } = analysis;
+  const origin = periods.find(
+    ({ lineage, data }) => lineage === mainLineage && lineage > 0 && data !== "forced",
+  );
+  const logsEnd = history.members.every(
+    ({ version }) => (toComparableVersion(version?.split("-").at(-1) ?? null) ?? Infinity) < 306,
+  );
+  const signs = placeWarnings(analysis).filter(({ alarm }) => alarm !== null);
+  return uniqBy(signs.toReversed(), ({ alarm }) => alarm).flatMap(({ alarm, timeMs }) => {
+    const disarmed = serverEvents("alarmDisarmed").findLast(
+      ({ line }) => line.event.alarm === alarm,
+    );
+    if ([origin?.first, disarmed].some((end) => end && end.timeMs >= (timeMs ?? 0))) return [];
+    if (logsEnd) return `the ${alarm} alarm is still raised`;
+    return `the ${alarm} alarm was still raised${formatAtTime(timeMs ?? Infinity, analysis)} (since 3.6, no disarming is logged)`;
+  });
+}
+
+/**
+ * Groups the warnings from around a period by message, the most frequent first. An outage makes every
+ * member complain, so what only the previous leader logged precedes the rest. Warnings about the
+ * connection to a peer, and those of a member that stops, are routine and come last. What members
+ * logged only once or twice per start, before they had a leader, is left out. Serious warnings
+ * come before all others, whenever they were logged.
+ */
+export function quoteWarnings(
+  period: TimeInterval & Pick<LeaderOutage, "previous">,
+  analysis: LogAnalysis,
+): LoggedWarning[] {
+  const { electionMs, warningMarginMs: marginMs, downtimes, leaderless, nameOf } = analysis;
+  const leader = period.previous && nameOf(period.previous.leader);
+  const isDuring =
+    (periods: readonly MemberInterval[]) =>
+    ({ member, timeMs }: PlacedWarning): boolean =>
+      timeMs !== null &&
+      listMembers(periods, timeMs - electionMs, timeMs + 1).some((id) => nameOf(id) === member);
+  const startups = leaderless
+    .filter(
+      ({ isStart, first }) =>
+        isStart && first.member.processes[first.line.process]!.end !== "panic",
+    )
+    .map(({ member, startMs, endMs, next, campaigns }) => ({
+      member,
+      startMs: startMs - electionMs,
+      endMs: next === null ? (campaigns[0]?.timeMs ?? startMs) : endMs,
+    }));
+  const isHarmless = (group: readonly PlacedWarning[]): boolean =>
+    // etcd 3.4 logs this success as a warning.
+    group[0]!.text.startsWith("established TCP") ||
+    (countLines(group) <= 2 * startups.length && group.every(isDuring(startups)));
+  const isRoutine = (warning: PlacedWarning) => warning.isAboutPeer || isDuring(downtimes)(warning);
+  const isSerious = (warning: PlacedWarning): boolean =>
+    warning.severity === "serious" || (warning.severity === "error" && !isRoutine(warning));
+  // A server that fails to start logs the same error as a warning first.
+  const errors = uniq(analysis.serverEvents("panic").map(({ line }) => line.event.message));
+  const repeatsFatalError = ({ text }: PlacedWarning): boolean =>
+    text.includes(": ") &&
+    errors.some((error) => error.endsWith(text.slice(text.indexOf(": ")).split("…").at(-1)!));
+  const rank = (group: readonly PlacedWarning[]): number => {
+    if (isSerious(group[0]!)) return group[0]!.severity === "serious" ? -2 : -1;
+    if (group.every(isRoutine)) return 2;
+    return group.every(({ member }) => member === leader) ? 0 : 1;
+  };
+  const [serious, others] = partition(
+    placeWarnings(analysis).filter((warning) => !repeatsFatalError(warning)),
+    isSerious,
+  );
+  const around = others.filter(
+    ({ timeMs }) =>
+      timeMs === null || (period.startMs - marginMs <= timeMs && timeMs <= period.endMs + marginMs),
+  );
+  const groupByMessage = (all: PlacedWarning[]) => [
+    ...groupToMap(all, ({ message }) => message).values(),
+  ];
+  const groups = sortBy(
+    [...groupByMessage(serious), ...groupByMessage(around).filter((group) => !isHarmless(group))],
+    [rank, (group) => -countLines(group)],
+  );
+  return groups.map((group) => {
+    const evidence = uniqBy(group, ({ member }) => member).map(({ text, member, location }) => ({
+      message: sanitizeToSingleLine(replaceIdsWithNames(text, analysis)),
+      member,
+      ...location,
+    }));
+    const count = countLines(group);
+    const members = formatList(evidence.map(({ member }) => sanitizeToSingleLine(member)));
+    const quote = `"${evidence[0]!.message}"`;
+    const last = group.at(-1)!;
+    let lines = `${formatCountWithNoun(count, "line")} of ${members}`;
+    if (isSerious(last) && last.timeMs !== null)
+      lines += formatAtTime(last.timeMs, analysis, count === 1 ? "at" : "until");
+    return {
+      message: count === 1 ? `${quote} (${lines})` : `${quote} (first of ${lines})`,
+      evidence,
+      count,
+      routine: !isSerious(last) && group.every(isRoutine),
+      serious: isSerious(last),
+    };
+  });
+}

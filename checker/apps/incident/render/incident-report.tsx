@@ -1,0 +1,451 @@
+/**
+ * Renders the front page of the report that `quorate incident` writes. It shows the root cause, the
+ * model checking results with their bounds, and timelines of the outage. The page works without
+ * JavaScript.
+ */
+
+import type { Trace } from "../../../../traces/format/documents.ts";
+import type {
+  ComparisonCell,
+  IncidentImprovement,
+  IncidentReport,
+  LogStatement,
+  LoggedOutage,
+} from "../../../../traces/format/incident.ts";
+import { formatDuration, formatCountWithNoun } from "../../../../traces/util/format.ts";
+import { isJsonEqual } from "../../../../traces/util/json-diff.ts";
+import type { TimelineEventKind, ExecutionTimeline } from "../../../../traces/render/timeline.ts";
+import { formatCitations } from "./citations.ts";
+import { buildTraceTimeline } from "../../../../traces/render/from-trace.ts";
+import {
+  TimeAxisView,
+  IntervalBarView,
+  MemberTermStrips,
+  toCssPercent,
+} from "../../../../traces/render/html/chart.tsx";
+import {
+  findStepForLogLine,
+  escapeInvisibleCharacters,
+  type LogPageData,
+  type PageLink,
+} from "../../../../traces/render/html/page-data.ts";
+import { renderIconLegendItem } from "../../../../traces/render/html/icons.tsx";
+import {
+  Prose,
+  formatStepUrlHash,
+  renderLink,
+} from "../../../../traces/render/html/page-helpers.tsx";
+import {
+  roundUpToNiceNumber,
+  type TimeAxisLabel,
+} from "../../../../traces/render/html/time-scale.ts";
+
+export interface IncidentReportTrace {
+  /** The base name of the trace's files, NAME.html and NAME.trace.json. */
+  readonly name: string;
+  readonly title: string;
+  readonly trace: Trace;
+  /** Whether the front page draws the trace, as opposed to only linking to it. */
+  readonly isDrawn: boolean;
+}
+
+interface ReportProps {
+  readonly report: IncidentReport;
+  readonly logs: LogPageData;
+  readonly traces: readonly IncidentReportTrace[];
+}
+
+export function IncidentReportView({ report, logs, traces }: ReportProps) {
+  const { end, outages, violations, warnings, improvement, notes } = report;
+  const { outage } = logs;
+  const troubles = report.states
+    .filter(({ evidence }) => evidence.length > 0)
+    .map(({ member, message, evidence }) => ({ message: `${member}: ${message}.`, evidence }));
+  const advice = [report.remedy, report.uncheckedAdvice].flatMap((message) =>
+    message ? { message, evidence: [] } : [],
+  );
+  // The course of the outage already tells some of them.
+  const told = outage?.events.map(({ evidence }) => evidence) ?? [];
+  const downtimes = report.downtimes.filter(
+    ({ evidence }) => !told.some((lines) => isJsonEqual(lines, evidence)),
+  );
+  const { conclusion = "", answer = conclusion } = improvement ?? {};
+  const details = conclusion.slice(answer.length).trim();
+  const linked = traces.filter(({ isDrawn }) => !isDrawn);
+  const cite = (statement: LogStatement) => <Cited {...{ statement, report, logs }} />;
+  const citeInParagraph = (statement: LogStatement, i: number) => <p key={i}>{cite(statement)}</p>;
+  return (
+    <main class="report">
+      <h1>
+        <Prose text={report.title} />
+      </h1>
+      {report.unread !== null && (
+        <p class="cause-summary">
+          <Prose text={report.unread} />
+        </p>
+      )}
+      {outage !== null && (
+        <>
+          <p class="cause-summary">Why? {cite(outage.cause)}</p>
+          {answer && (
+            <p class="cause-summary">
+              Could it be improved? <Prose text={answer} />
+            </p>
+          )}
+          {traces.some(({ name }) => name === "livelock") && (
+            <p>
+              <a href="livelock.html">Open the counterexample</a>: a livelock, in which no leader
+              ever lasts. On its page, choose “Turn PreVote on” at any step, and then “Run until
+              stable”.
+            </p>
+          )}
+          <TimelineComparison {...{ report, logs, traces }} />
+          <p>
+            <Prose text={report.reproduction ?? ""} />
+          </p>
+        </>
+      )}
+      <div class="columns">
+        <section>
+          {outage !== null && (
+            <>
+              <h2>What happened</h2>
+              <ol class="phases">
+                {outage.events.map((event, i) => (
+                  <li key={i}>
+                    <code>{event.time}</code> {cite(event)}
+                  </li>
+                ))}
+              </ol>
+            </>
+          )}
+          <p>{cite(end)}</p>
+          {[...report.repairs, ...violations, ...troubles, ...advice].map(citeInParagraph)}
+        </section>
+        {improvement !== undefined && (details !== "" || improvement.rows.length > 0) && (
+          <section>
+            <h2>{improvement.preVote === "helps" ? "Why PreVote" : "What the model shows"}</h2>
+            <p class={improvement.preVote === "helps" ? "fix" : undefined} hidden={details === ""}>
+              {details}
+              {improvement.command && " To verify that: "}
+              {improvement.command && <code>{improvement.command}</code>}
+            </p>
+            {improvement.rows.length > 0 && (
+              <>
+                <ComparisonTable {...improvement} />
+                <p class="bounds">
+                  <b>Bounds:</b> {improvement.bounds} {improvement.undecided}
+                </p>
+              </>
+            )}
+          </section>
+        )}
+      </div>
+      {outage === null && (
+        <p class="track-head">
+          <Links links={[{ text: "Step through the logs", href: "logs.html" }]} />
+        </p>
+      )}
+      {warnings.length > 0 && <h2>etcd's warnings and errors</h2>}
+      {warnings.map(citeInParagraph)}
+      {outages.length > 1 && (
+        <>
+          <h2>All outages</h2>
+          <ol>
+            {outages.map((other, i) => (
+              <li key={i}>
+                {cite({ ...other, message: `${other.message} ${other.cause.message}` })}
+              </li>
+            ))}
+          </ol>
+        </>
+      )}
+      {report.lapses.length > 0 && <h2>Members that lost the leader</h2>}
+      {report.lapses.map(citeInParagraph)}
+      {downtimes.length > 0 && <h2>Stops and starts</h2>}
+      {downtimes.map(citeInParagraph)}
+      {linked.length > 0 && <h2>More traces</h2>}
+      {linked.map(({ name, title }) => (
+        <p key={name} class="track-head">
+          <span>{escapeInvisibleCharacters(title)}</span>
+          <Links links={linkToTrace(name)} />
+        </p>
+      ))}
+      {notes.length > 0 && <h2>Notes</h2>}
+      {notes.map((note, i) => (
+        <p key={i}>
+          <Prose text={note} />
+        </p>
+      ))}
+    </main>
+  );
+}
+
+/** Renders a statement and the locations of its lines, which link to the page of the logs. */
+function Cited({
+  statement: { message, evidence },
+  report,
+  logs,
+}: Pick<ReportProps, "report" | "logs"> & { readonly statement: LogStatement }) {
+  const lines = evidence.map((cited) => escapeInvisibleCharacters(cited.message));
+  const [first] = evidence;
+  const step = first === undefined ? 0 : findStepForLogLine(logs.timeline, first.file, first.line);
+  return (
+    <>
+      <Prose text={message} />{" "}
+      {evidence.length > 0 && (
+        <a class="location" href={`logs.html${formatStepUrlHash(step)}`} title={lines.join("\n")}>
+          {escapeInvisibleCharacters(formatCitations(evidence, report))}
+        </a>
+      )}
+    </>
+  );
+}
+
+function ComparisonTable({ columns, rows }: IncidentImprovement) {
+  return (
+    <table class="verdicts">
+      <thead>
+        <tr>
+          {["From the start of the outage", ...columns.map(({ title }) => title)].map((heading) => (
+            <th key={heading} scope="col">
+              {heading}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map(({ label, cells }, row) => (
+          <tr key={label}>
+            <th scope="row">{label.replace(/^ +/, "\u2003")}</th>
+            {cells.map((cell, i) => (
+              <td key={i} class={cell.status}>
+                <CellContent {...cell} id={`command-${row}-${i}`} />
+              </td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+/** A failure opens its trace, of which the livelock's is the only one saved, or shows its command. */
+function CellContent({ text, trace, command, id }: ComparisonCell & { readonly id: string }) {
+  if (trace !== undefined) return <a href="livelock.html">{text}</a>;
+  if (command === undefined) return <>{text}</>;
+  return (
+    <>
+      <button popovertarget={id}>{text}</button>
+      <p id={id} popover="auto">
+        This command finds the counterexample, and writes its page:
+        <code class="command">{escapeInvisibleCharacters(command)}</code>
+      </p>
+    </>
+  );
+}
+
+const linkToTrace = (name: string): readonly PageLink[] => [
+  { text: "Step through", href: `${encodeURIComponent(name)}.html` },
+  { text: "JSON", href: `${encodeURIComponent(name)}.trace.json` },
+];
+
+const Links = ({ links }: { readonly links: readonly PageLink[] }) => (
+  <span class="links">{links.map(renderLink)}</span>
+);
+
+/** One of the timelines that the front page draws on a shared time axis. */
+interface Track {
+  readonly title: string;
+  readonly timeline: ExecutionTimeline;
+  /** The step at which the outage starts. Earlier events are not counted. */
+  readonly firstStep: number;
+  /** The time in this timeline that corresponds to 0 on the shared axis. */
+  readonly originMs: number;
+  readonly links: readonly PageLink[];
+}
+
+/** The track of the log continues for this long after the outage. */
+const trailingMs = 1000;
+
+/**
+ * Returns the index of the first step of an outage. The timeline may omit the outage's first line,
+ * such as one about a closed connection, and the step before that line can be much older.
+ */
+function findFirstStepOfOutage(
+  timeline: ExecutionTimeline,
+  { began, evidence, durationMs }: LoggedOutage,
+): number {
+  const { steps } = timeline;
+  const nearest = steps[findStepForLogLine(timeline, began.file, began.line)];
+  const following = steps.find(({ lines }) =>
+    lines.some(({ location }) => location?.file === began.file && location.line >= began.line),
+  );
+  const end = evidence[1];
+  const endMs = end && steps[findStepForLogLine(timeline, end.file, end.line)]?.timeMs;
+  if (following === nearest || endMs == null) return (following ?? nearest)?.index ?? 0;
+  return steps.find(({ timeMs }) => (timeMs ?? 0) >= endMs - durationMs)!.index;
+}
+
+/**
+ * Builds a track for the log and for each trace that is drawn. Time 0 is the start of the outage,
+ * or the initial state of a trace that does not begin before it.
+ */
+function buildTracks({ logs, traces }: ReportProps): readonly Track[] {
+  const { durationMs, ongoing, time } = logs.outage!;
+  const firstStep = findFirstStepOfOutage(logs.timeline, logs.outage!);
+  const firstMs = logs.timeline.steps[firstStep]?.timeMs ?? 0;
+  const steps = logs.timeline.steps.filter(
+    ({ index, timeMs }) => index <= firstStep || (timeMs ?? 0) <= firstMs + durationMs + trailingMs,
+  );
+  // No line may mark the start of an outage, so it is measured back from the last election.
+  const findStartMs = (timeline: ExecutionTimeline): number | null => {
+    const election = timeline.steps.findLast(({ events }) =>
+      events.some(({ kind }) => kind === "elected"),
+    );
+    return ongoing || election?.timeMs == null ? null : election.timeMs - durationMs;
+  };
+  const log = { ...logs.timeline, steps };
+  const tracks: Track[] = [
+    {
+      title: time === null ? "Incident log" : `Incident log, from ${time}`,
+      timeline: log,
+      firstStep,
+      originMs: Math.min(firstMs, findStartMs(log) ?? firstMs),
+      links: [{ text: "Step through", href: "logs.html" }],
+    },
+  ];
+  for (const { name, title, trace } of traces.filter(({ isDrawn }) => isDrawn)) {
+    const timeline = buildTraceTimeline(trace);
+    const originMs = trace.history === undefined ? 0 : Math.max(0, findStartMs(timeline) ?? 0);
+    const firstStep = timeline.steps.findIndex(({ timeMs }) => (timeMs ?? 0) >= originMs);
+    tracks.push({ title, timeline, firstStep, originMs, links: linkToTrace(name) });
+  }
+  return tracks;
+}
+
+const markedKinds: readonly TimelineEventKind[] = ["deposed", "elected", "campaign", "preCampaign"];
+
+/** Draws all tracks on one linear time axis. */
+function TimelineComparison(props: ReportProps) {
+  const tracks = buildTracks(props);
+  const isRejoin = props.logs.outage?.cause.kind === "higherTerm";
+  const lengthsMs = tracks.map(
+    ({ timeline, originMs }) => (timeline.steps.at(-1)?.timeMs ?? originMs) - originMs,
+  );
+  const longestMs = Math.max(1000, ...lengthsMs);
+  // Leave margins, so that the states before the outage and after the last election are visible.
+  const positionOf = (ms: number): number => 0.03 + (0.9 * ms) / longestMs;
+  const labels: TimeAxisLabel[] = [];
+  for (let ms = 0; positionOf(ms) < 0.98; ms += roundUpToNiceNumber(longestMs / 7.5)) {
+    labels.push({ position: positionOf(ms), label: `${ms / 1000} s` });
+  }
+  return (
+    <figure class="comparison">
+      {tracks.map((track) => (
+        <TrackView key={track.title} {...{ track, labels, positionOf }} />
+      ))}
+      <div class="chart" aria-hidden="true">
+        <div class="chart-names" />
+        <div class="chart-lanes">
+          <TimeAxisView labels={labels} />
+        </div>
+      </div>
+      <figcaption>
+        <ul class="legend">
+          {markedKinds.toReversed().map(renderIconLegendItem)}
+          <li>
+            <i class="swatch" /> no stable leader
+          </li>
+          <li>Numbers and colors indicate terms.</li>
+        </ul>
+        <p>
+          {"Time is measured from the start of the outage. "}
+          {isRejoin &&
+            props.traces.some(({ name }) => name === "prevote") &&
+            "The PreVote trace starts from the same state, in which the returning member already has a higher term than the leader. It therefore shows how the cluster recovers, not how PreVote prevents the disruption."}
+        </p>
+      </figcaption>
+    </figure>
+  );
+}
+
+interface TrackProps {
+  readonly track: Track;
+  readonly labels: readonly TimeAxisLabel[];
+  readonly positionOf: (msSinceOrigin: number) => number;
+}
+
+function TrackView({
+  track: { title, timeline, firstStep, originMs, links },
+  labels,
+  positionOf,
+}: TrackProps) {
+  const steps = timeline.steps.slice(firstStep);
+  const stepsWith = (kind: TimelineEventKind) =>
+    steps.filter(({ events }) => events.some((event) => event.kind === kind));
+  const positions = timeline.steps.map(({ index, timeMs }) =>
+    index < firstStep ? -1 : positionOf((timeMs ?? originMs) - originMs),
+  );
+  // The state of the members is unknown after the last step, so their strips end just beyond it.
+  const end = Math.min(1, (positions.at(-1) ?? 0) + 0.07);
+  const election = stepsWith("elected").at(-1);
+  const winner = election && steps.at(-1)?.after.get(election.member);
+  const hasRecovered =
+    election !== undefined && winner?.role === "leader" && timeline.loop === null;
+  const outageMs = (election?.timeMs ?? originMs) - originMs;
+  const summary = [
+    formatCountWithNoun(stepsWith("campaign").length, "election round"),
+    formatCountWithNoun(stepsWith("deposed").length, "step-down"),
+  ];
+  if (hasRecovered)
+    summary.push(
+      `${election.member} becomes leader at term ${winner.term} after ${formatDuration(outageMs)}`,
+    );
+  return (
+    <section class="track">
+      <div class="track-head">
+        <h3>{escapeInvisibleCharacters(title)}</h3>
+        <span class="muted">
+          <Prose text={summary.join(", ")} />
+        </span>
+        <Links links={links} />
+      </div>
+      <div class="chart" aria-hidden="true">
+        <div class="chart-names">
+          {hasRecovered && <span>leader</span>}
+          {timeline.members.map(({ name }) => (
+            <span key={name}>{escapeInvisibleCharacters(name)}</span>
+          ))}
+        </div>
+        <div class="chart-lanes">
+          {labels.map(({ position }) => (
+            <i key={position} class="gridline" style={{ left: toCssPercent(position) }} />
+          ))}
+          {hasRecovered && (
+            <div class="strip leaders">
+              <IntervalBarView
+                className="outage"
+                from={positionOf(0)}
+                to={positionOf(outageMs)}
+                label={formatDuration(outageMs)}
+              />
+              <IntervalBarView
+                className="recovered"
+                from={positionOf(outageMs)}
+                to={1}
+                label={election.member}
+              />
+            </div>
+          )}
+          <MemberTermStrips
+            timeline={timeline}
+            scale={{ positions, labels }}
+            iconSpacing={0.04}
+            {...{ markedKinds, end }}
+          />
+        </div>
+      </div>
+    </section>
+  );
+}

@@ -1,0 +1,59 @@
+/** The keys of the moves, and the help that lists them. */
+
+import { useRef } from "preact/hooks";
+
+import { useKeyboardShortcuts } from "../../../traces/render/html/page-helpers.tsx";
+
+/** A key presses the first control that {@link withKey} has given it. */
+export const moveKeys = {
+  t: "The member times out",
+  c: "The member crashes, or restarts",
+  x: "The member is cut off, or reconnects",
+  r: "The member gets a request to write",
+  a: "The member's next message arrives",
+  l: "The member's next message is lost",
+  m: "Mark the member for a partition",
+  p: "Part the marked members from the others",
+  h: "Heal every link",
+  d: "Deliver everything",
+  n: "Next tick",
+  s: "Run until a leader is stable",
+  S: "Run many times",
+  v: "Turn PreVote on or off",
+  g: "Go to a step by its number",
+  u: "Undo a move",
+};
+
+/** Returns the attributes of a control that has a key. That of another member is not active. */
+export const withKey = (key: keyof typeof moveKeys, isActive = true) => ({
+  title: `${moveKeys[key]} (${key})`,
+  ...(isActive && { "aria-keyshortcuts": key }),
+});
+
+const allKeys = {
+  "1–7": "Choose the member, by its row",
+  ...moveKeys,
+  "← →": "Previous or next row (also k and j)",
+  e: "Show every step",
+  w: "Show or hide the moves",
+};
+
+export function KeyHelp() {
+  const help = useRef<HTMLDListElement>(null);
+  useKeyboardShortcuts({ "?": () => void help.current!.togglePopover() });
+  return (
+    <>
+      <button title="List the keys (?)" popovertarget="keys">
+        Keys
+      </button>
+      <dl ref={help} id="keys" popover="auto">
+        {Object.entries(allKeys).map(([key, text]) => (
+          <div key={key}>
+            <dt>{key}</dt>
+            <dd>{text}</dd>
+          </div>
+        ))}
+      </dl>
+    </>
+  );
+}

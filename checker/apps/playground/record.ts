@@ -1,0 +1,104 @@
+/** Records a branch as a trace: for the page to show, or for `quorate replay`. */
+
+import { clusterStateKey } from "../../../model/cluster/cluster.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import {
+  createStepRecorder,
+  recordTrace,
+  type ModelClusterState,
+} from "../../../traces/format/record.ts";
+import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
+import type { ExecutionTimeline } from "../../../traces/render/timeline.ts";
+import { formatCountWithNoun } from "../../../traces/util/format.ts";
+import { hashDigits } from "../../methods/exhaustive/concrete-steps.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
+import { getTip, hasSwitch, listViolations, mergeStages, type Branch } from "./branch.ts";
+import { markModuleSteps } from "./modules.ts";
+
+const noViolation = {
+  claim: { kind: "walk", property: "WhatIf" },
+  reason: "no step of this branch violates a safety invariant",
+} as const;
+
+/** Records the steps. Each logs in the words of the release that took it. */
+function recordBranch(branch: Branch, hashOf: (state: ModelClusterState) => string) {
+  const { setup, cluster, start } = branch.stages[0]!;
+  const violations = listViolations(branch);
+  const machine = { members: cluster.members, initial: start, hashOf };
+  const { searchConfig } = getTip(branch).setup;
+  const header = recordTrace(
+    { ...setup, searchConfig, ...(violations[0] ?? noViolation) },
+    machine,
+    [],
+  );
+  const rulesAt = (i: number) =>
+    branch.stages.findLast(({ from }) => from <= i)!.setup.variant.rules;
+  const steps = branch.steps.map(createStepRecorder(header, machine, rulesAt));
+  return { trace: markModuleSteps({ ...header, steps }, branch), violations };
+}
+
+/**
+ * Returns what a page shows of a branch. The steps in common keep their times and their log lines.
+ * The trace has no hashes, so it does not replay.
+ */
+export function presentBranch(branch: Branch) {
+  const { trace: original, shared, stages } = branch;
+  const { trace: recorded, violations } = recordBranch(branch, () => "");
+  const { history, scenarioSettings } = original;
+  const { tick = 0, timeMs = 0 } = original.steps[shared - 1] ?? {};
+  const steps = recorded.steps.map((step, i) => {
+    if (i < shared) return { ...step, ...original.steps[i]! };
+    return history
+      ? { ...step, timeMs: timeMs! + (step.tick - tick) * scenarioSettings.tickMs }
+      : step;
+  });
+  const lines = history?.lines.filter(({ step }) => step < shared) ?? [];
+  const trace = {
+    ...recorded,
+    steps,
+    ...(history && { history: { ...history, lines, matchedLines: lines.length } }),
+  };
+  const changes = stages.slice(1).map(({ from, change, setup: { variant, searchConfig } }, i) => ({
+    step: from,
+    text:
+      change === "variant"
+        ? `All members now run ${variant.name}`
+        : describeWidening(stages[i]!.setup.searchConfig.network, searchConfig.network),
+    hasLeases: variant.rules.checkQuorum,
+  }));
+  const isStartMarked = changes[0]?.step === shared || original.steps.length === 0;
+  const markers = isStartMarked
+    ? changes
+    : [{ step: shared, text: "The branch begins" }, ...changes];
+  const timeline: ExecutionTimeline = { ...buildTraceTimeline(trace), markers };
+  return { trace, timeline, violations };
+}
+
+function describeWidening(old: Trace["network"], { delay, skew }: Trace["network"]): string {
+  const formatTicks = (ticks: unknown): string => formatCountWithNoun(Number(ticks), "tick");
+  const bounds = [];
+  if (delay !== old.delay)
+    bounds.push(`a message may take ${delay === 0 ? "part of a tick" : formatTicks(delay)}`);
+  if (skew !== old.skew) bounds.push(`a clock may run ${formatTicks(skew)} ahead`);
+  return `The network is widened: ${bounds.join(", and ")}`;
+}
+
+/**
+ * Records a branch as a trace that replays. It claims the first violation, if there is one.
+ *
+ * @throws UsageError if the branch switches its variant.
+ */
+export async function saveBranch(staged: Branch): Promise<Trace> {
+  if (hasSwitch(staged))
+    throw new UsageError("A trace has one variant. Save a branch with a switch as a page.");
+  const branch = staged.stages.length > 1 ? mergeStages(staged) : staged;
+  if (crypto.subtle === undefined)
+    throw new UsageError("To save a trace, open this page from a file or over HTTPS.");
+  const hashes = new Map<ModelClusterState, string>();
+  for (const state of [branch.stages[0]!.start, ...branch.steps.map(({ after }) => after)]) {
+    const key = new TextEncoder().encode(clusterStateKey(state));
+    const bytes = new Uint8Array(await crypto.subtle.digest("SHA-256", key), 0, hashDigits / 2);
+    hashes.set(state, Array.from(bytes, (byte) => byte.toString(16).padStart(2, "0")).join(""));
+  }
+  return recordBranch(branch, (state) => hashes.get(state)!).trace;
+}

@@ -1,0 +1,137 @@
+/** The states in which `quorate play` can begin. Unlike its neighbors, this file runs in Node.js. */
+
+import { range } from "es-toolkit";
+
+import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
+import { overrideSearchConfig } from "../../../model/cluster/config.ts";
+import {
+  defaultMemberIdentities,
+  emptyMember,
+  initialStatesByScenario,
+  type MemberSpec,
+} from "../../../model/cluster/scenarios.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { RaftVariant } from "../../../model/cluster/variants.ts";
+import { recordTrace, type ClusterStepWithOutputs } from "../../../traces/format/record.ts";
+import type { PlaygroundStart } from "../../../traces/render/html/page-data.ts";
+import { buildModel, resolveModelOptions } from "../../plan/options/setup.ts";
+import { createUnreducedStateMachine } from "../../methods/exhaustive/concretize.ts";
+
+/** Selects the next step of a start's opening, or none to end it. */
+type Opening = (
+  enabled: readonly ClusterStepWithOutputs[],
+  stepCount: number,
+) => ClusterStepWithOutputs | undefined;
+
+/** A module's members may exchange messages forever. */
+const maxOpeningSteps = 100;
+
+function record(setup: ModelSetup, opening?: Opening) {
+  const machine = createUnreducedStateMachine(createUnreducedCluster(setup));
+  const path: ClusterStepWithOutputs[] = [];
+  while (path.length < maxOpeningSteps) {
+    const step = opening?.(machine.successors(path.at(-1)?.after ?? machine.initial), path.length);
+    if (step === undefined) break;
+    path.push(step);
+  }
+  const claim = { kind: "walk", property: "WhatIf" } as const;
+  return recordTrace({ ...setup, claim, reason: "a start of the playground" }, machine, path);
+}
+
+/** Returns a model whose members are named S1, S2 and so on. It has etcd's default timers. */
+function buildCluster(variant: RaftVariant | string, specs: readonly MemberSpec[]): ModelSetup {
+  const setup = buildModel(variant, { scenario: "leader-crash", members: specs.length });
+  const cluster = specs.map((spec, i) => ({ ...spec, name: `S${i + 1}`, id: String(i + 1) }));
+  return { ...setup, scenario: { ...setup.scenario, name: "play", term: 1, cluster } };
+}
+
+const listHealthyMembers = (count: number): MemberSpec[] =>
+  range(count).map((i) => ({
+    condition: "up",
+    role: i === 0 ? "leader" : "follower",
+    term: 1,
+    vote: 1,
+    lead: 1,
+    commit: 1,
+    log: [{ term: 1, last: 1 }],
+  }));
+
+/** Leads to Figure 8 (c) of the Raft paper: S1 copies its entry 2 to S2 and S3, and no more. */
+function recordFigure8(variant: RaftVariant | string) {
+  const members = defaultMemberIdentities(5).map(({ node }) => node);
+  const specs = members.map((id) => initialStatesByScenario["figure-8"].member(id, 4, { members }));
+  const setup = buildCluster(variant, specs);
+  const scenario = { ...setup.scenario, term: 4, oneEntryPerAppend: true };
+  const searchConfig = overrideSearchConfig(setup.searchConfig, { loss: maxOpeningSteps });
+  return record({ ...setup, scenario, searchConfig }, (enabled, stepCount) =>
+    enabled.find(({ action }) => {
+      if (stepCount === 0) return action.kind === "tick" && action.member === 1;
+      if (!("message" in action)) return false;
+      const { type, to, entries } = action.message;
+      if (type === "MsgApp" && to > 3) return action.kind === "lose";
+      return action.kind === "deliver" && !entries.some(({ last }) => last === 3);
+    }),
+  );
+}
+
+/**
+ * Lists the starts of a playground. It opens on the first: `scenario`, or else a healthy cluster.
+ *
+ * @throws UsageError if the scenario is unknown, or does not allow that many members.
+ */
+export function listStarts(
+  variant: RaftVariant,
+  options: { readonly members?: number; readonly scenario?: string },
+): PlaygroundStart[] {
+  // A scenario's own network may count no ticks. A move widens this one if it must.
+  const given = resolveModelOptions(variant, { ...options, network: "sync" });
+  const { name, description, members } = given.scenario;
+  const follower = listHealthyMembers(2)[1]!;
+  const crashed = { ...follower, condition: "down", lead: 0 } as const;
+  const figure8Moves =
+    "Crash S1, lose both copies of entry 3, let S5 time out, and deliver everything";
+  const starts = [
+    {
+      title: "A healthy cluster",
+      hint: "Give S1 a write and deliver everything; then crash S1, and run until a leader is stable.",
+      trace: record(buildCluster(variant, listHealthyMembers(members))),
+    },
+    {
+      title: "A new cluster",
+      hint: "Let any member time out, and deliver its messages one by one to see the first election.",
+      trace: record(
+        buildCluster(
+          variant,
+          range(members).map(() => emptyMember),
+        ),
+      ),
+    },
+    {
+      title: "A split vote",
+      hint: "This start has three members, and their leader is down: let S2 time out, then S3, and only then deliver everything.",
+      trace: record(buildCluster(variant, [crashed, follower, follower])),
+    },
+    {
+      title: "A leader in the minority",
+      hint: "This start has five members: mark S1 and S2 and part them, give S1 a write, let S3 time out and deliver everything; then heal, and run until stable to see what becomes of the write.",
+      trace: record(buildCluster(variant, listHealthyMembers(5))),
+    },
+    {
+      title: "Figure 8",
+      hint: `${figure8Moves} to see why S1 must not commit entry 2, which a majority holds.`,
+      trace: recordFigure8(variant),
+    },
+    {
+      title: "Figure 8, with the bug",
+      hint: `${figure8Moves} to see what it costs that S1 has committed entry 2 by counting its copies.`,
+      trace: recordFigure8("mutant:commits-older-term-by-counting"),
+    },
+    {
+      title: "The incident's reboot",
+      hint: "mn-1 is back with a higher term and a stale log (etcd#9464): run 100 times, then turn PreVote on and compare.",
+      trace: record(buildModel("etcd-3.1.4", { scenario: "rejoin" })),
+    },
+  ];
+  if (options.scenario === undefined) return starts;
+  return [{ title: `Scenario ${name}`, hint: description, trace: record(given) }, ...starts];
+}

@@ -1,0 +1,165 @@
+/** The page of a trace, which shows a branch instead once the reader has made a move. */
+
+import { attempt } from "es-toolkit";
+import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+
+import { describeTraceConfiguration } from "../../../traces/render/configuration.ts";
+import { ExecutionViewer } from "../../../traces/render/html/execution-viewer.tsx";
+import {
+  buildPageHeaderData,
+  escapeInvisibleCharacters,
+  type ExecutionPageData,
+} from "../../../traces/render/html/page-data.ts";
+import {
+  Prose,
+  formatStepUrlHash,
+  useKeyboardShortcuts,
+} from "../../../traces/render/html/page-helpers.tsx";
+import { getTip, openBranch } from "./branch.ts";
+import { Controls, describeFailure } from "./controls.tsx";
+import { KeyHelp } from "./keys.tsx";
+import { loadPageModule, type EmbeddedModule } from "./modules.ts";
+import { followLink, formatLink, type Position } from "./moves.ts";
+import { presentBranch } from "./record.ts";
+import { readQuery, readSavedQuery } from "./save.ts";
+
+interface ViewerProps {
+  readonly data: Extract<ExecutionPageData, { kind: "trace" }>;
+  readonly module: EmbeddedModule | undefined;
+}
+
+const linkParameter = "what-if";
+
+/** Returns the index of the start that the URL selects. */
+const readStart = (): number => Number(readQuery().get("start"));
+
+function openPosition({ data, module }: ViewerProps): Position {
+  const { trace } = data.options?.starts?.[readStart()] ?? data;
+  loadPageModule(trace, module);
+  const start = { branch: openBranch(trace), moves: [] };
+  const link = readQuery().get(linkParameter);
+  try {
+    return link === null ? start : followLink(start, link);
+  } catch (error) {
+    return { ...start, outcome: `The link's branch is not shown. ${describeFailure(error)}` };
+  }
+}
+
+function setUrl(query: URLSearchParams, stepCount: number): void {
+  const url = new URL(formatStepUrlHash(Math.max(0, stepCount - 1)), location.href);
+  history.replaceState(null, "", Object.assign(url, { search: query.toString() }));
+  dispatchEvent(new Event("hashchange"));
+}
+
+export function WhatIfViewer(props: ViewerProps) {
+  // A saved copy is not beside the other pages of its report.
+  const data =
+    readSavedQuery() === undefined
+      ? props.data
+      : { ...props.data, options: { ...props.data.options, links: [] } };
+  const starts = data.options?.starts;
+  const open = () => attempt(() => openPosition(props));
+  const [[error, position], setOpened] = useState(open);
+  const isBranch = position !== null && (starts !== undefined || position.previous !== undefined);
+  const { violated, ...shown } = useMemo(
+    () => (isBranch ? present(position, data) : { data, violated: "" }),
+    [position],
+  );
+
+  // On a phone, or with many members, the controls would push the state off the first screen.
+  const hasRoom = innerWidth > 860 && data.trace.members.length <= 3;
+  const [isOpen, setOpen] = useState(hasRoom || isBranch || readQuery().has(linkParameter));
+  const section = useRef<HTMLElement>(null);
+  // A move can lengthen the heading, which would push the controls off a small screen.
+  useEffect(() => {
+    if (position?.previous) section.current!.parentElement!.scrollIntoView({ block: "nearest" });
+  }, [position]);
+  function reveal(): void {
+    // A hidden field cannot take the focus, and the next rendering comes too late for that.
+    section.current!.hidden = false;
+    setOpen(true);
+  }
+  useKeyboardShortcuts({ w: () => setOpen(!isOpen) });
+
+  function chooseStart(index: number): void {
+    const query = readQuery();
+    query.set("start", String(index));
+    query.delete(linkParameter);
+    setUrl(query, starts![index]!.trace.steps.length);
+    setOpened(open());
+  }
+  const toolsButton = (
+    <>
+      <button title="Go on differently (w)" aria-pressed={isOpen} onClick={() => setOpen(!isOpen)}>
+        What if?
+      </button>
+      <KeyHelp />
+      {starts && (
+        <select
+          aria-label="Start"
+          value={readStart()}
+          onChange={({ currentTarget }) => chooseStart(currentTarget.selectedIndex)}
+        >
+          {starts.map(({ title }, i) => (
+            <option key={i} value={i}>
+              {escapeInvisibleCharacters(title)}
+            </option>
+          ))}
+        </select>
+      )}
+    </>
+  );
+
+  function show(next: Position, stepCount: number): void {
+    const query = readQuery();
+    if (next.moves.length > 0) query.set(linkParameter, formatLink(next));
+    else query.delete(linkParameter);
+    setOpened([null, next]);
+    setUrl(query, stepCount);
+  }
+
+  const renderTools = (selected: number, rowEnd: number) => (
+    <section ref={section} hidden={!isOpen} class="what-if" aria-label="What if">
+      {position === null ? (
+        <p>
+          <b>What if? </b>
+          <Prose text={`This trace cannot branch. ${describeFailure(error)}`} />
+        </p>
+      ) : (
+        <Controls key={readStart()} {...{ position, selected, rowEnd, show, reveal }} />
+      )}
+      <div role="alert">{violated && `This branch violates ${violated}.`}</div>
+    </section>
+  );
+  return <ExecutionViewer {...shown} {...{ renderTools, toolsButton }} opensAtEnd={isBranch} />;
+}
+
+function present({ branch }: Position, original: ViewerProps["data"]) {
+  const { trace, timeline, violations } = presentBranch(branch);
+  const data = { ...original, trace };
+  const variants = branch.stages
+    .flatMap(({ change, setup }) => (change === "network" ? [] : setup.variant.name))
+    .join(", then ");
+  const paragraphs = violations.map(
+    ({ claim, reason }) =>
+      `Step ${(claim.step ?? -1) + 1} violates ${claim.property}: ${reason.replace(/(?<![.?!])$/, ".")}`,
+  );
+  const violated = violations.map(({ claim }) => claim.property).join(", ");
+  const safe = "No step violates a built-in safety invariant. A branch checks no other property.";
+  const { name: variant, rules } = getTip(branch).setup.variant;
+  const header = {
+    ...buildPageHeaderData({ ...data, trace: { ...trace, variant, rules } }),
+    paragraphs,
+  };
+  const start = original.options?.starts?.[readStart()];
+  if (start === undefined) {
+    header.title = `What if: ${variants}, in a branch after step ${branch.shared}`;
+    if (violated === "") paragraphs.push(safe);
+  } else {
+    const { Network, Clocks } = describeTraceConfiguration(trace);
+    header.title = `Playground: ${variants}`;
+    header.subtitle = `Network: ${Network}. Clocks: ${Clocks}. ${violated === "" ? safe : ""}`;
+    if (violated === "") paragraphs.push(start.hint);
+  }
+  return { data, timeline, violated, header };
+}

@@ -1,0 +1,39 @@
+/**
+ * Decides EventuallyStableLeader with the proof from any state (see methods/proofs/any-state), whose cost
+ * does not depend on the delay, the faults or the election timeout. It only reports "holds".
+ */
+
+import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
+import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import { BudgetSpentError } from "../../../explore/limits.ts";
+import { assertAnyStateProofApplies } from "./applicability.ts";
+import { proveFromAnyState } from "./prove.ts";
+import { completeEvidence } from "../../../properties/evidence.ts";
+import { eventuallyStableLeader } from "../../../properties/progress-properties.ts";
+import type { Method } from "../../method.ts";
+
+/** The sizes of the finished proofs, by their rules. A check asks for the same proof in two scopes. */
+const statesByRules = new Map<string, number>();
+
+export const anyStateProof: Method = {
+  name: "any-state",
+  kind: "proof",
+  scopes: ["anyState", "scenario"],
+
+  plan: ({ properties }) => [properties.filter((property) => property === eventuallyStableLeader)],
+
+  async run({ setup }, budget) {
+    assertAnyStateProofApplies(setup);
+    const rules = resolveSetupRules(setup);
+    const key = JSON.stringify(rules);
+    const states =
+      statesByRules.get(key) ??
+      (await proveFromAnyState({ rules, step: stepNodeUnfrozen }, budget));
+    statesByRules.set(key, states);
+    if (states >= budget.limits.maxStates) throw new BudgetSpentError("states");
+    return {
+      findings: [{ property: eventuallyStableLeader, ...completeEvidence }],
+      searches: [{ states, stopReason: null }],
+    };
+  },
+};

@@ -1,0 +1,219 @@
+/**
+ * Searches for a trap. It tries to recover from the rarest states of random executions (attempt.ts),
+ * and gives the attempts that fail to an exhaustive search (trap.ts). Only that search can refute
+ * recovery, because a cluster without PreVote may take hundreds of timeouts and still recover.
+ * If it is also asked for a stable leader, it watches the clusters that have recovered (livelocks.ts).
+ */
+
+import { sortBy, uniq } from "es-toolkit";
+
+import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
+import { isPromotable } from "../../../model/raft/membership.ts";
+import type { NodeState } from "../../../model/raft/node.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import type { Budget, SearchStopReason } from "../../explore/limits.ts";
+import {
+  eventuallyStableLeader,
+  type ProgressProperty,
+} from "../../properties/progress-properties.ts";
+import {
+  eventuallyRecovers,
+  isCaughtUp,
+  type RecoveryGoal,
+  type RecoveryProperty,
+} from "../../properties/recovery.ts";
+import { loadVariantSteps } from "../../variants/load.ts";
+import { searchWithFastSteps, type VariantSteps } from "../../variants/step-call.ts";
+import { describeSampleGap } from "../sampling/safety-sample.ts";
+import {
+  selectProperties,
+  type Finding,
+  type Method,
+  type MethodOutcome,
+  type Question,
+} from "../method.ts";
+import { Dice, rarely } from "../dice.ts";
+import { ScheduleRunner } from "../sampling/runner.ts";
+import { shrinkFailure, type Failure } from "../sampling/shrink.ts";
+import type { SamplingOptions } from "../sampling/starts.ts";
+import { RandomSearch } from "../sampling/random-search.ts";
+import { followSchedule } from "../sampling/trace.ts";
+import { listMembers, RecoveryAttempt } from "./attempt.ts";
+import { LeaderWatch } from "./livelocks.ts";
+import { recordTrap, searchWayOut } from "./trap.ts";
+
+/** The work is done in batches, so that the smallest suspicions can be searched first. */
+const batches = 6;
+const stepsPerBatch = 50_000;
+const searchCostPerBatch = 10_000;
+const attemptsPerExecution = 4;
+
+export const trapSearch: Method<RecoveryProperty | ProgressProperty, "sample"> = {
+  name: "trap-search",
+  kind: "sample",
+  scopes: ["sample"],
+  plan: (question) => [selectProperties(question, "trap", "progress")],
+  run: (question, budget) =>
+    searchWithFastSteps(loadVariantSteps(question.setup.variant), (steps) =>
+      searchTraps(question, steps, budget),
+    ),
+};
+
+/** An attempt that did not reach a goal. */
+interface Suspicion {
+  readonly attempt: RecoveryAttempt;
+  readonly goal: RecoveryGoal;
+}
+
+async function searchTraps(
+  { setup, scope, properties }: Question<RecoveryProperty | ProgressProperty, "sample">,
+  variantSteps: VariantSteps,
+  budget: Budget,
+): Promise<MethodOutcome> {
+  const dice = new Dice(scope.seed);
+  let [undecided, searchCredit] = [0, 0];
+  let stopReason: SearchStopReason | null = null;
+  let trace: Trace | null = null;
+  let hasFoundTrap = false;
+  // An attempt takes steps in proportion to the timeout, so the shortest one gets more weight.
+  const electionTick = Math.min(...scope.electionTicks);
+  const electionTicks = scope.electionTicks.flatMap((ticks) => [ticks, electionTick]);
+  const steps = { ...variantSteps, checked: variantSteps.lean };
+  const maxSteps = batches * stepsPerBatch * scope.effort;
+  const request = { ...scope, electionTicks, setup, steps, properties: [], maxSteps };
+  const sample = new RandomSearch(request, budget);
+  const takeRarest = createRarityFilter();
+  const leaders = properties.includes(eventuallyStableLeader)
+    ? new LeaderWatch(steps, scope.electionTicks, budget)
+    : null;
+  const isRefuted = (): boolean => trace !== null || leaders?.finding?.trace !== undefined;
+
+  for (let batch = 1; batch <= batches && !isRefuted() && stopReason === null; batch += 1) {
+    const suspicions: Suspicion[] = [];
+    while (sample.steps < batch * stepsPerBatch * scope.effort && !stopReason && !isRefuted()) {
+      const { runner, states } = sample.sampleExecution();
+      const attempts = states.map((state) =>
+        new RecoveryAttempt(runner, dice, state).resumeApplying().crashMinority(),
+      );
+      for (const attempt of takeRarest(attempts)) {
+        attempt.collideTimeouts();
+        let goal = attempt.run();
+        await leaders?.watch(attempt);
+        if (goal === null && dice.happens(rarely)) goal = attempt.endOutage().run();
+        if (goal !== null && properties.includes(eventuallyRecovers))
+          suspicions.push({ attempt, goal });
+      }
+      stopReason = await budget.poll(sample.steps);
+    }
+    searchCredit += searchCostPerBatch * scope.effort;
+    undecided += suspicions.length;
+    for (const suspicion of sortBy(suspicions, [estimateStates])) {
+      if (searchCredit <= 0 || isRefuted() || budget.isSpent()) break;
+      const { runner, execution, down } = suspicion.attempt;
+      const found = searchWayOut(runner.start.setup, listMembers(execution, down), suspicion.goal);
+      searchCredit -= found.cost;
+      if (found.outcome === "wayOut") undecided -= 1;
+      if (found.outcome !== "trap") continue;
+      hasFoundTrap = true;
+      trace = await shrinkAndRecord(suspicion, { ...scope, setup }, variantSteps, budget);
+    }
+    stopReason ??= isRefuted() ? null : budget.findStopReason();
+  }
+
+  const open = {
+    violation: null,
+    gaps: [describeSampleGap(stopReason, isRefuted())],
+    vacuity: null,
+  };
+  const doubt =
+    "an attempt to recover ran out of time, and no exhaustive search decided whether there is a way out";
+  let recovery: Partial<Finding> = { notes: undecided > 0 && !isRefuted() ? [doubt] : [] };
+  if (trace !== null) recovery = { violation: trace.reason, trace };
+  else if (hasFoundTrap)
+    recovery = { gaps: ["a trap was found, but no trace could be recorded"], suspected: true };
+  return {
+    findings: properties.map((property): Finding => ({
+      ...open,
+      property,
+      ...(property === eventuallyRecovers ? recovery : leaders!.finding),
+    })),
+    searches: [
+      { states: sample.steps, executions: sample.executions, seed: scope.seed, stopReason },
+    ],
+  };
+}
+
+/** The size of a search grows with the combinations of the running members' timers. */
+const estimateStates = ({ attempt: { runner, down } }: Suspicion): number =>
+  (2 * runner.rules.electionTick) ** (runner.rules.members.length - down.length);
+
+/** Returns a function that selects the attempts whose shapes it has selected least often so far. */
+function createRarityFilter(): (attempts: readonly RecoveryAttempt[]) => RecoveryAttempt[] {
+  const counts = new Map<string, number>();
+  return (attempts) => {
+    const shapes = new Map(attempts.map((attempt) => [describeShape(attempt), attempt]));
+    const rarest = sortBy([...shapes], [([shape]) => counts.get(shape) ?? 0]);
+    return rarest.slice(0, attemptsPerExecution).map(([shape, attempt]) => {
+      counts.set(shape, (counts.get(shape) ?? 0) + 1);
+      return attempt;
+    });
+  };
+}
+
+/** Describes which kinds of member are running: their roles, their lag and their unfinished work. */
+function describeShape(attempt: RecoveryAttempt): string {
+  const nodes = attempt.listRunning();
+  const kinds = nodes.map((node) => {
+    const measureLag = (measure: (node: NodeState) => number, max = 1): number =>
+      Math.min(max, Math.max(...nodes.map(measure)) - measure(node));
+    return [
+      node.role === "leader",
+      isPromotable(node, attempt.runner.rules),
+      // A campaign makes up for one term.
+      measureLag(({ term }) => term, 2),
+      measureLag(({ log }) => lastTerm(log)),
+      measureLag(({ log }) => lastIndex(log)),
+      node.log.runs.some(({ change, last }) => change !== undefined && last > node.commit),
+      node.progress.some(({ state }) => state === "snapshot"),
+      node.leadTransferee > 0,
+      node.reads !== undefined,
+      Object.values(node.own ?? {}).map(Boolean),
+    ].join();
+  });
+  return uniq(kinds).sort().join();
+}
+
+/**
+ * Shortens the way into a trap, and records it. While shrinking, a failed attempt stands in for the
+ * search, which costs far more. If that has lost the trap, every candidate is searched.
+ */
+async function shrinkAndRecord(
+  { attempt: { runner, execution, down, dice }, goal }: Suspicion,
+  options: SamplingOptions,
+  variantSteps: VariantSteps,
+  budget: Budget,
+): Promise<Trace | null> {
+  const original = {
+    runner: new ScheduleRunner(runner.start, variantSteps.lean, []),
+    execution,
+    down,
+  };
+  for (const searchesAll of [false, true]) {
+    function isStuck({ runner, execution, down }: Failure): boolean {
+      const members = listMembers(execution, down);
+      // A request is suspected only in a healthy cluster, which has nothing else left to commit.
+      if (goal.request !== undefined && !isCaughtUp(members)) return false;
+      if (new RecoveryAttempt(runner, dice, execution, down).run() !== goal) return false;
+      return !searchesAll || searchWayOut(runner.start.setup, members, goal).outcome === "trap";
+    }
+    const shrunk = await shrinkFailure(original, options, isStuck, budget);
+    const timeouts = shrunk.execution.nodes.map(({ timeout }) => timeout);
+    const allUp = { ...shrunk, down: [] };
+    for (const failure of shrunk.down.length > 0 && isStuck(allUp) ? [allUp, shrunk] : [shrunk]) {
+      const followed = followSchedule(failure, variantSteps.checked);
+      const trace = recordTrap(followed, variantSteps, goal, timeouts);
+      if (trace !== null) return trace;
+    }
+  }
+  return null;
+}

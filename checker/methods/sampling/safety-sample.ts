@@ -1,0 +1,53 @@
+/** Searches for violations of safety with random executions. */
+
+import type { SearchStopReason } from "../../explore/limits.ts";
+import type { ClusterInvariant } from "../../properties/invariants.ts";
+import { loadVariantSteps } from "../../variants/load.ts";
+import { searchWithFastSteps } from "../../variants/step-call.ts";
+import { stopDescriptions } from "../exhaustive/search-gaps.ts";
+import { selectProperties, type Finding, type Method } from "../method.ts";
+import { RandomSearch } from "./random-search.ts";
+
+/** The size of a search with the usual effort. */
+const usualSteps = 1_000_000;
+
+export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
+  name: "random-search",
+  kind: "sample",
+  scopes: ["anyNetwork", "sample"],
+
+  plan: (question) => [selectProperties(question, "safety", "reads")],
+
+  async run({ setup, scope, properties, accepted = [] }, budget) {
+    const steps = loadVariantSteps(setup.variant);
+    const maxSteps = usualSteps * scope.effort;
+    const request = { ...scope, setup, properties, accepted, maxSteps };
+    const { search, stopReason } = await searchWithFastSteps(steps, async (fast) => {
+      const search = new RandomSearch({ ...request, steps: fast }, budget);
+      return { search, stopReason: await search.run() };
+    });
+    const { counterexamples, executions, differingSteps } = search;
+    const size = { states: search.steps, executions, ...(steps.base && { differingSteps }) };
+    const searches = [{ ...size, seed: scope.seed, stopReason }];
+    // On any network, the proof says more about a property that the sample does not violate.
+    if (counterexamples.size === 0 && scope.kind === "anyNetwork")
+      return { findings: [], searches };
+    const gaps = [describeSampleGap(stopReason, counterexamples.size > 0)];
+    const findings = properties.map((property): Finding => {
+      const trace = counterexamples.get(property);
+      const open = { property, violation: null, gaps, vacuity: null };
+      return trace === undefined ? open : { ...open, violation: trace.reason, trace };
+    });
+    return { findings, searches };
+  },
+};
+
+/** Says why a sample leaves a property unknown. */
+export function describeSampleGap(
+  stopReason: SearchStopReason | null,
+  hasViolation: boolean,
+): string {
+  if (stopReason !== null) return `the search ${stopDescriptions[stopReason]}`;
+  if (hasViolation) return "the search ended early, because another property is violated";
+  return "a sample cannot show that a property holds";
+}

@@ -1,0 +1,164 @@
+/**
+ * Estimates `RecoveryTime` from independent batches of simulated runs.
+ *
+ * Long recoveries are rare, so runs are split: whenever few runs of a batch are still going, each is
+ * replaced by two copies of half its weight. That leaves the mean and every chance unbiased.
+ */
+
+import { range, sumBy } from "es-toolkit";
+
+import type { RecoveryTimeEstimate } from "../../../traces/format/documents.ts";
+import { formatDuration, formatWithThousandsSeparators } from "../../../traces/util/format.ts";
+import { BudgetSpentError, type Budget } from "../../explore/limits.ts";
+import type { RecoveryTimeProperty } from "../../properties/properties.ts";
+import { stopDescriptions } from "../exhaustive/search-gaps.ts";
+import { selectProperties, type Finding, type Method, type MethodSearch } from "../method.ts";
+import { computeLatencyRange, copyRun, Simulator, type Run } from "./simulator.ts";
+import { isRarelyReached, minBatches, summarizeBatches, type Sample } from "./statistics.ts";
+import { Dice } from "../dice.ts";
+
+/** The larger number serves to tighten the upper bound of a chance that is too small to measure. */
+const [usualBatches, maxBatches] = [20, 40];
+/** A new state costs as much as hundreds of steps, so beyond this many, fewer batches must do. */
+const affordableStates = 50_000;
+/** A batch has about this many steps. Its size is derived from a pilot batch of the smallest size. */
+const stepsPerBatch = 100_000;
+const [minBatchSize, maxBatchSize] = [16, 1000];
+/**
+ * Runs are split once at most a fraction of a batch is left. The first splits serve the 99th
+ * percentile. The later ones serve a rare duration, whose chance needs only one digit.
+ */
+const firstSplits = { count: 3, fraction: 1 / 12 };
+const laterSplits = { count: 20, fraction: 1 / 32 };
+/** A run that has no stable leader after this many election timeouts is given up. */
+const horizonTimeouts = 200;
+
+export const recoverySimulation: Method<RecoveryTimeProperty, "latency"> = {
+  name: "simulation",
+  kind: "sample",
+  scopes: ["latency"],
+
+  plan: (question) => [selectProperties(question, "recovery")],
+
+  async run({ setup, scope: { latencyMs, seed, effort }, properties }, budget) {
+    const simulator = new Simulator(
+      setup,
+      computeLatencyRange(latencyMs),
+      new Dice(seed).drawFraction,
+    );
+    const durationsMs = properties.flatMap(({ atLeastMs }) => atLeastMs ?? []);
+    const { batches, size, stopReason } = await sampleBatches(
+      simulator,
+      durationsMs,
+      effort,
+      budget,
+    );
+    const executions = size * batches.length;
+    const searches = [{ states: simulator.steps, executions, seed, stopReason }];
+    if (batches.length < minBatches) return { findings: [], searches };
+
+    const horizonMs = horizonTimeouts * simulator.timeoutMs;
+    const estimate = {
+      latencyMs,
+      horizonMs,
+      ...summarizeBatches(batches, simulator.tickMs, durationsMs),
+    };
+    const gaps = stopReason === null ? [] : [`the simulation ${stopDescriptions[stopReason]}`];
+    if (estimate.unrecovered.value > 0) gaps.push(describeUnrecovered(batches, horizonMs));
+    const notes =
+      simulator.panic === null
+        ? []
+        : [`a member can panic (${JSON.stringify(simulator.panic)}), and then stays down`];
+    return { findings: properties.map((each) => toFinding(each, estimate, gaps, notes)), searches };
+  },
+};
+
+const toFinding = (
+  property: RecoveryTimeProperty,
+  estimate: RecoveryTimeEstimate,
+  gaps: readonly string[],
+  notes: readonly string[],
+): Finding => ({
+  property,
+  violation: null,
+  gaps: gaps.length > 0 ? gaps : ["a sample cannot show that a property holds"],
+  vacuity: null,
+  isEstimate: gaps.length === 0,
+  recovery: {
+    ...estimate,
+    atLeast: estimate.atLeast.filter(({ ms }) => ms === property.atLeastMs).slice(0, 1),
+  },
+  notes,
+});
+
+function describeUnrecovered(batches: readonly Sample[][], horizonMs: number): string {
+  const samples = batches.flat();
+  const counts = [sumBy(samples, ({ ms }) => Number(ms === Infinity)), samples.length];
+  return (
+    `${counts.map(formatWithThousandsSeparators).join(" of ")} runs had no stable leader after ` +
+    `${formatDuration(horizonMs)} (slow runs are sampled more often, so this ratio is not a chance); ` +
+    "unless the latency is too high for the timeout, check StableLeaderReachable to see whether the cluster is stuck"
+  );
+}
+
+/**
+ * Simulates batches of equal size. If the budget runs out, it returns those that are complete.
+ *
+ * @param durationsMs - The times whose chance of being reached must be estimated.
+ * @param effort - The size of a batch, as a fraction of its usual size.
+ */
+async function sampleBatches(
+  simulator: Simulator,
+  durationsMs: readonly number[],
+  effort: number,
+  budget: Budget,
+): Promise<{ batches: Sample[][]; size: number; stopReason: MethodSearch["stopReason"] }> {
+  const batches: Sample[][] = [];
+  const longestMs = Math.max(0, ...durationsMs);
+  const needsAnotherBatch = (): boolean => {
+    if (simulator.graph.size >= affordableStates) return batches.length < minBatches;
+    const most = maxBatches / Math.min(1, effort);
+    return batches.length < (isRarelyReached(batches, longestMs) ? most : usualBatches);
+  };
+  let size = minBatchSize;
+  try {
+    await simulateBatch(simulator, size, 0, budget);
+    const affordable = Math.min(maxBatchSize, (size * stepsPerBatch) / simulator.steps);
+    size = Math.max(minBatchSize, Math.round(effort * affordable));
+    while (needsAnotherBatch())
+      batches.push(await simulateBatch(simulator, size, longestMs, budget));
+    return { batches, size, stopReason: null };
+  } catch (error) {
+    if (!(error instanceof BudgetSpentError)) throw error;
+    return { batches, size, stopReason: error.stopReason };
+  }
+}
+
+/** Returns the samples of one batch, in the order in which their runs ended. */
+export async function simulateBatch(
+  simulator: Simulator,
+  size: number,
+  splitUntilMs: number,
+  budget: Budget,
+): Promise<Sample[]> {
+  const samples: Sample[] = [];
+  let runs = range(size).map(() => simulator.start());
+  let splits = 0;
+  const finish = ({ campaignsUntilElection: campaigns, stepDowns }: Run, ms: number): void => {
+    samples.push({ ms, weight: 1 / (size * 2 ** splits), campaigns, stepDowns });
+  };
+  const { tickMs, timeoutMs } = simulator;
+  for (let nowMs = 0; runs.length > 0 && nowMs < horizonTimeouts * timeoutMs; nowMs += tickMs) {
+    await budget.pollOrThrow(simulator.graph.size);
+    for (const { count, fraction } of [firstSplits, ...(nowMs < splitUntilMs ? [laterSplits] : [])])
+      for (; splits < count && runs.length <= fraction * size; splits += 1)
+        runs = [...runs, ...runs.map(copyRun)];
+    runs = runs.filter((run) => {
+      const isStable = simulator.advance(run, nowMs);
+      if (isStable) finish(run, run.electedMs ?? 0);
+      return !isStable;
+    });
+  }
+  for (const run of runs) finish(run, Infinity);
+  return samples;
+}

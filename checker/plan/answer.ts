@@ -1,0 +1,199 @@
+/** Answers one question by running methods, in the order of order.ts, until nothing is undecided. */
+
+import { setImmediate } from "node:timers/promises";
+
+import type { Verdict } from "../../traces/format/documents.ts";
+import { BudgetSpentError, type Budget } from "../explore/limits.ts";
+import {
+  ProofFailure,
+  type Finding,
+  type Method,
+  type MethodOutcome,
+  type Question,
+  type Announce,
+} from "../methods/method.ts";
+import { deriveVerdict } from "../properties/evidence.ts";
+import { eventuallyStableLeader } from "../properties/progress-properties.ts";
+import {
+  presupposesStableLeader,
+  submitsWrite,
+  withPremises,
+  isWorstCase,
+  type Property,
+} from "../properties/properties.ts";
+import { recordCoverage } from "../variants/coverage.ts";
+import { listModuleStatements } from "../variants/load.ts";
+import { UnhostableModuleError } from "../variants/step-call.ts";
+import { isSampledElsewhere, methodTitles, planRuns } from "./order.ts";
+import type { MethodRun, PlanItem } from "./plan-item.ts";
+
+/** A search that stays this narrow has a few million states at most, and takes seconds. */
+const attemptLimits = { maxFrontier: 40_000 };
+
+/**
+ * Runs the methods on this thread. `Budget.allot` divides the time among them.
+ *
+ * @param onPartial - Receives the answer that stands if the current method never returns.
+ * @throws UsageError if a variant module or a user's property breaks its contract.
+ */
+export async function answerQuestion(
+  question: PlanItem,
+  budget: Budget,
+  onPartial?: (runs: MethodRun[]) => void,
+): Promise<MethodRun[]> {
+  // Without bounded clock skew, the model has no time, and thus no fair executions.
+  const hasTime = question.setup.searchConfig.network.skew !== "async";
+  const asked = question.properties;
+  const plan = planRuns({ ...question, properties: hasTime ? withPremises(asked) : asked });
+  const runs: MethodRun[] = [];
+  for (const [i, { method, properties: planned }] of plan.entries()) {
+    const open = planned.filter((property) => mayChangeVerdict(method, property, asked, runs));
+    if (open.length === 0 || (method.kind === "sample" && !needsSample(question, runs))) continue;
+    // An exhaustive search that runs anyway also turns upper bounds into exact worst cases.
+    const isImprovable = (property: Property): boolean =>
+      method.kind === "exhaustive" && findBest(property, runs)?.finding.upperBound !== undefined;
+    const properties = planned.filter((each) => open.includes(each) || isImprovable(each));
+    const later = plan
+      .slice(i + 1)
+      .filter((run) =>
+        run.properties.some((each) => mayChangeVerdict(run.method, each, asked, runs)),
+      );
+    const isAttempt = open.every(({ name }) => question.attempted?.includes(name));
+    const share = budget.allot(plan.length, later.length).with(isAttempt ? attemptLimits : {});
+    const gap = `the ${methodTitles[method.name]} was still running when it had to be ended`;
+    let early: readonly Finding[] = [];
+    const announce: Announce = (findings) => {
+      early = [...early, ...findings];
+      onPartial?.([...runs, describeUnfinished(method, asked, gap, early)]);
+    };
+    announce([]);
+    runs.push(await runMethod(method, { ...question, properties }, share, announce));
+    if (runs.at(-1)!.skipsRest !== undefined || refutesSafety(question, runs)) break;
+  }
+  return runs;
+}
+
+/** Returns the answer that stands until the first method of a question begins. */
+export function describeUnstarted(question: Question): MethodRun[] {
+  const { method } = planRuns(question)[0]!;
+  const gap = "the check was stopped before this search began";
+  return [describeUnfinished(method, question.properties, gap)];
+}
+
+/** Returns a run that leaves each property unknown, unless `early` or an earlier run decides it. */
+const describeUnfinished = (
+  { name, kind }: Method,
+  properties: readonly Property[],
+  gap: string,
+  early: readonly Finding[] = [],
+): MethodRun => ({
+  method: name,
+  kind,
+  examined: properties.map((property) => property.name),
+  findings: [
+    ...properties.map((property) => ({ property, violation: null, gaps: [gap], vacuity: null })),
+    ...early,
+  ],
+  searches: [{ states: 0, stopReason: "interrupted" }],
+  coverage: null,
+});
+
+/**
+ * The long samples of a change stand in for a proof that has failed. But a sample of the proof's own
+ * small scope confirms a suspicion far sooner.
+ */
+const needsSample = (question: Question, runs: readonly MethodRun[]): boolean =>
+  !(isSampledElsewhere(question) && question.setup.variant.base) ||
+  runs.some(({ findings }) => findings.some(({ suspected }) => suspected));
+
+function mayChangeVerdict(
+  method: Method,
+  property: Property,
+  asked: readonly Property[],
+  runs: readonly MethodRun[],
+): boolean {
+  const getVerdict = (subject: Property): Verdict => {
+    const best = findBest(subject, runs);
+    return best === undefined ? "unknown" : deriveVerdict(best.finding);
+  };
+  const best = findBest(property, runs);
+  // If part of a graph has exceeded a limit, a later search may still show by how much.
+  const { violation = null, largest, gaps = [] } = best?.finding ?? {};
+  const isLowerBound = violation !== null && typeof largest === "number" && gaps.length > 0;
+  const isOpen = getVerdict(property) === "unknown" && best?.run.method !== method.name;
+  if (isLowerBound ? method.kind === "proof" : !isOpen) return false;
+  const liveness = getVerdict(eventuallyStableLeader);
+  // A limit is examined even beside a livelock, because its own counterexample says more.
+  if (submitsWrite(property)) return liveness !== "violated";
+  // A sample refutes a worst case with a livelock.
+  if (method.kind === "sample" && isWorstCase(property) && liveness === "holds") return false;
+  // A premise that was not requested matters only while a property depends on it.
+  return (
+    asked.includes(property) ||
+    asked.some((other) => presupposesStableLeader(other) && getVerdict(other) !== "violated")
+  );
+}
+
+async function runMethod(
+  method: Method,
+  question: Question,
+  budget: Budget,
+  announce: Announce,
+): Promise<MethodRun> {
+  const isModule = listModuleStatements(question.setup.variant) !== null;
+  // An abort arrives through the event loop, and a proof may compute for long before it first polls.
+  await setImmediate();
+  const run = async (): Promise<MethodOutcome> =>
+    method.kind === "proof" && budget.options.isInterrupted()
+      ? describeFailure(new BudgetSpentError("interrupted"))
+      : await method.run(question, budget, announce).catch(describeFailure);
+  const [running, coverage] = isModule ? recordCoverage(run) : [run(), null];
+  const outcome = await running;
+  budget.progress.done();
+  const examined = question.properties.map(({ name }) => name);
+  return { method: method.name, kind: method.kind, examined, ...outcome, coverage };
+}
+
+/** Returns the outcome of a method that gave up, so that the report can say why. */
+function describeFailure(error: unknown): MethodOutcome & Pick<MethodRun, "skipsRest"> {
+  if (error instanceof UnhostableModuleError)
+    return { findings: [], searches: [], skipsRest: "cannotHost" };
+  if (error instanceof BudgetSpentError)
+    return { findings: [], searches: [{ states: 0, stopReason: error.stopReason }] };
+  if (!(error instanceof ProofFailure)) throw error;
+  return { findings: [], searches: [{ states: 0, stopReason: null, failure: error.message }] };
+}
+
+/** A finding, and the run that made it. */
+export interface AttributedFinding {
+  readonly run: MethodRun;
+  readonly finding: Finding;
+}
+
+/** Returns the last violation of a property, or else the last finding that decides it, or any. */
+export function findBest(
+  property: Property,
+  runs: readonly MethodRun[],
+): AttributedFinding | undefined {
+  const all = runs.flatMap((run) =>
+    run.findings.flatMap((finding) => (finding.property === property ? [{ run, finding }] : [])),
+  );
+  return (
+    all.findLast(({ finding }) => finding.violation !== null) ??
+    all.findLast(({ finding }) => deriveVerdict(finding) !== "unknown") ??
+    all.at(-1)
+  );
+}
+
+/**
+ * Tests whether the protocol is unsafe, whatever the scenario. Its state space may then be infinite,
+ * so further searches might never end.
+ */
+export const refutesSafety = ({ scope }: Question, runs: readonly MethodRun[]): boolean =>
+  scope.kind !== "scenario" &&
+  runs.some(({ findings }) =>
+    findings.some(
+      ({ property, violation }) =>
+        violation !== null && property.kind !== "progress" && property.kind !== "trap",
+    ),
+  );

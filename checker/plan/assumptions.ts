@@ -1,0 +1,414 @@
+/**
+ * Describes the assumptions and bounds of a check, which every report prints next to its verdicts.
+ * It only words them: allowed-events.ts and fair-timeouts.ts work out what they are.
+ */
+
+import { partition } from "es-toolkit";
+
+import {
+  listScenarioMembers,
+  scenarioHasLateApplication,
+  scenarioHasMembershipChanges,
+  type FaultyLinkWithBothEnds,
+  type Scenario,
+  hasUnappliedEntries,
+} from "../../model/cluster/scenarios.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import { nameMembers } from "../../traces/format/member-names.ts";
+import { formatChange } from "../../traces/render/values.ts";
+import type { CheckAssumptions } from "../../traces/format/documents.ts";
+import { formatDuration, formatCountWithNoun } from "../../traces/util/format.ts";
+import { countsStepDowns, submitsWrite } from "../properties/properties.ts";
+import { eventuallyRecovers } from "../properties/recovery.ts";
+import { computeLatencyRange, stableTimeouts } from "../methods/simulation/simulator.ts";
+import {
+  hasTargetedFaults,
+  lateApplication,
+  listAllowedEvents,
+  listExcludedFaults,
+  listUnspentEvents,
+} from "./allowed-events.ts";
+import { explainUnfairTimeouts, listFairness } from "./fair-timeouts.ts";
+import { isSampledScope, type MethodSearch, type Question } from "../methods/method.ts";
+import { budgetDefinitions, zeroFaultBudgets } from "../../model/cluster/budgets.ts";
+import { isJsonEqual } from "../../traces/util/json-diff.ts";
+import { toFlagName } from "../../traces/format/options.ts";
+
+const fairnessDescriptions = {
+  delivery:
+    "the clock of every running member keeps ticking, and every message that is not lost is eventually delivered",
+  timeouts:
+    "collisions (timeouts that expire while a vote, a pre-vote or a new leader's first append " +
+    "is in flight) occur only finitely often (--no-fair-timeouts drops this assumption)",
+};
+
+const describeFairness = (question: Question): string | null =>
+  listFairness(question)
+    .map((name) => fairnessDescriptions[name])
+    .join("; ") || null;
+
+/**
+ * Returns a short name for the executions of a model, such as "rejoin, delay 1, crashes 1".
+ *
+ * @param original - The scenario before options were applied to it. The name lists the size and the
+ *   faults that differ from it.
+ * @param timing - Replaces the name of the network's delay.
+ */
+export function nameScope(
+  { scenario, searchConfig }: ModelSetup,
+  original: Scenario,
+  timing?: string,
+): string {
+  const { delay, order, loss, dup, skew, fairTimeouts } = searchConfig.network;
+  const { maxCampaigns } = searchConfig.bounds;
+  const parts = [scenario.name, timing ?? (typeof delay === "number" ? `delay ${delay}` : delay)];
+  if (fairTimeouts === false) parts.push("unfair timeouts");
+  if (order === "any") parts.push("any order");
+  if (loss > 0) parts.push(`loss ${loss}`);
+  if (dup > 0) parts.push(`dup ${dup}`);
+  if (skew !== (delay === "async" ? "async" : 1)) parts.push(`skew ${skew}`);
+  if (scenario.members !== original.members) parts.push(`${scenario.members} members`);
+  for (const { name } of budgetDefinitions) {
+    const count = scenario.budgets[name];
+    if (count !== original.budgets[name]) parts.push(`${toFlagName(name)} ${count}`);
+  }
+  if (!isJsonEqual(scenario.broken, original.broken)) parts.push("broken links");
+  if (!isJsonEqual(scenario.flappingLinks, original.flappingLinks)) parts.push("flapping links");
+  if (scenario.pauseTicks !== original.pauseTicks) parts.push("pauses");
+  // Only --changes overrides the steps, and it gives them by name.
+  if (!isJsonEqual(scenario.steps, original.steps))
+    parts.push(scenario.steps!.filter((step) => typeof step === "string").join("-"));
+  if (maxCampaigns !== null) parts.push(formatCountWithNoun(maxCampaigns, "campaign"));
+  return parts.join(", ");
+}
+
+/**
+ * Returns a note that lists the faults and client requests that the budgets allow but that no
+ * execution of the given complete searches contains. Returns no note if there are none.
+ */
+export function describeUnspentBudgets(
+  setup: ModelSetup,
+  searches: readonly MethodSearch[],
+): string[] {
+  const unspent = listUnspentEvents(setup, searches).map(({ nouns }) => nouns[1]);
+  if (unspent.length === 0) return [];
+  return [
+    `The bounds allow the following events, but they do not occur in any execution: ${unspent.join(", ")}.`,
+  ];
+}
+
+/** Describes the model, network, bounds and faults of a question. */
+export function describeAssumptions(question: Question): CheckAssumptions {
+  const { setup, scope } = question;
+  const names = listScenarioMembers(setup.scenario).map(({ name }) => name);
+  const rules = describeRules(setup, names);
+  const model = isSampledScope(scope) ? rules : `${setup.scenario.members} members, ${rules}`;
+  switch (scope.kind) {
+    case "scenario":
+      return { model, ...describeScenario(question, names) };
+    case "latency":
+      return { model, ...describeSimulation(setup, scope.latencyMs, names) };
+    case "anyState":
+      return { model, ...describeAnyState(question) };
+    case "anyNetwork":
+      return { model, ...describeAnyNetwork(setup.scenario.members, scope.maxEntries) };
+    case "starts":
+      return { model, ...describeStarts(question) };
+    case "trace":
+      return { model, ...describeScenario(question, names), summary: "one execution" };
+    case "sample":
+      return {
+        model,
+        ...describeSample(scope.sizes),
+        ...(question.properties.includes(eventuallyRecovers) && recoveryAssumptions),
+      };
+  }
+}
+
+const countedStepDowns =
+  "step-downs count deposed leaders, not those that crash or resign for lack of a quorum";
+
+function describeScenario(
+  question: Question,
+  names: readonly string[],
+): Omit<CheckAssumptions, "model"> {
+  const { setup, properties } = question;
+  const { scenario } = setup;
+  const faults = listFaults(setup, names);
+  const bounds = listBounds(setup);
+  if (properties.some(countsStepDowns)) bounds.push(countedStepDowns);
+  const summary = [
+    `${scenario.members} members`,
+    summarizeTiming(setup),
+    ...faults,
+    faults.length === 0 ? "no new faults" : "no other faults",
+    ...bounds,
+  ];
+  if (scenarioHasMembershipChanges(scenario) && !scenarioHasLateApplication(scenario))
+    summary.push(`no ${lateApplication}`);
+  if (properties.some(submitsWrite)) bounds.push("1 final write for EventuallyCommitted");
+  if (listFairness(question).includes("timeouts")) summary.push("timeouts stop colliding");
+  const unfair = setup.searchConfig.network.fairTimeouts === false && explainUnfairTimeouts(setup);
+  if (unfair) summary.push(`timeouts may collide forever, because ${unfair}`);
+  return {
+    summary: summary.join("; "),
+    scenario: `${scenario.name}: ${scenario.description}`,
+    network: describeNetwork(setup),
+    clocks: describeClocks(setup),
+    bounds: [...listMinorBounds(setup), ...bounds],
+    faults,
+    excludedFaults: listExcludedFaults(setup),
+    fairness: describeFairness(question),
+  };
+}
+
+function describeSimulation(
+  given: ModelSetup,
+  latencyMs: number,
+  names: readonly string[],
+): Omit<CheckAssumptions, "model"> {
+  const setup = { ...given, scenario: { ...given.scenario, budgets: zeroFaultBudgets } };
+  const { name, description, members, electionTick, tickMs } = setup.scenario;
+  const [minMs, maxMs] = computeLatencyRange(latencyMs);
+  const network = `uniform latency of ${minMs} to ${maxMs} ms, FIFO`;
+  const clocks = `election timeout ${electionTick} ticks of ${tickMs} ms, random timeouts and phases`;
+  const faults = listFaults(setup, names);
+  const bounds = [`a leader that lasts ${stableTimeouts} election timeouts counts as stable`];
+  const summary = [
+    `${members} members`,
+    `latency ${minMs} to ${maxMs} ms`,
+    `timeout ${electionTick} × ${tickMs} ms`,
+    ...faults,
+  ];
+  return {
+    summary: [...summary, "no further faults or requests", ...bounds].join("; "),
+    scenario: `${name}: ${description}`,
+    network,
+    clocks,
+    bounds,
+    faults,
+    excludedFaults: listExcludedFaults(setup, { hasLatency: true }),
+    fairness: null,
+  };
+}
+
+/** Describes the network and the clocks in a few words. */
+function summarizeTiming({ scenario, searchConfig: { network } }: ModelSetup): string {
+  const { delay, order, skew, timers } = network;
+  const parts = [
+    typeof delay === "number"
+      ? `delay ≤ ${formatCountWithNoun(delay, "tick")}`
+      : { sync: "instant messages", async: "any delay" }[delay],
+    timers === "free" ? "no clocks" : `timeout ${scenario.electionTick} × ${scenario.tickMs} ms`,
+  ];
+  if (order === "any") parts.push("any order");
+  if (timers !== "free" && skew !== 1) parts.push(`skew ${skew}`);
+  return parts.join("; ");
+}
+
+const describeAnyNetwork = (
+  members: number,
+  maxEntries: number,
+): Omit<CheckAssumptions, "model"> => ({
+  summary: `${members} members; no reconfiguration, snapshot, transfer or read`,
+  scenario: "bootstrap: empty logs",
+  network: "asynchronous: any delay, loss, duplication and reordering",
+  clocks: "any timer may expire at any time",
+  bounds: [
+    `${maxEntries} ${maxEntries === 1 ? "entry" : "entries"} per log (--max-entries)`,
+    "any number of terms",
+  ],
+  faults: ["any number of crashes, restarts, pauses and partitions; client writes"],
+  excludedFaults: [
+    "membership changes (--scenario replace-member)",
+    "snapshots (--scenario rejoin-far-behind)",
+    "leader transfers (--transfers 1)",
+    "reads (--property LinearizableReads)",
+    lateApplication,
+  ],
+  fairness: null,
+});
+
+function describeAnyState(question: Question): Omit<CheckAssumptions, "model"> {
+  const { setup } = question;
+  const start = "any state that satisfies Raft's invariants";
+  const faults = "any faults, if they stop and leave a majority running and fully connected";
+  return {
+    summary:
+      `${setup.scenario.members} members; ${summarizeTiming(setup)}; ` +
+      "faults and collisions end, with a majority; no lost disk or reconfiguration",
+    scenario: start,
+    network: describeNetwork(setup),
+    clocks: describeClocks(setup),
+    bounds: ["2 × delay + 2 × skew < election timeout"],
+    faults: [faults],
+    excludedFaults: [
+      "membership changes",
+      "lost disks",
+      "links that stay broken",
+      "reordering",
+      lateApplication,
+    ],
+    fairness: describeFairness(question),
+  };
+}
+
+/** The steps that a sample never takes, because etcd's own rules then fail (see sampling/runner.ts). */
+const knownBugs = [
+  "duplicated read requests, reads at a removed leader that leaves a single voter",
+  "up to etcd 3.4, a transfer to a member with an unapplied membership change",
+];
+
+function describeSample(sizes: readonly number[]): Omit<CheckAssumptions, "model"> {
+  const members = `${[...new Set([Math.min(...sizes), Math.max(...sizes)])].join(" to ")} members`;
+  const faults =
+    "network faults, restarts, leader transfers, reads, compaction, snapshots, learners and membership changes";
+  return {
+    ...describeAnyNetwork(sizes[0]!, 1),
+    summary: `${members}; avoids known bugs of etcd, and can miss others`,
+    scenario: `${members} with short or long logs; a removed member keeps running`,
+    bounds: ["a random sample, which can only find violations"],
+    faults: [faults, lateApplication],
+    excludedFaults: knownBugs,
+  };
+}
+
+const describeStarts = (question: Question): Omit<CheckAssumptions, "model"> => ({
+  summary: `2 to 5 members; ${summarizeTiming(question.setup)}; a majority can elect${question.setup.variant.rules.preVote ? "" : ", and knows which changes are committed"}`,
+  scenario:
+    "2 to 5 voters and learners, of which some are down, lag, miss a membership change, or have conflicting or compacted logs; " +
+    "a majority runs, with a member that can be elected; without PreVote, a voter that has a committed change knows that it is committed",
+  network: describeNetwork(question.setup),
+  clocks: describeClocks(question.setup),
+  bounds: ["a random sample of starts, with all executions from each"],
+  faults: [],
+  excludedFaults: ["any fault after the start"],
+  fairness: describeFairness(question),
+});
+
+const recoveryAssumptions = {
+  network: "asynchronous until faults stop, and then synchronous",
+  fairness: "the faults stop, and leave a majority with a member that can be elected",
+  excludedFaults: [
+    "links that stay broken",
+    "a leader that keeps running after its own removal",
+    ...knownBugs,
+  ],
+};
+
+const retryDescriptions = {
+  newId: "a retried read gets a new ID, as in etcd 3.4.42, 3.5.28, 3.6.9 and later",
+  sameId: "a retried read keeps its ID",
+  none: "reads are not retried",
+};
+
+function describeRules({ variant, scenario }: ModelSetup, names: readonly string[]): string {
+  const { checkQuorum, preVote } = variant.rules;
+  const options = `CheckQuorum ${checkQuorum ? "on" : "off"}, PreVote ${preVote ? "on" : "off"}`;
+  const parts = [options];
+  if ((scenario.budgets.reads ?? 0) > 0)
+    parts.push(retryDescriptions[variant.rules.repeatedRead ?? "newId"]);
+  for (const [id, rules] of Object.entries(scenario.memberOverrides ?? {})) {
+    const settings = Object.entries(rules).map(([name, value]) => `${name}=${value}`);
+    parts.push(`${names[Number(id) - 1]} has ${settings.join(", ")}`);
+  }
+  return parts.join("; ");
+}
+
+function describeNetwork({ searchConfig: { network } }: ModelSetup): string {
+  const order = network.order === "fifo" ? "FIFO" : "any order";
+  switch (network.delay) {
+    case "sync":
+      return `synchronous (messages arrive before any member's next tick), ${order}`;
+    case "async":
+      return `asynchronous (message delay is unbounded), ${order}`;
+    case 0:
+      return `bounded delay 0 (messages arrive before the receiver's next tick), ${order}`;
+    default:
+      return `bounded delay (the receiver ticks at most ${formatCountWithNoun(network.delay, "time")} before a message arrives), ${order}`;
+  }
+}
+
+function describeClocks({
+  variant,
+  scenario: { tickMs, electionTick },
+  searchConfig: { network },
+}: ModelSetup): string {
+  if (network.timers === "free" && variant.rules.module !== undefined)
+    return `not modeled; in each step, the timers may have any value, with a base election timeout of ${electionTick} ticks`;
+  if (network.timers === "free") return "not modeled; a timer may expire at any time";
+  const skew =
+    network.skew === "async"
+      ? "unbounded skew"
+      : `skew up to ${formatCountWithNoun(network.skew, "tick")}`;
+  const timeout = `${formatDuration(tickMs * electionTick)} (${electionTick} ticks)`;
+  return `tick ${tickMs} ms, base election timeout ${timeout}, ${skew}`;
+}
+
+/** The summary omits these: a search that fills a channel says so in an unknown verdict. */
+function listMinorBounds({ searchConfig: { bounds, network } }: ModelSetup): string[] {
+  const list = [`${formatCountWithNoun(bounds.capacity, "message")} per channel`];
+  if (network.timers !== "free" && bounds.maxCampaigns === null)
+    list.push("any number of election rounds");
+  return list;
+}
+
+function listBounds({ scenario, searchConfig: { bounds, network } }: ModelSetup): string[] {
+  const list: string[] = [];
+  const { expiries = 0, heartbeats = 0, soloCampaigns } = scenario.budgets;
+  if (bounds.maxCampaigns !== null)
+    list.push(formatCountWithNoun(bounds.maxCampaigns, "election round"));
+  if (network.timers === "free")
+    list.push(
+      formatCountWithNoun(expiries, "election timeout"),
+      formatCountWithNoun(heartbeats, "periodic heartbeat"),
+    );
+  if (soloCampaigns === 0) list.push("no campaigns by partitioned members");
+  if (scenario.oneEntryPerAppend) list.push("one entry per append");
+  if (scenario.maxInflight !== undefined)
+    list.push(`${formatCountWithNoun(scenario.maxInflight, "append")} in flight`);
+  return list;
+}
+
+/** Lists the faults and client requests that may occur. */
+function listFaults(setup: ModelSetup, names: readonly string[]): string[] {
+  const { scenario } = setup;
+  const { targets, broken = [], flappingLinks = [], pauseTicks, steps } = scenario;
+  const [endless, limited] = partition(listAllowedEvents(setup), ({ count }) => count === Infinity);
+  const counts = limited.map(({ count, nouns }) => `${count} ${nouns[count === 1 ? 0 : 1]}`);
+  const unlimited = endless.map(({ nouns }) => nouns[1]);
+  const formatLink = ({ from, to, oneWay }: FaultyLinkWithBothEnds): string =>
+    `${names[from - 1]}${oneWay ? "->" : "--"}${names[to - 1]}`;
+  const faults: string[] = [];
+  if (counts.length > 0) faults.push(`up to ${counts.join(", ")}`);
+  if (unlimited.length > 0) faults.push(`any number of ${unlimited.join(", ")}`);
+  if (hasTargetedFaults(scenario)) {
+    faults.push(
+      `members that may fail: ${targets.flatMap((id) => names[id - 1] ?? []).join(", ") || "none"}`,
+    );
+  }
+  if (pauseTicks !== undefined)
+    faults.push(
+      `members are paused for ${formatCountWithNoun(pauseTicks, "tick")} instead of partitioned`,
+    );
+  if (broken.length > 0) faults.push(`broken links: ${broken.map(formatLink).join(", ")}`);
+  if (flappingLinks.length > 0)
+    faults.push(`flapping links: ${flappingLinks.map(formatLink).join(", ")}`);
+  const changes = steps?.map((step) =>
+    typeof step === "string"
+      ? step
+      : formatChange(nameMembers(step, listScenarioMembers(scenario))),
+  );
+  if (changes !== undefined) faults.push(`membership changes: ${changes.join(", ")}`);
+  if (scenarioHasMembershipChanges(scenario)) {
+    const stops = scenario.removedMembers !== "keep-running";
+    faults.push(`a removed member ${stops ? "stops" : "keeps running"}`);
+  }
+  if (scenarioHasLateApplication(scenario)) {
+    const late = names.filter(
+      (_, i) => scenario.appliesLate ?? hasUnappliedEntries(scenario.cluster![i]!),
+    );
+    faults.push(`${lateApplication} at ${late.join(", ")}, for any finite time`);
+  }
+  return faults;
+}

@@ -1,0 +1,104 @@
+/**
+ * Asks what the base of a change does. The answer is a remark in the report, and tells the check
+ * whether to go on looking for a bug of the change itself. It never affects a verdict.
+ */
+
+import type { RaftVariant } from "../../model/cluster/variants.ts";
+import type { PropertyResult } from "../../traces/format/documents.ts";
+import { pickDefined } from "../../traces/format/options.ts";
+import type { Budget } from "../explore/limits.ts";
+import type { Finding } from "../methods/method.ts";
+import { presupposesStableLeader, type Property, withPremises } from "../properties/properties.ts";
+import { answerQuestion } from "./answer.ts";
+import { resolveModelOptions } from "./options/setup.ts";
+import { isEverydayFault, type MethodRun, type PlanItem } from "./plan-item.ts";
+import { planAlone } from "./plan.ts";
+import { askAboutTrace, askInScenario, maxAddedStates } from "./questions.ts";
+import { listResults } from "./results.ts";
+import { isSharedWithBase } from "./verdict.ts";
+
+/**
+ * Answers a question on this thread. A method that can go on after a violation learns which ones the
+ * user expects, and which ones the base has too, so that those do not hide any other.
+ */
+export const answerItem: typeof answerQuestion = (item, budget, onPartial) => {
+  async function rankViolation(finding: Finding): Promise<number> {
+    const answer = (question: PlanItem) => answerQuestion(question, limitTo(question, budget));
+    const answers = await askBase(item, [finding], answer);
+    const isShared = isSharedWithBase(addRemark(finding, answers));
+    return (isShared ? 2 : 0) + (item.accepted?.includes(finding.property.name) ? 1 : 0);
+  }
+  return answerQuestion({ ...item, rankViolation }, budget, onPartial);
+};
+
+const limitTo = ({ maxStates = Infinity }: PlanItem, budget: Budget): Budget =>
+  budget.with({ maxStates: Math.min(maxStates, budget.limits.maxStates) });
+
+/** Returns the runs of an item, with the base's answer in each finding for which it was asked. */
+export async function consultBase(
+  item: PlanItem,
+  runs: readonly MethodRun[],
+  answer: (question: PlanItem) => Promise<MethodRun[]>,
+): Promise<MethodRun[]> {
+  const findings = runs.flatMap((run) => run.findings);
+  const answers = await askBase(item, findings, answer);
+  const annotate = (finding: Finding): Finding =>
+    finding.violation === null && item.role === "added" ? finding : addRemark(finding, answers);
+  return runs.map((run) => ({ ...run, findings: run.findings.map(annotate) }));
+}
+
+async function askBase(
+  item: PlanItem,
+  findings: readonly Finding[],
+  answer: (question: PlanItem) => Promise<MethodRun[]>,
+): Promise<PropertyResult[]> {
+  const answers: PropertyResult[] = [];
+  const isViolated = ({ name }: Property) =>
+    answers.some(({ property, verdict }) => property === name && verdict === "violated");
+  for (const question of item.isAboutChange ? listQuestions(item, findings) : [])
+    if (!question.properties.every(isViolated))
+      answers.push(...listResults({ item: question, runs: await answer(question) }));
+  return answers;
+}
+
+function addRemark(finding: Finding, answers: readonly PropertyResult[]): Finding {
+  const theirs = answers.findLast(({ property }) => property === finding.property.name);
+  if (theirs === undefined) return finding;
+  // A base that never gets a stable leader says nothing about what happens under one.
+  const isUnrelated = theirs.cause !== undefined && presupposesStableLeader(finding.property);
+  if (finding.violation !== null && isUnrelated) return finding;
+  const { variant, verdict } = theirs;
+  return { ...finding, base: { variant, verdict, ...pickDefined(theirs, ["worst"]) } };
+}
+
+/** The stale reads of the releases that have any are found within 2,500 states. */
+const maxReadStates = 5_000;
+
+/**
+ * The base gets the same question about progress in a scenario, and each other counterexample. Some
+ * releases serve stale reads, and may need other actions for one, so their reads are also searched.
+ */
+function listQuestions(item: PlanItem, findings: readonly Finding[]): PlanItem[] {
+  const variant = item.setup.variant.base!;
+  const violations = findings.filter(({ violation, trace }) => violation !== null && trace);
+  const { askedSetup, properties } = item;
+  const isCompared = askedSetup !== undefined && (violations.length > 0 || !isEverydayFault(item));
+  const compared = isCompared
+    ? withPremises(properties.filter(({ kind }) => kind !== "safety"))
+    : [];
+  const questions = violations
+    .filter(({ property }) => !compared.includes(property))
+    .flatMap(({ trace, property }) => [
+      { ...askAboutTrace(trace!, variant, property), maxStates: maxAddedStates },
+      ...(property.kind === "reads" ? [askAboutReads(variant, property)] : []),
+    ])
+    .map(planAlone);
+  if (compared.length === 0) return questions;
+  const { setup } = askInScenario({ ...askedSetup!, variant }, compared);
+  return [planAlone({ ...item, setup, properties: compared }), ...questions];
+}
+
+const askAboutReads = (variant: RaftVariant, property: Property) => ({
+  ...askInScenario(resolveModelOptions(variant, {}, "reads"), [property]),
+  maxStates: maxReadStates,
+});

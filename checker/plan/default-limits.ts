@@ -1,0 +1,75 @@
+/** Derives the limits of a check from its options and from the memory of this machine. */
+
+import { getHeapStatistics } from "node:v8";
+import { resourceLimits } from "node:worker_threads";
+
+import {
+  searchLimitOptionSchemas,
+  toFlagName,
+  type SearchLimitOptions,
+} from "../../traces/format/options.ts";
+import { Budget, type BudgetLimits, type MemoryLimit } from "../explore/limits.ts";
+import { isLibraryVariant } from "../variants/load.ts";
+import { createOptionsValidator } from "./options/options-validator.ts";
+import { computeMemoryLimitBytes } from "./threads/worker-entry.ts";
+import type { Plan } from "./plan-item.ts";
+import { lastRound } from "./plan.ts";
+
+/** Returns its argument, or throws `UsageError` if a limit is malformed. */
+export const validateSearchLimits = createOptionsValidator(
+  "limits",
+  searchLimitOptionSchemas,
+  [],
+  (name) => `--${toFlagName(name)}`,
+);
+
+/** The time limit of a check, unless the user sets one. */
+export const defaultMaxSeconds = 60;
+
+/**
+ * Returns the time limit of a check, unless the user sets one. There is none if states bound every
+ * search of a scenario, so that the verdict is the same on a busy machine.
+ */
+export function getDefaultMaxSeconds(plan: Plan): number {
+  const searches = plan.filter(({ scope }) => scope.kind === "scenario");
+  if (searches.length > 0 && searches.every(({ maxStates }) => maxStates !== undefined))
+    return Infinity;
+  // A step of etcd's library takes several times as long as one of the model.
+  const libraryFactor = plan.some(({ setup }) => isLibraryVariant(setup.variant)) ? 3 : 1;
+  // The long samples of a change come last, so its searches must not use up their time.
+  const changeFactor = plan.some(({ round }) => round === lastRound) ? 3 : 1;
+  return libraryFactor * changeFactor * defaultMaxSeconds;
+}
+
+/**
+ * Starts the budget of a command or a job, with the default time limit and the memory limits of
+ * this machine.
+ *
+ * @param memoryFraction - The part of the memory limit that the tables of one search may use.
+ */
+export function startBudget(limits: SearchLimitOptions | BudgetLimits, memoryFraction = 1): Budget {
+  const maxBytes = computeMemoryLimitBytes();
+  const findFullMemory = (tableBytes: number): MemoryLimit | null => {
+    if (tableBytes > maxBytes * memoryFraction || process.memoryUsage.rss() > maxBytes)
+      return "machine";
+    return isHeapFull() ? "heap" : null;
+  };
+  const budget = new Budget({ maxStates: limits.maxStates ?? Infinity, findFullMemory });
+  if ("deadlineMs" in limits) return budget.with(limits);
+  const deadlineMs = budget.options.nowMs() + 1000 * (limits.maxSeconds ?? defaultMaxSeconds);
+  return budget.with({ deadlineMs, finalDeadlineMs: deadlineMs });
+}
+
+/** The part of the heap limit that is reserved for the young generation. */
+const youngBytes = (resourceLimits.maxYoungGenerationSizeMb ?? 48) * 2 ** 20;
+
+/**
+ * The fraction of the heap limit at which a search stops. V8 collects garbage before it has used
+ * half of the remaining headroom, so a heap this full consists mostly of live data.
+ */
+const heapShare = 0.85;
+
+function isHeapFull(): boolean {
+  const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
+  return used > heapShare * (limit - youngBytes);
+}

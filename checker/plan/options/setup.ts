@@ -1,0 +1,272 @@
+/** Builds the model to explore from a variant, a scenario and a search configuration. */
+
+import {
+  leaseReadsSuffix,
+  etcdVariants,
+  withLeaseReads,
+  type RaftVariant,
+} from "../../../model/cluster/variants.ts";
+import {
+  defaultSearchConfig,
+  overrideSearchConfig,
+  type SearchConfigOverrides,
+  type SearchConfig,
+} from "../../../model/cluster/config.ts";
+import {
+  hasOwnNames,
+  listScenarioMembers,
+  scenarioNames,
+  builtInScenarios,
+  initialStatesByScenario,
+  resizeTargets,
+  type LinkAndPauseFaultConfig,
+  type FaultyLinkWithBothEnds,
+  type Scenario,
+} from "../../../model/cluster/scenarios.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { FaultBudgets } from "../../../model/cluster/budgets.ts";
+import { reductionSwitches } from "../../../model/reductions/registry.ts";
+import type { ScenarioFile, VariantFile } from "../../../traces/format/documents.ts";
+import { budgetFieldSchemas } from "../../../traces/format/model-schema.ts";
+import {
+  modelOptionSchemas,
+  pickDefined,
+  toFlagName,
+  type ModelOptions,
+} from "../../../traces/format/options.ts";
+import { isJsonEqual } from "../../../traces/util/json-diff.ts";
+import { formatUnknownNameError } from "../../../traces/util/suggest.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
+import { rejectIneffectiveOptions } from "./ineffective-options.ts";
+import { createOptionsValidator } from "./options-validator.ts";
+import {
+  isJsonFile,
+  parseNetworkLink,
+  parseMemberNameOrNumber,
+  readScenarioFile,
+  parseScenarioDocument,
+  readVariantFile,
+  parseVariantDocument,
+  findBuiltInVariant,
+} from "./user-files.ts";
+import {
+  isModuleOrLibraryVariantName,
+  loadModuleOrEtcdLibraryVariant,
+} from "../../variants/load.ts";
+import { mutantVariants } from "../../variants/mutants.ts";
+
+export const variantsAndMutants: readonly RaftVariant[] = [...etcdVariants, ...mutantVariants];
+
+const validateModelOptions = createOptionsValidator(
+  "options",
+  modelOptionSchemas,
+  [],
+  (name) => `--${toFlagName(name)}`,
+);
+
+/**
+ * Validates the options and applies them to the variant and the scenario.
+ *
+ * @param variant - A variant name, the path or contents of a variant file, or a resolved variant.
+ * @throws UsageError if an option is unknown, malformed, contradictory or without effect.
+ */
+export function resolveModelOptions(
+  variant: string | VariantFile | RaftVariant,
+  options: ModelOptions,
+  defaultScenario = "rejoin",
+): ModelSetup {
+  const given = validateModelOptions(options);
+  const setup = buildModel(variant, { scenario: defaultScenario, ...given });
+  rejectIneffectiveOptions(setup, given);
+  return setup;
+}
+
+/**
+ * Applies trusted options to a variant and a scenario. User input must go through
+ * {@link resolveModelOptions}, which also validates it.
+ *
+ * @throws UsageError if a name is unknown or the options contradict each other or the scenario.
+ */
+export function buildModel(
+  given: string | VariantFile | RaftVariant,
+  options: ModelOptions = {},
+): ModelSetup {
+  const variant = withPreVote(toVariant(given), options.preVote);
+  const scenario = resolveScenario(options.scenario ?? "rejoin");
+  const { members = scenario.members, heartbeatInterval: tickMs = scenario.tickMs } = options;
+  const { electionTimeout } = options;
+  const ticks =
+    electionTimeout === undefined ? scenario.electionTick : Math.floor(electionTimeout / tickMs);
+  const { electionTick = ticks } = options;
+  validateScenarioOptions(scenario, options, { members, electionTick });
+  if (electionTimeout !== undefined && electionTick !== ticks) {
+    throw new UsageError(
+      `--election-tick ${electionTick} conflicts with --election-timeout ${electionTimeout}ms ` +
+        `(${ticks} ticks of ${tickMs} ms). Specify only one of them.`,
+    );
+  }
+  const budgets = { ...scenario.budgets, ...pickDefined(options, budgetNames) };
+  const searchConfig = buildSearchConfig(options, { ...scenario, budgets });
+  const names = listScenarioMembers({ ...scenario, members }).map(({ name }) => name);
+  const targets =
+    options.targets?.map((name) => parseMemberNameOrNumber(name, names, "--targets")) ??
+    resizeTargets(scenario.targets, members);
+  return {
+    variant,
+    scenario: {
+      ...scenario,
+      members,
+      electionTick,
+      tickMs,
+      budgets,
+      targets,
+      ...(options.changes && { steps: options.changes }),
+      ...parseFaultOptions(options, names),
+    },
+    searchConfig,
+  };
+}
+
+function parseFaultOptions(
+  { broken, flapping, pauseTicks }: ModelOptions,
+  names: readonly string[],
+): LinkAndPauseFaultConfig {
+  const parseLinks = (links: readonly string[], flag: string): readonly FaultyLinkWithBothEnds[] =>
+    links.map((link) => parseNetworkLink(link, names, flag));
+  return {
+    ...(broken && { broken: parseLinks(broken, "--broken") }),
+    ...(flapping && { flappingLinks: parseLinks(flapping, "--flapping"), unlimitedFaults: true }),
+    ...(pauseTicks !== undefined && { pauseTicks }),
+  };
+}
+
+function toVariant(given: string | VariantFile | RaftVariant): RaftVariant {
+  if (typeof given === "string") return resolveVariant(given);
+  return "format" in given ? parseVariantDocument(given, "variant") : given;
+}
+
+/** Resolves the name of a built-in scenario, or the path or contents of a scenario file. */
+export function resolveScenario(given: string | ScenarioFile): Scenario {
+  if (typeof given !== "string") return parseScenarioDocument(given, "scenario");
+  const found = builtInScenarios.find((scenario) => scenario.name === given);
+  if (found !== undefined) return found;
+  if (isJsonFile(given)) return readScenarioFile(given);
+  const unknown = formatUnknownNameError("scenario", given, scenarioNames);
+  throw new UsageError(
+    `${unknown} Run "quorate list scenarios" to see the built-in scenarios. To use a custom scenario, specify a .json file.`,
+  );
+}
+
+/**
+ * Resolves a variant or mutant name, an etcd version such as 3.5.9, a variant file or a variant
+ * module.
+ */
+export function resolveVariant(name: string): RaftVariant {
+  if (name.endsWith(leaseReadsSuffix))
+    return withLeaseReads(resolveVariant(name.slice(0, -leaseReadsSuffix.length)));
+  const found = findBuiltInVariant(name);
+  if (found !== null) return found;
+  if (isModuleOrLibraryVariantName(name))
+    return loadModuleOrEtcdLibraryVariant(name, resolveVariant);
+  if (isJsonFile(name)) return readVariantFile(name);
+  if (isModuleOrLibraryVariantName(name.replace(/\+[\w+-]+$/, "")))
+    throw new UsageError(
+      `${name}: unknown suffix for a variant module. Use --pre-vote or --no-pre-vote, or set variant.extends in the module.`,
+    );
+  const unknown = formatUnknownNameError("variant", name, variantsAndMutants);
+  throw new UsageError(
+    `${unknown} Run "quorate list variants" to see the built-in variants. To use a custom variant, specify a .json file or a .ts or .mjs module.`,
+  );
+}
+
+/**
+ * Enables or disables PreVote. A release becomes the built-in variant with the resulting rules, if
+ * there is one.
+ */
+export function withPreVote(variant: RaftVariant, preVote: boolean | undefined): RaftVariant {
+  if (preVote === undefined || preVote === variant.rules.preVote) return variant;
+  const rules = { ...variant.rules, preVote };
+  const renamed = { ...variant, name: `${variant.name}${preVote ? "+" : "+no-"}prevote`, rules };
+  if (variant.base !== undefined) return { ...renamed, base: withPreVote(variant.base, preVote) };
+  return etcdVariants.find((known) => isJsonEqual(known.rules, rules)) ?? renamed;
+}
+
+function validateScenarioOptions(
+  scenario: Scenario,
+  given: ModelOptions,
+  { members, electionTick }: Pick<Scenario, "members" | "electionTick">,
+): void {
+  const { minMembers } = initialStatesByScenario[scenario.start];
+  if (scenario.cluster === undefined) {
+    if (members < minMembers)
+      throw new UsageError(
+        `--members ${members}: scenario ${scenario.name} requires ${minMembers} to 7 members.`,
+      );
+  } else if (members !== scenario.members) {
+    throw new UsageError(
+      `--members: ${scenario.name} defines every member explicitly; edit its "cluster" field instead.`,
+    );
+  }
+  const { broken = [], flappingLinks = [], memberOverrides = {} } = scenario;
+  const linked = [...broken, ...flappingLinks].flatMap(({ from, to }) => [from, to]);
+  const missing = [...linked, ...Object.keys(memberOverrides).map(Number)].find(
+    (id) => id > members,
+  );
+  if (missing !== undefined)
+    throw new UsageError(
+      `--members ${members}: scenario ${scenario.name} refers to member ${missing}, so it requires at least ${missing} members.`,
+    );
+  const replacesMember = scenario.steps !== undefined;
+  if (given.changes !== undefined && !replacesMember) {
+    throw new UsageError(
+      `--changes: scenario ${scenario.name} has no membership changes. Add --scenario replace-member.`,
+    );
+  }
+  const steps = given.changes ?? scenario.steps ?? [];
+  if (hasOwnNames(scenario.cluster) && steps.some((step) => typeof step === "string")) {
+    throw new UsageError(
+      `scenario ${scenario.name} does not say which of its members is replaced; expected "changes" with a "kind" and a "member".`,
+    );
+  }
+  if (electionTick < 2) {
+    const { electionTimeout, heartbeatInterval: tickMs = scenario.tickMs } = given;
+    if (given.electionTick === undefined && electionTimeout !== undefined) {
+      throw new UsageError(
+        `--election-timeout ${electionTimeout}ms: expected at least two heartbeat intervals (${2 * tickMs}ms).`,
+      );
+    }
+    throw new UsageError(
+      `--election-tick ${electionTick}: expected at least 2, because it must exceed the heartbeat interval of 1 tick.`,
+    );
+  }
+}
+
+const budgetNames = Object.keys(budgetFieldSchemas) as (keyof FaultBudgets & keyof ModelOptions)[];
+
+function buildSearchConfig(
+  options: ModelOptions,
+  { defaultNetwork, budgets }: Scenario,
+): SearchConfig {
+  const { network, delay = network ?? defaultNetwork ?? "sync" } = options;
+  if (network !== undefined && network !== delay) {
+    throw new UsageError(
+      `--network ${network} conflicts with --delay ${delay}. Specify only one of them.`,
+    );
+  }
+  const { skew = delay === "async" ? "async" : 1 } = options;
+  const overrides: SearchConfigOverrides = {
+    // A channel holds what was sent while its oldest message waited: a few messages for each tick.
+    ...(typeof delay === "number" &&
+      typeof skew === "number" && {
+        capacity: defaultSearchConfig.bounds.capacity * (delay + 2 * skew + 1),
+      }),
+    ...pickDefined(options, ["order", "loss", "dup", "capacity", "maxCampaigns"]),
+    ...(options.fairTimeouts === false && { fairTimeouts: false }),
+  };
+  for (const name of options.noReduction ?? []) Object.assign(overrides, reductionSwitches[name]);
+  const config = overrideSearchConfig(defaultSearchConfig, { ...overrides, delay, skew });
+  // With `timers: "free"`, a timer may expire at any time and only the `expiries` budget limits how
+  // often. That mode is therefore selected only if the budget is set.
+  const hasFreeTimers = delay === "async" && skew === "async" && budgets.expiries !== undefined;
+  return hasFreeTimers ? overrideSearchConfig(config, { timers: "free" }) : config;
+}

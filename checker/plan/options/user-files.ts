@@ -1,0 +1,577 @@
+/** Loads variants and scenarios from JSON files, and properties from modules. */
+
+import { readFileSync } from "node:fs";
+import { basename } from "node:path";
+
+import { mapKeys } from "es-toolkit";
+
+import {
+  appendTimeRules,
+  appendTimeSuffix,
+  etcdVariants,
+  findReleaseVariant,
+  jointSuffix,
+  latestKnownPatchVersions,
+  selectJointRules,
+  leaseReadsSuffix,
+  withSetting,
+  type RaftVariant,
+} from "../../../model/cluster/variants.ts";
+import {
+  hasOwnNames,
+  defaultMemberIdentities,
+  builtInScenarios,
+  listScenarioMembers,
+  initialStatesByScenario,
+  type FaultyLinkWithBothEnds,
+  type Scenario,
+  type InitialMemberSpec,
+} from "../../../model/cluster/scenarios.ts";
+import { asNodeId } from "../../../model/raft/ids.ts";
+import type { ConfChange } from "../../../model/raft/node.ts";
+import type {
+  ScenarioFileChange,
+  ScenarioFileMember,
+  ScenarioFile,
+  VariantFile,
+} from "../../../traces/format/documents.ts";
+import {
+  findInitialClusterStateError,
+  parseQuorateDocument,
+  formatValueForError,
+} from "../../../traces/format/read.ts";
+import { formatUnknownNameError } from "../../../traces/util/suggest.ts";
+import { pickDefined } from "../../../traces/format/options.ts";
+import { UsageError, unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
+import {
+  propertyCatalog,
+  livenessGroupPropertyNames,
+  findProperty,
+  safetyProperties,
+  type Property,
+} from "../../properties/properties.ts";
+import { adaptUserProperty, type UserProperty } from "../../properties/user-property.ts";
+import { compileModule, evaluateModule, isModulePath } from "../../variants/compile.ts";
+import { findMistakeInFunctions } from "../../variants/lint.ts";
+import { ensureVariantModuleLoaded } from "../../variants/load.ts";
+import { mutantVariants } from "../../variants/mutants.ts";
+import { listNestedObjectValues } from "../../user-code/purity.ts";
+import { describeSystemError } from "../../../traces/util/format.ts";
+
+export const isJsonFile = (name: string): boolean => name.endsWith(".json");
+
+export const readVariantFile = (path: string): RaftVariant =>
+  buildVariant(readTextFile(path), path);
+export const readScenarioFile = (path: string): Scenario => buildScenario(readTextFile(path), path);
+
+/**
+ * Validates a variant object as if it were a file. `where` identifies the object in error messages.
+ */
+export const parseVariantDocument = (file: VariantFile, where: string): RaftVariant =>
+  buildVariant(JSON.stringify(file), where);
+export const parseScenarioDocument = (file: ScenarioFile, where: string): Scenario =>
+  buildScenario(JSON.stringify(file), where);
+
+/**
+ * Reads a UTF-8 file.
+ *
+ * @throws UsageError if it cannot be read.
+ */
+export function readTextFile(path: string): string {
+  try {
+    return readFileSync(path, "utf8");
+  } catch (error) {
+    const cause = describeSystemError(error);
+    throw new UsageError(`${path}: cannot be read (${cause}). Check the path and its permissions.`);
+  }
+}
+
+/** Turns CheckQuorum off in a built-in variant, as programs other than etcd may. */
+export const noCheckQuorumSuffix = "+no-check-quorum";
+
+const rulesBySuffix: Readonly<Record<string, Partial<RaftVariant["rules"]>>> = {
+  "+prevote": { preVote: true },
+  "+no-prevote": { preVote: false },
+  "+no-tick-advance": { restartTicks: "none" },
+  [noCheckQuorumSuffix]: { checkQuorum: false },
+  [leaseReadsSuffix]: { readOnly: "leaseBased" },
+  [appendTimeSuffix]: appendTimeRules,
+};
+
+/**
+ * Looks up a built-in variant, a mutant or an etcd release, with any suffixes. Returns null otherwise.
+ *
+ * @throws UsageError for a release that is newer than those whose rules are known, or too old for a suffix.
+ */
+export function findBuiltInVariant(name: string): RaftVariant | null {
+  const listed = findListedVariant(name);
+  const suffix = [...Object.keys(rulesBySuffix), jointSuffix].find((known) => name.endsWith(known));
+  if (listed !== null || suffix === undefined) return listed;
+  const base = findBuiltInVariant(name.slice(0, -suffix.length));
+  if (base === null) return null;
+  const rules = rulesBySuffix[suffix] ?? selectJointRules(base.rules);
+  if (rules === null)
+    throw new UsageError(
+      `${name}: ${base.name} has no joint consensus; expected etcd 3.4 or later.`,
+    );
+  return { ...withSetting(base, suffix, rules), description: `${base.name} with ${suffix}.` };
+}
+
+function findListedVariant(name: string): RaftVariant | null {
+  const fullName = name.replace(/^v?(?=3\.\d)/, "etcd-");
+  const listed = [...etcdVariants, ...mutantVariants].find((variant) => variant.name === fullName);
+  if (listed !== undefined) {
+    ensureVariantModuleLoaded(listed);
+    return listed;
+  }
+  const [, minor = "", patch] = /^etcd-(3\.\d+)(?:\.(\d+))?(?:\+[\w+-]+)?$/.exec(fullName) ?? [];
+  const latest = latestKnownPatchVersions[minor];
+  if (latest === undefined) return null;
+  if (Number(patch) > latest) {
+    throw new UsageError(
+      `${name}: the latest known release of etcd ${minor} is ${minor}.${latest}. Specify etcd-${minor} to use the rules of that release.`,
+    );
+  }
+  return findReleaseVariant(
+    patch === undefined ? fullName.replace(minor, `${minor}.${latest}`) : fullName,
+  );
+}
+
+function buildVariant(text: string, where: string): RaftVariant {
+  const {
+    name,
+    description,
+    extends: extended,
+    rules,
+  } = unwrapOrThrowUsageError(parseQuorateDocument("quorate-variant", text), where);
+  const known = findBuiltInVariant(extended) ?? findBase(extended, etcdVariants, "variant", where);
+  if (findBuiltInVariant(name) !== null) rejectBuiltInName(name, "variant", where);
+  return {
+    name,
+    description: description ?? `${extended}, changed by ${where}.`,
+    rules: { ...known.rules, ...rules },
+    base: known.base ?? known,
+  };
+}
+
+function buildScenario(text: string, where: string): Scenario {
+  const file = unwrapOrThrowUsageError(parseQuorateDocument("quorate-scenario", text), where);
+  const base = findBase(file.extends ?? "rejoin", builtInScenarios, "scenario", where);
+  // With its extension, the name of a file is never that of a built-in scenario.
+  const {
+    name = basename(where)
+      .replaceAll(/[^\w.-]/g, "_")
+      .slice(0, 200),
+  } = file;
+  if (builtInScenarios.some((known) => known.name === name))
+    rejectBuiltInName(name, "scenario", where);
+  const size = file.members ?? file.cluster?.length ?? base.members;
+  const names = listMemberNames(file.cluster, size, where);
+  const cluster =
+    file.cluster === undefined ? null : parseInitialMembers(file.cluster, names, where);
+  const problem = findInitialStateProblem(file, base, size) ?? findMembershipProblem(file, base);
+  if (problem !== null) throw new UsageError(`${where}: ${problem}.`);
+  for (const field of ["voters", "learners", "targets", "broken", "flappingLinks"] as const)
+    rejectDuplicate(file[field] ?? [], `${where}: ${field}:`);
+  const ids = cluster && listScenarioMembers({ members: size, cluster }).map(({ id }) => id);
+  rejectDuplicate(ids ?? [], `${where}: cluster: the ID`);
+  const unknown = file.properties?.find((name) => !propertyGroups.has(name) && !findProperty(name));
+  if (unknown !== undefined)
+    throw new UsageError(`${where}: properties: "${unknown}" is not a built-in property or group.`);
+
+  const { description, term, budgets, targets } = file;
+  const highest = cluster === null ? base.term : Math.max(...cluster.map((member) => member.term));
+  const { properties, ...inherited } = base;
+  return {
+    ...inherited,
+    ...(file.properties && { properties: file.properties }),
+    name,
+    description: description ?? `${base.name}, changed by ${where}.`,
+    members: size,
+    term: term ?? highest,
+    budgets: { ...base.budgets, ...budgets },
+    targets:
+      targets?.map((name, i) => findMemberNumber(name, names, `${where}: targets[${i}]`)) ??
+      selectDefaultTargets(base, cluster),
+    ...pickDefined(file, [
+      "electionTick",
+      "tickMs",
+      "oneEntryPerAppend",
+      "maxInflight",
+      "appliesLate",
+    ]),
+    ...parseFaultFields(file, names, where),
+    ...(cluster === null ? {} : { cluster }),
+    ...parseMembershipFields(file, names, where),
+  };
+}
+
+/** Leaves room below 2^53, where arithmetic on terms and indexes would stop being exact. */
+const maxInitialNumber = 10 ** 15;
+
+/** Describes a size or a term for which the file's initial state is not defined, if any. */
+function findInitialStateProblem(
+  { cluster, term }: ScenarioFile,
+  base: Scenario,
+  size: number,
+): string | null {
+  const { minMembers, minTerm } = initialStatesByScenario[base.start];
+  if (cluster === undefined && size < minMembers)
+    return `members: expected at least ${minMembers} for the initial state of ${base.name}. Describe a smaller cluster in "cluster"`;
+  if (base.broken !== undefined && size < minMembers)
+    return `cluster: expected at least ${minMembers} members, to which the broken links of ${base.name} refer`;
+  if (
+    listNestedObjectValues([term, cluster]).some(
+      (n) => typeof n === "number" && n > maxInitialNumber,
+    )
+  )
+    return `${cluster ? "cluster" : "term"}: expected terms and indexes of at most ${maxInitialNumber}`;
+  if (term === undefined) return null;
+  if (cluster !== undefined)
+    return 'remove the top-level "term" field, because each member in "cluster" has its own term';
+  if (minTerm === null && term !== base.term)
+    return `remove the "term" field, because the initial term of scenario ${base.name} cannot be changed`;
+  return minTerm !== null && term < minTerm ? `term: expected at least ${minTerm}` : null;
+}
+
+/** Describes a conflict between the file's membership fields and its initial state, if any. */
+function findMembershipProblem(
+  { cluster, voters, learners, changes }: ScenarioFile,
+  base: Scenario,
+): string | null {
+  if (cluster === undefined && voters !== undefined)
+    return 'the "voters" field can only be used together with "cluster"';
+  if (cluster === undefined && !base.steps && changes?.some((step) => typeof step === "string"))
+    return `changes: ${base.name} replaces no member; expected changes with a "kind" and a "member"`;
+  if (learners && !voters?.every((name) => !learners.includes(name)))
+    return 'learners: expected only members that are not in "voters"';
+  return null;
+}
+
+function parseMembershipFields(
+  { voters, learners, changes, removedMembers }: ScenarioFile,
+  names: readonly string[],
+  where: string,
+): Partial<Scenario> {
+  const findId = (name: string, field: string) =>
+    asNodeId(findMemberNumber(name, names, `${where}: ${field}`));
+  const steps = changes?.map((step) =>
+    typeof step === "string" ? step : parseChange(step, names, `${where}: changes`),
+  );
+  return {
+    ...(voters && { voters: voters.map((name) => findId(name, "voters")) }),
+    ...(learners && { learners: learners.map((name) => findId(name, "learners")) }),
+    ...(steps && { steps }),
+    ...(removedMembers && { removedMembers }),
+  };
+}
+
+function parseChange(
+  change: ScenarioFileChange,
+  names: readonly string[],
+  where: string,
+): ConfChange {
+  const parseSingle = ({ kind, member }: Extract<ScenarioFileChange, { member: unknown }>) => ({
+    kind,
+    member: asNodeId(typeof member === "number" ? member : findMemberNumber(member, names, where)),
+  });
+  if (change.kind === "leaveJoint") return change;
+  if (change.kind !== "enterJoint") return parseSingle(change);
+  const changes = change.changes.map(parseSingle);
+  rejectDuplicate(
+    changes.map(({ member }) => names[member - 1] ?? String(member)),
+    `${where}:`,
+  );
+  return { kind: change.kind, changes, autoLeave: change.autoLeave ?? true };
+}
+
+function rejectDuplicate(values: readonly string[], prefix: string): void {
+  const duplicate = values.find((value, i) => values.indexOf(value) !== i);
+  if (duplicate !== undefined) throw new UsageError(`${prefix} "${duplicate}" is listed twice.`);
+}
+
+/**
+ * Returns the names in the order of the member numbers, which is the order of the file. If the file
+ * uses exactly the default names, they keep their usual numbers.
+ */
+function listMemberNames(
+  cluster: ScenarioFile["cluster"],
+  size: number,
+  where: string,
+): readonly string[] {
+  const defaults = defaultMemberIdentities(size).map(({ name }) => name);
+  const names = cluster?.map(({ name }) => name) ?? defaults;
+  if (names.length !== size)
+    throw new UsageError(
+      `${where}: members: expected ${names.length} (the length of "cluster"), got ${size}.`,
+    );
+  rejectDuplicate(names, `${where}: cluster: the name`);
+  // Traces use the names as keys of objects.
+  const reserved = names.find((name) => name in Object.prototype);
+  if (reserved !== undefined)
+    throw new UsageError(`${where}: cluster: the name "${reserved}" is reserved. Choose another.`);
+  return names.every((name) => defaults.includes(name)) ? defaults : names;
+}
+
+/**
+ * Returns the members that may fail if a file does not say. In leader-crash, that is the leader. In
+ * partition, it is mn-1, or any follower if the file has its own names.
+ */
+function selectDefaultTargets(
+  { start, targets }: Scenario,
+  cluster: readonly InitialMemberSpec[] | null,
+): readonly number[] {
+  if (cluster === null) return targets;
+  const selectRole = (role: InitialMemberSpec["role"]): number[] => {
+    const numbers = cluster.map((_, i) => i + 1);
+    const selected = numbers.filter((number) => cluster[number - 1]!.role === role);
+    return selected.length > 0 ? selected : numbers;
+  };
+  if (start === "leader-crash") return selectRole("leader");
+  return start === "partition" && hasOwnNames(cluster) ? selectRole("follower") : targets;
+}
+
+function parseFaultFields(
+  { broken, flappingLinks, pauseTicks, unlimitedFaults, memberOverrides }: ScenarioFile,
+  names: readonly string[],
+  where: string,
+): Partial<Scenario> {
+  const parseLinks = (links: readonly string[], field: string) =>
+    links.map((text) => parseNetworkLink(text, names, `${where}: ${field}`));
+  const overrides = mapKeys(memberOverrides ?? {}, (_, name) =>
+    findMemberNumber(name, names, `${where}: memberOverrides`),
+  );
+  return {
+    ...(broken && { broken: parseLinks(broken, "broken") }),
+    ...(flappingLinks && { flappingLinks: parseLinks(flappingLinks, "flappingLinks") }),
+    ...(pauseTicks !== undefined && { pauseTicks }),
+    ...(unlimitedFaults && { unlimitedFaults }),
+    ...(memberOverrides && { memberOverrides: overrides }),
+  };
+}
+
+/** Parses a member's name or its 1-based member number, and returns the member number. */
+export function parseMemberNameOrNumber(
+  text: string,
+  names: readonly string[],
+  where: string,
+): number {
+  return !names.includes(text) && /^[1-9]$/.test(text) && Number(text) <= names.length
+    ? Number(text)
+    : findMemberNumber(text, names, where);
+}
+
+/** Parses a two-way link `a--b` or a one-way link `a->b`, with member names or numbers. */
+export function parseNetworkLink(
+  text: string,
+  names: readonly string[],
+  where: string,
+): FaultyLinkWithBothEnds {
+  // A name may itself contain an arrow, so prefer the split that leaves a name on each side.
+  const splits = [...text.matchAll(/(?<=.)(?=(--|->).)/g)].map(({ index, 1: arrow = "" }) => ({
+    from: text.slice(0, index),
+    arrow,
+    to: text.slice(index + 2),
+  }));
+  const split = splits.find(({ from, to }) => names.includes(from) && names.includes(to));
+  const { from = "", arrow = "", to = "" } = split ?? splits[0] ?? {};
+  const example = `${names[0] ?? "1"}--${names[1] ?? "2"}`;
+  if (arrow === "") {
+    throw new UsageError(
+      `${where}: "${text}" is not a link; expected a form such as ${example}, or ${names[0] ?? "1"}->${names[1] ?? "2"} for a one-way link.`,
+    );
+  }
+  const fromNumber = parseMemberNameOrNumber(from, names, where);
+  const toNumber = parseMemberNameOrNumber(to, names, where);
+  if (fromNumber === toNumber)
+    throw new UsageError(
+      `${where}: "${text}" links a member to itself; expected a form such as ${example}.`,
+    );
+  return { from: asNodeId(fromNumber), to: asNodeId(toNumber), oneWay: arrow === "->" };
+}
+
+/** Sorts the members by member number and fills in their defaults. */
+function parseInitialMembers(
+  given: readonly ScenarioFileMember[],
+  names: readonly string[],
+  where: string,
+): readonly InitialMemberSpec[] {
+  const cluster = names.map((name): InitialMemberSpec => {
+    const { vote, lead, log, progress, ...member } = given.find((other) => other.name === name)!;
+    const { condition = "up", role = "follower", term, commit = 0 } = member;
+    const toNumber = (other: string | null | undefined, field: string): number =>
+      other == null ? 0 : findMemberNumber(other, names, `${where}: cluster (${name}).${field}`);
+    const ownName = role === "leader" ? name : undefined;
+    const mayKnowLeader = condition === "up" || condition === "isolated";
+    const leaders = given.filter((other) => other.role === "leader" && other.term === term);
+    const defaultLead =
+      ownName ?? (mayKnowLeader && leaders.length === 1 ? leaders[0]!.name : null);
+    const runs = log.map(({ change, ...run }, i) =>
+      change === undefined
+        ? run
+        : {
+            ...run,
+            change: parseChange(
+              change,
+              names,
+              `${where}: cluster (${name}).log[${i}].change.member`,
+            ),
+          },
+    );
+    const peers = Object.entries(progress ?? {}).map(([peer, fields]) => {
+      const { match, next = match + 1, state = "replicate", recentActive = true } = fields;
+      return { member: toNumber(peer, "progress"), match, next, state, recentActive };
+    });
+    return {
+      ...member,
+      condition,
+      role,
+      commit,
+      log: runs,
+      vote: toNumber(vote === undefined ? ownName : vote, "vote"),
+      lead: toNumber(lead === undefined ? defaultLead : lead, "lead"),
+      ...(progress && { progress: peers }),
+    };
+  });
+  const invalid = findInitialClusterStateError(cluster, names, "cluster");
+  if (invalid !== null) throw new UsageError(`${where}: ${invalid}`);
+  return cluster;
+}
+
+function findMemberNumber(name: string, names: readonly string[], where: string): number {
+  const index = names.indexOf(name);
+  if (index !== -1) return index + 1;
+  throw new UsageError(`${where}: unknown member "${name}"; expected one of ${names.join(", ")}.`);
+}
+
+type DocumentKind = "variant" | "scenario";
+
+function findBase<Item extends { readonly name: string }>(
+  name: string,
+  items: readonly Item[],
+  noun: DocumentKind,
+  where: string,
+): Item {
+  const found = items.find((item) => item.name === name);
+  if (found !== undefined) return found;
+  throw new UsageError(`${where}: extends: ${formatUnknownNameError(noun, name, items)}`);
+}
+
+/** Rejects a built-in name, which would be ambiguous in traces and reports. */
+function rejectBuiltInName(name: string, noun: DocumentKind, where: string): never {
+  throw new UsageError(`${where}: name: "${name}" is a built-in ${noun}. Choose another name.`);
+}
+
+/* Properties. */
+
+/**
+ * Loads the properties to check. Each element of `given` is the name of a built-in property or
+ * group, the path of a module, or a property object.
+ */
+export function loadProperties(given: readonly (string | UserProperty)[]): Property[] {
+  const names: string[] = [];
+  const userProperties: ReturnType<typeof adaptUserProperty>[] = [];
+  for (const [i, entry] of given.entries()) {
+    if (typeof entry !== "string") {
+      userProperties.push(
+        adaptUserProperty(validateUserProperty(entry, `properties[${i}]`), entry.name),
+      );
+    } else if (isModulePath(entry)) {
+      userProperties.push(...loadUserProperties(entry));
+    } else names.push(entry);
+  }
+  const duplicate = userProperties.find(
+    ({ name }, i) => userProperties.findIndex((user) => user.name === name) !== i,
+  );
+  if (duplicate !== undefined) {
+    throw new UsageError(
+      `${duplicate.origin}: name: "${duplicate.name}" is defined twice; property names must be unique.`,
+    );
+  }
+  return [...resolveProperties(names), ...userProperties];
+}
+
+const propertyGroups = new Map([
+  ["safety", safetyProperties.map(({ name }) => name)],
+  ["liveness", livenessGroupPropertyNames],
+]);
+
+/**
+ * Looks up built-in properties and groups by name, and omits duplicates.
+ *
+ * @throws UsageError if a name is unknown.
+ */
+export function resolveProperties(given: readonly string[]): Property[] {
+  const names = new Set(given.flatMap((name) => propertyGroups.get(name) ?? [name]));
+  return [...names].map((name) => {
+    const property = findProperty(name);
+    if (property !== null) return property;
+    if (name.startsWith("RecoveryTime:"))
+      throw new UsageError(
+        `${name}: expected a positive duration with a unit, as in RecoveryTime:3s.`,
+      );
+    const known = [...propertyGroups.keys(), ...propertyCatalog];
+    throw new UsageError(
+      `${formatUnknownNameError("property", name, known)} Run "quorate list properties" to see the built-in properties. To use a custom property, specify a .ts or .mjs file.`,
+    );
+  });
+}
+
+/** Loads a module's `property` or `properties` export. TypeScript types are not checked. */
+export function loadUserProperties(path: string): ReturnType<typeof adaptUserProperty>[] {
+  const module = evaluateModule(path, compileModule(path).script);
+  const { property, properties } = module.exports;
+  const found = [property, properties].flat().filter((value) => value !== undefined);
+  if (found.length > 0)
+    return found.map((value) =>
+      adaptUserProperty(validateUserProperty(value, path, true), path, module),
+    );
+  throw new UsageError(
+    `${path}: the module does not export a property. Add "export const property = { name, description, checkState }".`,
+  );
+}
+
+/**
+ * Checks that `value` is a valid user-defined property, and returns it.
+ *
+ * @param isLinted - Whether it comes from a module, whose whole code has been checked.
+ * @throws UsageError, prefixed with `where`, if it is invalid.
+ */
+export function validateUserProperty(
+  value: unknown,
+  where: string,
+  isLinted = false,
+): UserProperty {
+  const problem =
+    typeof value === "object" && value !== null
+      ? (findShapeError(value) ?? (isLinted ? null : findMistakeInFunctions(value)))
+      : "expected an object with name, description and checkState";
+  if (problem === null) return value as UserProperty;
+  throw new UsageError(`${where}: ${problem}.`);
+}
+
+function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknown }):
+  string | null {
+  const { name, description, checkState, checkTransition, relevant, eventually, ...others } = given;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined)
+    return `unknown field "${unknown}"; expected one of name, description, checkState, checkTransition, relevant, eventually`;
+  if (typeof name !== "string" || !/^[\w][\w .:+-]{0,99}$/.test(name)) {
+    return `name: expected 1 to 100 letters, digits, underscores, spaces or characters from ".:+-", starting with a letter, digit or underscore, got ${formatValueForError(name)}`;
+  }
+  if (typeof description !== "string") return `${name}: description: expected a string`;
+  const functions = [checkState, checkTransition, relevant].filter((field) => field !== undefined);
+  if (functions.some((field) => typeof field !== "function")) {
+    return `${name}: checkState, checkTransition and relevant must be functions`;
+  }
+  if (eventually !== undefined) {
+    if (typeof eventually !== "function") return `${name}: eventually must be a function`;
+    if (functions.length > 0)
+      return `${name}: eventually cannot be combined with checkState, checkTransition or relevant; export separate properties`;
+  } else if (checkState === undefined && checkTransition === undefined)
+    return `${name}: expected checkState, checkTransition or eventually`;
+  const isTaken = propertyGroups.has(name) || findProperty(name) !== null;
+  return isTaken || propertyCatalog.some((property) => property.name === name)
+    ? `name: "${name}" is a built-in property. Choose another name`
+    : null;
+}

@@ -1,0 +1,153 @@
+/**
+ * Lists the methods in the order in which they run. A method itself states only what it can decide.
+ * README.md lists, for each method, a question that no other one decides.
+ */
+
+import { listUncoveredFeatures } from "../../model/cluster/features.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import type { MethodName } from "../../traces/format/documents.ts";
+import { invariantSearch } from "../methods/exhaustive/invariant-search.ts";
+import { faultFreeLassoSearch, faultyLassoSearch } from "../methods/exhaustive/lasso-search.ts";
+import { progressSearch, stricterNetworkSearch } from "../methods/exhaustive/progress-search.ts";
+import { userLivenessSearch } from "../methods/exhaustive/user-liveness.ts";
+import type { Finding, Method, Question } from "../methods/method.ts";
+import { recoverySimulation } from "../methods/simulation/recovery-time.ts";
+import { absentMemberProof } from "../methods/proofs/absent-member/absent-member-proof.ts";
+import { termByTermProof } from "../methods/proofs/any-network/term-by-term-proof.ts";
+import { anyStateProof } from "../methods/proofs/any-state/any-state-proof.ts";
+import { untimedProof } from "../methods/proofs/untimed/untimed-proof.ts";
+import { untimedFeatures } from "../methods/proofs/untimed/model.ts";
+import { generatedStartSearch } from "../methods/recovery/livelocks.ts";
+import { trapSearch } from "../methods/recovery/trap-search.ts";
+import { repetition } from "../methods/repetition.ts";
+import { randomSearch } from "../methods/sampling/safety-sample.ts";
+import { isWorstCase, type Property } from "../properties/properties.ts";
+
+/** Each method is given the properties that those before it have left undecided. */
+export const methodOrder: readonly Method[] = [
+  // Most bugs show at once. The whole search runs only if there is no proof.
+  limitEffortBeforeProof(randomSearch, 0.015),
+  termByTermProof,
+  randomSearch,
+  trapSearch,
+  generatedStartSearch,
+  absentMemberProof,
+  anyStateProof,
+  // A small model is left to the exhaustive search, which finds shorter lassos than the next two
+  // methods. It is worth a longer try for exact worst cases, where a proof could give upper bounds.
+  // Only that proof decides invariants, so their first try is left out where it does not apply.
+  limitStates(invariantSearch, ({ setup }) =>
+    listUncoveredFeatures(setup, untimedFeatures).length === 0 ? 100_000 : 0,
+  ),
+  limitStates(progressSearch, ({ properties, setup }) =>
+    properties.some(isWorstCase) && setup.searchConfig.network.delay === "sync" ? 200_000 : 10_000,
+  ),
+  faultFreeLassoSearch,
+  faultyLassoSearch,
+  untimedProof,
+  stricterNetworkSearch,
+  invariantSearch,
+  progressSearch,
+  userLivenessSearch,
+  recoverySimulation,
+  repetition,
+];
+
+/** The names of the methods in reports. */
+export const methodTitles: Readonly<Record<MethodName, string>> = {
+  "random-search": "random search",
+  "trap-search": "search for traps",
+  "generated-starts": "search from generated starts",
+  "term-by-term": "term-by-term proof",
+  "absent-member": "absent-member proof",
+  "any-state": "any-state proof",
+  "fixed-timeouts": "search with fixed timeouts",
+  "fixed-timeouts-faults": "search with fixed timeouts",
+  untimed: "proof without tick counters",
+  "stricter-network": "search on a stricter network",
+  "exact-invariants": "exhaustive search",
+  "exact-progress": "exhaustive search",
+  "exact-eventually": "exhaustive search",
+  simulation: "simulation",
+  repetition: "repetition of a trace",
+};
+
+export const isSampledElsewhere = ({ scope }: Question): boolean =>
+  scope.kind === "anyNetwork" && scope.isSampledElsewhere === true;
+
+/** Returns a method for the scope "any network" that takes this fraction of its usual sample. */
+function limitEffortBeforeProof(
+  method: typeof randomSearch,
+  fraction: number,
+): typeof randomSearch {
+  return {
+    ...method,
+    scopes: ["anyNetwork"],
+    plan: (question) => (isSampledElsewhere(question) ? [] : method.plan(question)),
+    run: ({ scope, ...question }, budget) =>
+      method.run({ ...question, scope: { ...scope, effort: fraction * scope.effort } }, budget),
+  };
+}
+
+/** A search with a wider level seldom ends within the limits above, and shows that much sooner. */
+const maxFrontier = 4000;
+
+/** The proofs that follow run a module at every timer value, so its first tries may take longer. */
+const moduleFactor = 5;
+
+/** Returns a method that gives up at a number of states, and then reports only what it has decided. */
+function limitStates(method: Method, getMaxStates: (question: Question) => number): Method {
+  const isDecided = ({ gaps, violation }: Finding): boolean =>
+    gaps.length === 0 || violation !== null;
+  return {
+    ...method,
+    // No proof decides a user's invariant, so it needs no first try.
+    plan: (question) =>
+      getMaxStates(question) > 0 && !question.needsOnlyVerdicts
+        ? method.plan(question).filter(([first]) => first?.kind !== "user")
+        : [],
+    async run(question, budget, announce) {
+      const factor = question.setup.variant.rules.module === undefined ? 1 : moduleFactor;
+      const limit = Math.min(factor * getMaxStates(question), budget.limits.maxStates);
+      const limited = budget.with({ maxStates: limit, maxFrontier });
+      const outcome = await method.run(question, limited, announce);
+      if (outcome.searches.every(({ stopReason }) => stopReason === null)) return outcome;
+      const findings = outcome.findings.filter(isDecided);
+      const searches = outcome.searches.map((search) => ({ ...search, stopReason: null }));
+      return { findings, searches: findings.length > 0 ? searches : [] };
+    },
+  };
+}
+
+/** One run of a method, which is skipped if earlier runs decide all of its properties. */
+export interface PlannedRun {
+  readonly method: Method;
+  readonly properties: readonly Property[];
+}
+
+/** Lists the runs that may answer a question, in order. */
+export function planRuns(question: Question): PlannedRun[] {
+  const { kind } = question.scope;
+  const allowsProofs = kind !== "scenario" || !configuresExactSearch(question.setup);
+  return methodOrder
+    .filter((method) => method.scopes.includes(kind))
+    .filter((method) => method.kind !== "proof" || allowsProofs)
+    .flatMap((method) => method.plan(question).map((properties) => ({ method, properties })))
+    .filter(({ properties }) => properties.length > 0);
+}
+
+/**
+ * Tests whether the user has disabled a reduction or limited the campaigns. A proof would ignore
+ * those options, so none is tried.
+ */
+function configuresExactSearch({ searchConfig }: ModelSetup): boolean {
+  const { timeouts, termNormalization, por, symmetry, abstraction } = searchConfig.reductions;
+  return (
+    timeouts !== "lazy" ||
+    !termNormalization ||
+    !por ||
+    symmetry === false ||
+    abstraction === "none" ||
+    searchConfig.bounds.maxCampaigns !== null
+  );
+}

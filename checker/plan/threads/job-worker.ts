@@ -1,0 +1,37 @@
+/** The entry point of a worker thread, which answers the questions that worker-pool.ts sends. */
+
+import { parentPort } from "node:worker_threads";
+
+import type { ProgressReporter } from "../../explore/progress-reporter.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
+import { answerItem } from "../base.ts";
+import { startBudget } from "../default-limits.ts";
+import { restoreQuestion, serializeRun } from "./job.ts";
+import type { WorkerRequest, WorkerResponse } from "./worker-pool.ts";
+
+const post = (response: WorkerResponse): void => parentPort?.postMessage(response);
+
+const progress: ProgressReporter = {
+  note: (text) => post({ kind: "note", text }),
+  print: (text) => post({ kind: "print", text }),
+  done: () => undefined,
+};
+
+async function handleRequest(request: WorkerRequest): Promise<void> {
+  const budget = startBudget(request.limits, request.memoryFraction).with({
+    progress,
+    label: request.label,
+    isInterrupted: () => Atomics.load(request.interrupted, 0) === 1,
+  });
+  try {
+    const runs = await answerItem(restoreQuestion(request.question), budget, (partial) =>
+      post({ kind: "partial", runs: partial.map(serializeRun) }),
+    );
+    post({ kind: "done", runs: runs.map(serializeRun) });
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    post({ kind: "usageError", text: error.message });
+  }
+}
+
+parentPort?.on("message", (request: WorkerRequest) => void handleRequest(request));

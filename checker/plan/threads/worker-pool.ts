@@ -1,0 +1,103 @@
+/** Answers questions on worker threads, for `quorate check`, `quorate incident` and sweeps. */
+
+import type { Worker } from "node:worker_threads";
+
+import type { Budget, BudgetLimits } from "../../explore/limits.ts";
+import type { PlanItem } from "../plan-item.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
+import type { QuestionRunner } from "../check.ts";
+import {
+  restoreRun,
+  serializeQuestion,
+  type SerializedQuestion,
+  type SerializedRun,
+} from "./job.ts";
+import { graceMs, startWorker, watchForOverrun } from "./worker-entry.ts";
+import { describeUnstarted } from "../answer.ts";
+
+export interface WorkerRequest {
+  readonly question: SerializedQuestion;
+  readonly limits: BudgetLimits;
+  readonly label: string;
+  /** A shared flag, which is set to 1 to stop the search. */
+  readonly interrupted: Int32Array;
+  /** The fraction of the memory limit that the search may use. */
+  readonly memoryFraction: number;
+}
+
+export type WorkerResponse =
+  | { readonly kind: "note" | "print" | "usageError"; readonly text: string }
+  | { readonly kind: "partial" | "done"; readonly runs: readonly SerializedRun[] };
+
+/** A thread is ended sooner than the command would be, so that the command can still report. */
+const toleranceMs = 0.75 * graceMs;
+
+/** Starts threads on demand, and reuses them. */
+export class WorkerPool {
+  readonly #workers = new Set<Worker>();
+  readonly #idle: Worker[] = [];
+
+  /** @param size - The number of searches that will run at a time, and thus share the memory. */
+  constructor(readonly size: number) {}
+
+  /**
+   * Answers a question on an idle thread. If the thread dies, only this question fails. If it
+   * ignores an interrupt or the final deadline, it is ended, and its last partial answer stands.
+   */
+  readonly answer: QuestionRunner = async (question, budget, onPartial) => {
+    let runs = describeUnstarted(question);
+    const { isInterrupted, nowMs, finalDeadlineMs } = budget.options;
+    if (isInterrupted() || nowMs() >= finalDeadlineMs + toleranceMs) return runs;
+    const worker = this.#idle.pop() ?? startWorker("plan/threads/job-worker");
+    this.#workers.add(worker);
+    let hasFinished = false;
+    try {
+      hasFinished = await this.#ask(worker, question, budget, (received) => {
+        runs = received.map((run) => restoreRun(run, question));
+        onPartial?.(runs);
+      });
+      return runs;
+    } finally {
+      for (const event of ["message", "error", "exit"]) worker.removeAllListeners(event);
+      if (hasFinished) this.#idle.push(worker);
+      else if (this.#workers.delete(worker)) void worker.terminate();
+    }
+  };
+
+  /** Terminates all threads. Questions that are still running fail. */
+  async close(): Promise<void> {
+    await Promise.all([...this.#workers].map((worker) => worker.terminate()));
+  }
+
+  /** Returns whether the thread has finished its answer, rather than overrun. */
+  #ask(
+    worker: Worker,
+    question: PlanItem,
+    { limits, progress, options }: Budget,
+    onRuns: (runs: readonly SerializedRun[]) => void,
+  ): Promise<boolean> {
+    const interrupted = new Int32Array(new SharedArrayBuffer(4));
+    const forwardInterrupt = () => Atomics.store(interrupted, 0, Number(options.isInterrupted()));
+    const isDue = () => forwardInterrupt() === 1 || options.nowMs() >= options.finalDeadlineMs;
+    let stopWatching: () => void;
+    return new Promise<boolean>((resolve, reject) => {
+      stopWatching = watchForOverrun(isDue, toleranceMs, () => resolve(false));
+      worker.on("error", reject);
+      worker.on("exit", () => reject(new Error("the worker thread was terminated")));
+      worker.on("message", (response: WorkerResponse) => {
+        if ("runs" in response) onRuns(response.runs);
+        else if (response.kind === "usageError")
+          reject(new UsageError(...response.text.split("\n")));
+        else progress[response.kind](response.text);
+        if (response.kind === "done") resolve(true);
+      });
+      worker.postMessage({
+        question: serializeQuestion(question),
+        limits,
+        label: options.label,
+        interrupted,
+        memoryFraction: 1 / this.size,
+      } satisfies WorkerRequest);
+    }).finally(() => stopWatching());
+  }
+}

@@ -1,0 +1,70 @@
+/** The slow cases of causes.test.ts. */
+
+import assert from "node:assert/strict";
+
+import { test } from "vitest";
+
+import { answerQuestion } from "../../../../../checker/plan/answer.ts";
+import { formatModelResults } from "../../../../../checker/cli/output/incident-screen.ts";
+import { Budget } from "../../../../../checker/explore/limits.ts";
+import { checkIncident } from "../../../../../checker/apps/incident/diagnosis/incident.ts";
+import { buildIncidentReport } from "../../../../../checker/apps/incident/diagnosis/report.ts";
+import { replay } from "../../../../../checker/api.ts";
+import { checkImprovement } from "../../../../../checker/apps/incident/diagnosis/improvement.ts";
+import {
+  recordings,
+  reproduce,
+  formatLogs,
+  slowDisks,
+  explain,
+  type LogFiles,
+} from "./causes.support.ts";
+import { readSamples } from "./samples.ts";
+
+test("blames a stalled leader, cites its warning, and finds a trace", async () => {
+  const { title, outage, trace } = await reproduce(formatLogs(slowDisks));
+  assert.equal(title, "etcd: no stable leader for 2.1 s after a stalled");
+  assert.deepEqual(
+    outage.cause.evidence.map(({ message }) => message),
+    ["slow fdatasync"],
+  );
+  assert.ok(replay(trace).ok);
+});
+
+test("a cluster of two has a trace and a comparison with PreVote", async () => {
+  assert.equal(
+    (await reproduce(recordings["two-members-follower-paused"]!)).trace.members.length,
+    2,
+  );
+  const { outage, model } = await reproduce(recordings["two-members-leader-restarted"]!);
+  assert.deepEqual([outage.cause.kind, model.improvement.preVote], ["leaderDown", "doesNotHelp"]);
+
+  const cluster = model.scenario.cluster!.map((member) => ({
+    ...member,
+    lead: null,
+    condition: "restarted" as const,
+  }));
+  const { improvement } = await checkImprovement({
+    ...{ outage: { ...outage, durationMs: 100 }, rounds: null, isStateKnown: true },
+    scenario: { ...model.scenario, cluster, electionTick: 3 },
+    ...{
+      variant: "etcd-3.4",
+      release: "etcd 3.4",
+      runners: [answerQuestion],
+      budget: new Budget(),
+    },
+  });
+  assert.notEqual(improvement.preVote, "unknown");
+  assert.notDeepEqual(improvement.rows, []);
+});
+
+test("an unknown cell comes with its reason and a command", async () => {
+  const explained = await explain(
+    readSamples<Record<string, LogFiles>>("first-screen")["long-names"]!,
+  );
+  const runOutOfTime: typeof answerQuestion = (question, budget, ...rest) =>
+    answerQuestion(question, budget.within(0), ...rest);
+  const analysis = await checkIncident(explained, {}, [runOutOfTime], new Budget());
+  const screen = formatModelResults(buildIncidentReport(analysis, null), "RETRY");
+  assert.match(screen, /Some cells are unknown: .*--max-seconds.*longer:\n {2}RETRY/s);
+});

@@ -1,0 +1,189 @@
+/** Tests that an operator's first screen shows what is wrong now, and no more than was read. */
+
+import { mapKeys, mapValues, pick } from "es-toolkit";
+import { expect, test } from "vitest";
+
+import { formatLogFindings } from "../../../../../checker/cli/output/incident-screen.ts";
+import { buildIncidentReport } from "../../../../../checker/apps/incident/diagnosis/report.ts";
+import {
+  shortenNames,
+  shortenPaths,
+} from "../../../../../checker/apps/incident/render/citations.ts";
+import { runIncident } from "../../../cli/incident-logs.support.ts";
+import { explain, formatLogs, type LogFiles } from "./causes.support.ts";
+import { filterLines } from "./misleading.support.ts";
+import { readSamples } from "./samples.ts";
+
+const samples = readSamples<Record<string, LogFiles>>("first-screen");
+const listFiles = (files: LogFiles) =>
+  Object.entries(files).map(([name, text]) => ({ name, text }));
+
+/** Returns the screen on one line, with "a" in place of an ID such as a1a1a1a1a1a1a1a1. */
+async function show(files: LogFiles): Promise<string> {
+  const screen = formatLogFindings(buildIncidentReport(await explain(files), null));
+  return screen.replaceAll(/\s+/g, " ").replaceAll(/(([a-d])\d)\1{7}/g, "$2");
+}
+
+test.for([
+  [
+    "start-hides-errors.log",
+    /^etcd 3.5.21: the NOSPACE alarm is still raised; .*no outage.*NOSPACE.*no space/,
+  ],
+  ["leader-removed.log", /1\.7 s .*at 03:00:00.*Cause: The leader, b, was removed/],
+  [
+    "ongoing.log",
+    /^[^.]*no leader since 2026-12-28 03:02:00.*goes on.*Bring back b or c.* 2 outages/,
+  ],
+  [
+    "cut-off-follower",
+    /no outage.* a had no leader from 03:00:00 to 03:00:59 \(59 s\), while b stayed/,
+  ],
+  ["same-pid", /after kv1 went down.*kv1 went down\. It restarted(?!.*stepped down)/],
+] as const)("explains %s", async ([name, expected]) => {
+  expect(await show(samples[name]!)).toMatch(expected);
+});
+
+test("quotes a serious warning from long after the outage", async () => {
+  const alarm = samples["start-hides-errors.log"]!["start-hides-errors.log"]!.trim()
+    .split("\n")
+    .at(-1)!;
+  const files = mapValues(samples["leader-removed.log"]!, (text) => text + alarm);
+  expect(await show(files)).toMatch(/Cause: .*Serious warnings: .*no space/);
+});
+
+test("lists every member if one still cannot hear the leader", async () => {
+  const files = filterLines(samples["cut-off-follower"]!, (line) => !/03:00:59.*a1a1/.test(line));
+  expect(await show(files)).toMatch(
+    /a has not heard the leader since 03:00:00; asks for pre-votes .* b leads c follows b/,
+  );
+});
+
+test.for(["a.log", "a.log b.log c.log"])(
+  "a cut-off follower in %s is not the cluster's outage",
+  async (names) => {
+    const files = filterLines(samples["cut-off-follower"]!, (line) => !line.includes("03:00:59"));
+    const { title } = await explain(pick(files, names.split(" ")));
+    expect(title).toMatch(/has had no leader since .* The others may have one\.$/);
+  },
+);
+
+test("a member is far behind until it has its snapshot", async () => {
+  const sending = `a 01.000 a became leader at term 3
+    b 01.001 raft.node: b elected leader a at term 3
+    a 20.000 start to send database snapshot [index: 90000, to b]...`;
+  const sent = `${sending}\na 30.000 database snapshot [index: 90000, to: b] sent out successfully`;
+  expect(await show(formatLogs(sending))).toMatch("b far behind");
+  expect(await show(formatLogs(sent))).not.toMatch("Last known");
+});
+
+test("the latest refused request shows how far a member is behind", async () => {
+  const files = formatLogs(`a 01.000 a became leader at term 3
+    b 10.000 raft.node: b lost leader a at term 3
+    a 10.001 a [logterm: 3, index: 20, vote: a] ignored MsgPreVote from b [logterm: 3, index: 10] at term 3: lease is not expired (remaining ticks: 6)
+    a 15.000 a [logterm: 3, index: 9010, vote: a] rejected MsgPreVote from b [logterm: 3, index: 10] at term 3`);
+  expect(await show(files)).toMatch("9,000 entries behind");
+});
+
+test("a later log can name the earlier leader", async () => {
+  const { outage } = await explain(
+    formatLogs(`a 01.000 a became candidate at term 4
+    a 01.100 a became leader at term 4
+    b 01.200 raft.node: b changed leader from c to a at term 4`),
+  );
+  expect(outage.previousLeader).toBe("c");
+});
+
+test("an embedded server stops and starts within one process", async () => {
+  const files = formatLogs(`a 01.000 a became leader at term 3
+    a 10.000 closing etcd server
+    a 20.000 starting an etcd server
+    a 21.000 a became leader at term 4`);
+  const journal = mapValues(files, (text) => text.replaceAll("{", "host1 k3s[7]: {"));
+  expect(await show(journal)).toMatch("was stopped. It restarted at 04:05:20");
+});
+
+test("long names leave the same facts on the screen as short ones", async () => {
+  const shorten = (text: string) =>
+    text.replaceAll(/ip-10-0-1(\d)-10\d(\.eu[\w.-]*internal)?/g, "kv$1");
+  const long = samples["long-names"]!;
+  const short = Object.fromEntries(
+    listFiles(long).map(({ name, text }) => [shorten(name), shorten(text)]),
+  );
+  const screen = await show(long);
+  expect(screen).not.toMatch(/eu-central|in the report/);
+  expect(shorten(screen)).toBe(await show(short));
+});
+
+test.for([
+  ["mn-0 mn-1", "mn-0 mn-1"],
+  ["etcd.zone-a.example.com etcd.zone-b.example.com", "etcd.zone-a etcd.zone-b"],
+  [
+    "etcd-prod-frankfurt-master-0 etcd-prod-frankfurt-master-1",
+    "frankfurt-master-0 frankfurt-master-1",
+  ],
+] as const)("shortens the names %s", ([names, expected]) => {
+  expect(shortenNames(names.split(" ")).join(" ")).toBe(expected);
+});
+
+test("keeps only the directories that tell files apart", () => {
+  const files = ["/run/n1/var/log/etcd.log", "/run/n2/var/log/etcd.log"];
+  expect(shortenPaths(`${files[0]}:7`, { files })).toBe("n1/…/etcd.log:7");
+});
+
+test.for([
+  ["json-pretty", 2, /^.*could not be read.*journalctl -o json"/],
+  ["warn-level", 3, /^Info lines are missing.*--log-level=info/],
+] as const)("has no confidence in %s", async ([name, exitCode, expected], context) => {
+  const { code, out, err } = await runIncident(context, listFiles(samples[name]!), "--no-out");
+  expect(out + err).toMatch(expected);
+  expect(code).toBe(exitCode);
+});
+
+test("says so first if only one member's log is unread", async () => {
+  const files = { ...samples["cut-off-follower"], "d.json": samples["json-pretty"]!["mn-0.json"]! };
+  expect(await show(files)).toMatch(/^26 Raft lines could not be read/);
+});
+
+test("without a trace, marks the advice on PreVote as unchecked", async (context) => {
+  const { out } = await runIncident(
+    context,
+    listFiles(
+      formatLogs(`a 01.000 a became leader at term 3
+    a 10.000 closing etcd server
+    a 20.000 starting an etcd server
+    a 21.000 a became leader at term 4`),
+    ),
+    // No trace matches these lines, so the result is the same whenever the search stops.
+    "--max-seconds=0.01",
+    "--no-out",
+  );
+  expect(out.replaceAll(/\s+/g, " ")).toMatch(
+    /Not reproduced.*PreVote does not prevent.*not checked by the model/,
+  );
+});
+
+// Two members of etcd 3.4 were stopped. The third, their leader, was then restarted.
+const restarted = samples["survivor-restarted"]!;
+
+test("without Raft's lines, does not claim that a member never found a leader", async () => {
+  const screen = await show(filterLines(restarted, (line) => !line.includes('"raft/')));
+  expect(screen).toMatch(/^Raft's lines are missing/);
+  expect(screen).not.toMatch(/since its start|begin without|established TCP/);
+});
+
+test("does not read indented JSON as lines without a time", async () => {
+  const indent = (line: string) => JSON.stringify(JSON.parse(line), null, 2);
+  const files = { ...restarted, "e1.log": restarted["e1.log"]!.replaceAll(/^{.*/gm, indent) };
+  expect(await show(files)).toMatch(/^\d+ Raft lines could not be read.*jq -c/);
+});
+
+test("one alarm does not hide another", async () => {
+  const entry = { level: "warn", caller: "etcdserver/apply.go:1", msg: "alarm raised" };
+  const lines = ["NOSPACE", "CORRUPT"].map((alarm) => JSON.stringify({ ...entry, alarm }));
+  expect(await show({ "a.log": lines.join("\n") })).toMatch(/NOSPACE.*CORRUPT/);
+});
+
+test("leaves out the domain of a file that is named after its host", async () => {
+  const files = mapKeys(restarted, (_, name) => `vm${name[1]}.prod.example.com.log`);
+  expect(await show(files)).toMatch("[vm2.log:74]");
+});

@@ -1,0 +1,107 @@
+/**
+ * Tests that the liveness search stops at the first lasso, and that its analysis respects the
+ * search limits.
+ */
+
+import assert from "node:assert/strict";
+
+import { test } from "vitest";
+
+import { replay } from "../../../../checker/api.ts";
+import { Budget } from "../../../../checker/explore/limits.ts";
+import { silentProgressReporter } from "../../../../checker/explore/progress-reporter.ts";
+import { exploreStateGraph } from "../../../../checker/methods/exhaustive/finished-search.ts";
+import { continueWithFixedTimeouts } from "../../../../checker/methods/exhaustive/progress-continuation.ts";
+import { searchProgress } from "../../../../checker/methods/exhaustive/progress-search.ts";
+import { deriveVerdict } from "../../../../checker/properties/evidence.ts";
+import { findProgressProperty } from "../../../../checker/properties/properties.ts";
+import { createCluster } from "../../../../model/reductions/compose.ts";
+import { check } from "../../../support/api.ts";
+import { buildModelSetup } from "../../../support/model.ts";
+
+test("the cycle of a counterexample shows the leader being lost", async () => {
+  const { traces } = await check(
+    {
+      variant: "etcd-3.5",
+      scenario: "leader-crash",
+      electionTick: 2,
+      crashes: 0,
+      restarts: 0,
+      proposals: 0,
+    },
+    { properties: ["EventuallyStableLeader"] },
+  );
+  const trace = traces["EventuallyStableLeader"]!;
+  const cycle = trace.steps.slice(trace.claim.cycle?.start);
+  assert.ok(
+    cycle.some(({ changes }) =>
+      Object.values(changes.members).some((member) => member.role?.[0] === "leader"),
+    ),
+  );
+  assert.ok(replay(trace).ok);
+});
+
+for (const reason of ["time", "interrupted"]) {
+  test(`reports unknown if the final analysis is stopped (${reason})`, async () => {
+    const setup = buildModelSetup("etcd-3.4+prevote", {
+      scenario: "partition",
+      electionTick: 4,
+      searchConfig: { delay: "sync" },
+    });
+    let analyses = 0;
+    const properties = ["EventuallyStableLeader", "StableLeaderReachable"];
+    const { findings, searches } = await searchProgress(
+      setup,
+      properties.map((name) => findProgressProperty(name)!),
+      new Budget({
+        deadlineMs: 1000,
+        progress: { ...silentProgressReporter, note: () => (analyses += 1) },
+        nowMs: () => (reason === "time" && analyses > 1 ? 1000 : 0),
+        isInterrupted: () => reason === "interrupted" && analyses > 1,
+      }),
+    );
+    assert.deepEqual([searches[0]?.frontier, searches[0]?.stopReason], [0, reason]);
+    assert.deepEqual(findings.map(deriveVerdict), ["unknown", "unknown"]);
+  });
+}
+
+test("a scope is not complete if only a sample of it was searched", async () => {
+  const { checks, results, explorations } = await check(
+    { variant: "etcd-3.4", electionTick: 3, loss: 1, noReduction: ["symmetry"] },
+    { properties: ["EventuallyStableLeader"], maxStates: 300 },
+  );
+  assert.equal(results[0]?.basis?.kind, "sample");
+  assert.ok(explorations.every(({ stopReason }) => stopReason === null));
+  assert.deepEqual([results[0]?.verdict, checks[0]?.complete], ["violated", false]);
+});
+
+test("the continuation finds nothing if there is no state to continue from", async () => {
+  const setup = buildModelSetup("etcd-3.5", { scenario: "partition" });
+  const cluster = createCluster(setup);
+  // Each of these states has a leader.
+  const explored = await exploreStateGraph(cluster, new Budget({ maxStates: 5 }));
+  const properties = [findProgressProperty("EventuallyFollowed")!];
+  const search = { setup, cluster, explored };
+  assert.deepEqual(await continueWithFixedTimeouts(search, 0, properties, new Budget()), []);
+});
+
+test("the continuation finds a lasso beyond the frontier, unless the deadlock is fixed", async () => {
+  const properties = [findProgressProperty("EventuallyFollowed")!];
+  for (const [variant, expected] of [
+    ["checker/examples/bugs/etcd-8501.json", ["violated"]],
+    ["etcd-3.4+prevote", []],
+  ] as const) {
+    const setup = buildModelSetup(variant, {
+      scenario: "checker/examples/bugs/longest-log-lowest-term.scenario.json",
+      searchConfig: { delay: "sync" },
+    });
+    const budget = new Budget({ maxStates: 10 });
+    const { findings: alone } = await searchProgress(setup, properties, budget);
+    assert.deepEqual(alone.map(deriveVerdict), ["unknown"]);
+    const cluster = createCluster(setup);
+    const search = { setup, cluster, explored: await exploreStateGraph(cluster, budget) };
+    const findings = await continueWithFixedTimeouts(search, 0, properties, new Budget());
+    assert.deepEqual(findings.map(deriveVerdict), expected);
+    for (const { trace } of findings) assert.ok(trace?.claim.kind === "lasso" && replay(trace).ok);
+  }
+});

@@ -1,0 +1,110 @@
+/** Compares the simulation with exact values and with published ones. All seeds are fixed. */
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { range, sumBy } from "es-toolkit";
+import { test } from "vitest";
+
+import { buildModel } from "../../../../checker/plan/options/setup.ts";
+import type { ModelOptions } from "../../../../traces/format/options.ts";
+import { repositoryRoot } from "../../../support/repository.ts";
+import { computeMaxSamplingError } from "../../plan/verdicts/sample-recovery.ts";
+import { simulateRecovery } from "./simulate.support.ts";
+import { assertCovers, createLeaderless } from "./simulation.support.ts";
+
+type Distribution = readonly (readonly [ticks: number, probability: number])[];
+
+const computeTail = (distribution: Distribution, minTicks: number): number =>
+  sumBy(distribution, ([ticks, probability]) => (ticks >= minTicks ? probability : 0));
+
+const { cases } = JSON.parse(
+  readFileSync(join(repositoryRoot, "test/golden/recovery-times.json"), "utf8"),
+) as {
+  cases: {
+    config: ModelOptions & { variant: string };
+    campaigns: number;
+    stepDowns: number;
+    distribution: Distribution;
+  }[];
+};
+
+for (const [i, { config, campaigns, stepDowns, distribution }] of cases.entries()) {
+  test(`without latency, case ${i + 1} (${config.variant}) has the exact distribution of a Markov chain`, async () => {
+    const { variant, scenario, ...options } = config;
+    const locate = (name: string) => (name.includes("/") ? join(repositoryRoot, name) : name);
+    const setup = buildModel(locate(variant), {
+      ...options,
+      scenario: typeof scenario === "string" ? locate(scenario) : (scenario ?? "rejoin"),
+    });
+    const [runs, tailTicks] = [2000, 30];
+    const atLeastMs = tailTicks * setup.scenario.tickMs;
+    const found = await simulateRecovery(setup, { runs, atLeastMs });
+    for (const ticks of range(50)) {
+      const distance = computeTail(found.distribution, ticks) - computeTail(distribution, ticks);
+      assert.ok(Math.abs(distance) < computeMaxSamplingError(runs, 1000), `${ticks} ticks`);
+    }
+    assertCovers(found.atLeast[0]?.chance, computeTail(distribution, tailTicks + 1));
+    assertCovers(found.campaigns, campaigns);
+    assertCovers(found.stepDowns, stepDowns);
+  });
+}
+
+test("the interval allows for split votes that are too rare for the sample", async () => {
+  const setup = buildModel("raft-basic", { scenario: createLeaderless(5, 100) });
+  for (const seed of range(5)) {
+    const options = { runs: 500, latency: [10, 10], atLeastMs: 1920, seed } as const;
+    assert.ok((await simulateRecovery(setup, options)).atLeast[0]!.chance.high > 0.0006);
+  }
+});
+
+const bootstrap = { scenario: "bootstrap", heartbeatInterval: 300 };
+
+test("a new cluster elects a leader one round trip after the first of three timeouts", async () => {
+  // Timeouts are uniform between 1.2 s and 2.7 s, so a quarter of that range passes on average.
+  const setup = buildModel("etcd-3.4", { ...bootstrap, electionTick: 5 });
+  const { meanMs, medianMs } = await simulateRecovery(setup, { runs: 2000, latency: [10, 10] });
+  assertCovers(meanMs, 1200 + 1500 / 4 + 20);
+  assertCovers(medianMs, 1200 + 1500 * (1 - Math.cbrt(0.5)) + 20);
+});
+
+test("after a leader's crash, PreVote costs a round trip", async () => {
+  // In most runs, the first member to time out wins.
+  const scenario = createLeaderless(3, 100);
+  const simulate = (preVote: boolean) =>
+    simulateRecovery(buildModel("etcd-3.5", { scenario, preVote }), {
+      runs: 2000,
+      latency: [40, 40],
+    });
+  const [without, withPreVote] = [await simulate(false), await simulate(true)];
+  const costMs = withPreVote.medianMs!.value - without.medianMs!.value;
+  assert.ok(costMs > 40 && costMs < 120, `${costMs} ms`);
+});
+
+test("the confidence intervals cover the exact values for most seeds", async () => {
+  // The first of three timeouts is uniform between 0.3 s and 0.9 s.
+  const setup = buildModel("etcd-3.4", { ...bootstrap, electionTick: 2 });
+  const exact = [450, 300 + 600 * (1 - Math.cbrt(0.1)), 1 / 27];
+  const misses = [0, 0, 0];
+  for (const seed of range(50)) {
+    const found = await simulateRecovery(setup, { runs: 300, atLeastMs: 700, seed });
+    for (const [i, estimate] of [found.meanMs!, found.p90Ms!, found.atLeast[0]!.chance].entries())
+      misses[i]! += Number(exact[i]! < estimate.low || exact[i]! > estimate.high);
+  }
+  assert.ok(Math.max(...misses) <= 7, `misses in 50 samples: ${misses.join()}`);
+});
+
+test("works for two and for seven members", async () => {
+  for (const members of [2, 7]) {
+    const setup = buildModel("etcd-3.5", { ...bootstrap, members, electionTick: 3 });
+    const { meanMs } = await simulateRecovery(setup, { runs: 200 });
+    assertCovers(meanMs, 600 + 900 / (members + 1));
+  }
+});
+
+test("a leader stays stable beside a member that cannot reach it", async () => {
+  const setup = buildModel("etcd-3.4", { scenario: "leader-crash", broken: ["mn-0--sn-2"] });
+  const { distribution, meanMs } = await simulateRecovery(setup, { runs: 20 });
+  assert.deepEqual([distribution.map(([ticks]) => ticks), meanMs?.high], [[0], 0]);
+});

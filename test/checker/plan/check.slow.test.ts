@@ -1,0 +1,47 @@
+/** The slow cases of check.test.ts. */
+
+import assert from "node:assert/strict";
+import { setImmediate } from "node:timers/promises";
+
+import { test } from "vitest";
+
+import { answerQuestion } from "../../../checker/plan/answer.ts";
+import { check, type QuestionRunner } from "../../../checker/plan/check.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
+import { runQuorate } from "../cli/in-process.ts";
+
+test("a violation of safety stops the later questions, and discards even their errors", async () => {
+  const questions = resolvePlan("mutant:minority-quorum", { maxEntries: 1, delay: 0 });
+  const run: QuestionRunner = async (question, budget) => {
+    const isAboutBase = !question.isAboutChange;
+    const isFirst = question.scope === questions[0]!.scope;
+    if (isFirst || isAboutBase) return await answerQuestion(question, budget);
+    while (!budget.isSpent()) await setImmediate();
+    throw new Error("discarded");
+  };
+  const { results } = await check(questions, new Budget(), [run, run]);
+  assert.equal(results[0]!.verdict, "violated");
+  assert.equal(results.at(-1)!.notChecked, "stopped");
+});
+
+test("a proof that declines keeps its row, says why, and does not affect the exit code", async () => {
+  const args = [
+    "etcd-3.6+no-prevote",
+    "--members",
+    "2",
+    "--max-entries",
+    "1",
+    "--election-tick",
+    "3",
+  ];
+  const expected = ["EventuallyStableLeader", "ElectionRounds", "EventuallyCommitted"].flatMap(
+    (name) => ["--expect", `${name}=violated`],
+  );
+  const { code, out } = await runQuorate("check", ...args, ...expected, "--quiet", "--verbose");
+  assert.match(out, /^EventuallyStableLeader +any state, delay 0, 2 members +not proved/m);
+  assert.match(out.replaceAll(/\s+/g, " "), /gave up, because it needs PreVote/);
+  assert.match(out, /^ElectionSafety .* holds +proof$/m);
+  assert.match(out, /^ElectionSafety .* holds +exhaustive search, [\d,]+ states$/m);
+  assert.equal(code, 0);
+});

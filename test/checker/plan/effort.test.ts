@@ -1,0 +1,52 @@
+import { join } from "node:path";
+
+import { range, sumBy } from "es-toolkit";
+import { expect, test } from "vitest";
+
+import { answerQuestion } from "../../../checker/plan/answer.ts";
+import { check } from "../../../checker/plan/check.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
+import type { Plan } from "../../../checker/plan/plan-item.ts";
+import { repositoryRoot } from "../../support/repository.ts";
+
+const variant = join(repositoryRoot, "checker/examples/variants/keep-timer.variant.ts");
+
+/** Lists the samples of a default check with `--effort 3`, each cut down to a few executions. */
+const listSmallSamples = (): Plan =>
+  resolvePlan(variant, { effort: 3 }).flatMap(({ scope, ...question }) =>
+    scope.kind === "sample" ? [{ ...question, scope: { ...scope, effort: 0.0005 } }] : [],
+  );
+
+test("the repetitions of a sample differ, and add up to one result with any number of runners", async () => {
+  const questions = listSmallSamples();
+  const report = await check(questions, new Budget());
+  const runners = range(4).map(() => answerQuestion);
+  expect(await check(questions, new Budget(), runners)).toEqual(report);
+
+  const ofSafety = questions.filter(({ id }) => id === "random-search");
+  const parts = await Promise.all(ofSafety.map((each) => check([each], new Budget())));
+  const searches = parts.flatMap(({ explorations }) => explorations);
+  expect(new Set(ofSafety.map(({ scope }) => "seed" in scope && scope.seed)).size).toBe(3 * 4);
+  expect(new Set(searches.map(({ states }) => states)).size).toBeGreaterThan(8);
+  expect(report.results[0]!.basis!.states).toBe(sumBy(searches, ({ states }) => states));
+  expect(report.results).toHaveLength(parts[0]!.results.length + 2);
+  expect(report.checks).toHaveLength(2);
+});
+
+test("a sample is incomplete if a later repetition is stopped", async () => {
+  const questions = listSmallSamples()
+    .filter(({ id }) => id === "random-search")
+    .slice(0, 2);
+  const stopAtOnce: typeof answerQuestion = (question) =>
+    answerQuestion(question, new Budget({ maxStates: 0 }));
+  const report = await check(questions, new Budget(), [answerQuestion, stopAtOnce]);
+  expect(report.explorations).toMatchObject([{ stopReason: "states" }]);
+  expect(report.results.filter(({ optional }) => optional)).toEqual([]);
+});
+
+test("rejects an effort if nothing is sampled", () => {
+  expect(() => resolvePlan("etcd-3.5", { scenario: "rejoin", effort: 2 })).toThrow(
+    "--effort has no effect",
+  );
+});

@@ -1,0 +1,136 @@
+/** Tests that every violation counts, and that etcd passes the questions that a check chooses. */
+
+import { join } from "node:path";
+
+import { range } from "es-toolkit";
+import { expect, test } from "vitest";
+
+import { check } from "../../../checker/plan/check.ts";
+import { acceptExpectedViolations } from "../../../checker/plan/expectations.ts";
+import { buildModel } from "../../../checker/plan/options/setup.ts";
+import type { PlanItem } from "../../../checker/plan/plan-item.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { buildCheckReport } from "../../../checker/plan/results.ts";
+import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
+import { generateStarts } from "../../../checker/methods/recovery/small-starts.ts";
+import { StartSearch } from "../../../checker/methods/recovery/start-search.ts";
+import { eventuallyStableLeader } from "../../../checker/properties/progress-properties.ts";
+import { scaleSamples } from "../../support/api.ts";
+import { getTestSeed } from "../../support/seeded.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
+import { runQuorate } from "../cli/in-process.ts";
+import { resolveExampleVariantPath } from "../variants/support.ts";
+
+const findCase = (name: string): string => join(import.meta.dirname, "cases/verdicts", name);
+
+/** Runs some questions of a default check, and returns its report on one line. */
+async function report(variant: string, isAsked: (item: PlanItem) => boolean, expected?: string) {
+  const expectations = new Map(expected ? [[expected, "violated"] as const] : []);
+  const plan = acceptExpectedViolations(resolvePlan(variant, {}).filter(isAsked), expectations);
+  const whole = buildCheckReport([await check(plan, new Budget())], expectations);
+  return formatCheckReport(whole, () => undefined, false)
+    .join(" ")
+    .replaceAll(/ +/g, " ");
+}
+
+const isAmong =
+  (...ids: string[]) =>
+  ({ id }: PlanItem) =>
+    ids.includes(id);
+
+test("a module's own stale read fails the check, although its base has another", async () => {
+  const text = await report(findCase("follower-lease.mjs"), isAmong("random-search"));
+  expect(text).toMatch(/^FAIL follower-lease violates LinearizableReads/);
+});
+
+test.for([findCase("half-fix.mjs"), resolveExampleVariantPath("backoff.variant.ts")])(
+  "%s is not told that the livelock is gone",
+  async (variant) => {
+    const text = await report(variant, isAmong("generated-starts", "scenario"));
+    expect(text).toMatch(
+      /^FAIL \S+ cures the livelock in rejoin, but can still livelock with .*, as etcd-3.4 can\./,
+    );
+    expect(text).not.toContain("extends");
+  },
+);
+
+test("one flag accepts a livelock of the base, and the report advises another base", async () => {
+  const variant = findCase("safe34.mjs");
+  const isAsked = (item: PlanItem): boolean =>
+    item.id === "random-search" ? item.round === 1 : isAmong("follower-returns", "scenario")(item);
+  expect(await report(variant, isAsked)).toMatch(
+    /^FAIL safe34 can livelock.*, as etcd-3.4 can.*extends: "etcd-3.6".* add: --expect EventuallyStableLeader=violated$/,
+  );
+  expect(await report(variant, isAsked, "EventuallyStableLeader")).toMatch(
+    /^PASS safe34 can livelock, as expected\. (?!That)/,
+  );
+});
+
+test("a livelock of the base does not hide a module's own bug in another start", async () => {
+  for (const expected of [undefined, "EventuallyStableLeader"])
+    expect(
+      await report(findCase("drops-in-pairs.mjs"), isAmong("generated-starts"), expected),
+    ).toMatch(/^FAIL drops-in-pairs violates EventuallyCommitted with .*, unlike etcd-3.4/);
+});
+
+test("expecting a livelock does not accept an execution that exceeds a limit", async () => {
+  const { code } = await runQuorate(
+    ...["check", "etcd-3.4", "--election-tick", "3", "--expect", "EventuallyStableLeader=violated"],
+    ...["--property", "EventuallyStableLeader,StepDowns:0"],
+  );
+  expect(code).toBe(1);
+});
+
+test("an accepted livelock that the base does not have is pointed out", async () => {
+  const variant = join(import.meta.dirname, "../variants/cases/everyday/fixed-timeout.variant.mjs");
+  expect(await report(variant, isAmong("split-votes"), "EventuallyStableLeader")).toMatch(
+    /^PASS .* as expected\. That includes a new violation: .* votes split, unlike etcd-3.6\./,
+  );
+});
+
+test("a sweep's table shows a violation that only one of a row's checks has found", async (context) => {
+  const args = ["--store", createTempDirectory(context), "--jobs", "1", "--format", "csv"];
+  const { code, out } = await runQuorate("sweep", findCase("merged-cells.json"), ...args);
+  const [head, row] = out.split("\n").map((line) => line.split(","));
+  expect([code, row![head!.indexOf("EventuallyStableLeader")]]).toEqual([
+    1,
+    expect.stringMatching(/^violated/),
+  ]);
+});
+
+test.for([
+  ["etcd-3.6", 3, 2],
+  ["etcd-3.7", 2, 3],
+  ["etcd-3.6", 4, 3],
+  ["etcd-3.7", 3, 4],
+  ["etcd-3.5", 3, 6],
+] as const)(
+  "a change to %s that does nothing has no violation, with %i members and %i ticks",
+  async ([base, members, electionTick], context) => {
+    const seed = 10 * getTestSeed(context) + electionTick + members;
+    const variant = { format: "quorate-variant", version: 2, name: "same", extends: base } as const;
+    const plan = resolvePlan({ ...variant, rules: {} }, { members, electionTick, seed }).filter(
+      ({ id, round }) => round <= 3 || (id.startsWith("scenario") && members <= 3),
+    );
+    const { results } = await check(scaleSamples(plan, 0.3), new Budget());
+    expect(results.filter(({ verdict, suspected }) => verdict === "violated" || suspected)).toEqual(
+      [],
+    );
+    expect(results.some(({ notChecked }) => notChecked === "unfair")).toBe(electionTick < 5);
+  },
+);
+
+test("etcd recovers from each start that meets the premise, also after a later event", async (context) => {
+  const counts = { holds: 0, outOfScope: 0 };
+  for (const i of range(2)) {
+    const setup = buildModel(`etcd-3.${6 + i}`, { electionTick: 3 });
+    const search = new StartSearch(setup, [eventuallyStableLeader], new Budget());
+    for (const start of generateStarts(2 * getTestSeed(context) + i, 12))
+      expect((await search.searchAround(start))?.start).toBeUndefined();
+    counts.holds += search.count("holds");
+    counts.outOfScope += search.count("outOfScope");
+  }
+  expect(counts.holds).toBeGreaterThan(20);
+  expect(counts.outOfScope).toBeGreaterThan(5);
+});

@@ -1,0 +1,264 @@
+/** Tests what the plan asks, and how a check accounts for it. Made-up answers replace the searches. */
+
+import { readFileSync } from "node:fs";
+import { setImmediate } from "node:timers/promises";
+
+import { compact, range, uniq } from "es-toolkit";
+import fc from "fast-check";
+import { expect, test } from "vitest";
+
+import { describeUnstarted } from "../../../checker/plan/answer.ts";
+import { check, type QuestionRunner } from "../../../checker/plan/check.ts";
+import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
+import { isEverydayFault, type Plan, type PlanItem } from "../../../checker/plan/plan-item.ts";
+import { acceptExpectedViolations } from "../../../checker/plan/expectations.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { buildCheckReport } from "../../../checker/plan/results.ts";
+import { summarizeCheck } from "../../../checker/plan/summary.ts";
+import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
+import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
+import { formatJunitReport } from "../../../checker/cli/output/junit.ts";
+import { Budget } from "../../../checker/explore/limits.ts";
+import { silentProgressReporter } from "../../../checker/explore/progress-reporter.ts";
+import { isSampledScope } from "../../../checker/methods/method.ts";
+import { withPremises } from "../../../checker/properties/properties.ts";
+import type { Verdict } from "../../../traces/format/documents.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
+import { createSeededFastCheckOptions } from "../../support/seeded.ts";
+import { selectBySuite } from "../../support/suite.ts";
+import { resolveExampleVariantPath } from "../variants/support.ts";
+
+const module = resolveExampleVariantPath("keep-timer.variant.ts");
+const json = resolveExampleVariantPath("../without-lead-fix.json");
+const mutant = "mutant:pre-vote-changes-term";
+
+const listQuestions = (plan: Plan): string[] =>
+  uniq(plan.flatMap(({ id, properties }) => properties.map(({ name }) => `${id} ${name}`)));
+
+test("every kind of change gets the same questions in the same rounds", () => {
+  const describe = (variant: string) =>
+    resolvePlan(variant, { preVote: true }).map((item) => [
+      item.round,
+      item.role,
+      item.scope,
+      listQuestions([item]),
+    ]);
+  expect([describe(json), describe(mutant)]).toEqual([describe(module), describe(module)]);
+});
+
+test("the table in checker/README.md has the rounds of every question", () => {
+  const readme = readFileSync(new URL("../../../checker/README.md", import.meta.url), "utf8");
+  const rows = [...readme.matchAll(/^\| `([\w-]+)`[^|]*\|[^|]*\|([^|]*)\|([^|]*)\|([^|]*)\|$/gm)]
+    .filter(([row]) => readme.indexOf(row) < readme.indexOf("## The methods"))
+    .map(([, id, ...cells]) => ({ id: id!, cells }));
+  const listDocumented = (column: number): string[] =>
+    compact(rows.map(({ id, cells }) => /\d/.exec(cells[column]!)?.[0].concat(` ${id}`))).sort();
+  const listPlanned = (plan: Plan): string[] =>
+    plan
+      .filter((item) => !isEverydayFault(item) || item.id === "split-votes")
+      .map(({ round, id }) => `${round} ${id}`)
+      .sort();
+  const named = resolveProperties(["safety", "RecoveryTime", "EventuallyRecovers"]);
+  expect(listPlanned(resolvePlan("etcd-3.6", {}, named))).toEqual(listDocumented(0));
+  for (const [i, variant] of ["etcd-3.4+prevote", module].entries()) {
+    const documented = listDocumented(i + 1);
+    expect(listPlanned(resolvePlan(variant, {}))).toEqual(documented);
+    for (const options of [{ loss: 1 }, { crashes: 1 }])
+      expect(listPlanned(resolvePlan(variant, options))).toEqual(
+        documented.filter((row) => !row.endsWith("any-state")),
+      );
+  }
+});
+
+test.for([2, 3, 4, 5])(
+  "what a timeout of %i ticks makes unfair is listed",
+  async (electionTick) => {
+    const plan = resolvePlan(json, { electionTick });
+    const omitted = plan.filter(({ skipped }) => skipped === "unfair").map(({ id }) => id);
+    expect(omitted).toHaveLength([7, 1, 1, 0][electionTick - 2]!);
+    const report = buildCheckReport([await check(plan, new Budget(), [createRunner(() => false)])]);
+    const screen = formatCheckReport(report, () => undefined, false).join(" ");
+    expect(/ticks +is +too +short +for +etcd/.test(screen)).toBe(omitted.length > 0);
+  },
+);
+
+test("a setting applies to the base too", () => {
+  const { base } = resolvePlan(`${module}+lease-reads`, { preVote: true })[0]!.setup.variant;
+  expect(base!.rules).toMatchObject({ readOnly: "leaseBased", preVote: true });
+});
+
+test.for<ModelOptions>([{ reads: 1 }, { scenario: "bootstrap", reads: 1 }])(
+  "reads are checked in a scenario that allows them: %j",
+  (options) => {
+    expect(listQuestions(resolvePlan("etcd-3.6", options))).toContain("scenario LinearizableReads");
+  },
+);
+
+/** Returns a runner that finds the violations that `isViolated` selects, after `countTurns` turns. */
+const createRunner =
+  (
+    isViolated: (item: PlanItem, property: string) => boolean,
+    countTurns = () => 0,
+  ): QuestionRunner =>
+  async (item) => {
+    for (let left = countTurns(); left > 0; left -= 1) await setImmediate();
+    const findings = withPremises(item.properties).map((property) => ({
+      property,
+      violation: isViolated(item, property.name) ? "made up" : null,
+      gaps: isSampledScope(item.scope) ? ["only a sample"] : [],
+      vacuity: null,
+    }));
+    return [
+      { ...describeUnstarted(item)[0]!, findings, searches: [{ states: 1, stopReason: null }] },
+    ];
+  };
+
+const names = [
+  "ElectionSafety",
+  "LinearizableReads",
+  "EventuallyStableLeader",
+  "EventuallyRecovers",
+];
+
+test("every planned question is reported, with the same outcome on any number of threads", async (context) => {
+  const cases = fc.record({
+    variant: fc.constantFrom("etcd-3.4", "etcd-3.6", json, mutant),
+    options: fc.record(
+      {
+        members: fc.constantFrom(2, 5),
+        delay: fc.constant(0),
+        reads: fc.constant(1),
+        effort: fc.constant(2),
+      },
+      { requiredKeys: [] },
+    ),
+    violations: fc.array(fc.tuple(fc.nat(), fc.constantFrom(...names), fc.boolean()), {
+      maxLength: 3,
+    }),
+    accepted: fc.subarray(names),
+    turns: fc.infiniteStream(fc.nat(6)),
+  });
+  const met = new Set<string | undefined>();
+  await fc.assert(
+    fc.asyncProperty(cases, async ({ variant, options, violations, accepted, turns }) => {
+      const expectations = new Map(accepted.map((name): [string, Verdict] => [name, "violated"]));
+      const plan = acceptExpectedViolations(resolvePlan(variant, options), expectations);
+      const isViolated = (item: PlanItem, property: string): boolean =>
+        violations.some(([position, name, isShared]) => {
+          const asking = plan.filter(({ properties }) =>
+            properties.some((each) => each.name === name),
+          );
+          const chosen = asking[position % asking.length]!;
+          return (
+            name === property &&
+            item.scope === chosen.scope &&
+            (isShared || item.setup === chosen.setup)
+          );
+        });
+      const found: { item: PlanItem; property: string }[] = [];
+      const watch = (item: PlanItem, property: string): boolean => {
+        const isFound = isViolated(item, property);
+        if (isFound && item.isAboutChange === plan[0]!.isAboutChange)
+          found.push({ item, property });
+        return isFound;
+      };
+      const result = await check(plan, new Budget(), [createRunner(watch)]);
+      const slow = createRunner(isViolated, () => turns.next().value as number);
+      expect(
+        await check(
+          plan,
+          new Budget(),
+          range(4).map(() => slow),
+        ),
+      ).toEqual(result);
+
+      const report = buildCheckReport([result], expectations);
+      expect(report.results.map(({ question, property }) => `${question} ${property}`)).toEqual(
+        listQuestions(plan),
+      );
+      for (const { verdict, reason, notChecked } of report.results) {
+        expect(verdict === "holds" || reason !== undefined).toBe(true);
+        if (notChecked === "stopped") expect(report.verdict).toBe("fail");
+        met.add(notChecked);
+      }
+      const screen = formatCheckReport(report, () => undefined, false)
+        .join(" ")
+        .replaceAll(/ +/g, " ");
+      const { rows } = summarizeCheck(report).variants[0]!;
+      expect(rows.flatMap(({ results }) => results)).toHaveLength(report.results.length);
+      for (const { title } of rows) expect(screen).toContain(title);
+
+      // Whatever the base does, a violation is a failure or has been accepted, in every format.
+      const violated = report.results.filter(({ verdict }) => verdict === "violated");
+      for (const { item, property } of found)
+        if (report.verdict !== "fail" && !accepted.includes(property))
+          expect.fail(
+            `${property} is violated in ${item.id}, but the verdict is ${report.verdict}`,
+          );
+      const failures = violated.filter(({ expected }) => expected !== "violated");
+      if (failures.length > 0) expect(screen).toMatch(/^FAIL/);
+      else if (violated.length > 0 && report.verdict === "pass")
+        expect(screen).toMatch(/^PASS \S+ (violates|can livelock)[^.]*, as expected/);
+      const [junit, github] = [formatJunitReport(report), formatGithubAnnotations(report)];
+      for (const { property, scope, base } of failures) {
+        expect(junit).toContain(`.${scope}" name="${property}">\n      <failure`);
+        expect(github).toContain(`::error title=quorate%3A ${property} violated`);
+        met.add(`base ${base?.verdict}`);
+      }
+    }),
+    createSeededFastCheckOptions(context, selectBySuite({ fast: 20, slow: 200 })),
+  );
+  expect([...met]).toEqual(expect.arrayContaining(["stopped", "tooLarge"]));
+});
+
+test("a livelock of the base does not hide a violation that the last sample finds", async () => {
+  const plan = resolvePlan(json, {});
+  const runner = createRunner((item, property) =>
+    item.scope === plan.at(-1)!.scope
+      ? property === "NoPanic"
+      : item.id === "scenario" && property === "EventuallyStableLeader",
+  );
+  const { result, notes } = await checkAndListNotes(plan, runner);
+  expect(summarizeCheck(result).culprit!.property).toBe("NoPanic");
+  expect([notes[0], notes.at(-1)]).toEqual(["", "[fails; Ctrl-C shows how] "]);
+});
+
+/** Runs a check in which each question reports its progress once. */
+async function checkAndListNotes(plan: Plan, runner: QuestionRunner) {
+  const notes: string[] = [];
+  const progress = { ...silentProgressReporter, note: (text: string) => void notes.push(text) };
+  const result = await check(plan, new Budget({ progress }), [
+    (item, budget) => (budget.progress.note(""), runner(item, budget)),
+  ]);
+  return { result, notes };
+}
+
+test("a quick check is the start of a full one, which says when that much has passed", async () => {
+  const runner = createRunner(() => false);
+  const quick = await checkAndListNotes(resolvePlan(json, { quick: true }), runner);
+  const full = await checkAndListNotes(resolvePlan(json, {}), runner);
+  expect(full.notes.indexOf("[quick part: no violation] ")).toBe(quick.notes.length);
+  const screen = formatCheckReport(buildCheckReport([quick.result]), () => undefined, false);
+  expect(screen[0]).toBe("PASS  without-lead-fix: no violation found in a quick check.");
+  expect(screen.join(" ").replaceAll(/ +/g, " ")).toContain(
+    "the proofs, the scenario, the generated starts and most of the samples; run without --quick",
+  );
+});
+
+test("a quick check that does not meet an expected violation is undecided", async () => {
+  const { result } = await checkAndListNotes(
+    resolvePlan(json, { quick: true }),
+    createRunner(() => false),
+  );
+  const expectations = new Map([["EventuallyStableLeader", "violated" as const]]);
+  expect(buildCheckReport([result], expectations).verdict).toBe("unknown");
+});
+
+test.for<[string, ModelOptions]>([
+  ["etcd-3.6", {}],
+  [json, { scenario: "rejoin" }],
+  [json, { effort: 2 }],
+  [json, { crashes: 1 }],
+])("--quick is an error for %s with %j", ([variant, options]) => {
+  expect(() => resolvePlan(variant, { ...options, quick: true })).toThrow(/no effect/);
+});

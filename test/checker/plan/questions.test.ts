@@ -1,0 +1,26 @@
+/** Tests the scopes in which properties are checked. */
+
+import assert from "node:assert/strict";
+
+import { test } from "vitest";
+
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
+
+const listSafetyScopes = (options: ModelOptions, names: readonly string[] = []): string[] =>
+  resolvePlan("etcd-3.5", options, resolveProperties(names))
+    .filter(({ scope }) => scope.kind !== "sample")
+    .filter(({ properties }) => properties.some(({ kind }) => kind === "safety"))
+    .map(({ scopeName }) => scopeName);
+
+test("with a delay, the scenario's invariants are checked only if the user asks for them", () => {
+  assert.deepEqual(listSafetyScopes({}), ["any network, 2 entries", "rejoin, sync"]);
+  assert.deepEqual(listSafetyScopes({ delay: 0 }), ["any network, 2 entries"]);
+  assert.deepEqual(listSafetyScopes({ delay: 0 }, ["safety"]), [
+    "any network, 2 entries",
+    "rejoin, delay 0",
+  ]);
+  assert.deepEqual(listSafetyScopes({ delay: 0, scenario: "rejoin" }), ["rejoin, delay 0"]);
+  assert.equal(listSafetyScopes({ delay: 0, crashes: 1 }).length, 2);
+});

@@ -1,0 +1,269 @@
+/**
+ * Regression tests for bugs in which an option was ignored or misinterpreted, so that the verdict
+ * applied to a different model than the one the user had requested.
+ */
+
+import assert from "node:assert/strict";
+
+import { test } from "vitest";
+
+import {
+  UsageError,
+  type CheckOptions,
+  type ModelConfig,
+  type ScenarioFile,
+} from "../../../../checker/api.ts";
+import { resolveModelOptions, resolveVariant } from "../../../../checker/plan/options/setup.ts";
+import { resolveProperties } from "../../../../checker/plan/options/user-files.ts";
+import { resolvePlan } from "../../../../checker/plan/plan.ts";
+import { reductionRegistry } from "../../../../model/reductions/registry.ts";
+import { check, computeCheckExitCode } from "../../../support/api.ts";
+import { runQuorate } from "../../cli/in-process.ts";
+import { scenarioFile, verdicts } from "./configuration.support.ts";
+
+const downMembers = ["mn-0", "mn-1", "sn-2"].map(
+  (name) =>
+    ({ name, term: 7, log: [{ term: 7, last: 20 }], commit: 20, condition: "down" }) as const,
+);
+
+const isUsageError = (pattern: RegExp) => (error: unknown) =>
+  error instanceof UsageError && pattern.test(error.message);
+
+test("the API rejects unknown keys and invalid values", async () => {
+  const variant = "etcd-3.5";
+  const cases: [config: unknown, options: unknown, expected: RegExp][] = [
+    [variant, {}, /^config: .*an object/],
+    [{}, {}, /"variant"/],
+    [{ variant: { rules: {} } }, {}, /format/],
+    [{ variant, prevote: false }, {}, /"preVote"/],
+    [{ variant, regime: { delay: 0 } }, {}, /"regime"/],
+    [{ variant, loss: -1 }, {}, /^loss/],
+    [{ variant, delay: "prompt" }, {}, /^delay: .*"sync"/],
+    [{ variant }, { property: ["StepDowns"] }, /"properties"/],
+    [{ variant }, { properties: [] }, /^properties/],
+    [{ variant }, { maxStates: NaN }, /^maxStates/],
+  ];
+  for (const [config, options, expected] of cases) {
+    await assert.rejects(
+      check(config as ModelConfig, options as CheckOptions),
+      isUsageError(expected),
+    );
+  }
+});
+
+test("an option that contradicts another, or cannot take effect, exits with code 2", async () => {
+  const cases = {
+    "--restarts 1": /--restarts has no effect/,
+    "--heals 1": /--heals has no effect/,
+    "--pause-ticks 2": /--pause-ticks has no effect/,
+    "--targets mn-0": /--targets has no effect/,
+    "--read-retries 1": /--read-retries has no effect/,
+    "--expiries 0": /--expiries has no effect/,
+    "--heartbeats 1": /--heartbeats has no effect/,
+    "--flapping 1--2 --partitions 1": /--partitions has no effect/,
+    "--scenario partition --flapping 1--2": /cannot be combined/,
+    "--scenario replace-dead-member --crashes 1 --targets mn-1": /--crashes has no effect/,
+    "--election-tick 4 --election-timeout 9s": /conflicts/,
+    "--network sync --delay 1": /conflicts/,
+    "--skew async --property TimeToStableLeader:0": /no notion of elapsed time/,
+    "--scenario rejoin --property LinearizableReads": /no client reads/,
+    "--scenario bootstrap --broken 1--2,1--3,2--3 --proposals 1": /--proposals has no effect/,
+    "--scenario bootstrap --broken 1->2,1->3,2->3 --transfers 1": /--transfers has no effect/,
+    "--network async --no-reduction symmetry": /--no-reduction has no effect/,
+    "--property RecoveryTime --no-reduction lazy-timeouts": /--no-reduction has no effect/,
+    "--property RecoveryTime --capacity 1": /without .*--capacity/,
+    "--verbose --json": /--verbose has no effect/,
+    "--property ,": /without empty items/,
+    "--expect NoPanic=holds,NoPanic=unknown": /conflicts/,
+  };
+  for (const [flags, expected] of Object.entries(cases)) {
+    const { code, err } = await runQuorate(
+      "check",
+      "etcd-3.5",
+      "--max-states",
+      "1",
+      ...flags.split(" "),
+    );
+    assert.equal(code, 2, flags);
+    assert.match(err, expected);
+  }
+});
+
+test("a report lists the fault budgets that no execution used", async () => {
+  // Two of the three members are up, but one of them is a learner, so no leader is elected and no
+  // write can be proposed.
+  const cluster = downMembers.map((member, i) =>
+    i === 0 ? member : { ...member, condition: "up" as const },
+  );
+  const scenario = scenarioFile({ cluster, voters: ["mn-0", "mn-1"], electionTick: 2 });
+  const { checks } = await check(
+    { variant: "etcd-3.5", scenario, proposals: 1 },
+    { properties: ["NoPanic"] },
+  );
+  assert.match(checks[0]?.notes?.join() ?? "", /do not occur in any execution: client writes/);
+});
+
+test("the term-by-term search reports unknown if the rules break one of its assumptions", async () => {
+  const variant = "mutant:pre-vote-changes-term";
+  const { results } = await check(
+    { variant, maxEntries: 1, electionTick: 2 },
+    { properties: ["NoPanic"], maxStates: 200 },
+  );
+  assert.match(results[0]!.reason!, /violate the assumption/);
+  assert.equal(results[0]?.verdict, "unknown");
+  assert.equal(computeCheckExitCode(results), 3);
+});
+
+test("a stale read on the synchronous network is also found on the asynchronous network if --expiries allows an election timeout", async () => {
+  const config = { variant: "etcd-3.1.1", scenario: "reads", reads: 1, broken: ["1--3", "2--3"] };
+  assert.equal(await verdicts({ ...config, network: "sync" }, "LinearizableReads"), "violated");
+  assert.equal(await verdicts({ ...config, expiries: 1 }, "LinearizableReads"), "violated");
+  const { results } = await check(
+    { ...config, expiries: 0 },
+    { properties: ["LinearizableReads"] },
+  );
+  assert.notEqual(results[0]?.verdict, "violated");
+  assert.match(
+    results[0]?.notes?.join() ?? "",
+    /--expiries 0 .*--network sync .* may find violations/,
+  );
+});
+
+test("inconsistent scenario files are rejected", () => {
+  const cases: [Partial<ScenarioFile>, RegExp][] = [
+    [{ cluster: downMembers, voters: ["mn-0", "mn-0"] }, /listed twice/],
+    [{ cluster: downMembers.map((member) => ({ ...member, compacted: 21 })) }, /compacted/],
+    [{ voters: ["mn-0", "sn-2"] }, /together with "cluster"/],
+    [{ targets: [], budgets: { crashes: 1 } }, /scenario mine: crashes has no effect/],
+    [{ flappingLinks: ["1--2"] }, /flappingLinks has no effect/],
+  ];
+  for (const [fields, expected] of cases) {
+    assert.throws(
+      () => resolveModelOptions("etcd-3.5", { scenario: scenarioFile(fields) }),
+      isUsageError(expected),
+    );
+  }
+});
+
+test("a variant may extend a release, but unknown releases and reused names are rejected", () => {
+  const file = {
+    format: "quorate-variant",
+    version: 2,
+    name: "mine",
+    extends: "etcd-3.4.41",
+    rules: {},
+  } as const;
+  assert.equal(resolveModelOptions(file, {}).variant.rules.repeatedRead, "sameId");
+  assert.throws(() => resolveModelOptions({ ...file, name: "etcd-3.4.42" }, {}), UsageError);
+  assert.throws(() => resolveVariant("etcd-3.5.999"), /latest known release/);
+  assert.equal(resolveVariant("etcd-3.3.2").rules.restartTicks, "electionTickLess1AtOnce");
+  assert.equal(
+    resolveVariant("etcd-3.3.3").rules.restartTicks,
+    "electionTickLess2OncePeersConnect",
+  );
+});
+
+test("fault budgets apply to every member unless targets are given", async () => {
+  const faults = { scenario: "rejoin", crashes: 1, restarts: 1 };
+  assert.deepEqual(resolveModelOptions("etcd-3.5", faults).scenario.targets, [1, 2, 3]);
+  assert.deepEqual(
+    resolveModelOptions("etcd-3.5", { ...faults, targets: ["1", "sn-2"] }).scenario.targets,
+    [1, 3],
+  );
+  assert.equal(
+    await verdicts({ ...faults, variant: "mutant:vote-not-kept-over-restart" }, "VoteOncePerTerm"),
+    "violated",
+  );
+});
+
+test("a property uses its default scenario regardless of the other requested properties", () => {
+  const setups = (options: object, ...names: string[]) =>
+    resolvePlan("etcd-3.1.4", options, resolveProperties(names)).map(({ setup }) => setup);
+  const reads = setups({ scenario: "reads" }, "LinearizableReads");
+  assert.deepEqual(setups({}, "StepDowns", "LinearizableReads"), [
+    ...setups({}, "StepDowns"),
+    ...reads,
+  ]);
+});
+
+test("the verdict is vacuous and the exit code is 3 when no state exercises a property", async () => {
+  const config = { variant: "etcd-3.5", scenario: scenarioFile({ cluster: downMembers }) };
+  const { results } = await check(config, { properties: ["safety"] });
+  for (const { verdict } of results) assert.equal(verdict, "vacuous");
+  assert.equal(computeCheckExitCode(results), 3);
+  assert.equal(
+    await verdicts({ network: "sync", reads: 1, readRetries: 0 }, "LinearizableReads"),
+    "vacuous",
+  );
+});
+
+test("reports unknown when the limit on an isolated member's campaigns blocks further ticks", async () => {
+  const config = { variant: "etcd-3.4", scenario: "partition", crashes: 0, heals: 0 };
+  const scenario = scenarioFile({ extends: "partition", budgets: { soloCampaigns: 0 } });
+  assert.equal(await verdicts({ ...config, scenario }, "ElectionRounds:0"), "holds");
+  assert.equal(await verdicts(config, "ElectionRounds", "ElectionRounds:0"), "unknown,violated");
+});
+
+test("--max-campaigns leaves a bound on elections unknown, and limits the scope of an invariant of any name", async () => {
+  const mine = {
+    name: "ElectionRounds:mine",
+    description: "Always true.",
+    checkState: () => null,
+  };
+  const { results } = await check(
+    { variant: "etcd-3.1.4", electionTick: 3, maxCampaigns: 0 },
+    { properties: ["ElectionRounds:3", mine] },
+  );
+  const [builtIn, invariant] = results;
+  assert.deepEqual([builtIn?.verdict, invariant?.verdict], ["unknown", "holds"]);
+  assert.match(invariant!.scope, /\b0 campaigns$/);
+});
+
+test("every registered reduction is used by some search, and its option disables it", async () => {
+  const listApplied = async (options: object) => {
+    const config = { variant: "etcd-3.5", ...options };
+    const reports = [
+      await check({ ...config, scenario: "rejoin" }, { properties: ["safety"], maxStates: 1 }),
+      await check(config, { properties: ["LinearizableReads"], maxStates: 1 }),
+      await check({ ...config, scenario: scenarioFile({ cluster: downMembers }) }),
+    ];
+    return reports.flatMap(({ explorations }) =>
+      explorations.flatMap(({ reductions = [] }) => reductions),
+    );
+  };
+  const applied = await listApplied({});
+  for (const [name, { option }] of Object.entries(reductionRegistry)) {
+    assert.ok(applied.includes(name), name);
+    assert.ok(!(await listApplied({ noReduction: [option] })).includes(name), name);
+  }
+});
+
+test("a flag that disables a reduction never narrows what is checked", async () => {
+  const flags = ["symmetry", "abstraction", "term-normalization", "partial-order"].map(
+    (name) => `--no-reduction=${name}`,
+  );
+  const mutant = "mutant:vote-not-kept-over-restart --pre-vote --property VoteOncePerTerm";
+  for (const flag of flags) {
+    const { code, out } = await runQuorate("check", ...mutant.split(" "), flag);
+    assert.equal(code, 1, flag);
+    assert.match(out, /^ +VoteOncePerTerm +violated +on an unreliable network/m);
+  }
+  // Without term normalization, campaigns are limited to 4 unless the property bounds them itself.
+  const config = {
+    variant: "etcd-3.4",
+    electionTick: 2,
+    noReduction: ["term-normalization"],
+  } as const;
+  assert.equal(await verdicts(config, "ElectionRounds:5"), "violated");
+});
+
+test("a violation of safety skips the other properties, unless it is expected", async () => {
+  const args = [
+    "check",
+    "mutant:minority-quorum",
+    ..."--property ElectionSafety,ElectionRounds --expect ElectionSafety=violated".split(" "),
+  ];
+  const stopped = await runQuorate(...args.filter((arg) => !/^--expect$|=violated$/.test(arg)));
+  assert.match(stopped.out, /^FAIL[^]*ElectionRounds +not checked +the check stopped/);
+  assert.match((await runQuorate(...args)).out, /^PASS[^]*ElectionRounds +at most/);
+});

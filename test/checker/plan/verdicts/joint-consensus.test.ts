@@ -1,0 +1,91 @@
+/** Tests joint changes from a scenario file to the table of a trace, and the errors in such files. */
+
+import assert from "node:assert/strict";
+
+import { test } from "vitest";
+
+import { exportTrace, replay, type UserProperty } from "../../../../checker/api.ts";
+import { resolveModelOptions, resolveVariant } from "../../../../checker/plan/options/setup.ts";
+import { getTip, openBranch } from "../../../../checker/apps/playground/branch.ts";
+import { makeMove } from "../../../../checker/apps/playground/moves.ts";
+import { adaptUserProperty } from "../../../../checker/properties/user-property.ts";
+import { planForVariant } from "../../../../checker/replay/other-variant.ts";
+import type { ScenarioFile, ScenarioFileChange } from "../../../../traces/format/documents.ts";
+import { formatCounterexample } from "../../../../traces/render/counterexample.ts";
+import { check } from "../../../support/api.ts";
+
+const removal = { kind: "remove", member: "mn-0" } as const;
+const enter = {
+  kind: "enterJoint",
+  changes: [removal, { kind: "addLearner", member: "mn-1" }],
+} as const;
+const leave = { kind: "leaveJoint" } as const;
+
+const describeScenario = (fields: Partial<ScenarioFile>): ScenarioFile => ({
+  format: "quorate-scenario",
+  version: 2,
+  extends: "leader-crash",
+  electionTick: 3,
+  budgets: { crashes: 0, restarts: 0, proposals: 0 },
+  ...fields,
+});
+
+for (const [variant, changes] of [
+  ["etcd-3.4+prevote+joint", [enter]],
+  ["etcd-3.6+append-time+joint", [{ ...enter, autoLeave: false }, leave]],
+] as const) {
+  test(`in ${variant}, a removed voter stops once joint consensus is left`, async () => {
+    const property: UserProperty = {
+      name: "Running",
+      description: "mn-0 runs.",
+      checkState: ({ members }) => (members[0]!.up ? null : "mn-0 has stopped"),
+    };
+    const { traces } = await check(
+      { variant, scenario: describeScenario({ changes }) },
+      { properties: [property] },
+    );
+    const trace = traces["Running"];
+    assert.ok(trace && replay(trace).ok);
+    const text = formatCounterexample(trace).join("\n");
+    assert.match(text, /<oov>[^]*<-lv>/);
+    const itf = await exportTrace(trace, "itf");
+    assert.match(itf, /enterJoint\(remove mn-0, addLearner mn-1/);
+    assert.match(itf, /"voters":\["sn-2"\],"learners":\[\],"outgoing":\["mn-0","mn-1","sn-2"\]/);
+    const asked = adaptUserProperty(property, property.name);
+    assert.throws(() => planForVariant(trace, resolveVariant("etcd-3.6"), asked), /3\.6 does not/);
+
+    const switchTo = (argument: string) =>
+      makeMove({ branch: openBranch(trace), moves: [] }, { after: 1, kind: "release", argument });
+    const { name } = getTip(switchTo("etcd-3.7").branch).setup.variant;
+    assert.equal(name, variant.replace(/3\.\d(\+prevote)?/, "3.7"));
+    assert.throws(() => switchTo("etcd-3.1.4"), /no joint consensus/);
+    if (!name.includes("append")) assert.throws(() => switchTo("raft-basic"), /cannot switch/);
+  });
+}
+
+test("impossible joint changes are errors", () => {
+  const resolve = (variant: string, fields: Partial<ScenarioFile>) => () =>
+    resolveModelOptions(variant, { scenario: describeScenario(fields) });
+  const joint = "etcd-3.6+joint";
+  assert.throws(() => resolveVariant("etcd-3.3+joint"), /expected etcd 3\.4 or later/);
+  assert.throws(resolve("etcd-3.6", { changes: [enter] }), /but etcd-3\.6 does not/);
+  assert.throws(resolve(joint, { changes: [enter, leave] }), /change 2 is already in effect/);
+  const unleft = [
+    { ...enter, autoLeave: false },
+    { kind: "addVoter", member: "mn-0" },
+  ] as const;
+  assert.throws(resolve(joint, { changes: unleft }), /change 2 must follow .* leaveJoint/);
+  const twice = { ...enter, changes: [removal, removal] };
+  assert.throws(resolve(joint, { changes: [twice] }), /"mn-0" is listed twice/);
+  const memberOverrides = { "mn-1": { jointChanges: "none" } } as const;
+  assert.throws(resolve(joint, { changes: [enter], memberOverrides }), /at every member/);
+  const resolveLog = (change: ScenarioFileChange) =>
+    resolve(joint, {
+      cluster: ["a", "b"].map((name) => ({ name, term: 1, log: [{ term: 1, last: 1, change }] })),
+    });
+  const remove = (...members: (string | number)[]) =>
+    resolveLog({ ...enter, changes: members.map((member) => ({ kind: "remove", member })) });
+  assert.throws(resolveLog(leave), /cluster\[0\]\.log: expected leaveJoint/);
+  assert.throws(remove("a", 1), /"a" is listed twice/);
+  assert.throws(remove("a", "b"), /at least one voter/);
+});

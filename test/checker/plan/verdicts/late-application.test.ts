@@ -1,0 +1,59 @@
+/** Tests scenarios in which a server is behind in applying its log. */
+
+import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
+
+import { test } from "vitest";
+
+import { buildModel } from "../../../../checker/plan/options/setup.ts";
+import { resolvePlan } from "../../../../checker/plan/plan.ts";
+import { resolveProperties } from "../../../../checker/plan/options/user-files.ts";
+import { createUnreducedCluster } from "../../../../model/cluster/cluster.ts";
+import type { ScenarioFile } from "../../../../traces/format/documents.ts";
+import { checkSetup } from "../../../support/model.ts";
+import { describePromotion, header } from "./late-application.support.ts";
+
+test("a member starts with the applied index that its scenario states", () => {
+  const scenario = fileURLToPath(new URL("cases/two-additions.json", import.meta.url));
+  const setup = buildModel("etcd-3.6", { scenario });
+  const { localStates } = createUnreducedCluster(setup).initial[0];
+  assert.deepEqual(
+    localStates.map(({ node }) => [node.commit, node.applied, node.isApplyPaused]),
+    [
+      [3, 3, undefined],
+      [3, 3, undefined],
+      [3, 1, true],
+      [3, 3, undefined],
+      [3, 3, undefined],
+    ],
+  );
+});
+
+test("liveness assumes that a server catches up, although no leader is elected until then", async () => {
+  const scenario = describePromotion({ applied: 1 }, { applied: 1 });
+  const setup = buildModel("etcd-3.6", { scenario });
+  const { results } = await checkSetup(setup, ["EventuallyStableLeader"]);
+  assert.equal(results[0]!.verdict, "holds");
+});
+
+const fixed = { name: "a", term: 1, commit: 2, log: [{ term: 1, last: 2 }] };
+const mistakes: [ScenarioFile, RegExp][] = [
+  [describePromotion({ applied: 3 }), /\(b\)\.applied: expected 0 to 2 /],
+  [describePromotion({ applied: 0, compacted: 1 }), /\(b\)\.applied: expected 1 to 2 /],
+  [describePromotion({ applied: 1, condition: "restarted" }), /applied: expected 2, because/],
+  [{ ...header, appliesLate: true }, /appliesLate has no effect: the membership never changes/],
+  [
+    { ...header, cluster: [fixed, { ...fixed, name: "b", applied: 1 }] },
+    /cluster.applied has no effect/,
+  ],
+];
+
+test.for(mistakes)("an impossible or ineffective lag is an error (%#)", ([scenario, message]) => {
+  assert.throws(() => resolvePlan("etcd-3.6", { scenario }), message);
+});
+
+test("late application has no probability", () => {
+  const scenario = describePromotion({ applied: 1 });
+  const properties = resolveProperties(["RecoveryTime:3s"]);
+  assert.throws(() => resolvePlan("etcd-3.6", { scenario }, properties), /allows late application/);
+});

@@ -1,0 +1,40 @@
+/** Tests that etcd's changes after 3.4 affect neither the worst cases nor the recovery times. */
+
+import assert from "node:assert/strict";
+
+import { test } from "vitest";
+
+import { check } from "../../../support/api.ts";
+import { buildModelSetup } from "../../../support/model.ts";
+import { simulateRecovery } from "../../methods/simulation/simulate.support.ts";
+
+const versions = ["etcd-3.4+prevote", "etcd-3.5", "etcd-3.6"];
+const properties = [
+  "ElectionRounds",
+  "StepDowns",
+  "TimeToStableLeader",
+  "EventuallyStableLeader",
+  "StableLeaderReachable",
+];
+
+for (const scenario of ["rejoin", "rejoin-far-behind"]) {
+  test(`etcd 3.4 with PreVote, 3.5 and 3.6 give the same results in the ${scenario} scenario`, async () => {
+    const outcomes = [];
+    for (const variant of versions) {
+      const setup = { variant, scenario, electionTick: 3, delay: "sync" } as const;
+      const { results } = await check(setup, { properties });
+      const { distribution } = await simulateRecovery(buildModelSetup(variant, setup), {
+        runs: 200,
+      });
+      outcomes.push([
+        results.map(({ verdict, worstDespiteLivelock, worst = worstDespiteLivelock }) => [
+          verdict,
+          worst,
+        ]),
+        distribution,
+      ]);
+    }
+    const [first, ...later] = outcomes;
+    for (const outcome of later) assert.deepEqual(outcome, first);
+  });
+}
