@@ -2,7 +2,7 @@
 /**
  * The command-line entry point. It runs the command on another thread, and supervises it.
  *
- * A search polls its budget, so a command normally stops by itself. But nothing can make every loop
+ * A search polls its limits, so a command normally stops by itself. But nothing can make every loop
  * poll, least of all one in a user's module. So the command keeps this thread informed of what it
  * has decided. If it overruns its time limit or ignores Ctrl-C, this thread prints that and ends it.
  */

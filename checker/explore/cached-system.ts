@@ -2,7 +2,7 @@ import { PairCache } from "./caches.ts";
 import type { ComponentTable } from "./components.ts";
 import { NamedCounters, type Counter } from "./counters.ts";
 import { Interner } from "./interner.ts";
-import type { Outcome, Transition, TransitionSystem } from "./system.ts";
+import type { LocalChange, Transition, TransitionSystem } from "./system.ts";
 
 export const noEffect = -1;
 
@@ -144,7 +144,7 @@ export class CachedSystem<LocalState, Shared> {
     };
   }
 
-  #internOutcome(before: number, outcome: Outcome<LocalState>): InternedOutcome {
+  #internOutcome(before: number, outcome: LocalChange<LocalState>): InternedOutcome {
     const components = this.components;
     const after =
       outcome.localState === components.localStateOf(before)

@@ -10,16 +10,16 @@ export type BreadthFirstStopReason = SearchStopReason | "frontier";
 
 export type MemoryLimit = "machine" | "heap";
 
-/** The part of a budget that can be sent to another thread. */
-export interface BudgetLimits {
+/** The part of the limits that can be sent to another thread. */
+export interface PortableLimits {
   /** The state limit of each search. */
   readonly maxStates: number;
   /** The time at which every search stops, in milliseconds since the epoch. */
   readonly deadlineMs: number;
 }
 
-export interface BudgetOptions extends BudgetLimits {
-  /** The deadline of the command or job, of whose time this budget may be only a share. */
+export interface LimitsOptions extends PortableLimits {
+  /** The deadline of the command or job, of whose time these limits may be only a share. */
   readonly finalDeadlineMs: number;
   /** The largest level that a breadth-first search expands. A large model reaches it early. */
   readonly maxFrontier: number;
@@ -33,13 +33,13 @@ export interface BudgetOptions extends BudgetLimits {
 }
 
 /** Thrown to abandon work that has no partial result. */
-export class BudgetSpentError extends Error {
+export class LimitReachedError extends Error {
   constructor(readonly stopReason: BreadthFirstStopReason) {
     super(stopReason);
   }
 }
 
-const unlimited: BudgetOptions = {
+const unlimited: LimitsOptions = {
   maxStates: Infinity,
   maxFrontier: Infinity,
   deadlineMs: Infinity,
@@ -54,19 +54,19 @@ const unlimited: BudgetOptions = {
 const msBetweenYields = 60;
 const msBetweenMemoryChecks = 25;
 
-/** The fraction of a budget's time that {@link Budget.allot} reserves for its tasks. */
+/** The fraction of the time that {@link Limits.allot} reserves for its tasks. */
 const reservedFraction = 1 / 4;
 
 /** Limits a piece of work. Its clock starts when it is created, and an omitted limit is infinite. */
-export class Budget {
+export class Limits {
   /** The memory limit that was exceeded at the last check. */
   fullMemory: MemoryLimit | null = null;
-  readonly options: BudgetOptions;
+  readonly options: LimitsOptions;
   readonly #startMs: number;
   #yieldedMs: number;
   #memoryCheckedMs: number;
 
-  constructor(options: Partial<BudgetOptions> = {}) {
+  constructor(options: Partial<LimitsOptions> = {}) {
     this.options = { ...unlimited, ...options };
     this.#startMs = this.#yieldedMs = this.#memoryCheckedMs = this.options.nowMs();
   }
@@ -75,7 +75,7 @@ export class Budget {
     return this.options.progress;
   }
 
-  get limits(): BudgetLimits {
+  get portable(): PortableLimits {
     return { maxStates: this.options.maxStates, deadlineMs: this.options.deadlineMs };
   }
 
@@ -83,28 +83,28 @@ export class Budget {
     return Math.max(0, this.options.deadlineMs - this.options.nowMs());
   }
 
-  with(changes: Partial<BudgetOptions>): Budget {
-    return new Budget({ ...this.options, ...changes });
+  with(changes: Partial<LimitsOptions>): Limits {
+    return new Limits({ ...this.options, ...changes });
   }
 
-  /** Returns a budget that ends after `ms` milliseconds, or with this one if that is sooner. */
-  within(ms: number): Budget {
+  /** Returns limits that end after `ms` milliseconds, or with these if that is sooner. */
+  within(ms: number): Limits {
     return this.with({ deadlineMs: Math.min(this.options.deadlineMs, this.options.nowMs() + ms) });
   }
 
-  /** Returns a budget with this fraction of the remaining time. */
-  share(fraction: number): Budget {
+  /** Returns limits with this fraction of the remaining time. */
+  share(fraction: number): Limits {
     return this.within(fraction * this.remainingMs);
   }
 
   /**
-   * Returns the budget of the next of several tasks, such that no task can starve a later one. A
+   * Returns the limits of the next of several tasks, such that no task can starve a later one. A
    * quarter of the time is reserved for the tasks in equal parts. A task gets its own reserve, and
    * three quarters of the unreserved time, because the later tasks are often cheap or unnecessary.
    *
    * @param later - The number of tasks that may still follow. The last one gets all that is left.
    */
-  allot(tasks: number, later: number): Budget {
+  allot(tasks: number, later: number): Limits {
     const totalMs = this.options.deadlineMs - this.#startMs;
     if (later === 0 || totalMs === Infinity) return this.share(1);
     const reserveMs = (reservedFraction * totalMs) / tasks;
@@ -125,14 +125,14 @@ export class Budget {
     return this.fullMemory === null ? null : "memory";
   }
 
-  isSpent(): boolean {
+  isReached(): boolean {
     return this.findStopReason() !== null;
   }
 
-  /** @throws BudgetSpentError if the work must stop. */
-  throwIfSpent(): void {
+  /** @throws LimitReachedError if the work must stop. */
+  throwIfReached(): void {
     const stopReason = this.findStopReason();
-    if (stopReason !== null) throw new BudgetSpentError(stopReason);
+    if (stopReason !== null) throw new LimitReachedError(stopReason);
   }
 
   /** From time to time, reports progress and yields to the event loop, where other threads report. */
@@ -151,9 +151,9 @@ export class Budget {
     return this.findStopReason(states, 0, nowMs);
   }
 
-  /** Like {@link poll}, but throws `BudgetSpentError` if the search must stop. */
+  /** Like {@link poll}, but throws `LimitReachedError` if the search must stop. */
   async pollOrThrow(states: number): Promise<void> {
     const stopReason = await this.poll(states);
-    if (stopReason !== null) throw new BudgetSpentError(stopReason);
+    if (stopReason !== null) throw new LimitReachedError(stopReason);
   }
 }

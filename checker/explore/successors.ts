@@ -5,7 +5,7 @@
 
 import type {
   GlobalState,
-  Outcome,
+  LocalChange,
   StateRelabeling,
   Transition,
   TransitionSystem,
@@ -67,7 +67,7 @@ export function applyTransition<LocalState, Shared, Step extends Transition<Loca
   function apply(
     before: GlobalState<LocalState, Shared>,
     actor: number,
-    { localState, sharedEffect }: Outcome<LocalState>,
+    { localState, sharedEffect }: LocalChange<LocalState>,
     edgeLabels: number,
     delivered: number,
   ): void {

@@ -38,8 +38,8 @@ export const repetition: Method<Property, "trace"> = {
   kind: "sample",
   scopes: ["trace"],
   plan: ({ properties }) => [properties.slice(0, 1)],
-  async run({ scope: { trace }, setup, properties: [property] }, budget) {
-    await budget.pollOrThrow(0);
+  async run({ scope: { trace }, setup, properties: [property] }, limits) {
+    await limits.pollOrThrow(0);
     const finding = repeatCounterexample(trace, setup.variant, property!);
     const searches = [{ states: trace.steps.length, executions: 1, stopReason: null }];
     if (trace.claim.kind !== "trap" || finding.violation !== null)
@@ -57,8 +57,8 @@ export const repetition: Method<Property, "trace"> = {
 
 function repeatCounterexample(original: Trace, variant: RaftVariant, property: Property): Finding {
   const { setup, system, goal, path, record } = followTrace(original, variant, property);
-  const gaps = ["these actions do not violate it, but others may"];
-  const open = { property, violation: null, gaps, vacuity: null };
+  const incompleteBecause = ["these actions do not violate it, but others may"];
+  const open = { property, violation: null, incompleteBecause, vacuity: null };
   let found: Pick<Trace, "claim" | "reason"> | null = null;
   if ("checkState" in property) {
     found = findFirstViolation(system, property, listStates(system, path));
@@ -69,7 +69,11 @@ function repeatCounterexample(original: Trace, variant: RaftVariant, property: P
     if (!members || !isGoalApplicable(goal, members)) return open;
     const search = searchWayOut(setup, members, goal);
     if (search.outcome === "undecided")
-      return { ...open, gaps: ["the search for a way out is too large"], suspected: true };
+      return {
+        ...open,
+        incompleteBecause: ["the search for a way out is too large"],
+        suspected: true,
+      };
     found = describeTrap(search, goal, step);
   }
   if (found === null) return open;

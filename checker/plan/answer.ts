@@ -3,13 +3,13 @@
 import { setImmediate } from "node:timers/promises";
 
 import type { Verdict } from "../../traces/format/documents.ts";
-import { BudgetSpentError, type Budget } from "../explore/limits.ts";
+import { LimitReachedError, type Limits } from "../explore/limits.ts";
 import {
   ProofFailure,
   type Finding,
   type Method,
   type MethodOutcome,
-  type Question,
+  type Task,
   type Announce,
 } from "../methods/method.ts";
 import { deriveVerdict } from "../properties/evidence.ts";
@@ -23,22 +23,22 @@ import {
 } from "../properties/properties.ts";
 import { recordCoverage } from "../variants/coverage.ts";
 import { listModuleStatements } from "../variants/load.ts";
-import { UnhostableModuleError } from "../variants/step-call.ts";
+import { UnsupportedModuleError } from "../variants/step-call.ts";
 import { isSampledElsewhere, methodTitles, planRuns } from "./order.ts";
-import type { MethodRun, PlanItem } from "./plan-item.ts";
+import type { MethodRun, PlannedTask } from "./plan-item.ts";
 
 /** A search that stays this narrow has a few million states at most, and takes seconds. */
 const attemptLimits = { maxFrontier: 40_000 };
 
 /**
- * Runs the methods on this thread. `Budget.allot` divides the time among them.
+ * Runs the methods on this thread. `Limits.allot` divides the time among them.
  *
  * @param onPartial - Receives the answer that stands if the current method never returns.
  * @throws UsageError if a variant module or a user's property breaks its contract.
  */
-export async function answerQuestion(
-  question: PlanItem,
-  budget: Budget,
+export async function answerTask(
+  question: PlannedTask,
+  limits: Limits,
   onPartial?: (runs: MethodRun[]) => void,
 ): Promise<MethodRun[]> {
   // Without bounded clock skew, the model has no time, and thus no fair executions.
@@ -59,7 +59,7 @@ export async function answerQuestion(
         run.properties.some((each) => mayChangeVerdict(run.method, each, asked, runs)),
       );
     const isAttempt = open.every(({ name }) => question.attempted?.includes(name));
-    const share = budget.allot(plan.length, later.length).with(isAttempt ? attemptLimits : {});
+    const share = limits.allot(plan.length, later.length).with(isAttempt ? attemptLimits : {});
     const gap = `the ${methodTitles[method.name]} was still running when it had to be ended`;
     let early: readonly Finding[] = [];
     const announce: Announce = (findings) => {
@@ -74,7 +74,7 @@ export async function answerQuestion(
 }
 
 /** Returns the answer that stands until the first method of a question begins. */
-export function describeUnstarted(question: Question): MethodRun[] {
+export function describeUnstarted(question: Task): MethodRun[] {
   const { method } = planRuns(question)[0]!;
   const gap = "the check was stopped before this search began";
   return [describeUnfinished(method, question.properties, gap)];
@@ -91,7 +91,12 @@ const describeUnfinished = (
   kind,
   examined: properties.map((property) => property.name),
   findings: [
-    ...properties.map((property) => ({ property, violation: null, gaps: [gap], vacuity: null })),
+    ...properties.map((property) => ({
+      property,
+      violation: null,
+      incompleteBecause: [gap],
+      vacuity: null,
+    })),
     ...early,
   ],
   searches: [{ states: 0, stopReason: "interrupted" }],
@@ -102,7 +107,7 @@ const describeUnfinished = (
  * The long samples of a change stand in for a proof that has failed. But a sample of the proof's own
  * small scope confirms a suspicion far sooner.
  */
-const needsSample = (question: Question, runs: readonly MethodRun[]): boolean =>
+const needsSample = (question: Task, runs: readonly MethodRun[]): boolean =>
   !(isSampledElsewhere(question) && question.setup.variant.base) ||
   runs.some(({ findings }) => findings.some(({ suspected }) => suspected));
 
@@ -118,8 +123,9 @@ function mayChangeVerdict(
   };
   const best = findBest(property, runs);
   // If part of a graph has exceeded a limit, a later search may still show by how much.
-  const { violation = null, largest, gaps = [] } = best?.finding ?? {};
-  const isLowerBound = violation !== null && typeof largest === "number" && gaps.length > 0;
+  const { violation = null, largest, incompleteBecause = [] } = best?.finding ?? {};
+  const isLowerBound =
+    violation !== null && typeof largest === "number" && incompleteBecause.length > 0;
   const isOpen = getVerdict(property) === "unknown" && best?.run.method !== method.name;
   if (isLowerBound ? method.kind === "proof" : !isOpen) return false;
   const liveness = getVerdict(eventuallyStableLeader);
@@ -136,29 +142,29 @@ function mayChangeVerdict(
 
 async function runMethod(
   method: Method,
-  question: Question,
-  budget: Budget,
+  question: Task,
+  limits: Limits,
   announce: Announce,
 ): Promise<MethodRun> {
   const isModule = listModuleStatements(question.setup.variant) !== null;
   // An abort arrives through the event loop, and a proof may compute for long before it first polls.
   await setImmediate();
   const run = async (): Promise<MethodOutcome> =>
-    method.kind === "proof" && budget.options.isInterrupted()
-      ? describeFailure(new BudgetSpentError("interrupted"))
-      : await method.run(question, budget, announce).catch(describeFailure);
+    method.kind === "proof" && limits.options.isInterrupted()
+      ? describeFailure(new LimitReachedError("interrupted"))
+      : await method.run(question, limits, announce).catch(describeFailure);
   const [running, coverage] = isModule ? recordCoverage(run) : [run(), null];
   const outcome = await running;
-  budget.progress.done();
+  limits.progress.done();
   const examined = question.properties.map(({ name }) => name);
   return { method: method.name, kind: method.kind, examined, ...outcome, coverage };
 }
 
 /** Returns the outcome of a method that gave up, so that the report can say why. */
 function describeFailure(error: unknown): MethodOutcome & Pick<MethodRun, "skipsRest"> {
-  if (error instanceof UnhostableModuleError)
+  if (error instanceof UnsupportedModuleError)
     return { findings: [], searches: [], skipsRest: "cannotHost" };
-  if (error instanceof BudgetSpentError)
+  if (error instanceof LimitReachedError)
     return { findings: [], searches: [{ states: 0, stopReason: error.stopReason }] };
   if (!(error instanceof ProofFailure)) throw error;
   return { findings: [], searches: [{ states: 0, stopReason: null, failure: error.message }] };
@@ -189,7 +195,7 @@ export function findBest(
  * Tests whether the protocol is unsafe, whatever the scenario. Its state space may then be infinite,
  * so further searches might never end.
  */
-export const refutesSafety = ({ scope }: Question, runs: readonly MethodRun[]): boolean =>
+export const refutesSafety = ({ scope }: Task, runs: readonly MethodRun[]): boolean =>
   scope.kind !== "scenario" &&
   runs.some(({ findings }) =>
     findings.some(

@@ -29,7 +29,7 @@ import {
   listUnspentEvents,
 } from "./allowed-events.ts";
 import { explainUnfairTimeouts, listFairness } from "./fair-timeouts.ts";
-import { isSampledScope, type MethodSearch, type Question } from "../methods/method.ts";
+import { isSampledScope, type MethodSearch, type Task } from "../methods/method.ts";
 import { budgetDefinitions, zeroFaultBudgets } from "../../model/cluster/budgets.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { toFlagName } from "../../traces/format/options.ts";
@@ -42,7 +42,7 @@ const fairnessDescriptions = {
     "is in flight) occur only finitely often (--no-fair-timeouts drops this assumption)",
 };
 
-const describeFairness = (question: Question): string | null =>
+const describeFairness = (question: Task): string | null =>
   listFairness(question)
     .map((name) => fairnessDescriptions[name])
     .join("; ") || null;
@@ -98,7 +98,7 @@ export function describeUnspentBudgets(
 }
 
 /** Describes the model, network, bounds and faults of a question. */
-export function describeAssumptions(question: Question): CheckAssumptions {
+export function describeAssumptions(question: Task): CheckAssumptions {
   const { setup, scope } = question;
   const names = listScenarioMembers(setup.scenario).map(({ name }) => name);
   const rules = describeRules(setup, names);
@@ -129,7 +129,7 @@ const countedStepDowns =
   "step-downs count deposed leaders, not those that crash or resign for lack of a quorum";
 
 function describeScenario(
-  question: Question,
+  question: Task,
   names: readonly string[],
 ): Omit<CheckAssumptions, "model"> {
   const { setup, properties } = question;
@@ -229,7 +229,7 @@ const describeAnyNetwork = (
   fairness: null,
 });
 
-function describeAnyState(question: Question): Omit<CheckAssumptions, "model"> {
+function describeAnyState(question: Task): Omit<CheckAssumptions, "model"> {
   const { setup } = question;
   const start = "any state that satisfies Raft's invariants";
   const faults = "any faults, if they stop and leave a majority running and fully connected";
@@ -273,7 +273,7 @@ function describeSample(sizes: readonly number[]): Omit<CheckAssumptions, "model
   };
 }
 
-const describeStarts = (question: Question): Omit<CheckAssumptions, "model"> => ({
+const describeStarts = (question: Task): Omit<CheckAssumptions, "model"> => ({
   summary: `2 to 5 members; ${summarizeTiming(question.setup)}; a majority can elect${question.setup.variant.rules.preVote ? "" : ", and knows which changes are committed"}`,
   scenario:
     "2 to 5 voters and learners, of which some are down, lag, miss a membership change, or have conflicting or compacted logs; " +

@@ -6,12 +6,12 @@
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { PropertyResult } from "../../traces/format/documents.ts";
 import { pickDefined } from "../../traces/format/options.ts";
-import type { Budget } from "../explore/limits.ts";
+import type { Limits } from "../explore/limits.ts";
 import type { Finding } from "../methods/method.ts";
 import { presupposesStableLeader, type Property, withPremises } from "../properties/properties.ts";
-import { answerQuestion } from "./answer.ts";
+import { answerTask } from "./answer.ts";
 import { resolveModelOptions } from "./options/setup.ts";
-import { isEverydayFault, type MethodRun, type PlanItem } from "./plan-item.ts";
+import { isEverydayFault, type MethodRun, type PlannedTask } from "./plan-item.ts";
 import { planAlone } from "./plan.ts";
 import { askAboutTrace, askInScenario, maxAddedStates } from "./questions.ts";
 import { listResults } from "./results.ts";
@@ -21,24 +21,24 @@ import { isSharedWithBase } from "./verdict.ts";
  * Answers a question on this thread. A method that can go on after a violation learns which ones the
  * user expects, and which ones the base has too, so that those do not hide any other.
  */
-export const answerItem: typeof answerQuestion = (item, budget, onPartial) => {
+export const answerItem: typeof answerTask = (item, limits, onPartial) => {
   async function rankViolation(finding: Finding): Promise<number> {
-    const answer = (question: PlanItem) => answerQuestion(question, limitTo(question, budget));
+    const answer = (question: PlannedTask) => answerTask(question, limitTo(question, limits));
     const answers = await askBase(item, [finding], answer);
     const isShared = isSharedWithBase(addRemark(finding, answers));
     return (isShared ? 2 : 0) + (item.accepted?.includes(finding.property.name) ? 1 : 0);
   }
-  return answerQuestion({ ...item, rankViolation }, budget, onPartial);
+  return answerTask({ ...item, rankViolation }, limits, onPartial);
 };
 
-const limitTo = ({ maxStates = Infinity }: PlanItem, budget: Budget): Budget =>
-  budget.with({ maxStates: Math.min(maxStates, budget.limits.maxStates) });
+const limitTo = ({ maxStates = Infinity }: PlannedTask, limits: Limits): Limits =>
+  limits.with({ maxStates: Math.min(maxStates, limits.portable.maxStates) });
 
 /** Returns the runs of an item, with the base's answer in each finding for which it was asked. */
 export async function consultBase(
-  item: PlanItem,
+  item: PlannedTask,
   runs: readonly MethodRun[],
-  answer: (question: PlanItem) => Promise<MethodRun[]>,
+  answer: (question: PlannedTask) => Promise<MethodRun[]>,
 ): Promise<MethodRun[]> {
   const findings = runs.flatMap((run) => run.findings);
   const answers = await askBase(item, findings, answer);
@@ -48,9 +48,9 @@ export async function consultBase(
 }
 
 async function askBase(
-  item: PlanItem,
+  item: PlannedTask,
   findings: readonly Finding[],
-  answer: (question: PlanItem) => Promise<MethodRun[]>,
+  answer: (question: PlannedTask) => Promise<MethodRun[]>,
 ): Promise<PropertyResult[]> {
   const answers: PropertyResult[] = [];
   const isViolated = ({ name }: Property) =>
@@ -78,7 +78,7 @@ const maxReadStates = 5_000;
  * The base gets the same question about progress in a scenario, and each other counterexample. Some
  * releases serve stale reads, and may need other actions for one, so their reads are also searched.
  */
-function listQuestions(item: PlanItem, findings: readonly Finding[]): PlanItem[] {
+function listQuestions(item: PlannedTask, findings: readonly Finding[]): PlannedTask[] {
   const variant = item.setup.variant.base!;
   const violations = findings.filter(({ violation, trace }) => violation !== null && trace);
   const { askedSetup, properties } = item;

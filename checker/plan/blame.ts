@@ -8,11 +8,11 @@ import {
 import { quorumSize } from "../../model/raft/quorum.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import type { TraceMemberState } from "../../traces/format/model-schema.ts";
-import type { Finding, Question } from "../methods/method.ts";
+import type { Finding, Task } from "../methods/method.ts";
 import { safetyProperties } from "../properties/properties.ts";
 
 /** Returns the finding with a reason that names the scenario's part, if that is decisive. */
-export function blameScenario(finding: Finding, { scope, setup: { scenario } }: Question): Finding {
+export function blameScenario(finding: Finding, { scope, setup: { scenario } }: Task): Finding {
   const { trace, violation, notes = [] } = finding;
   if (!trace || scope.kind !== "scenario") return finding;
   if (scenario.voters !== undefined || scenarioHasMembershipChanges(scenario)) return finding;

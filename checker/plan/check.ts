@@ -6,19 +6,19 @@
 import { intersection } from "es-toolkit";
 
 import type { PropertyResult, SkipReason } from "../../traces/format/documents.ts";
-import type { Budget } from "../explore/limits.ts";
+import type { Limits } from "../explore/limits.ts";
 import { isSampledScope } from "../methods/method.ts";
 import { withPremises, type Property } from "../properties/properties.ts";
 import { describeUnstarted, findBest, refutesSafety } from "./answer.ts";
 import { answerItem, consultBase } from "./base.ts";
 import { markAccepted } from "./expectations.ts";
-import type { MethodRun, Outcome, Plan, PlanItem } from "./plan-item.ts";
+import type { MethodRun, Outcome, Plan, PlannedTask } from "./plan-item.ts";
 import { lastQuickRound, lastRound } from "./plan.ts";
 import { buildCheckResult, listResults, type CheckResult } from "./results.ts";
 import { hasExpectedVerdict, isSharedWithBase } from "./verdict.ts";
 
 /** Calls `answerItem` on some thread. It is given one question at a time. */
-export type QuestionRunner = typeof answerItem;
+export type TaskRunner = typeof answerItem;
 
 /** The rest of the time is kept for the samples that follow the main questions. */
 const mainShare = 0.9;
@@ -39,14 +39,14 @@ export const buildUnstartedResult = (plan: Plan): CheckResult => new PlanState(p
  */
 export async function check(
   plan: Plan,
-  budget: Budget,
-  runners: readonly QuestionRunner[] = [answerItem],
+  limits: Limits,
+  runners: readonly TaskRunner[] = [answerItem],
   onPartial?: (result: CheckResult) => void,
 ): Promise<CheckResult> {
   const state = new PlanState(plan);
-  const started = new Map<PlanItem, Promise<void>>();
+  const started = new Map<PlannedTask, Promise<void>>();
   const hasRest = plan.some(({ budgetClass }) => budgetClass === "rest");
-  const budgets = { main: budget.share(hasRest ? mainShare : 1), rest: budget };
+  const budgets = { main: limits.share(hasRest ? mainShare : 1), rest: limits };
 
   function update(outcome: Outcome): void {
     state.update(outcome);
@@ -54,30 +54,30 @@ export async function check(
   }
 
   /** Divides the time as if the items ran in batches, with one item for each runner. */
-  function allotBudget(item: PlanItem, { maxStates = Infinity } = item): Budget {
+  function allotLimits(item: PlannedTask, { maxStates = Infinity } = item): Limits {
     const { setup, scope, scopeName, budgetClass } = item;
     const rivals = plan.filter((each) => each.budgetClass === budgetClass);
     const batches = Math.ceil(rivals.length / runners.length);
     const later = rivals.slice(rivals.indexOf(item) + 1).filter((each) => !state.isSkipped(each));
     // A sample is bounded by its steps, so it cannot starve a later item.
     const laterBatches = isSampledScope(scope) ? 0 : Math.floor(later.length / runners.length);
-    const { progress } = budget;
+    const { progress } = limits;
     return budgets[budgetClass].allot(batches, laterBatches).with({
       label: `${setup.variant.name}, ${scopeName}`,
       progress: { ...progress, note: (text) => progress.note(state.describeStanding() + text) },
-      maxStates: budget.limits.maxStates === Infinity ? maxStates : budget.limits.maxStates,
-      isInterrupted: () => state.isSkipped(item) || budget.options.isInterrupted(),
+      maxStates: limits.portable.maxStates === Infinity ? maxStates : limits.portable.maxStates,
+      isInterrupted: () => state.isSkipped(item) || limits.options.isInterrupted(),
     });
   }
 
-  async function runItem(item: PlanItem, runner: QuestionRunner): Promise<void> {
+  async function runItem(item: PlannedTask, runner: TaskRunner): Promise<void> {
     if (item.unlessHolds !== undefined)
       await Promise.all(plan.slice(0, plan.indexOf(item)).map((earlier) => started.get(earlier)!));
-    const askBase = (question: PlanItem) => runner(question, allotBudget(item, question));
+    const askBase = (question: PlannedTask) => runner(question, allotLimits(item, question));
     let runs: readonly MethodRun[] = [];
     for (let { properties } = item; properties.length > 0 && !state.isSkipped(item);) {
       const report = (later: readonly MethodRun[]) => update({ item, runs: [...runs, ...later] });
-      const found = await runner({ ...item, properties }, allotBudget(item), report);
+      const found = await runner({ ...item, properties }, allotLimits(item), report);
       report(found);
       if (state.isSkipped(item)) return;
       runs = [...runs, ...(await consultBase(item, found, askBase))];
@@ -92,15 +92,15 @@ export async function check(
    * A thread must compile the code that it runs, and compute a module's transitions. So after the quick
    * rounds, the second one takes the samples, the first the rest, and any others the longest samples.
    */
-  function selectNext(position: number): PlanItem {
+  function selectNext(position: number): PlannedTask {
     const waiting = plan.filter((item) => !started.has(item));
     if (runners.length === 1 || waiting[0]!.round <= lastQuickRound) return waiting[0]!;
-    const suits = ({ scope, round }: PlanItem): boolean =>
+    const suits = ({ scope, round }: PlannedTask): boolean =>
       position < 2 ? (scope.kind === "sample") === (position === 1) : round === lastRound;
     return waiting.find((item) => suits(item) && !item.unlessHolds) ?? waiting[0]!;
   }
 
-  async function answerRemaining(runner: QuestionRunner, position: number): Promise<void> {
+  async function answerRemaining(runner: TaskRunner, position: number): Promise<void> {
     while (started.size < plan.length) {
       const item = selectNext(position);
       const answer = runItem(item, runner).catch((error: unknown) => state.abort(item, error));
@@ -137,17 +137,17 @@ function listPropertiesToResample(outcome: Outcome, sampled: readonly Property[]
 
 /** The outcomes of a plan so far, and the items that they make the check skip. */
 class PlanState {
-  readonly #outcomes = new Map<PlanItem, Outcome>();
-  readonly #finished = new Map<PlanItem, readonly PropertyResult[]>();
-  readonly #errors = new Map<PlanItem, unknown>();
-  readonly #skipped = new Map<PlanItem, SkipReason>();
+  readonly #outcomes = new Map<PlannedTask, Outcome>();
+  readonly #finished = new Map<PlannedTask, readonly PropertyResult[]>();
+  readonly #errors = new Map<PlannedTask, unknown>();
+  readonly #skipped = new Map<PlannedTask, SkipReason>();
 
   constructor(readonly plan: Plan) {
     for (const item of plan) this.update({ item, runs: describeUnstarted(item) });
     this.#findSkippedItems();
   }
 
-  isSkipped(item: PlanItem): boolean {
+  isSkipped(item: PlannedTask): boolean {
     return this.#skipped.has(item);
   }
 
@@ -166,12 +166,12 @@ class PlanState {
     this.#outcomes.set(outcome.item, outcome);
   }
 
-  finish(item: PlanItem): void {
+  finish(item: PlannedTask): void {
     this.#finished.set(item, listJudgedResults(this.#outcomes.get(item)!));
     this.#findSkippedItems();
   }
 
-  abort(item: PlanItem, error: unknown): void {
+  abort(item: PlannedTask, error: unknown): void {
     this.#errors.set(item, error);
     this.#findSkippedItems();
   }
@@ -192,7 +192,7 @@ class PlanState {
 
   #findSkippedItems(): void {
     const [proved, settled] = [new Set<string | undefined>(), new Set<string>()];
-    const found = new Set<PlanItem["isCanceledBy"]>();
+    const found = new Set<PlannedTask["isCanceledBy"]>();
     for (const item of this.plan) {
       const { id, isCanceledBy, properties, unlessHolds, accepted = [], skipped } = item;
       if (skipped !== undefined) this.#skipped.set(item, skipped);

@@ -8,7 +8,7 @@ import {
   toFlagName,
   type SearchLimitOptions,
 } from "../../traces/format/options.ts";
-import { Budget, type BudgetLimits, type MemoryLimit } from "../explore/limits.ts";
+import { Limits, type PortableLimits, type MemoryLimit } from "../explore/limits.ts";
 import { isLibraryVariant } from "../variants/load.ts";
 import { createOptionsValidator } from "./options/options-validator.ts";
 import { computeMemoryLimitBytes } from "./threads/worker-entry.ts";
@@ -42,22 +42,25 @@ export function getDefaultMaxSeconds(plan: Plan): number {
 }
 
 /**
- * Starts the budget of a command or a job, with the default time limit and the memory limits of
+ * Starts the limits of a command or a job, with the default time limit and the memory limits of
  * this machine.
  *
  * @param memoryFraction - The part of the memory limit that the tables of one search may use.
  */
-export function startBudget(limits: SearchLimitOptions | BudgetLimits, memoryFraction = 1): Budget {
+export function startLimits(
+  asked: SearchLimitOptions | PortableLimits,
+  memoryFraction = 1,
+): Limits {
   const maxBytes = computeMemoryLimitBytes();
   const findFullMemory = (tableBytes: number): MemoryLimit | null => {
     if (tableBytes > maxBytes * memoryFraction || process.memoryUsage.rss() > maxBytes)
       return "machine";
     return isHeapFull() ? "heap" : null;
   };
-  const budget = new Budget({ maxStates: limits.maxStates ?? Infinity, findFullMemory });
-  if ("deadlineMs" in limits) return budget.with(limits);
-  const deadlineMs = budget.options.nowMs() + 1000 * (limits.maxSeconds ?? defaultMaxSeconds);
-  return budget.with({ deadlineMs, finalDeadlineMs: deadlineMs });
+  const limits = new Limits({ maxStates: asked.maxStates ?? Infinity, findFullMemory });
+  if ("deadlineMs" in asked) return limits.with(asked);
+  const deadlineMs = limits.options.nowMs() + 1000 * (asked.maxSeconds ?? defaultMaxSeconds);
+  return limits.with({ deadlineMs, finalDeadlineMs: deadlineMs });
 }
 
 /** The part of the heap limit that is reserved for the young generation. */

@@ -15,12 +15,12 @@ import type { NodeState } from "../../model/raft/node.ts";
 import { createCluster } from "../../model/reductions/compose.ts";
 import { withoutStateSpaceReductions } from "../methods/exhaustive/reductions.ts";
 import { assumesFairTimeouts } from "../../model/cluster/collisions.ts";
-import type { Question } from "../methods/method.ts";
+import type { Task } from "../methods/method.ts";
 import { dependsOnFairTimeouts, withPremises } from "../properties/properties.ts";
-import { UnhostableModuleError } from "../variants/step-call.ts";
+import { UnsupportedModuleError } from "../variants/step-call.ts";
 
 /** Lists what the properties of a question assume to be fair. */
-export function listFairness({ setup, properties: asked }: Question): ("delivery" | "timeouts")[] {
+export function listFairness({ setup, properties: asked }: Task): ("delivery" | "timeouts")[] {
   const properties = withPremises(asked);
   if (!properties.some(({ kind }) => kind === "progress" || kind === "eventually")) return [];
   const hasFairTimeouts =
@@ -42,7 +42,7 @@ export function explainUnfairTimeouts(setup: ModelSetup): string | null {
   const searchConfig = withoutStateSpaceReductions(setup.searchConfig);
   const [error, cluster] = attempt(() => createCluster({ ...setup, searchConfig }));
   // Nothing is checked in such a scenario, so nothing is assumed.
-  if (error instanceof UnhostableModuleError) return null;
+  if (error instanceof UnsupportedModuleError) return null;
   if (cluster === null) throw error;
   const { initial, steps, memberRules } = cluster;
   const roundTrip = 2 * (delay + skew);

@@ -4,7 +4,7 @@ import { sortBy, sumBy } from "es-toolkit";
 
 import { groupToMap } from "../../traces/util/group.ts";
 import { isSampledScope, type Finding } from "../methods/method.ts";
-import type { MethodRun, Outcome, PlanItem } from "./plan-item.ts";
+import type { MethodRun, Outcome, PlannedTask } from "./plan-item.ts";
 import { isSharedWithBase } from "./verdict.ts";
 
 /** The figures that give the size of a sample, apart from its states or steps. */
@@ -21,7 +21,7 @@ export const mergeParts = (outcomes: readonly Outcome[]): Outcome[] =>
   });
 
 /** Adds up the sizes and the coverage, and keeps for each property the finding that says most. */
-function mergeRuns(runs: readonly MethodRun[], { userSeed }: PlanItem): MethodRun {
+function mergeRuns(runs: readonly MethodRun[], { userSeed }: PlannedTask): MethodRun {
   const searches = runs.flatMap((run) => run.searches);
   const stopped = runs.find((run) => run.searches.some(({ stopReason }) => stopReason !== null));
   const total = { ...searches[0]!, stopReason: stopped?.searches[0]!.stopReason ?? null };

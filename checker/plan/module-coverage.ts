@@ -12,7 +12,7 @@ import { deriveVerdict } from "../properties/evidence.ts";
 import { listChangedRules } from "../variants/base-rules.ts";
 import type { ModuleStatement } from "../variants/instrument.ts";
 import { findLibrary, listModuleStatements } from "../variants/load.ts";
-import type { Finding, Question } from "../methods/method.ts";
+import type { Finding, Task } from "../methods/method.ts";
 import type { ModuleCoverage } from "../variants/coverage.ts";
 import { isEverydayFault, type Outcome } from "./plan-item.ts";
 
@@ -41,7 +41,9 @@ export function findUncheckedCode(outcomes: readonly Outcome[]): UncheckedCode |
     .filter(({ item }) => !isEverydayFault(item))
     .flatMap(({ runs }) => runs)
     .filter(({ findings }) =>
-      findings.some(({ violation, gaps }) => !violation && gaps.length === 0),
+      findings.some(
+        ({ violation, incompleteBecause }) => !violation && incompleteBecause.length === 0,
+      ),
     )
     .flatMap(({ coverage }) => coverage ?? []);
   const sampled = samples.flatMap(({ runs }) => runs.flatMap(({ coverage }) => coverage ?? []));
@@ -117,7 +119,7 @@ function describeMissedCode(statements: readonly ModuleStatement[]): string | nu
 }
 
 /** A statement that ran only in the search for traps was not checked against any invariant. */
-const samplesSafety = ({ scope, properties }: Question): boolean =>
+const samplesSafety = ({ scope, properties }: Task): boolean =>
   scope.kind === "sample" && properties.some(({ kind }) => kind === "safety");
 
 const endsAtViolation = ({ item, runs }: Outcome): boolean =>
@@ -142,12 +144,13 @@ const toLocations = (statements: Locations): Locations =>
 /** Adds to the finding of a sample, or to one that would hold, what the check has left out. */
 export function addUncheckedCode(
   finding: Finding,
-  { scope }: Question,
+  { scope }: Task,
   unchecked: UncheckedCode | null,
 ): Finding {
   if (unchecked === null || finding.violation !== null) return finding;
   const { gap, vacuity, notes } = unchecked;
-  if (scope.kind === "sample" && gap !== null) return { ...finding, gaps: [gap, ...finding.gaps] };
+  if (scope.kind === "sample" && gap !== null)
+    return { ...finding, incompleteBecause: [gap, ...finding.incompleteBecause] };
   if (deriveVerdict(finding) !== "holds") return finding;
   return { ...finding, vacuity, notes: [...notes, ...(finding.notes ?? [])] };
 }

@@ -10,7 +10,7 @@ import { invariantSearch } from "../methods/exhaustive/invariant-search.ts";
 import { faultFreeLassoSearch, faultyLassoSearch } from "../methods/exhaustive/lasso-search.ts";
 import { progressSearch, stricterNetworkSearch } from "../methods/exhaustive/progress-search.ts";
 import { userLivenessSearch } from "../methods/exhaustive/user-liveness.ts";
-import type { Finding, Method, Question } from "../methods/method.ts";
+import type { Finding, Method, Task } from "../methods/method.ts";
 import { recoverySimulation } from "../methods/simulation/recovery-time.ts";
 import { absentMemberProof } from "../methods/proofs/absent-member/absent-member-proof.ts";
 import { termByTermProof } from "../methods/proofs/any-network/term-by-term-proof.ts";
@@ -72,7 +72,7 @@ export const methodTitles: Readonly<Record<MethodName, string>> = {
   repetition: "repetition of a trace",
 };
 
-export const isSampledElsewhere = ({ scope }: Question): boolean =>
+export const isSampledElsewhere = ({ scope }: Task): boolean =>
   scope.kind === "anyNetwork" && scope.isSampledElsewhere === true;
 
 /** Returns a method for the scope "any network" that takes this fraction of its usual sample. */
@@ -84,8 +84,8 @@ function limitEffortBeforeProof(
     ...method,
     scopes: ["anyNetwork"],
     plan: (question) => (isSampledElsewhere(question) ? [] : method.plan(question)),
-    run: ({ scope, ...question }, budget) =>
-      method.run({ ...question, scope: { ...scope, effort: fraction * scope.effort } }, budget),
+    run: ({ scope, ...question }, limits) =>
+      method.run({ ...question, scope: { ...scope, effort: fraction * scope.effort } }, limits),
   };
 }
 
@@ -96,9 +96,9 @@ const maxFrontier = 4000;
 const moduleFactor = 5;
 
 /** Returns a method that gives up at a number of states, and then reports only what it has decided. */
-function limitStates(method: Method, getMaxStates: (question: Question) => number): Method {
-  const isDecided = ({ gaps, violation }: Finding): boolean =>
-    gaps.length === 0 || violation !== null;
+function limitStates(method: Method, getMaxStates: (question: Task) => number): Method {
+  const isDecided = ({ incompleteBecause, violation }: Finding): boolean =>
+    incompleteBecause.length === 0 || violation !== null;
   return {
     ...method,
     // No proof decides a user's invariant, so it needs no first try.
@@ -106,10 +106,10 @@ function limitStates(method: Method, getMaxStates: (question: Question) => numbe
       getMaxStates(question) > 0 && !question.needsOnlyVerdicts
         ? method.plan(question).filter(([first]) => first?.kind !== "user")
         : [],
-    async run(question, budget, announce) {
+    async run(question, limits, announce) {
       const factor = question.setup.variant.rules.module === undefined ? 1 : moduleFactor;
-      const limit = Math.min(factor * getMaxStates(question), budget.limits.maxStates);
-      const limited = budget.with({ maxStates: limit, maxFrontier });
+      const limit = Math.min(factor * getMaxStates(question), limits.portable.maxStates);
+      const limited = limits.with({ maxStates: limit, maxFrontier });
       const outcome = await method.run(question, limited, announce);
       if (outcome.searches.every(({ stopReason }) => stopReason === null)) return outcome;
       const findings = outcome.findings.filter(isDecided);
@@ -126,7 +126,7 @@ export interface PlannedRun {
 }
 
 /** Lists the runs that may answer a question, in order. */
-export function planRuns(question: Question): PlannedRun[] {
+export function planRuns(question: Task): PlannedRun[] {
   const { kind } = question.scope;
   const allowsProofs = kind !== "scenario" || !configuresExactSearch(question.setup);
   return methodOrder

@@ -4,19 +4,19 @@ import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type {
   MethodKind,
   MethodName,
-  QuestionRole,
+  TaskRole,
   SkipReason,
 } from "../../traces/format/documents.ts";
-import type { MethodOutcome, Question } from "../methods/method.ts";
+import type { MethodOutcome, Task } from "../methods/method.ts";
 import type { ModuleCoverage } from "../variants/coverage.ts";
 
-/** A question, with its place in a check. A method sees only the `Question`. */
-export interface PlanItem extends Question {
+/** A question, with its place in a check. A method sees only the `Task`. */
+export interface PlannedTask extends Task {
   /** Identifies the question. A sample is taken in several parts, which share their ID and a result. */
   readonly id: string;
   /** The scope's name in reports, such as "any network" or "rejoin, sync, crashes 1". */
   readonly scopeName: string;
-  readonly role: QuestionRole;
+  readonly role: TaskRole;
   /** Its place in the order of the plan. */
   readonly round: number;
   /** The "main" questions have most of the time to themselves, and the "rest" share what is left. */
@@ -42,7 +42,7 @@ export interface PlanItem extends Question {
 }
 
 /** The items of one variant's check, in the order of their rounds. */
-export type Plan = readonly PlanItem[];
+export type Plan = readonly PlannedTask[];
 
 /** The outcome of running one method on some properties of a question. */
 export interface MethodRun extends MethodOutcome {
@@ -58,12 +58,12 @@ export interface MethodRun extends MethodOutcome {
 
 /** What has become of an item. */
 export interface Outcome {
-  readonly item: PlanItem;
+  readonly item: PlannedTask;
   /** It is empty only if the item was skipped. */
   readonly runs: readonly MethodRun[];
   /** Why the item did not run or, for a sample that has runs, why the rest of it did not. */
   readonly skipped?: SkipReason;
 }
 
-export const isEverydayFault = ({ role, scope }: Pick<PlanItem, "role" | "scope">): boolean =>
+export const isEverydayFault = ({ role, scope }: Pick<PlannedTask, "role" | "scope">): boolean =>
   role === "added" && scope.kind === "scenario";

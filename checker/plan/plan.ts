@@ -13,12 +13,12 @@ import {
   type CheckKind,
   type CheckRequest,
 } from "./options/request.ts";
-import type { PlanItem } from "./plan-item.ts";
+import type { PlannedTask } from "./plan-item.ts";
 import * as ask from "./questions.ts";
 
 interface PlanRow {
   /** Returns the row's questions, or none if they concern none of the request's properties. */
-  readonly ask: (request: CheckRequest) => ask.PlannedQuestion[];
+  readonly ask: (request: CheckRequest) => ask.UnplacedTask[];
   /** The row's round in each kind of check that has it. */
   readonly rounds: Partial<Record<CheckKind, number>>;
   /** For a part of a sample, its fraction of the whole. */
@@ -62,7 +62,7 @@ export function resolvePlan(
   variant: string | VariantFile | RaftVariant,
   { quick, ...others }: ModelOptions,
   properties: readonly Property[] = [],
-): PlanItem[] {
+): PlannedTask[] {
   const options: ModelOptions = quick ? { ...others, quick } : others;
   const request = parseRequest(variant, options, properties);
   const applicable = rows.filter(({ rounds }) => request.kind in rounds);
@@ -89,7 +89,7 @@ const placeInRound = (round: number) =>
     : ({ round, budgetClass: "rest", isCanceledBy: "anyViolation" } as const);
 
 /** Returns a question as the only item of a plan. */
-export const planAlone = (question: ask.PlannedQuestion): PlanItem => ({
+export const planAlone = (question: ask.UnplacedTask): PlannedTask => ({
   ...question,
   ...placeInRound(0),
   isAboutChange: false,
@@ -101,7 +101,11 @@ const [partStride, repetitionStride] = [100_003, 1_000_003];
 const shiftSeed = (seed: number, offset: number): number => (seed + offset) % 2 ** 31;
 
 /** Cuts a sample down to the part that a row asks for. The last part keeps the user's seed. */
-function takePart(item: PlanItem, { part, loadShare }: PlanRow, laterParts: number): PlanItem {
+function takePart(
+  item: PlannedTask,
+  { part, loadShare }: PlanRow,
+  laterParts: number,
+): PlannedTask {
   const { scope } = item;
   if (part === undefined || scope.kind !== "sample") return item;
   const seed = shiftSeed(scope.seed, laterParts * partStride);
@@ -117,7 +121,7 @@ function takePart(item: PlanItem, { part, loadShare }: PlanRow, laterParts: numb
  * Implements `--effort`. A sample is repeated with other seeds, each time as an item of its own, so
  * that the repetitions can run on any number of threads. That of a proof or a simulation is enlarged.
  */
-function applyEffort(item: PlanItem, effort = 1): PlanItem[] {
+function applyEffort(item: PlannedTask, effort = 1): PlannedTask[] {
   const { scope } = item;
   if (!("effort" in scope)) return [item];
   if (!isSampledScope(scope))

@@ -15,7 +15,7 @@ import {
   withoutTermNormalization,
   withoutStateSpaceReductions,
 } from "../methods/exhaustive/reductions.ts";
-import type { Question } from "../methods/method.ts";
+import type { Task } from "../methods/method.ts";
 import { computeMaxCoveredDelay } from "../methods/proofs/any-state/applicability.ts";
 import { minStableElectionTick } from "../methods/recovery/livelocks.ts";
 import { isRepeatable } from "../methods/repetition.ts";
@@ -40,10 +40,10 @@ import {
 } from "./options/request.ts";
 import { buildModel, resolveModelOptions, resolveScenario } from "./options/setup.ts";
 import { resolveProperties } from "./options/user-files.ts";
-import type { PlanItem } from "./plan-item.ts";
+import type { PlannedTask } from "./plan-item.ts";
 
-export type PlannedQuestion = Omit<
-  PlanItem,
+export type UnplacedTask = Omit<
+  PlannedTask,
   "round" | "budgetClass" | "isCanceledBy" | "isAboutChange"
 >;
 
@@ -83,7 +83,7 @@ export const defaultLatencyMs = 10;
 const maxAddedProofStates = 1500;
 
 /** Asks whether the invariants hold on any network. */
-export function proveSafety(request: CheckRequest): PlannedQuestion[] {
+export function proveSafety(request: CheckRequest): UnplacedTask[] {
   const { kind, options, getSetup, provable: properties } = request;
   if (properties.length === 0) return [];
   const { members } = getSetup().scenario;
@@ -106,7 +106,7 @@ export function proveSafety(request: CheckRequest): PlannedQuestion[] {
 export const anyStateId = "any-state";
 
 /** Asks for a stable leader from any state, under the largest delay that its proof covers. */
-export function proveLiveness(request: CheckRequest): PlannedQuestion[] {
+export function proveLiveness(request: CheckRequest): UnplacedTask[] {
   if (!asksLiveness(request) || !needsNoScenario(request.options)) return [];
   const requested = request.getSetup();
   const { members, electionTick } = requested.scenario;
@@ -128,7 +128,7 @@ const asksLiveness = ({ properties }: CheckRequest): boolean =>
   properties.includes(eventuallyStableLeader);
 
 /** Asks about the scenario, with one question for each model that its properties need. */
-export function searchScenarios(request: CheckRequest): PlannedQuestion[] {
+export function searchScenarios(request: CheckRequest): UnplacedTask[] {
   const { kind, options, isDefault } = request;
   const searched = listSearchedProperties(request);
   // No option then enlarges the model, so that `maxDefaultStates` is ample.
@@ -139,7 +139,7 @@ export function searchScenarios(request: CheckRequest): PlannedQuestion[] {
   return [...groups].flatMap(([id, group]) => {
     const { setup, askedSetup } = group[0]!;
     const properties = group.map(({ property }) => property);
-    const question: PlannedQuestion = {
+    const question: UnplacedTask = {
       id,
       role: isChosenByCheck ? "default" : "asked",
       scope: { kind: "scenario" },
@@ -182,7 +182,7 @@ function listSearchedProperties(request: CheckRequest) {
 }
 
 /** A release shows what such a timeout does. For a change, that would hide what the change does. */
-function omitUnfairProgress(question: PlannedQuestion): PlannedQuestion[] {
+function omitUnfairProgress(question: UnplacedTask): UnplacedTask[] {
   const [progress, others] = partition(question.properties, ({ kind }) => kind === "progress");
   const omitted = omitIfUnfair({
     ...question,
@@ -193,7 +193,7 @@ function omitUnfairProgress(question: PlannedQuestion): PlannedQuestion[] {
 }
 
 /** Two default properties need the exact search, which rarely finishes if messages take time. */
-function limitDefaultsUnderDelay(question: PlannedQuestion): PlannedQuestion[] {
+function limitDefaultsUnderDelay(question: UnplacedTask): UnplacedTask[] {
   const { id, setup, collisions } = question;
   const { delay, skew } = setup.searchConfig.network;
   if (setup.scenario.properties !== undefined || typeof delay !== "number" || skew === "async")
@@ -216,7 +216,7 @@ export function askInScenario(askedSetup: ModelSetup, properties: readonly Prope
     setup,
     askedSetup,
     properties,
-  } satisfies PlannedQuestion;
+  } satisfies UnplacedTask;
 }
 
 /**
@@ -231,7 +231,7 @@ export function askAboutTrace(
   trace: Trace,
   variant: RaftVariant,
   property: Property,
-): PlannedQuestion {
+): UnplacedTask {
   if (isRepeatable(trace))
     return {
       id: "trace",
@@ -254,7 +254,7 @@ function dropUnfoundedFairness(setup: ModelSetup, properties: readonly Property[
 }
 
 /** Asks whether a change gets a stable leader under each everyday fault. */
-export function searchEverydayFaults(request: CheckRequest): PlannedQuestion[] {
+export function searchEverydayFaults(request: CheckRequest): UnplacedTask[] {
   if (!asksLiveness(request)) return [];
   const { variant, scenario } = request.getSetup();
   const { preVote, checkQuorum } = variant.base!.rules;
@@ -271,7 +271,7 @@ export function searchEverydayFaults(request: CheckRequest): PlannedQuestion[] {
 }
 
 /** Omits a question about progress if the election timeout is so short that etcd itself can livelock. */
-function omitIfUnfair(question: PlannedQuestion): PlannedQuestion {
+function omitIfUnfair(question: UnplacedTask): UnplacedTask {
   const { scenario, searchConfig } = question.setup;
   const delay = getMaxMessageDelayTicks(searchConfig.network)!;
   const isFair = delay <= computeMaxCoveredDelay(scenario.electionTick, 1);
@@ -279,7 +279,7 @@ function omitIfUnfair(question: PlannedQuestion): PlannedQuestion {
 }
 
 /** Asks whether a change gets a stable leader from small starts of other shapes. */
-export function searchGeneratedStarts(request: CheckRequest): PlannedQuestion[] {
+export function searchGeneratedStarts(request: CheckRequest): UnplacedTask[] {
   if (!asksLiveness(request)) return [];
   const timing = pickDefined(request.options, timingOptions);
   const options = setsOnly(timing, []) ? { electionTick: minStableElectionTick } : timing;
@@ -297,7 +297,7 @@ export function searchGeneratedStarts(request: CheckRequest): PlannedQuestion[] 
 }
 
 /** Asks for the distribution of the time to a stable leader. */
-export function estimateRecoveryTime(request: CheckRequest): PlannedQuestion[] {
+export function estimateRecoveryTime(request: CheckRequest): UnplacedTask[] {
   const { options } = request;
   const properties = request.properties.filter(({ kind }) => kind === "recovery");
   if (properties.length === 0) return [];
@@ -311,7 +311,7 @@ export function estimateRecoveryTime(request: CheckRequest): PlannedQuestion[] {
 }
 
 /** Extends the question about any network to what its proof excludes, as a random sample. */
-export const sampleSafety = (request: CheckRequest): PlannedQuestion[] => [
+export const sampleSafety = (request: CheckRequest): UnplacedTask[] => [
   {
     ...describeSample(request),
     id: "random-search",
@@ -322,7 +322,7 @@ export const sampleSafety = (request: CheckRequest): PlannedQuestion[] => [
 ];
 
 /** Asks whether the cluster recovers from the states of random executions. */
-export function sampleRecovery(request: CheckRequest): PlannedQuestion[] {
+export function sampleRecovery(request: CheckRequest): UnplacedTask[] {
   const { kind, properties } = request;
   const isWanted =
     kind === "narrow" ? properties.includes(eventuallyRecovers) : asksLiveness(request);
@@ -352,7 +352,7 @@ function describeSample({ getSetup, options }: CheckRequest) {
 function describeAnyNetwork(
   { variant, scenario: { members, tickMs, electionTick } }: ModelSetup,
   options: ModelOptions,
-): Omit<Question<Property, "anyNetwork">, "properties"> & Pick<PlanItem, "scopeName"> {
+): Omit<Task<Property, "anyNetwork">, "properties"> & Pick<PlannedTask, "scopeName"> {
   const hasTiming = timingOptions.some((name) => options[name] !== undefined);
   const setup = buildModel(variant, {
     members,

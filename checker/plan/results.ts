@@ -9,13 +9,13 @@ import type {
   Trace,
 } from "../../traces/format/documents.ts";
 import { pickDefined } from "../../traces/format/options.ts";
-import { noteQuestion } from "../methods/exhaustive/asked-settings.ts";
+import { noteAskedSettings } from "../methods/exhaustive/asked-settings.ts";
 import {
-  listBoundGaps,
+  explainBoundsHit,
   stopDescriptions,
   withinCampaignBound,
-} from "../methods/exhaustive/search-gaps.ts";
-import type { Finding, Question } from "../methods/method.ts";
+} from "../methods/exhaustive/incompleteness.ts";
+import type { Finding, Task } from "../methods/method.ts";
 import { deriveVerdict } from "../properties/evidence.ts";
 import { eventuallyStableLeader } from "../properties/progress-properties.ts";
 import { presupposesStableLeader, submitsWrite, type Property } from "../properties/properties.ts";
@@ -25,7 +25,7 @@ import { blameScenario } from "./blame.ts";
 import { mergeParts, sampleCounts } from "./merge-parts.ts";
 import { addUncheckedCode, findUncheckedCode, type UncheckedCode } from "./module-coverage.ts";
 import { methodTitles } from "./order.ts";
-import { isEverydayFault, type MethodRun, type Outcome, type PlanItem } from "./plan-item.ts";
+import { isEverydayFault, type MethodRun, type Outcome, type PlannedTask } from "./plan-item.ts";
 import { judge, mayStayUndecided, skipRules, sortByImportance } from "./verdict.ts";
 import { attachExpectedVerdicts, type ExpectedVerdicts } from "./expectations.ts";
 
@@ -82,7 +82,7 @@ export function buildCheckResult(parts: readonly Outcome[]): CheckResult {
 export const listResults = (outcome: Outcome): PropertyResult[] =>
   outcome.item.properties.map((property) => reportProperty(outcome, property, null).result);
 
-const identify = ({ setup, id, scopeName }: PlanItem) => ({
+const identify = ({ setup, id, scopeName }: PlannedTask) => ({
   variant: setup.variant.name,
   question: id,
   scope: scopeName,
@@ -128,7 +128,7 @@ function reportProperty(
   if (basis.missesChange) return { result };
   return {
     result,
-    trace: (item.askedSetup ? noteQuestion(finding, item.askedSetup) : finding).trace,
+    trace: (item.askedSetup ? noteAskedSettings(finding, item.askedSetup) : finding).trace,
   };
 }
 
@@ -152,7 +152,10 @@ function selectFinding(property: Property, runs: readonly MethodRun[]): Attribut
     : own;
   if (best !== undefined) return best;
   const run = runs.findLast(({ examined }) => examined.includes(property.name))!;
-  return { run, finding: { property, violation: null, gaps: explainFailure(run), vacuity: null } };
+  return {
+    run,
+    finding: { property, violation: null, incompleteBecause: explainFailure(run), vacuity: null },
+  };
 }
 
 /** Combines the findings about a property and about the stable leader that it presupposes. */
@@ -162,17 +165,20 @@ function applyPremise(
   premise: AttributedFinding | undefined,
 ): AttributedFinding | undefined {
   if (own !== undefined && own.finding.violation !== null) return own;
-  const isComplete = own?.finding.gaps.length === 0;
+  const isComplete = own?.finding.incompleteBecause.length === 0;
   if (premise !== undefined && premise.finding.violation !== null) {
     const count =
       isComplete && !own.finding.largestWithCollisions && pickDefined(own.finding, ["largest"]);
-    return { ...premise, finding: { ...count, ...premise.finding, property, gaps: [] } };
+    return {
+      ...premise,
+      finding: { ...count, ...premise.finding, property, incompleteBecause: [] },
+    };
   }
   if (!isComplete) return own;
-  const gaps = (premise?.finding.gaps ?? ["that needs bounded clock skew"]).map(
-    (gap) => `no stable leader was shown: ${gap}`,
-  );
-  return { ...own, finding: { ...own.finding, gaps } };
+  const incompleteBecause = (
+    premise?.finding.incompleteBecause ?? ["that needs bounded clock skew"]
+  ).map((gap) => `no stable leader was shown: ${gap}`);
+  return { ...own, finding: { ...own.finding, incompleteBecause } };
 }
 
 /** Says why a method decided nothing about a property. */
@@ -186,7 +192,7 @@ function explainFailure({ method, kind, searches: [search] }: MethodRun): string
 }
 
 /** Adds what a reader would ask next: why no proof helped, or whether any protocol could do better. */
-function addNotes(finding: Finding, question: Question, runs: readonly MethodRun[]): Finding {
+function addNotes(finding: Finding, question: Task, runs: readonly MethodRun[]): Finding {
   const failedProofs = runs.filter(
     ({ kind, examined, findings }) =>
       kind === "proof" &&
@@ -196,7 +202,9 @@ function addNotes(finding: Finding, question: Question, runs: readonly MethodRun
   if (finding.trace?.claim.property === eventuallyStableLeader.name)
     return blameScenario({ ...finding, cause: "livelock" }, question);
   if (deriveVerdict(finding) !== "unknown") return blameScenario(finding, question);
-  const added = failedProofs.flatMap(explainFailure).filter((text) => !finding.gaps.includes(text));
+  const added = failedProofs
+    .flatMap(explainFailure)
+    .filter((text) => !finding.incompleteBecause.includes(text));
   return { ...finding, notes: [...(finding.notes ?? []), ...added] };
 }
 
@@ -214,11 +222,11 @@ function describeBasis(
 }
 
 function reportFinding(finding: Finding): Omit<PropertyResult, keyof Subject | "role"> {
-  const { property, violation, gaps, vacuity, largest, notes = [] } = finding;
+  const { property, violation, incompleteBecause, vacuity, largest, notes = [] } = finding;
   const verdict = deriveVerdict(finding);
   const reasons = {
     violated: [violation],
-    unknown: gaps,
+    unknown: incompleteBecause,
     vacuous: [vacuity],
     holds: [],
     estimated: [],
@@ -240,7 +248,7 @@ function reportFinding(finding: Finding): Omit<PropertyResult, keyof Subject | "
   if (reason !== null) result.reason = reason;
   if (largest !== undefined && verdict !== "vacuous") {
     if (largest !== "unbounded" && finding.cause) result.worstDespiteLivelock = largest;
-    else if (largest === "unbounded" || gaps.length === 0) result.worst = largest;
+    else if (largest === "unbounded" || incompleteBecause.length === 0) result.worst = largest;
     else if (largest > 0) result.atLeast = largest;
   }
   if (finding.largestWithCollisions !== undefined && (result.worst ?? result.atLeast) !== undefined)
@@ -268,7 +276,7 @@ function summarizeScope(
       (search) =>
         search.stopReason === null &&
         !search.frontier &&
-        listBoundGaps(isBounded ? withinCampaignBound(search) : search).length === 0,
+        explainBoundsHit(isBounded ? withinCampaignBound(search) : search).length === 0,
     );
   const counted = searches.filter(({ actions }) => actions !== undefined);
   const notes = complete ? describeUnspentBudgets(setup, counted) : [];

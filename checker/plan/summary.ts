@@ -55,7 +55,7 @@ export interface CheckSummary extends Pick<VariantSummary, "verdict" | "culprit"
 type Subject = Pick<PropertyResult, "variant" | "question">;
 
 /** Joins the results, scopes and searches of a report. */
-export const isSameQuestion = (a: Subject, b: Subject): boolean =>
+export const isSameTask = (a: Subject, b: Subject): boolean =>
   a.variant === b.variant && a.question === b.question;
 
 export function summarizeCheck({
@@ -71,12 +71,12 @@ export function summarizeCheck({
     result.optional === true &&
     failures.some(
       (failure) =>
-        isSameQuestion(failure, result) ||
+        isSameTask(failure, result) ||
         (failure.variant === result.variant && failure.property === result.property),
     );
   const scoped = results.map((result) => ({
     ...result,
-    check: checks.find((check) => isSameQuestion(check, result)),
+    check: checks.find((check) => isSameTask(check, result)),
     isStopped: result.notChecked === "stopped" || isLeftToFullCheck(result) || endedEarly(result),
   }));
   const variants = [...groupToMap(scoped, ({ variant }) => variant)].map(([name, own]) => ({
@@ -120,7 +120,7 @@ function listRows(results: readonly ScopedResult[]): SummaryRow[] {
     if (first?.verdict === "violated") return { ...row, evidence: [first], omitted: [] };
     const [silent, others] = partition(selectOnePerQuestion(group), saysNothing);
     const rest = selectSupport(others, results).filter(
-      (result) => !first || (row.topic !== "everydayFaults" && !isSameQuestion(result, first)),
+      (result) => !first || (row.topic !== "everydayFaults" && !isSameTask(result, first)),
     );
     const support = compact([first, ...rest]);
     if (support.length > 0) return { ...row, evidence: support, omitted: silent };
@@ -165,7 +165,7 @@ function selectSupport(
   const isShownElsewhere = (result: ScopedResult): boolean =>
     result.basis?.kind === "sample" &&
     !isSafetyResult(result) &&
-    all.find((first) => isSameQuestion(first, result)) !== result;
+    all.find((first) => isSameTask(first, result)) !== result;
   const needed = results.filter((result) => !isProved || !isPlainScenario(result));
   return sortBy(
     needed.every(isShownElsewhere) ? needed : needed.filter((result) => !isShownElsewhere(result)),

@@ -19,7 +19,7 @@ import {
   safetyProperties,
   visibleHarms,
 } from "../properties/properties.ts";
-import { isEverydayFault, type MethodRun, type PlanItem } from "./plan-item.ts";
+import { isEverydayFault, type MethodRun, type PlannedTask } from "./plan-item.ts";
 
 export const exitCodes = { pass: 0, fail: 1, unknown: 3 } as const;
 
@@ -34,7 +34,7 @@ export function judge<T extends PropertyResult>(
 
 /** For each reason to skip a question: its wording, and whether the check can pass all the same. */
 export const skipRules: Readonly<
-  Record<SkipReason, (item: PlanItem) => { reason: string; mayPass: boolean }>
+  Record<SkipReason, (item: PlannedTask) => { reason: string; mayPass: boolean }>
 > = {
   stopped: () => ({ reason: "the check stopped at an earlier violation", mayPass: false }),
   violatedElsewhere: () => ({ reason: "the expected violation was already found", mayPass: true }),
@@ -54,7 +54,7 @@ export const skipRules: Readonly<
 };
 
 /** The scopes of proofs and exhaustive searches, which a check may attempt and give up at a limit. */
-const abandonableScopes: readonly PlanItem["scope"]["kind"][] = [
+const abandonableScopes: readonly PlannedTask["scope"]["kind"][] = [
   "anyNetwork",
   "anyState",
   "scenario",
@@ -66,7 +66,7 @@ const abandonableScopes: readonly PlanItem["scope"]["kind"][] = [
  * full and run all of a change. The search of an everyday fault may end only at its limit on states.
  */
 export function mayStayUndecided(
-  item: PlanItem,
+  item: PlannedTask,
   finding: Finding,
   run: MethodRun,
   hasUnsampledCode: boolean,

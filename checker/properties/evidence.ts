@@ -10,7 +10,7 @@ export interface Evidence {
    * The reasons why a violation may have been missed, such as a limit that stopped the search. It
    * is empty only if every execution in the scope was covered.
    */
-  readonly gaps: readonly string[];
+  readonly incompleteBecause: readonly string[];
   /** The reason why no execution that was covered exercises the property, or null if one does. */
   readonly vacuity: string | null;
   /** Whether the property asks for a statistic, and the sample for it was taken in full. */
@@ -18,11 +18,16 @@ export interface Evidence {
 }
 
 /** The evidence of a method that covered every execution and found no violation. */
-export const completeEvidence: Evidence = { violation: null, gaps: [], vacuity: null };
+export const completeEvidence: Evidence = { violation: null, incompleteBecause: [], vacuity: null };
 
 /** Derives a verdict from evidence. No other function decides or revises a verdict. */
-export function deriveVerdict({ violation, gaps, vacuity, isEstimate }: Evidence): Verdict {
+export function deriveVerdict({
+  violation,
+  incompleteBecause,
+  vacuity,
+  isEstimate,
+}: Evidence): Verdict {
   if (violation !== null) return "violated";
-  if (gaps.length > 0) return isEstimate ? "estimated" : "unknown";
+  if (incompleteBecause.length > 0) return isEstimate ? "estimated" : "unknown";
   return vacuity === null ? "holds" : "vacuous";
 }

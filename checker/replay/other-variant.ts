@@ -5,13 +5,13 @@ import { attempt } from "es-toolkit";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import { rejectImpossibleChanges } from "../plan/options/ineffective-options.ts";
-import type { PlanItem } from "../plan/plan-item.ts";
+import type { PlannedTask } from "../plan/plan-item.ts";
 import { planAlone } from "../plan/plan.ts";
 import { askAboutTrace } from "../plan/questions.ts";
 import { followTrace } from "../methods/repetition.ts";
 import { eventuallyStableLeader } from "../properties/progress-properties.ts";
 import { findProperty, type Property } from "../properties/properties.ts";
-import { UnhostableModuleError } from "../variants/step-call.ts";
+import { UnsupportedModuleError } from "../variants/step-call.ts";
 
 /**
  * Returns the question for `variant`, or null if the trace raises none. A match of logs without a
@@ -25,7 +25,7 @@ export function planForVariant(
   trace: Trace,
   variant: RaftVariant,
   given: Property | null,
-): PlanItem | null {
+): PlannedTask | null {
   const { kind, property: name } = trace.claim;
   if (kind === "walk" && trace.history === undefined) return null;
   const property = kind === "walk" ? eventuallyStableLeader : (given ?? findProperty(name)!);
@@ -44,7 +44,7 @@ export interface Comparison {
 /** Returns null if the trace's scenario cannot host the variant. */
 export function compareSteps(original: Trace, variant: RaftVariant): Comparison | null {
   const [error, followed] = attempt(() => followTrace(original, variant));
-  if (error instanceof UnhostableModuleError) return null;
+  if (error instanceof UnsupportedModuleError) return null;
   if (followed === null) throw error;
   const { positions, record } = followed;
   const claim = { kind: "walk", property: original.claim.property } as const;

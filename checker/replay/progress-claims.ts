@@ -35,10 +35,10 @@ import { findCollisionLabels } from "../methods/exhaustive/progress-search.ts";
 import { repeatSteps } from "../methods/exhaustive/progress-trace.ts";
 import { unionOfEdgeLabels } from "../methods/exhaustive/scc.ts";
 import {
-  listBoundGaps,
+  explainBoundsHit,
   type ClusterSearchResult,
   type ExploredGraph,
-} from "../methods/exhaustive/search-gaps.ts";
+} from "../methods/exhaustive/incompleteness.ts";
 import { repeatCycle } from "../properties/growing-cycle.ts";
 import type { ProgressProperty } from "../properties/progress-properties.ts";
 import {
@@ -193,7 +193,8 @@ function staysUnstable(replayed: Replayed, property: ProgressProperty): Answer {
 function stopsTime(replayed: Replayed): Answer {
   const excluded = edgeLabelFlags.fault;
   return searchFrom(replayed.trace, listStates(replayed).slice(-1), excluded, (explored) => {
-    const isBounded = listBoundGaps(explored).length > 0 || "soloCampaigns" in explored.boundHits;
+    const isBounded =
+      explainBoundsHit(explored).length > 0 || "soloCampaigns" in explored.boundHits;
     if (isBounded || unionOfEdgeLabels(explored.graph!) & edgeLabelFlags.time) return false;
     return explored.frontier === 0 ? true : null;
   });

@@ -27,7 +27,7 @@ export type ConcreteTimeoutStepFunction = (
 export interface VariantSteps {
   readonly checked: ConcreteTimeoutStepFunction;
   /** Computes the same steps, but may omit the checks of a module's contract. */
-  readonly lean: ConcreteTimeoutStepFunction;
+  readonly unchecked: ConcreteTimeoutStepFunction;
   /** The step of the variant's base, or null if there is none with which to compare it. */
   readonly base: ConcreteTimeoutStepFunction | null;
   /** Returns faster steps for one search, if there are any. */
@@ -35,7 +35,7 @@ export interface VariantSteps {
 }
 
 /** Steps whose results are provisional, and which may throw once an earlier one has proved wrong. */
-export interface Speculation extends Pick<VariantSteps, "lean" | "base"> {
+export interface Speculation extends Pick<VariantSteps, "unchecked" | "base"> {
   /** Tests whether the results since its last call were right. No wrong one is given twice. */
   readonly confirm: () => boolean;
 }
@@ -45,16 +45,16 @@ export async function searchWithFastSteps<Outcome>(
   steps: VariantSteps,
   search: (steps: VariantSteps) => Promise<Outcome>,
 ): Promise<Outcome> {
-  const { lean, base, confirm } = steps.speculate?.() ?? { ...steps, confirm: () => true };
+  const { unchecked, base, confirm } = steps.speculate?.() ?? { ...steps, confirm: () => true };
   for (;;) {
     const [outcome] = await Promise.allSettled([
-      search({ ...steps, lean, base: steps.base && base }),
+      search({ ...steps, unchecked, base: steps.base && base }),
     ]);
     if (!confirm()) continue;
     if (outcome.status === "fulfilled") return outcome.value;
-    if (outcome.reason instanceof UsageError || lean === steps.checked) throw outcome.reason;
+    if (outcome.reason instanceof UsageError || unchecked === steps.checked) throw outcome.reason;
     // A module may have returned a malformed result. Checking every step locates it.
-    return search({ ...steps, lean: steps.checked });
+    return search({ ...steps, unchecked: steps.checked });
   }
 }
 
@@ -87,7 +87,7 @@ export class VariantModuleContractError extends UsageError {
 }
 
 /** Thrown if a scenario begins just after a restart, and cannot show what a module does in that step. */
-export class UnhostableModuleError extends UsageError {}
+export class UnsupportedModuleError extends UsageError {}
 
 /**
  * Returns a key for comparing step results. Two results have the same key if and only if a search

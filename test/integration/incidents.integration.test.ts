@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { describe, test, type TestContext } from "vitest";
 
 import { validateLogsAgainstVariants } from "../../checker/apps/incident/conformance/select-variant.ts";
-import { Budget } from "../../checker/explore/limits.ts";
+import { Limits } from "../../checker/explore/limits.ts";
 import { readLogHistoryOrThrow } from "../checker/apps/incident/helpers.ts";
 import { UnreliableRecordingError } from "../tools/incidents/cluster.ts";
 import { recordIncident } from "../tools/incidents/record.ts";
@@ -86,7 +86,7 @@ async function checkLineOrder(version: string, context: TestContext): Promise<vo
     context,
   );
   const history = await readLogHistoryOrThrow(...logs);
-  const report = await validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
+  const report = await validateLogsAgainstVariants(history, { variant: "auto" }, new Limits());
   const unknownLines = history.sources.flatMap(({ unknown }) => unknown);
   assert.deepEqual(
     [report.variant, report.verdict, report.lines.missing, unknownLines],

@@ -11,7 +11,7 @@ import { test } from "vitest";
 
 import { withoutStateSpaceReductions } from "../../checker/methods/exhaustive/reductions.ts";
 import { buildModel, resolveVariant } from "../../checker/plan/options/setup.ts";
-import { Budget } from "../../checker/explore/limits.ts";
+import { Limits } from "../../checker/explore/limits.ts";
 import { trapSearch } from "../../checker/methods/recovery/trap-search.ts";
 import { RandomSearch } from "../../checker/methods/sampling/random-search.ts";
 import { ScheduleRunner } from "../../checker/methods/sampling/runner.ts";
@@ -155,10 +155,10 @@ function sampleSafety(
 ): Set<string> {
   const properties = [...safetyProperties, linearizableReadsInvariant];
   const maxSteps = 50_000 * effort;
-  const steps = { checked: step, lean: step, base: null };
+  const steps = { checked: step, unchecked: step, base: null };
   const search = new RandomSearch(
     { ...createSampling(variant, seed), steps, properties, maxSteps },
-    new Budget(),
+    new Limits(),
   );
   const reports = new Set<string>();
   while (search.steps < maxSteps) {
@@ -179,7 +179,7 @@ function sampleSafety(
 async function findTrap(variant: RaftVariant, seed: number): Promise<string | null> {
   const { setup, ...scope } = createSampling(variant, seed);
   const question = { setup, scope, scopeName: "sample", properties: [eventuallyRecovers] };
-  return (await trapSearch.run(question, new Budget())).findings[0]!.violation;
+  return (await trapSearch.run(question, new Limits())).findings[0]!.violation;
 }
 
 for (const variant of variants) {

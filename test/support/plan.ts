@@ -3,13 +3,13 @@
 import { sumBy } from "es-toolkit";
 
 import { testSeed } from "./seeded.ts";
-import type { PlanItem } from "../../checker/plan/plan-item.ts";
+import type { PlannedTask } from "../../checker/plan/plan-item.ts";
 import { resolvePlan } from "../../checker/plan/plan.ts";
-import type { Question } from "../../checker/methods/method.ts";
+import type { Task } from "../../checker/methods/method.ts";
 import type { Property } from "../../checker/properties/properties.ts";
 import type { ModelOptions } from "../../traces/format/options.ts";
 
-export type SampleItem = Omit<PlanItem, "scope"> & Question<Property, "sample">;
+export type SampleItem = Omit<PlannedTask, "scope"> & Task<Property, "sample">;
 
 /** Returns a sample of a default check as one item, with the size of all its parts and the given seed. */
 export function resolveWholeSample(

@@ -1,6 +1,6 @@
 import assert from "node:assert/strict";
 
-import { BudgetSpentError } from "../../checker/explore/limits.ts";
+import { LimitReachedError } from "../../checker/explore/limits.ts";
 import { ProofFailure } from "../../checker/methods/method.ts";
 import { assertAnyStateProofApplies } from "../../checker/methods/proofs/any-state/applicability.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
@@ -10,7 +10,7 @@ export async function tryProof<Result>(proof: Promise<Result>): Promise<Result |
   try {
     return await proof;
   } catch (error) {
-    if (error instanceof ProofFailure || error instanceof BudgetSpentError) return null;
+    if (error instanceof ProofFailure || error instanceof LimitReachedError) return null;
     throw error;
   }
 }

@@ -10,10 +10,10 @@ import type {
 } from "../../../traces/format/linearizability.ts";
 import type { ClientHistory } from "./client-history.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
-import type { Budget } from "../../explore/limits.ts";
+import type { Limits } from "../../explore/limits.ts";
 import { dataTypes } from "./data-types.ts";
 import {
-  Search,
+  LinearizationSearch,
   compareCompletions,
   hasResult,
   indexOperations,
@@ -26,16 +26,16 @@ type KeyOutcome = LinearizabilityViolation | "linearizable" | "unknown";
 /** Checks every key of a history. The limits apply to all keys together. */
 export function checkLinearizability(
   { file, dataType, initialValue, operations, nemesis, notes }: ClientHistory,
-  budget: Budget,
+  limits: Limits,
 ): LinearizabilityResult {
-  const effort: Effort = { budget, states: 0, stopReason: null };
+  const effort: Effort = { limits, states: 0, stopReason: null };
   const byKey = groupToMap(operations, ({ key }) => key);
   const counts = { ok: 0, fail: 0, info: 0 };
   for (const { outcome } of operations) counts[outcome === "mismatch" ? "fail" : outcome] += 1;
   const type = dataTypes[dataType];
   const initialState = type.createState(initialValue);
   const outcomes: KeyOutcome[] = [];
-  // The keys take turns, so that one that exhausts the budget hides no violation on an easier one.
+  // The keys take turns, so that one that reaches a limit hides no violation on an easier one.
   let checks = [...byKey.values()].map((ofKey) =>
     checkKey(indexOperations(ofKey, type, initialState), effort),
   );
@@ -88,13 +88,16 @@ function* checkKey(history: KeyHistory, effort: Effort): Generator<void, KeyOutc
   const isDeterminate = groups.length === 0;
   const exact = backtrackDistances
     .slice(0, isDeterminate ? 1 : undefined)
-    .map((backtrackDistance) => new Search(history, effort, { backtrackDistance }));
+    .map((backtrackDistance) => new LinearizationSearch(history, effort, { backtrackDistance }));
   // If indeterminate operations may take effect repeatedly, the search is small and accepts more.
   // An operation at which it fails is therefore impossible, and the exact search can stop there.
-  const relaxed = new Search(history, effort, { backtrackDistance: 0, reusesIndeterminate: true });
+  const relaxed = new LinearizationSearch(history, effort, {
+    backtrackDistance: 0,
+    reusesIndeterminate: true,
+  });
   const turnStates = 100 + 2 * completed.length;
   let goal = completed.length;
-  let finished: Search | undefined;
+  let finished: LinearizationSearch | undefined;
   for (;;) {
     finished = exact.find((search) => search.run(goal, turnStates));
     if (finished !== undefined || effort.stopReason !== null) break;
@@ -105,7 +108,7 @@ function* checkKey(history: KeyHistory, effort: Effort): Generator<void, KeyOutc
   const operation = completed[finished?.frontier ?? goal];
   if (operation === undefined) return finished === undefined ? "unknown" : "linearizable";
 
-  const probing = new Search(history, effort, {
+  const probing = new LinearizationSearch(history, effort, {
     backtrackDistance: 0,
     ...finished?.options,
     probe: operation,

@@ -21,12 +21,12 @@
 import { groupBy } from "es-toolkit";
 
 import type { ClientOperation } from "../../../traces/format/linearizability.ts";
-import type { Budget, SearchStopReason } from "../../explore/limits.ts";
+import type { Limits, SearchStopReason } from "../../explore/limits.ts";
 import { isUpdate, type DataType, type Prospect, type SearchHints } from "./data-types.ts";
 
 /** The limits that the searches of one history share, and the states that they have visited. */
 export interface Effort {
-  readonly budget: Budget;
+  readonly limits: Limits;
   states: number;
   stopReason: SearchStopReason | null;
 }
@@ -115,7 +115,7 @@ type StateTest = (state: string) => boolean;
 const assumeReadable = (): Prospect => "readable";
 
 /** A search that can be continued. */
-export class Search {
+export class LinearizationSearch {
   /** The greatest number of the first operations in `completed` that a linearization has placed. */
   frontier = 0;
   states = 0;
@@ -168,7 +168,7 @@ export class Search {
       if (probed !== null && rest.frontier >= goal) writers.set(probed.state, probed.writer);
       if (rest.frontier >= goal) continue;
 
-      effort.stopReason ??= effort.budget.findStopReason(effort.states);
+      effort.stopReason ??= effort.limits.findStopReason(effort.states);
       if (this.states >= maxMapSize - 1) effort.stopReason ??= "memory";
       if (effort.stopReason !== null) return false;
       if (!this.#visit(current)) continue;

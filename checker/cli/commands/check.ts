@@ -13,7 +13,7 @@ import {
   type ModelOptions,
   type SearchLimitOptions,
 } from "../../../traces/format/options.ts";
-import { check, buildUnstartedResult, type QuestionRunner } from "../../plan/check.ts";
+import { check, buildUnstartedResult, type TaskRunner } from "../../plan/check.ts";
 import { acceptExpectedViolations, parseExpectedVerdicts } from "../../plan/expectations.ts";
 import { getDefaultMaxSeconds, validateSearchLimits } from "../../plan/default-limits.ts";
 import type { Plan } from "../../plan/plan-item.ts";
@@ -40,7 +40,7 @@ import { formatJunitReport } from "../output/junit.ts";
 import { formatExportCommand, formatNextCommand } from "../output/next-command.ts";
 import { TraceFileSaver } from "../output/trace-files.ts";
 import { setPartialReport, startCommandClock, type PartialReport } from "../output/supervisor.ts";
-import type { Budget } from "../../explore/limits.ts";
+import type { Limits } from "../../explore/limits.ts";
 import { exitCodes } from "../../plan/verdict.ts";
 
 interface CheckCommandOptions extends ModelOptions, SearchLimitOptions {
@@ -177,8 +177,8 @@ async function runCheckCommand(
 
   const known = checks.map(buildUnstartedResult);
   setPartialReport(() => buildReport(known));
-  const budget = startSearches(getDefaultMaxSeconds(checks.flat()));
-  const outcomes = await checkVariants(checks, options, budget, async (i, share, runners) => {
+  const limits = startSearches(getDefaultMaxSeconds(checks.flat()));
+  const outcomes = await checkVariants(checks, options, limits, async (i, share, runners) => {
     const plan = acceptExpectedViolations(checks[i]!, expectations);
     const result = await check(plan, share, runners, (partial) =>
       setPartialReport(() => {
@@ -208,8 +208,8 @@ async function runCheckCommand(
 async function checkVariants(
   checks: readonly Plan[],
   options: CheckCommandOptions,
-  budget: Budget,
-  checkVariant: (i: number, share: Budget, runners: QuestionRunner[]) => Promise<void>,
+  limits: Limits,
+  checkVariant: (i: number, share: Limits, runners: TaskRunner[]) => Promise<void>,
 ): Promise<PromiseSettledResult<void>[]> {
   const threads = countThreads(checks.flat(), options);
   const pool = new WorkerPool(threads);
@@ -218,20 +218,20 @@ async function checkVariants(
   const hasModule = checks.flat().some(({ setup }) => setup.variant.rules.module !== undefined);
   const mayHang = checks.map(([first]) => hasUserModule(first!.setup.variant.rules));
   // On one thread, it would also keep the later variants from starting, unless it can be ended.
-  const sharesTimeLimit = mayHang.slice(0, -1).includes(true) && budget.remainingMs < Infinity;
+  const sharesTimeLimit = mayHang.slice(0, -1).includes(true) && limits.remainingMs < Infinity;
   const mustBeEndable = sharesTimeLimit && !hasPropertyFile(checks.flat());
   const usesThisThread = !hasModule || (threads === 1 && !mustBeEndable);
   const runners = range(threads).map((i) => (i === 0 && usesThisThread ? answerItem : pool.answer));
   const lanes = Math.min(threads, checks.length);
   // The variants run in batches of `lanes`, and each batch has an equal part of the time limit.
   const batches = Math.ceil(checks.length / lanes);
-  const shares = checks.map((_, i) => budget.share(Math.ceil((i + 1) / lanes) / batches));
+  const shares = checks.map((_, i) => limits.share(Math.ceil((i + 1) / lanes) / batches));
   const started: Promise<void>[] = [];
   async function checkRemaining(lane: number): Promise<void> {
     const own = runners.filter((_, i) => i % lanes === lane);
     while (started.length < checks.length) {
       const i = started.length;
-      const { deadlineMs } = shares[i]!.limits;
+      const { deadlineMs } = shares[i]!.portable;
       const share = shares[i]!.with(mayHang[i] ? { finalDeadlineMs: deadlineMs } : {});
       started.push(checkVariant(i, share, own));
       await Promise.allSettled([started[i]!]);

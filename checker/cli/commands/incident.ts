@@ -15,11 +15,11 @@ import { toCliArguments } from "../../../traces/format/options.ts";
 import { replaceReportFiles, serializeQuorateDocument } from "../../../traces/format/write.ts";
 import type { LogSource } from "../../apps/files/sources.ts";
 import { quoteForShell } from "../../../traces/util/format.ts";
-import { answerQuestion } from "../../plan/answer.ts";
+import { answerTask } from "../../plan/answer.ts";
 import { defaultMaxSeconds } from "../../plan/default-limits.ts";
 import { formatCommandHint, isRunningFromSource } from "../../../traces/util/command-hint.ts";
-import type { Budget } from "../../explore/limits.ts";
-import type { QuestionRunner } from "../../plan/check.ts";
+import type { Limits } from "../../explore/limits.ts";
+import type { TaskRunner } from "../../plan/check.ts";
 import type { IncidentAnalysis, IncidentOptions } from "../../apps/incident/diagnosis/incident.ts";
 import {
   buildIncidentReport,
@@ -161,21 +161,21 @@ export async function runIncidentCommand(
   showProgress(described);
   if (options.format === "text")
     out(formatLogFindings(buildIncidentReport(described, null), mayHaveTable(described)));
-  const limits =
+  const started =
     paths.length > 0
       ? startSearches(defaultMaxSeconds)
       : startSearches(Infinity).with({ maxStates: maxStatesForDefaultLog });
   // Rows are printed as they become known, and only a terminal can erase a line between them.
   const note = (text: string): void => {
-    if (isatty(2) || !isInTable) limits.progress.note(text);
+    if (isatty(2) || !isInTable) started.progress.note(text);
   };
-  const budget = limits.with({ progress: { ...limits.progress, note } });
-  const analysis = await runOnTwoThreads(budget, (runners, quietBudget) =>
-    checkIncident(described, options, runners, quietBudget, showProgress),
+  const limits = started.with({ progress: { ...started.progress, note } });
+  const analysis = await runOnTwoThreads(limits, (runners, quietLimits) =>
+    checkIncident(described, options, runners, quietLimits, showProgress),
   );
   showProgress(analysis);
-  if (budget.options.isInterrupted())
-    budget.progress.print("Interrupted. The results so far follow.");
+  if (limits.options.isInterrupted())
+    limits.progress.print("Interrupted. The results so far follow.");
   let directory: string | null = null;
   try {
     if (options.out !== false) directory = await writeReportFiles(analysis, options.out);
@@ -196,15 +196,15 @@ const showsFailure = ({ violations, end }: LogFindings): boolean =>
 
 /** Gives `analyze` this thread to run checks on and, if there is a second core, a worker thread. */
 async function runOnTwoThreads(
-  budget: Budget,
-  analyze: (runners: readonly QuestionRunner[], budget: Budget) => Promise<IncidentAnalysis>,
+  limits: Limits,
+  analyze: (runners: readonly TaskRunner[], limits: Limits) => Promise<IncidentAnalysis>,
 ): Promise<IncidentAnalysis> {
   // The table shows the counterexamples, so they are not announced.
-  const progress = { ...budget.progress, print: () => undefined };
+  const progress = { ...limits.progress, print: () => undefined };
   const pool = new WorkerPool(1);
-  const runners = availableParallelism() > 1 ? [answerQuestion, pool.answer] : [answerQuestion];
+  const runners = availableParallelism() > 1 ? [answerTask, pool.answer] : [answerTask];
   try {
-    return await analyze(runners, budget.with({ progress }));
+    return await analyze(runners, limits.with({ progress }));
   } finally {
     await pool.close();
   }

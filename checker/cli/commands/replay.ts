@@ -158,7 +158,7 @@ async function replayOnVariant(
     return { text: lines.join("\n"), exitCode: exitCodes[report.verdict] };
   }
 
-  const budget = startSearches(defaultMaxSeconds * replays.length);
+  const limits = startSearches(defaultMaxSeconds * replays.length);
   const savers: TraceFileSaver[] = [];
   for (const [i, replay] of replays.entries()) {
     if (replay.plan === null) continue;
@@ -172,7 +172,7 @@ async function replayOnVariant(
       source: replay.path,
     };
     savers.push(new TraceFileSaver(options.out ?? false, request));
-    const share = budget.allot(replays.length, replays.length - i - 1);
+    const share = limits.allot(replays.length, replays.length - i - 1);
     const result = await check(plan, share, undefined, (partial) => {
       replay.result = partial;
       setPartialReport(() => summarize(false));

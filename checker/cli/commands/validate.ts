@@ -110,13 +110,13 @@ export async function runValidateLogsCommand(
   if (hasHistories && !hasLogs) return validateClientHistories(rest, options, out);
 
   const [history, startMs] = [unwrapOrThrowUsageError(read), Date.now()];
-  const budget = startSearches(defaultMaxSeconds);
+  const limits = startSearches(defaultMaxSeconds);
   setPartialReport(() => ({ text: "", exitCode: exitCodes.unknown }));
   // Jepsen saves plots, binary files and its own log beside the logs.
   const unreadable = history.unreadable!.filter(
     ({ reason }) => !hasHistories || ![notText, noEtcdLine].includes(reason),
   );
-  const validation = await validateLogsAgainstVariants({ ...history, unreadable }, options, budget);
+  const validation = await validateLogsAgainstVariants({ ...history, unreadable }, options, limits);
   const skipped = rest.filter(({ name }) => history.otherFiles!.includes(name));
   const notes = [
     ...listRepairNotes(history),

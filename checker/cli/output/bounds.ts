@@ -10,7 +10,7 @@ import type {
 import { formatWithThousandsSeparators, wrapText } from "../../../traces/util/format.ts";
 import { formatLocations } from "../../plan/module-coverage.ts";
 import { methodTitles } from "../../plan/order.ts";
-import { isSameQuestion } from "../../plan/summary.ts";
+import { isSameTask } from "../../plan/summary.ts";
 import { isSampledScope } from "../../methods/method.ts";
 
 /** The texts that describe one variant or cell of a table, keyed by their titles in the report. */
@@ -41,10 +41,10 @@ export function formatScopeBounds(
 ): string[][] {
   return Object.entries(groupBy(checks, ({ scope }) => scope)).map(([scope, summaries]) => {
     const searches = explorations.filter((search) =>
-      summaries.some((each) => isSameQuestion(each, search)),
+      summaries.some((each) => isSameTask(each, search)),
     );
     const entries = summaries.map((summary) => {
-      const ownSearches = searches.filter((search) => isSameQuestion(search, summary));
+      const ownSearches = searches.filter((search) => isSameTask(search, summary));
       const fields = { ...listAssumptions(summary), ...describeSearches(summary, ownSearches) };
       return { label: summary.variant, fields };
     });

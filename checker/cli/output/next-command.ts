@@ -20,7 +20,7 @@ import type { Plan } from "../../plan/plan-item.ts";
 import { isModulePath } from "../../variants/compile.ts";
 import { findCheckoutDirectory, listModuleStatements } from "../../variants/load.ts";
 import { formatCommandHint } from "../../../traces/util/command-hint.ts";
-import { isSameQuestion, summarizeCheck, type ScopedResult } from "../../plan/summary.ts";
+import { isSameTask, summarizeCheck, type ScopedResult } from "../../plan/summary.ts";
 import { findGoTestObstacle, formatGoTestFileName } from "../../variants/etcd-library/go-test.ts";
 import { rejectModelWithoutProbabilities } from "../../plan/options/ineffective-options.ts";
 import { sampleOptions } from "../../plan/options/request.ts";
@@ -163,7 +163,7 @@ function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArgumen
       changes: { maxCampaigns: culprit.searchedCampaigns },
     };
   const search = report.explorations.findLast(
-    (run) => isSameQuestion(run, culprit) && run.method === method,
+    (run) => isSameTask(run, culprit) && run.method === method,
   );
   const hasStopped = search?.stopReason != null;
   const defaultCheck = {

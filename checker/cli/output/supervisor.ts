@@ -7,8 +7,8 @@ import { parentPort, workerData } from "node:worker_threads";
 
 import type { SearchLimitOptions } from "../../../traces/format/options.ts";
 import type { SourceLocation } from "../../../traces/format/incident.ts";
-import { startBudget } from "../../plan/default-limits.ts";
-import type { Budget } from "../../explore/limits.ts";
+import { startLimits } from "../../plan/default-limits.ts";
+import type { Limits } from "../../explore/limits.ts";
 import { silentProgressReporter, type ProgressReporter } from "../../explore/progress-reporter.ts";
 
 export interface SupervisorData {
@@ -59,20 +59,20 @@ export function createProgressReporter(isQuiet: boolean): ProgressReporter {
  * Starts the clock of a command. A time limit that the user gave covers all of it, including the
  * loading of modules and logs. A default limit covers only the searches.
  *
- * @returns A function to call when the searches begin, which returns their budget.
+ * @returns A function to call when the searches begin, which returns their limits.
  */
 export function startCommandClock(
   options: SearchLimitOptions & { readonly quiet?: boolean },
-): (defaultSeconds: number) => Budget {
-  function start(maxSeconds: number): Budget {
+): (defaultSeconds: number) => Limits {
+  function start(maxSeconds: number): Limits {
     tellSupervisor({ kind: "limit", remainingMs: 1000 * maxSeconds });
-    return startBudget({ ...options, maxSeconds }).with({
+    return startLimits({ ...options, maxSeconds }).with({
       progress: createProgressReporter(options.quiet === true),
       isInterrupted: () => interruptFlag !== undefined && Atomics.load(interruptFlag, 0) === 1,
     });
   }
-  const budget = start(options.maxSeconds ?? Infinity);
-  return options.maxSeconds === undefined ? start : () => budget;
+  const limits = start(options.maxSeconds ?? Infinity);
+  return options.maxSeconds === undefined ? start : () => limits;
 }
 
 /** Returns a signal that is aborted on Ctrl-C. `exitCode` applies if the command then overruns. */

@@ -4,8 +4,8 @@ import type { CheckReport } from "../../../traces/format/documents.ts";
 import { buildCheckReport } from "../../plan/results.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
 import { check } from "../../plan/check.ts";
-import { getDefaultMaxSeconds, startBudget } from "../../plan/default-limits.ts";
-import { restoreQuestion, type CheckJob } from "../../plan/threads/job.ts";
+import { getDefaultMaxSeconds, startLimits } from "../../plan/default-limits.ts";
+import { restoreTask, type CheckJob } from "../../plan/threads/job.ts";
 import type { SweepJob } from "./plan.ts";
 import { WorkerPool } from "../../plan/threads/worker-pool.ts";
 
@@ -29,16 +29,16 @@ export type JobExecutor = (
 /** Runs a job of a sweep. A failure is an outcome, so that the other jobs can continue. */
 export async function runSweepJob(
   pool: WorkerPool,
-  { questions, limits }: CheckJob,
+  { questions, limits: asked }: CheckJob,
   signal: AbortSignal,
 ): Promise<JobOutcome> {
   try {
-    const restored = questions.map(restoreQuestion);
-    const { maxSeconds = getDefaultMaxSeconds(restored) } = limits;
-    const budget = startBudget({ ...limits, maxSeconds }).with({
+    const restored = questions.map(restoreTask);
+    const { maxSeconds = getDefaultMaxSeconds(restored) } = asked;
+    const limits = startLimits({ ...asked, maxSeconds }).with({
       isInterrupted: () => signal.aborted,
     });
-    const result = await check(restored, budget, [pool.answer]);
+    const result = await check(restored, limits, [pool.answer]);
     return { result: buildCheckReport([result]) };
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);

@@ -23,7 +23,7 @@ import { resolveProperties, readTextFile, isJsonFile } from "../../plan/options/
 import { UsageError, unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
 import { isModulePath } from "../../variants/compile.ts";
 import { findCheckoutDirectory } from "../../variants/load.ts";
-import { serializeQuestion, type CheckJob } from "../../plan/threads/job.ts";
+import { serializeTask, type CheckJob } from "../../plan/threads/job.ts";
 import { toCanonicalJson, computeContentHash } from "./store.ts";
 
 /** A job that belongs to a sweep plan. */
@@ -114,7 +114,7 @@ function createSweepJob(
   } as unknown as ModelOptions;
   const properties = resolveProperties(property?.split(",") ?? []);
   const questions = resolvePlan(resolvePath(variant), options, properties);
-  const job = { questions: questions.map(serializeQuestion), limits };
+  const job = { questions: questions.map(serializeTask), limits };
   const args = [resolvePath(variant), ...toCliArguments({ property, ...options, ...limits })];
   const command = `check ${args.map(quoteForShell).join(" ")}`;
   return { ...job, id: computeContentHash(toCanonicalJson(job)), parameters, command };

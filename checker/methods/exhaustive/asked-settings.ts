@@ -1,7 +1,7 @@
 /**
- * A search may run with other settings than its question has: a stricter network, a bound on campaigns,
+ * A search may run with other settings than its task has: a stricter network, a bound on campaigns,
  * one more write, or unfair timeouts for a variant that lacks randomness. Its trace keeps the settings
- * of the question too, so that the same question can be put to another variant.
+ * of the task too, so that the same task can be put to another variant.
  */
 
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
@@ -18,7 +18,7 @@ const listSettings = ({ scenario, searchConfig: { network, bounds } }: ModelSetu
 });
 
 /** Adds the settings of `setup` to the trace of a finding, unless it was recorded with them. */
-export function noteQuestion(finding: Finding, setup: ModelSetup): Finding {
+export function noteAskedSettings(finding: Finding, setup: ModelSetup): Finding {
   const { trace } = finding;
   const asked = listSettings(setup);
   if (trace === undefined || isJsonEqual(asked, listSettings(readSetup(trace)))) return finding;

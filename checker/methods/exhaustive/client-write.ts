@@ -33,7 +33,7 @@ import { isLogCommittedOnAll, listMembersLinkedToLeader } from "../../properties
 import { findStableStates } from "./liveness.ts";
 import { flagStatesWithLeader } from "./progress-analysis.ts";
 import { findSccsCached, flagStatesWithEdge, unionOfLabelsByComponent } from "./scc.ts";
-import type { ClusterSearchResult } from "./search-gaps.ts";
+import type { ClusterSearchResult } from "./incompleteness.ts";
 
 /** Returns one settled state of each strongly connected component, in ascending order. */
 export function listSettledStates(explored: ClusterSearchResult): number[] {

@@ -5,10 +5,10 @@ import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { selectReductions } from "../../../model/reductions/registry.ts";
 import type { ModelClusterState } from "../../../traces/format/record.ts";
-import type { ClusterSearchResult } from "./search-gaps.ts";
+import type { ClusterSearchResult } from "./incompleteness.ts";
 import { withZeroCounts } from "../../explore/counters.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
-import type { Budget } from "../../explore/limits.ts";
+import type { Limits } from "../../explore/limits.ts";
 import { canonicalizeState } from "../../explore/successors.ts";
 import type { MethodSearch } from "../method.ts";
 
@@ -23,12 +23,12 @@ export interface FinishedSearch {
 export const labelSearch = ({ variant, scenario }: ModelSetup): string =>
   `${variant.name}, ${scenario.name}`;
 
-/** Explores all states of a model within the budget, and records the graph. It needs a state to start from. */
+/** Explores all states of a model within the limits, and records the graph. It needs a state to start from. */
 export function exploreStateGraph(
   cluster: Omit<ClusterTransitionSystem, "initial"> & {
     readonly initial: readonly [ModelClusterState, ...ModelClusterState[]];
   },
-  budget: Budget,
+  limits: Limits,
   isDecided: (
     states: number,
     snapshot: () => ClusterSearchResult,
@@ -38,7 +38,7 @@ export function exploreStateGraph(
     properties: [],
     keepsGraph: true,
     exploresAll: true,
-    budget,
+    limits,
     isDecided,
   });
 }

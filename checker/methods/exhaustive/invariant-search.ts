@@ -13,9 +13,9 @@ import { createCluster } from "../../../model/reductions/compose.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
-import { listSearchGaps, withinCampaignBound } from "./search-gaps.ts";
+import { explainIncompleteSearch, withinCampaignBound } from "./incompleteness.ts";
 import { exploreStateSpace, type InvariantViolation } from "../../explore/explore.ts";
-import type { Budget } from "../../explore/limits.ts";
+import type { Limits } from "../../explore/limits.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { isUserProperty, withFullStateObservation } from "../../properties/user-property.ts";
 import {
@@ -51,20 +51,20 @@ export const invariantSearch: Method<ClusterInvariant> = {
 
   // Each kind of invariant allows different reductions. A counter multiplies the number of states,
   // so each invariant that needs one is checked in a separate search.
-  plan: (question) => [
-    selectProperties(question, "safety"),
-    selectProperties(question, "reads"),
-    ...selectProperties(question, "counter").map((invariant) => [invariant]),
-    selectProperties(question, "user"),
+  plan: (task) => [
+    selectProperties(task, "safety"),
+    selectProperties(task, "reads"),
+    ...selectProperties(task, "counter").map((invariant) => [invariant]),
+    selectProperties(task, "user"),
   ],
 
-  run({ setup, properties }, budget, announce) {
+  run({ setup, properties }, limits, announce) {
     const searchConfig = withInvariantReductions(setup.searchConfig, properties[0]!);
     const isUnbounded =
       isUserProperty(properties[0]!) && setup.searchConfig.bounds.maxCampaigns === null;
     const search = isUnbounded ? searchWithGrowingBound : searchInvariants;
     return searchWithModuleSafeguards({ ...setup, searchConfig }, (model) =>
-      search(model, properties, budget, announce),
+      search(model, properties, limits, announce),
     );
   },
 };
@@ -80,28 +80,29 @@ const maxStatesAfterDoubling = 150_000;
 async function searchWithGrowingBound(
   setup: ModelSetup,
   properties: readonly ClusterInvariant[],
-  budget: Budget,
+  limits: Limits,
   announce?: Announce,
 ): Promise<MethodOutcome> {
-  const outcome = await searchInvariants(setup, properties, budget, announce);
+  const outcome = await searchInvariants(setup, properties, limits, announce);
   const [violated, open] = partition(outcome.findings, ({ violation }) => violation !== null);
   const { states, stopReason, boundHits } = outcome.searches[0]!;
   if (open.length === 0 || stopReason !== null || !boundHits?.["campaigns"]) return outcome;
   const bound = setup.searchConfig.bounds.maxCampaigns!;
   const searchConfig = overrideSearchConfig(setup.searchConfig, { maxCampaigns: 2 * bound });
   const rest = properties.filter((asked) => open.some(({ property }) => property === asked));
-  const hasLimit = budget.limits.maxStates !== Infinity;
-  const share = hasLimit ? budget : budget.with({ maxStates: maxStatesAfterDoubling });
+  const hasLimit = limits.portable.maxStates !== Infinity;
+  const share = hasLimit ? limits : limits.with({ maxStates: maxStatesAfterDoubling });
   const larger =
-    2 * states > share.limits.maxStates
+    2 * states > share.portable.maxStates
       ? null
       : await searchWithGrowingBound({ ...setup, searchConfig }, rest, share, announce);
   const findings = open.map((finding): Finding => {
     const next = larger?.findings.find(({ property }) => property === finding.property);
-    if (next && (next.gaps.length === 0 || next.searchedCampaigns !== undefined)) return next;
-    if (finding.gaps.length > 0) return finding;
+    if (next && (next.incompleteBecause.length === 0 || next.searchedCampaigns !== undefined))
+      return next;
+    if (finding.incompleteBecause.length > 0) return finding;
     const gap = `no violation within ${bound} campaigns, but more are possible`;
-    return { ...finding, gaps: [gap], searchedCampaigns: bound };
+    return { ...finding, incompleteBecause: [gap], searchedCampaigns: bound };
   });
   return { findings: [...violated, ...findings], searches: (larger ?? outcome).searches };
 }
@@ -110,7 +111,7 @@ async function searchWithGrowingBound(
 export async function searchInvariants(
   setup: ModelSetup,
   properties: readonly ClusterInvariant[],
-  budget: Budget,
+  limits: Limits,
   announce?: Announce,
 ): Promise<MethodOutcome> {
   const cluster = createClusterForProperties(setup, properties);
@@ -119,8 +120,10 @@ export async function searchInvariants(
     const [property, violation] = [properties[i]!, explored.violations[i]!];
     const trace = recordCounterexample({ setup, explored, violation }, property);
     if (trace === null) return;
-    announce?.([{ property, violation: trace.reason, gaps: [], vacuity: null, trace }]);
-    budget.progress.print(
+    announce?.([
+      { property, violation: trace.reason, incompleteBecause: [], vacuity: null, trace },
+    ]);
+    limits.progress.print(
       `${labelSearch(setup)}: ${property.name} is violated. Still searching; press Ctrl-C to stop and print the report.`,
     );
   }
@@ -130,7 +133,7 @@ export async function searchInvariants(
       properties,
       keepsGraph: false,
       exploresAll: false,
-      budget,
+      limits,
       onViolation: (i) => unannounced.push(i),
       isDecided: (_states, snapshot) => {
         for (const i of unannounced.splice(0)) announceViolation(i, snapshot());
@@ -139,7 +142,7 @@ export async function searchInvariants(
     },
   );
   const search = { setup, cluster, explored };
-  const counterexamples = await findShortestViolations(search, properties, budget);
+  const counterexamples = await findShortestViolations(search, properties, limits);
   const findings: Finding[] = [];
   for (const [i, property] of properties.entries()) {
     const counterexample = counterexamples[i] ?? null;
@@ -150,10 +153,17 @@ export async function searchInvariants(
     const trace = recordCounterexample(counterexample, property);
     if (trace === null) {
       const searchConfig = withoutAbstraction(withoutTermNormalization(setup.searchConfig));
-      return await searchInvariants({ ...setup, searchConfig }, properties, budget, announce);
+      return await searchInvariants({ ...setup, searchConfig }, properties, limits, announce);
     }
     const notes = counterexample.isShortest ? [] : [notShortestNote];
-    findings.push({ property, violation: trace.reason, gaps: [], vacuity: null, trace, notes });
+    findings.push({
+      property,
+      violation: trace.reason,
+      incompleteBecause: [],
+      vacuity: null,
+      trace,
+      notes,
+    });
   }
   return { findings, searches: [toMethodSearch(search)] };
 }
@@ -177,13 +187,15 @@ function describeAbsenceOfViolation(
   property: ClusterInvariant,
   relevantStates: number,
 ): Finding {
-  const gaps = listSearchGaps(isUserProperty(property) ? withinCampaignBound(explored) : explored);
+  const incompleteBecause = explainIncompleteSearch(
+    isUserProperty(property) ? withinCampaignBound(explored) : explored,
+  );
   const notes: string[] = [];
   if (setup.searchConfig.network.timers === "free") {
     // For reads and a user's invariant, the limit on timer expirations is part of the scope. For any
     // other property, it truncates the search.
     const { expiries, heartbeats = 0 } = setup.scenario.budgets;
-    (property.kind === "reads" || property.kind === "user" ? notes : gaps).push(
+    (property.kind === "reads" || property.kind === "user" ? notes : incompleteBecause).push(
       `this result covers only executions within the limits --expiries ${expiries} and --heartbeats ${heartbeats}. ` +
         "A search with --network sync or --delay N does not limit timeouts or heartbeats, so it may find violations beyond these limits",
     );
@@ -195,7 +207,7 @@ function describeAbsenceOfViolation(
       property.kind === "reads"
         ? "no read can coincide with a change of term"
         : "no reachable state exercises the property";
-  return { property, violation: null, gaps, vacuity, notes };
+  return { property, violation: null, incompleteBecause, vacuity, notes };
 }
 
 const notShortestNote =
@@ -223,7 +235,7 @@ const minUnreducedStates = 50_000;
 async function findShortestViolations(
   search: FinishedSearch,
   properties: readonly ClusterInvariant[],
-  budget: Budget,
+  limits: Limits,
 ): Promise<readonly (Counterexample | null)[]> {
   const { setup, explored } = search;
   const isUnreduced = !setup.searchConfig.reductions.por;
@@ -243,7 +255,7 @@ async function findShortestViolations(
     properties: shortenable,
     keepsGraph: false,
     exploresAll: false,
-    budget: budget.with({
+    limits: limits.with({
       maxStates: Math.max(minUnreducedStates, unreducedStateFactor * explored.states),
     }),
   });

@@ -9,7 +9,7 @@ import { createCluster } from "../../../model/reductions/compose.ts";
 import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
 import { listTimeoutAssignments, withFixedTimeouts } from "./fixed-timeouts.ts";
 import { analyzeProgressProperties } from "./progress-analysis.ts";
-import type { Budget } from "../../explore/limits.ts";
+import type { Limits } from "../../explore/limits.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
 import { completeEvidence } from "../../properties/evidence.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
@@ -29,8 +29,8 @@ import { withoutStateSpaceReductions, withProgressReductions } from "./reduction
 /** The state limit for one assignment of timeouts, which takes about a second to reach. */
 const maxStatesPerAssignment = 20_000;
 
-const limitToOneAssignment = (budget: Budget): Budget =>
-  budget.with({ maxStates: Math.min(budget.limits.maxStates, maxStatesPerAssignment) });
+const limitToOneAssignment = (limits: Limits): Limits =>
+  limits.with({ maxStates: Math.min(limits.portable.maxStates, maxStatesPerAssignment) });
 
 function defineFixedTimeoutSearch(hasFaults: boolean): Method<ProgressProperty> {
   return {
@@ -38,19 +38,19 @@ function defineFixedTimeoutSearch(hasFaults: boolean): Method<ProgressProperty> 
     kind: "sample",
     scopes: ["scenario"],
 
-    plan(question) {
-      const { setup } = question;
+    plan(task) {
+      const { setup } = task;
       const hasBudget = Object.values({ ...setup.scenario.budgets }).some((count) => count > 0);
-      const properties = selectProperties(question, "progress").filter(
+      const properties = selectProperties(task, "progress").filter(
         ({ hasLassoSearch }) => hasLassoSearch,
       );
       return hasFaults && !hasBudget ? [] : [properties];
     },
 
-    run: ({ setup, properties }, budget) =>
+    run: ({ setup, properties }, limits) =>
       searchWithModuleSafeguards(
         { ...setup, searchConfig: withProgressReductions(setup.searchConfig) },
-        (model) => searchForLassos(hasFaults, model, properties, budget),
+        (model) => searchForLassos(hasFaults, model, properties, limits),
       ),
   };
 }
@@ -62,16 +62,16 @@ async function searchForLassos(
   hasFaults: boolean,
   setup: ModelSetup,
   properties: readonly ProgressProperty[],
-  budget: Budget,
+  limits: Limits,
 ): Promise<MethodOutcome> {
   const unrestricted = createCluster(setup);
   const findings: Finding[] = [];
   const searches: MethodSearch[] = [];
   for (const timeouts of listTimeoutAssignments(unrestricted, setup.scenario.targets)) {
     const open = properties.filter((open) => !findings.some(({ property }) => property === open));
-    if (open.length === 0 || budget.isSpent()) break;
+    if (open.length === 0 || limits.isReached()) break;
     const cluster = withFixedTimeouts(unrestricted, timeouts, hasFaults);
-    const explored = await exploreStateGraph(cluster, limitToOneAssignment(budget));
+    const explored = await exploreStateGraph(cluster, limitToOneAssignment(limits));
     findings.push(...findLassos({ setup, cluster, explored }, open));
     // The state limit of one assignment is part of the method, and no reason to search again.
     const { states, stopReason } = explored;
@@ -79,7 +79,7 @@ async function searchForLassos(
   }
   if (findings.length > 0) {
     const names = findings.map(({ property }) => property.name).join(", ");
-    budget.progress.print(
+    limits.progress.print(
       `${labelSearch(setup)}: found a counterexample for ${names}. If the search goes on, press Ctrl-C to stop and print the report.`,
     );
   }
@@ -90,7 +90,7 @@ async function searchForLassos(
 export async function listExercisedInvariants(
   original: ModelSetup,
   invariants: readonly ClusterInvariant[],
-  budget: Budget,
+  limits: Limits,
 ): Promise<ClusterInvariant[]> {
   const setup = { ...original, searchConfig: withoutStateSpaceReductions(original.searchConfig) };
   const unrestricted = createCluster(setup);
@@ -103,7 +103,7 @@ export async function listExercisedInvariants(
         properties: open,
         keepsGraph: false,
         exploresAll: true,
-        budget: limitToOneAssignment(budget),
+        limits: limitToOneAssignment(limits),
         isDecided: (_states, snapshot) => !snapshot().relevant.includes(0),
       });
       open = open.filter((_, i) => relevant[i] === 0);

@@ -37,7 +37,7 @@ import { emptyGraphPath, findShortestPath, type Lasso, type GraphPath } from "./
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
 import { completeEvidence, type Evidence } from "../../properties/evidence.ts";
-import { listBoundGaps, listSearchGaps, type ExploredGraph } from "./search-gaps.ts";
+import { explainBoundsHit, explainIncompleteSearch, type ExploredGraph } from "./incompleteness.ts";
 
 /** The execution that demonstrates a finding: a finite path or a lasso. */
 export type WorstCasePathOrLasso =
@@ -48,7 +48,7 @@ export type WorstCasePathOrLasso =
 export interface ProgressFinding extends Evidence {
   /**
    * The largest value of a metric in the graph, or null for a liveness property. A number is the
-   * exact worst case if there are no gaps, and otherwise a lower bound.
+   * exact worst case if the search was complete, and otherwise a lower bound.
    */
   readonly largest: number | "unbounded" | null;
   /**
@@ -118,7 +118,7 @@ export function analyzeProgressProperties(
           violation,
           graph,
           flags,
-          listBoundGaps(explored).length > 0,
+          explainBoundsHit(explored).length > 0,
         );
       case "boundedCount":
         return toWorstCaseFinding(violation, findLargestCount(graph, property.label, exceptions));
@@ -126,10 +126,13 @@ export function analyzeProgressProperties(
         return toWorstCaseFinding(violation, findLongestTime());
     }
   };
-  const gaps = [...listSearchGaps(explored), ...confirmStableStates(explored, graph, hasLeader)];
+  const incompleteBecause = [
+    ...explainIncompleteSearch(explored),
+    ...confirmStableStates(explored, graph, hasLeader),
+  ];
   return properties.map((property) => {
     const finding = { ...completeEvidence, largest: null, execution: null, ...analyze(property) };
-    return { ...finding, gaps: [...gaps, ...finding.gaps] };
+    return { ...finding, incompleteBecause: [...incompleteBecause, ...finding.incompleteBecause] };
   });
 }
 
@@ -138,14 +141,14 @@ export function analyzeGoal(
   explored: ExploredGraph,
   isGoal: (state: ModelClusterState) => boolean,
   network: NetworkModel,
-): { readonly counterexample: WorstCasePathOrLasso | null; readonly gaps: string[] } {
+): { readonly counterexample: WorstCasePathOrLasso | null; readonly incompleteBecause: string[] } {
   const graph = getLabeledGraph(explored, assumesFairTimeouts(network));
   const good = flagStatesWhere(explored, isGoal);
   const result = checkAlwaysEventually(graph, good, fairness);
-  const { gaps, execution = null } = toLivenessFinding("", result, explored, good);
+  const { incompleteBecause, execution = null } = toLivenessFinding("", result, explored, good);
   return {
-    counterexample: gaps === undefined ? execution : null,
-    gaps: [...listSearchGaps(explored), ...(gaps ?? [])],
+    counterexample: incompleteBecause === undefined ? execution : null,
+    incompleteBecause: [...explainIncompleteSearch(explored), ...(incompleteBecause ?? [])],
   };
 }
 
@@ -314,7 +317,10 @@ function toLivenessFinding(
   const path = isRunning.includes(0) ? findShortestPath(explored.graph!, isHalted) : null;
   if (path !== null) return { violation, execution: { kind: "witness", path } };
   if (result.kind === "holds") return {};
-  return { gaps: [timeDeadlockViolationText], execution: { kind: "witness", path: result.path } };
+  return {
+    incompleteBecause: [timeDeadlockViolationText],
+    execution: { kind: "witness", path: result.path },
+  };
 }
 
 function checkStableLeaderReachable(

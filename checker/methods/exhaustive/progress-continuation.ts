@@ -7,7 +7,7 @@
 
 import { withFixedTimeouts } from "./fixed-timeouts.ts";
 import { findStateOnFairCycle, flagStatesWithLeader } from "./progress-analysis.ts";
-import type { Budget } from "../../explore/limits.ts";
+import type { Limits } from "../../explore/limits.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
 import {
   exploreStateGraph,
@@ -26,7 +26,7 @@ export async function continueWithFixedTimeouts(
   search: FinishedSearch,
   firstState: number,
   properties: readonly ProgressProperty[],
-  budget: Budget,
+  limits: Limits,
 ): Promise<Finding[]> {
   const { setup } = search;
   const refutable = properties.filter(({ hasLassoSearch }) => hasLassoSearch);
@@ -43,7 +43,7 @@ export async function continueWithFixedTimeouts(
   const [first, ...others] = starts.map((state) => search.explored.stateAt(state));
   if (first === undefined) return [];
   const initial = [first, ...others] as const;
-  const all = await exploreStateGraph({ ...fixed, initial }, budget);
+  const all = await exploreStateGraph({ ...fixed, initial }, limits);
   const trapped = findStateOnFairCycle(all.graph!, flagStatesWithLeader(all));
   if (trapped === null) return [];
 
@@ -51,6 +51,6 @@ export async function continueWithFixedTimeouts(
   const prefix = concretizePathTo(search, start);
   if (prefix === null) return [];
   const cluster = { ...fixed, initial: [prefix.at(-1)?.after ?? fixed.initial[0]] as const };
-  const explored = await exploreStateGraph(cluster, budget);
+  const explored = await exploreStateGraph(cluster, limits);
   return findLassos({ setup, cluster, explored }, refutable, prefix);
 }

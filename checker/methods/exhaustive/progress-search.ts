@@ -13,10 +13,10 @@ import type { ModelClusterState } from "../../../traces/format/record.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { analyzeProgressProperties, type ProgressFinding } from "./progress-analysis.ts";
-import { listSearchGaps, type ClusterSearchResult } from "./search-gaps.ts";
+import { explainIncompleteSearch, type ClusterSearchResult } from "./incompleteness.ts";
 import {
-  BudgetSpentError,
-  type Budget,
+  LimitReachedError,
+  type Limits,
   type BreadthFirstStopReason,
 } from "../../explore/limits.ts";
 import type { StepSelection } from "../../explore/system.ts";
@@ -52,19 +52,19 @@ import { continueWithFixedTimeouts } from "./progress-continuation.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { searchClientWrite } from "./progress-write.ts";
 import { withProgressReductions } from "./reductions.ts";
-import { listTimeGaps } from "./time-gaps.ts";
+import { explainStoppedTime } from "./time-limits.ts";
 
 export const progressSearch: Method<ProgressProperty> = {
   name: "exact-progress",
   kind: "exhaustive",
   scopes: ["scenario"],
 
-  plan: (question) => [selectProperties(question, "progress")],
+  plan: (task) => [selectProperties(task, "progress")],
 
-  run({ setup, properties, collisions }, budget, announce) {
+  run({ setup, properties, collisions }, limits, announce) {
     const searchConfig = withProgressReductions(setup.searchConfig);
     return searchWithModuleSafeguards({ ...setup, searchConfig }, (model) =>
-      searchProgress(model, properties, budget, collisions, announce),
+      searchProgress(model, properties, limits, collisions, announce),
     );
   },
 };
@@ -79,34 +79,34 @@ export const stricterNetworkSearch: Method<ProgressProperty> = {
   kind: "sample",
   scopes: ["scenario"],
 
-  plan(question) {
-    if (listStricterNetworks(question.setup.searchConfig).length === 0) return [];
+  plan(task) {
+    if (listStricterNetworks(task.setup.searchConfig).length === 0) return [];
     // A stable leader that is unreachable on the stricter network may still be reachable on the
     // requested one.
-    const properties = selectProperties(question, "progress").filter(
+    const properties = selectProperties(task, "progress").filter(
       ({ expectation }) => expectation !== "alwaysReachable",
     );
     return [properties];
   },
 
-  async run(question, budget) {
+  async run(task, limits) {
     const findings: Finding[] = [];
     const searches: MethodSearch[] = [];
-    for (const searchConfig of listStricterNetworks(question.setup.searchConfig)) {
+    for (const searchConfig of listStricterNetworks(task.setup.searchConfig)) {
       // EventuallyCommitted rarely has a lasso, and would keep a large search from stopping early.
       const isSmall = searchConfig.network.delay === "sync";
-      const properties = question.properties.filter(
+      const properties = task.properties.filter(
         (property) =>
           (isSmall || !submitsWrite(property)) && !listRefuted(findings).includes(property.name),
       );
       if (properties.length === 0) break;
-      const setup = { ...question.setup, searchConfig };
-      const outcome = await progressSearch.run({ ...question, setup, properties }, budget);
-      const gaps = ["only a stricter network was searched"];
+      const setup = { ...task.setup, searchConfig };
+      const outcome = await progressSearch.run({ ...task, setup, properties }, limits);
+      const incompleteBecause = ["only a stricter network was searched"];
       for (const finding of outcome.findings)
-        if (finding.violation !== null) findings.push({ ...finding, gaps });
+        if (finding.violation !== null) findings.push({ ...finding, incompleteBecause });
       searches.push(...outcome.searches);
-      if (budget.isSpent()) break;
+      if (limits.isReached()) break;
     }
     return { findings, searches };
   },
@@ -151,20 +151,20 @@ const continuationStates = 1_000_000;
  * Explores the graph, stopping early once every property has a final counterexample. It then submits
  * the write of `EventuallyCommitted`, if that property is still open.
  *
- * @param collisions - As in `Question`.
+ * @param collisions - As in `Task`.
  */
 export async function searchProgress(
   setup: ModelSetup,
   properties: readonly ProgressProperty[],
-  budget: Budget,
+  limits: Limits,
   collisions = 0,
   announce?: Announce,
 ): Promise<MethodOutcome> {
   const cluster = createCluster(setup);
   const selection = selectSteps({ setup, cluster }, properties, collisions);
-  const analysis = new IncrementalAnalysis({ setup, cluster }, properties, budget, collisions);
+  const analysis = new IncrementalAnalysis({ setup, cluster }, properties, limits, collisions);
   const { explored, findings } = analysis.finish(
-    await exploreStateGraph({ ...cluster, ...selection }, budget, (states, snapshot) =>
+    await exploreStateGraph({ ...cluster, ...selection }, limits, (states, snapshot) =>
       analysis.update(states, snapshot, announce),
     ),
   );
@@ -175,7 +175,7 @@ export async function searchProgress(
   if (index === -1 || !mayContinue || listRefuted(findings).includes(eventuallyCommitted.name))
     return { findings, searches };
   // This search is wide even in a small model, because it starts in many states.
-  const wide = budget.with({ maxFrontier: Infinity });
+  const wide = limits.with({ maxFrontier: Infinity });
   const write = await searchClientWrite(search, findings[index]!, wide);
   return {
     findings: findings.toSpliced(index, 1, ...write.findings),
@@ -204,7 +204,7 @@ export const findCollisionLabels = ({ localStates }: ModelClusterState): number 
   localStates.some(awaitsElectionMessage) ? edgeLabelFlags.timeout : 0;
 
 /**
- * Analyzes a growing graph at each checkpoint. If the budget aborts an analysis, the findings of the
+ * Analyzes a growing graph at each checkpoint. If a limit aborts an analysis, the findings of the
  * previous checkpoint remain valid, because the graph only grows.
  */
 class IncrementalAnalysis {
@@ -218,7 +218,7 @@ class IncrementalAnalysis {
   constructor(
     readonly model: Omit<FinishedSearch, "explored">,
     readonly properties: readonly ProgressProperty[],
-    readonly budget: Budget,
+    readonly limits: Limits,
     readonly collisions: number,
   ) {}
 
@@ -239,7 +239,7 @@ class IncrementalAnalysis {
     const names = difference(refuted, known).join(", ");
     if (names === "") return false;
     announce?.(this.#findings!.filter(({ violation }) => violation !== null));
-    this.budget.progress.print(
+    this.limits.progress.print(
       `${labelSearch(this.model.setup)}: found a counterexample for ${names}. Still searching; press Ctrl-C to stop and print the report.`,
     );
     return false;
@@ -250,26 +250,29 @@ class IncrementalAnalysis {
     if (final.isDecided || this.#analyze(final))
       return { explored: final, findings: this.#findings! };
     const explored = { ...final, stopReason: final.stopReason ?? this.#abortReason };
-    const gaps = listSearchGaps(explored);
-    return { explored, findings: this.#findings!.map((finding) => ({ ...finding, gaps })) };
+    const incompleteBecause = explainIncompleteSearch(explored);
+    return {
+      explored,
+      findings: this.#findings!.map((finding) => ({ ...finding, incompleteBecause })),
+    };
   }
 
-  /** Updates the findings. Returns false if the budget aborted the analysis. */
+  /** Updates the findings. Returns false if a limit aborted the analysis. */
   #analyze(explored: ClusterSearchResult): boolean {
-    const { model, properties, budget, collisions } = this;
+    const { model, properties, limits, collisions } = this;
     // Never abort the first analysis. It is small, and the report needs at least one result.
     const throwIfAborted =
-      this.#findings === undefined ? () => undefined : () => budget.throwIfSpent();
+      this.#findings === undefined ? () => undefined : () => limits.throwIfReached();
     try {
       throwIfAborted();
       const states = explored.states.toLocaleString("en");
-      budget.progress.note(`${labelSearch(model.setup)}: analyzing ${states} states`);
+      limits.progress.note(`${labelSearch(model.setup)}: analyzing ${states} states`);
       const graph = explored.graph && { ...explored.graph, throwIfAborted };
       const search = { ...model, explored: { ...explored, graph } };
       this.#setFindings(analyzeGraph(search, properties, collisions));
       return true;
     } catch (error) {
-      if (!(error instanceof BudgetSpentError)) throw error;
+      if (!(error instanceof LimitReachedError)) throw error;
       this.#abortReason = error.stopReason;
       return false;
     }
@@ -280,7 +283,7 @@ class IncrementalAnalysis {
     const refuted = listRefuted(this.#findings);
     const open = this.properties.filter(({ name }) => !refuted.includes(name));
     const search = { ...this.model, explored };
-    const found = await continueWithFixedTimeouts(search, this.#continuedStates, open, this.budget);
+    const found = await continueWithFixedTimeouts(search, this.#continuedStates, open, this.limits);
     this.#lassos.push(...found);
     this.#continuedStates = explored.states;
     this.#setFindings(this.#findings!);
@@ -337,26 +340,27 @@ function toFinding(
   search: FinishedSearch,
 ): Finding {
   const { vacuity } = evidence;
-  let { violation, gaps } = evidence;
-  if (violation === null && gaps.length === 0) gaps = listTimeGaps(search);
-  let summary = violation ?? gaps[0] ?? property.description;
+  let { violation, incompleteBecause } = evidence;
+  if (violation === null && incompleteBecause.length === 0)
+    incompleteBecause = explainStoppedTime(search);
+  let summary = violation ?? incompleteBecause[0] ?? property.description;
   let reached = {};
   if (typeof largest === "number" && isWorstCase(property)) {
     reached = { count: largest, unit: property.unit };
     const amount = formatCountWithNoun(largest, property.unit);
     violation = describeExcess(property, largest, search.setup.scenario.tickMs);
-    summary = violation ?? `${gaps.length > 0 ? "at least" : "at most"} ${amount}`;
+    summary = violation ?? `${incompleteBecause.length > 0 ? "at least" : "at most"} ${amount}`;
     if (largestWithCollisions !== undefined) summary += " with no collision";
   }
   const finding = {
     property,
     violation,
-    gaps,
+    incompleteBecause,
     vacuity,
     ...(largest !== null && { largest }),
     ...(largestWithCollisions !== undefined && { largestWithCollisions }),
   };
-  const isTrivialLowerBound = largest === 0 && gaps.length > 0;
+  const isTrivialLowerBound = largest === 0 && incompleteBecause.length > 0;
   if (execution === null || isTrivialLowerBound) return finding;
   const trace = recordProgressTrace(
     search,
@@ -366,5 +370,7 @@ function toFinding(
   );
   // A path without a concrete execution shows nothing. It can exist only if term normalization
   // merged distinct states, which the search reports as a gap.
-  return trace === null ? { property, violation: null, gaps, vacuity } : { ...finding, trace };
+  return trace === null
+    ? { property, violation: null, incompleteBecause, vacuity }
+    : { ...finding, trace };
 }

@@ -18,8 +18,8 @@ import {
 } from "./client-write.ts";
 import { checkAlwaysEventually } from "./liveness.ts";
 import { findStateOnFairCycle, flagStatesWhere } from "./progress-analysis.ts";
-import { listSearchGaps } from "./search-gaps.ts";
-import type { Budget } from "../../explore/limits.ts";
+import { explainIncompleteSearch } from "./incompleteness.ts";
+import type { Limits } from "../../explore/limits.ts";
 import { eventuallyCommitted } from "../../properties/progress-properties.ts";
 import {
   exploreStateGraph,
@@ -29,7 +29,7 @@ import {
 } from "./finished-search.ts";
 import type { Finding, MethodOutcome } from "../method.ts";
 import { concretizePathTo, recordProgressTrace } from "./progress-trace.ts";
-import { listTimeGaps } from "./time-gaps.ts";
+import { explainStoppedTime } from "./time-limits.ts";
 
 /**
  * @param finding - What the graph of `search` shows about the entries that it already contains.
@@ -38,7 +38,7 @@ import { listTimeGaps } from "./time-gaps.ts";
 export async function searchClientWrite(
   search: FinishedSearch,
   finding: Finding,
-  budget: Budget,
+  limits: Limits,
 ): Promise<MethodOutcome> {
   const settled = listSettledStates(search.explored);
   const [first, ...others] = settled.map((state) =>
@@ -55,25 +55,26 @@ export async function searchClientWrite(
     abstraction !== "none" && timeouts === "lazy" && isReductionApplicable("settledWrite", setup);
   const cluster = withClientWrite(createCluster(setup), ordersDeliveries);
   const initial = [first, ...others] as const;
-  const explored = await exploreStateGraph({ ...cluster, initial }, budget);
+  const explored = await exploreStateGraph({ ...cluster, initial }, limits);
   const { reductions = [], ...size } = toMethodSearch({ setup, cluster, explored });
   const searches = [
     { ...size, reductions: ordersDeliveries ? [...reductions, "stable leader"] : reductions },
   ];
-  const gaps = [...finding.gaps, ...listSearchGaps(explored)];
+  const incompleteBecause = [...finding.incompleteBecause, ...explainIncompleteSearch(explored)];
   const pending = findStateOnFairCycle(
     explored.graph!,
     flagStatesWhere(explored, isNoWritePending),
   );
-  if (gaps.length === 0) gaps.push(...listTimeGaps({ setup, cluster, explored }));
-  if (pending === null) return { findings: [{ ...finding, gaps }], searches };
+  if (incompleteBecause.length === 0)
+    incompleteBecause.push(...explainStoppedTime({ setup, cluster, explored }));
+  if (pending === null) return { findings: [{ ...finding, incompleteBecause }], searches };
 
   const start = findInitialStateIndex(cluster, initial, explored, pending);
-  const trace = await recordWrite(search, settled[start]!, { setup, cluster }, budget);
+  const trace = await recordWrite(search, settled[start]!, { setup, cluster }, limits);
   if (trace !== null)
     return { findings: [{ ...finding, violation: trace.reason, trace }], searches };
-  gaps.push("a write may never be committed, but no concrete execution was found");
-  return { findings: [{ ...finding, gaps }], searches };
+  incompleteBecause.push("a write may never be committed, but no concrete execution was found");
+  return { findings: [{ ...finding, incompleteBecause }], searches };
 }
 
 /**
@@ -84,13 +85,13 @@ async function recordWrite(
   search: FinishedSearch,
   settledState: number,
   { setup, cluster: base }: { setup: ModelSetup; cluster: ClusterTransitionSystem },
-  budget: Budget,
+  limits: Limits,
 ): Promise<Trace | null> {
   const prefix = concretizePathTo(search, settledState);
   if (prefix === null) return null;
   const start: ModelClusterState = prefix.at(-1)?.after ?? search.cluster.initial[0];
   const cluster = { ...base, initial: [prepareForWrite(start)] as const };
-  const explored = await exploreStateGraph(cluster, budget);
+  const explored = await exploreStateGraph(cluster, limits);
   const result = checkAlwaysEventually(
     explored.graph!,
     flagStatesWhere(explored, isNoWritePending),

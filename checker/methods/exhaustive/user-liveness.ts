@@ -8,7 +8,7 @@ import { createCluster } from "../../../model/reductions/compose.ts";
 import { replayTraceSteps } from "../../../traces/format/replay.ts";
 import { createUnreducedStateMachine } from "./concretize.ts";
 import { analyzeGoal } from "./progress-analysis.ts";
-import type { Budget } from "../../explore/limits.ts";
+import type { Limits } from "../../explore/limits.ts";
 import { repeatCycle, sampledCycleNote } from "../../properties/growing-cycle.ts";
 import {
   userLivenessViolationText,
@@ -19,7 +19,7 @@ import { selectProperties, type Finding, type Method, type MethodOutcome } from 
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { withoutStateSpaceReductions, withoutTermNormalization } from "./reductions.ts";
-import { listTimeGaps } from "./time-gaps.ts";
+import { explainStoppedTime } from "./time-limits.ts";
 
 /**
  * The property may read any part of a state, so only a search without reductions can show that it
@@ -31,39 +31,39 @@ export const userLivenessSearch: Method<UserLivenessProperty> = {
   kind: "exhaustive",
   scopes: ["scenario"],
 
-  plan: (question) => selectProperties(question, "eventually").map((one) => [one]),
+  plan: (task) => selectProperties(task, "eventually").map((one) => [one]),
 
-  async run({ setup, properties: [property] }, budget) {
+  async run({ setup, properties: [property] }, limits) {
     const concrete = withoutStateSpaceReductions(setup.searchConfig);
     if (setup.searchConfig.reductions.termNormalization) {
       const searchConfig = overrideSearchConfig(concrete, { termNormalization: true });
-      const share = budget.share(1 / 2);
+      const share = limits.share(1 / 2);
       const outcome = await searchWithModuleSafeguards({ ...setup, searchConfig }, (model) =>
         search(model, property!, share),
       );
       if (outcome.findings[0]!.violation !== null) return outcome;
     }
     const searchConfig = withoutTermNormalization(concrete);
-    return search({ ...setup, searchConfig }, property!, budget);
+    return search({ ...setup, searchConfig }, property!, limits);
   },
 };
 
 async function search(
   setup: ModelSetup,
   property: UserLivenessProperty,
-  budget: Budget,
+  limits: Limits,
 ): Promise<MethodOutcome> {
   const cluster = createCluster(setup);
-  const finished = { setup, cluster, explored: await exploreStateGraph(cluster, budget) };
+  const finished = { setup, cluster, explored: await exploreStateGraph(cluster, limits) };
   const searches = [toMethodSearch(finished)];
   const isGoal = property.createGoal(cluster.members);
-  const { counterexample, gaps } = analyzeGoal(
+  const { counterexample, incompleteBecause } = analyzeGoal(
     finished.explored,
     isGoal,
     setup.searchConfig.network,
   );
-  if (gaps.length === 0) gaps.push(...listTimeGaps(finished));
-  const finding: Finding = { property, violation: null, gaps, vacuity: null };
+  if (incompleteBecause.length === 0) incompleteBecause.push(...explainStoppedTime(finished));
+  const finding: Finding = { property, violation: null, incompleteBecause, vacuity: null };
   const violation = userLivenessViolationText;
   const subject = { property: property.name, propertyFile: basename(property.origin) };
   const trace = counterexample && recordProgressTrace(finished, subject, violation, counterexample);
@@ -74,7 +74,7 @@ async function search(
     ? repeatCycle(property, iterations, cluster.members)
     : "unconfirmed";
   if (repetition === "unconfirmed") {
-    gaps.push("the concrete states do not confirm the lasso that was found");
+    incompleteBecause.push("the concrete states do not confirm the lasso that was found");
     return { findings: [finding], searches };
   }
   const notes = repetition === "sampled" ? [sampledCycleNote] : [];

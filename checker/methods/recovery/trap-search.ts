@@ -11,7 +11,7 @@ import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { isPromotable } from "../../../model/raft/membership.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import type { Budget, SearchStopReason } from "../../explore/limits.ts";
+import type { Limits, SearchStopReason } from "../../explore/limits.ts";
 import {
   eventuallyStableLeader,
   type ProgressProperty,
@@ -24,13 +24,13 @@ import {
 } from "../../properties/recovery.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
 import { searchWithFastSteps, type VariantSteps } from "../../variants/step-call.ts";
-import { describeSampleGap } from "../sampling/safety-sample.ts";
+import { explainIncompleteSample } from "../sampling/safety-sample.ts";
 import {
   selectProperties,
   type Finding,
   type Method,
   type MethodOutcome,
-  type Question,
+  type Task,
 } from "../method.ts";
 import { Dice, rarely } from "../dice.ts";
 import { ScheduleRunner } from "../sampling/runner.ts";
@@ -52,10 +52,10 @@ export const trapSearch: Method<RecoveryProperty | ProgressProperty, "sample"> =
   name: "trap-search",
   kind: "sample",
   scopes: ["sample"],
-  plan: (question) => [selectProperties(question, "trap", "progress")],
-  run: (question, budget) =>
-    searchWithFastSteps(loadVariantSteps(question.setup.variant), (steps) =>
-      searchTraps(question, steps, budget),
+  plan: (task) => [selectProperties(task, "trap", "progress")],
+  run: (task, limits) =>
+    searchWithFastSteps(loadVariantSteps(task.setup.variant), (steps) =>
+      searchTraps(task, steps, limits),
     ),
 };
 
@@ -66,9 +66,9 @@ interface Suspicion {
 }
 
 async function searchTraps(
-  { setup, scope, properties }: Question<RecoveryProperty | ProgressProperty, "sample">,
+  { setup, scope, properties }: Task<RecoveryProperty | ProgressProperty, "sample">,
   variantSteps: VariantSteps,
-  budget: Budget,
+  limits: Limits,
 ): Promise<MethodOutcome> {
   const dice = new Dice(scope.seed);
   let [undecided, searchCredit] = [0, 0];
@@ -78,13 +78,13 @@ async function searchTraps(
   // An attempt takes steps in proportion to the timeout, so the shortest one gets more weight.
   const electionTick = Math.min(...scope.electionTicks);
   const electionTicks = scope.electionTicks.flatMap((ticks) => [ticks, electionTick]);
-  const steps = { ...variantSteps, checked: variantSteps.lean };
+  const steps = { ...variantSteps, checked: variantSteps.unchecked };
   const maxSteps = batches * stepsPerBatch * scope.effort;
   const request = { ...scope, electionTicks, setup, steps, properties: [], maxSteps };
-  const sample = new RandomSearch(request, budget);
+  const sample = new RandomSearch(request, limits);
   const takeRarest = createRarityFilter();
   const leaders = properties.includes(eventuallyStableLeader)
-    ? new LeaderWatch(steps, scope.electionTicks, budget)
+    ? new LeaderWatch(steps, scope.electionTicks, limits)
     : null;
   const isRefuted = (): boolean => trace !== null || leaders?.finding?.trace !== undefined;
 
@@ -103,26 +103,26 @@ async function searchTraps(
         if (goal !== null && properties.includes(eventuallyRecovers))
           suspicions.push({ attempt, goal });
       }
-      stopReason = await budget.poll(sample.steps);
+      stopReason = await limits.poll(sample.steps);
     }
     searchCredit += searchCostPerBatch * scope.effort;
     undecided += suspicions.length;
     for (const suspicion of sortBy(suspicions, [estimateStates])) {
-      if (searchCredit <= 0 || isRefuted() || budget.isSpent()) break;
+      if (searchCredit <= 0 || isRefuted() || limits.isReached()) break;
       const { runner, execution, down } = suspicion.attempt;
       const found = searchWayOut(runner.start.setup, listMembers(execution, down), suspicion.goal);
       searchCredit -= found.cost;
       if (found.outcome === "wayOut") undecided -= 1;
       if (found.outcome !== "trap") continue;
       hasFoundTrap = true;
-      trace = await shrinkAndRecord(suspicion, { ...scope, setup }, variantSteps, budget);
+      trace = await shrinkAndRecord(suspicion, { ...scope, setup }, variantSteps, limits);
     }
-    stopReason ??= isRefuted() ? null : budget.findStopReason();
+    stopReason ??= isRefuted() ? null : limits.findStopReason();
   }
 
   const open = {
     violation: null,
-    gaps: [describeSampleGap(stopReason, isRefuted())],
+    incompleteBecause: [explainIncompleteSample(stopReason, isRefuted())],
     vacuity: null,
   };
   const doubt =
@@ -130,7 +130,10 @@ async function searchTraps(
   let recovery: Partial<Finding> = { notes: undecided > 0 && !isRefuted() ? [doubt] : [] };
   if (trace !== null) recovery = { violation: trace.reason, trace };
   else if (hasFoundTrap)
-    recovery = { gaps: ["a trap was found, but no trace could be recorded"], suspected: true };
+    recovery = {
+      incompleteBecause: ["a trap was found, but no trace could be recorded"],
+      suspected: true,
+    };
   return {
     findings: properties.map((property): Finding => ({
       ...open,
@@ -191,10 +194,10 @@ async function shrinkAndRecord(
   { attempt: { runner, execution, down, dice }, goal }: Suspicion,
   options: SamplingOptions,
   variantSteps: VariantSteps,
-  budget: Budget,
+  limits: Limits,
 ): Promise<Trace | null> {
   const original = {
-    runner: new ScheduleRunner(runner.start, variantSteps.lean, []),
+    runner: new ScheduleRunner(runner.start, variantSteps.unchecked, []),
     execution,
     down,
   };
@@ -206,7 +209,7 @@ async function shrinkAndRecord(
       if (new RecoveryAttempt(runner, dice, execution, down).run() !== goal) return false;
       return !searchesAll || searchWayOut(runner.start.setup, members, goal).outcome === "trap";
     }
-    const shrunk = await shrinkFailure(original, options, isStuck, budget);
+    const shrunk = await shrinkFailure(original, options, isStuck, limits);
     const timeouts = shrunk.execution.nodes.map(({ timeout }) => timeout);
     const allUp = { ...shrunk, down: [] };
     for (const failure of shrunk.down.length > 0 && isStuck(allUp) ? [allUp, shrunk] : [shrunk]) {

@@ -35,7 +35,7 @@ import {
 import { TermNormalizationError } from "../../variants/normalization-audit.ts";
 import type { VariantSteps } from "../../variants/step-call.ts";
 import { createUnreducedStateMachine } from "../exhaustive/concretize.ts";
-import { listBoundGaps } from "../exhaustive/search-gaps.ts";
+import { explainBoundsHit } from "../exhaustive/incompleteness.ts";
 import { listStepCalls, markDifferences } from "../../variants/differences.ts";
 import type { FollowedSchedule } from "../sampling/trace.ts";
 
@@ -92,7 +92,7 @@ export function searchWayOut(
     const { states, expanded, violations } = search;
     if (violations[0] !== null) return { outcome: "wayOut", states, cost };
     const boundHits = search.system.boundHits.read();
-    const isComplete = expanded === states && listBoundGaps({ boundHits }).length === 0;
+    const isComplete = expanded === states && explainBoundsHit({ boundHits }).length === 0;
     if (!boundHits["largeGap"]) return { outcome: isComplete ? "trap" : "undecided", states, cost };
   } catch (error) {
     if (!(error instanceof TermNormalizationError)) throw error;
@@ -218,6 +218,11 @@ export function recordTrap(
   const trace = recordTrace({ ...setup, ...found }, machine, [...path, ...steps]);
   const rules = resolveSetupRules(setup);
   const memberRules = trap.localStates.map(() => rules);
-  const laterCalls = listStepCalls(trap, steps, memberRules, variantSteps.lean);
-  return markDifferences(trace, [...calls, ...laterCalls], variantSteps.base, variantSteps.lean);
+  const laterCalls = listStepCalls(trap, steps, memberRules, variantSteps.unchecked);
+  return markDifferences(
+    trace,
+    [...calls, ...laterCalls],
+    variantSteps.base,
+    variantSteps.unchecked,
+  );
 }

@@ -4,7 +4,7 @@ import type { SearchStopReason } from "../../explore/limits.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
 import { searchWithFastSteps } from "../../variants/step-call.ts";
-import { stopDescriptions } from "../exhaustive/search-gaps.ts";
+import { stopDescriptions } from "../exhaustive/incompleteness.ts";
 import { selectProperties, type Finding, type Method } from "../method.ts";
 import { RandomSearch } from "./random-search.ts";
 
@@ -16,14 +16,14 @@ export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
   kind: "sample",
   scopes: ["anyNetwork", "sample"],
 
-  plan: (question) => [selectProperties(question, "safety", "reads")],
+  plan: (task) => [selectProperties(task, "safety", "reads")],
 
-  async run({ setup, scope, properties, accepted = [] }, budget) {
+  async run({ setup, scope, properties, accepted = [] }, limits) {
     const steps = loadVariantSteps(setup.variant);
     const maxSteps = usualSteps * scope.effort;
     const request = { ...scope, setup, properties, accepted, maxSteps };
     const { search, stopReason } = await searchWithFastSteps(steps, async (fast) => {
-      const search = new RandomSearch({ ...request, steps: fast }, budget);
+      const search = new RandomSearch({ ...request, steps: fast }, limits);
       return { search, stopReason: await search.run() };
     });
     const { counterexamples, executions, differingSteps } = search;
@@ -32,10 +32,10 @@ export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
     // On any network, the proof says more about a property that the sample does not violate.
     if (counterexamples.size === 0 && scope.kind === "anyNetwork")
       return { findings: [], searches };
-    const gaps = [describeSampleGap(stopReason, counterexamples.size > 0)];
+    const incompleteBecause = [explainIncompleteSample(stopReason, counterexamples.size > 0)];
     const findings = properties.map((property): Finding => {
       const trace = counterexamples.get(property);
-      const open = { property, violation: null, gaps, vacuity: null };
+      const open = { property, violation: null, incompleteBecause, vacuity: null };
       return trace === undefined ? open : { ...open, violation: trace.reason, trace };
     });
     return { findings, searches };
@@ -43,7 +43,7 @@ export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
 };
 
 /** Says why a sample leaves a property unknown. */
-export function describeSampleGap(
+export function explainIncompleteSample(
   stopReason: SearchStopReason | null,
   hasViolation: boolean,
 ): string {

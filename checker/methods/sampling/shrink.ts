@@ -10,7 +10,7 @@ import { noNode, type NodeId } from "../../../model/raft/ids.ts";
 import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { nameMembers, numberMembers } from "../../../traces/format/member-names.ts";
-import type { Budget } from "../../explore/limits.ts";
+import type { Limits } from "../../explore/limits.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
 import { VariantModuleContractError } from "../../variants/step-call.ts";
 import { ScheduleRunner, type Execution, type ScheduleAction } from "./runner.ts";
@@ -43,13 +43,13 @@ const [maxShortLength, minCoarseBlock] = [600, 64];
 
 /**
  * Returns a failure from which no single action can be removed, or the smallest one so far if the
- * budget stops the search. Its size and election timeout stay within those of `options`.
+ * limits stop the search. Its size and election timeout stay within those of `options`.
  */
 export async function shrinkFailure(
   original: Failure,
   options: Pick<SamplingOptions, "setup"> & Partial<SamplingOptions>,
   stillFails: (candidate: Failure) => boolean,
-  budget: Budget,
+  limits: Limits,
 ): Promise<Failure> {
   const { scenario } = options.setup;
   const { sizes = [scenario.members], electionTicks = [scenario.electionTick] } = options;
@@ -60,7 +60,7 @@ export async function shrinkFailure(
   let best: Failure & Candidate = { runner, execution, down, steps };
 
   function attempt(change: Partial<Candidate>, fitsAppends = false): boolean {
-    if (budget.isSpent()) return false;
+    if (limits.isReached()) return false;
     try {
       const result = runCandidate({ ...best, ...change }, best, fitsAppends);
       if (stillFails(result)) best = result;
@@ -78,7 +78,7 @@ export async function shrinkFailure(
     size >>= 1
   )
     for (let i = best.steps.length - size; i >= 0; i -= size) {
-      if ((await budget.poll()) !== null) return best;
+      if ((await limits.poll()) !== null) return best;
       attempt({ steps: best.steps.toSpliced(i, size) });
     }
 
@@ -94,7 +94,7 @@ export async function shrinkFailure(
     for (let i = best.steps.length - 1; i >= 0; i -= 1) {
       const { steps } = best;
       if (steps[i]?.action.kind !== "timeout") continue;
-      if ((await budget.poll()) !== null) return best;
+      if ((await limits.poll()) !== null) return best;
       const ends = range(i + 1, steps.length).filter((j) => steps[j]!.action.kind === "timeout");
       ends
         .slice(0, maxTimeoutsPerBlock)
@@ -104,7 +104,7 @@ export async function shrinkFailure(
       if (size === 2 && best !== previous) break;
       // From the end, the part that has to be run again is already short.
       for (let i = best.steps.length - size; i >= 0; i -= size > 8 ? size / 2 : 1) {
-        if ((await budget.poll()) !== null) return best;
+        if ((await limits.poll()) !== null) return best;
         if (i + size <= best.steps.length) attempt({ steps: best.steps.toSpliced(i, size) });
       }
     }

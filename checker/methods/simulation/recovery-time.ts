@@ -9,9 +9,9 @@ import { range, sumBy } from "es-toolkit";
 
 import type { RecoveryTimeEstimate } from "../../../traces/format/documents.ts";
 import { formatDuration, formatWithThousandsSeparators } from "../../../traces/util/format.ts";
-import { BudgetSpentError, type Budget } from "../../explore/limits.ts";
+import { LimitReachedError, type Limits } from "../../explore/limits.ts";
 import type { RecoveryTimeProperty } from "../../properties/properties.ts";
-import { stopDescriptions } from "../exhaustive/search-gaps.ts";
+import { stopDescriptions } from "../exhaustive/incompleteness.ts";
 import { selectProperties, type Finding, type Method, type MethodSearch } from "../method.ts";
 import { computeLatencyRange, copyRun, Simulator, type Run } from "./simulator.ts";
 import { isRarelyReached, minBatches, summarizeBatches, type Sample } from "./statistics.ts";
@@ -38,9 +38,9 @@ export const recoverySimulation: Method<RecoveryTimeProperty, "latency"> = {
   kind: "sample",
   scopes: ["latency"],
 
-  plan: (question) => [selectProperties(question, "recovery")],
+  plan: (task) => [selectProperties(task, "recovery")],
 
-  async run({ setup, scope: { latencyMs, seed, effort }, properties }, budget) {
+  async run({ setup, scope: { latencyMs, seed, effort }, properties }, limits) {
     const simulator = new Simulator(
       setup,
       computeLatencyRange(latencyMs),
@@ -51,7 +51,7 @@ export const recoverySimulation: Method<RecoveryTimeProperty, "latency"> = {
       simulator,
       durationsMs,
       effort,
-      budget,
+      limits,
     );
     const executions = size * batches.length;
     const searches = [{ states: simulator.steps, executions, seed, stopReason }];
@@ -63,27 +63,35 @@ export const recoverySimulation: Method<RecoveryTimeProperty, "latency"> = {
       horizonMs,
       ...summarizeBatches(batches, simulator.tickMs, durationsMs),
     };
-    const gaps = stopReason === null ? [] : [`the simulation ${stopDescriptions[stopReason]}`];
-    if (estimate.unrecovered.value > 0) gaps.push(describeUnrecovered(batches, horizonMs));
+    const incompleteBecause =
+      stopReason === null ? [] : [`the simulation ${stopDescriptions[stopReason]}`];
+    if (estimate.unrecovered.value > 0)
+      incompleteBecause.push(describeUnrecovered(batches, horizonMs));
     const notes =
       simulator.panic === null
         ? []
         : [`a member can panic (${JSON.stringify(simulator.panic)}), and then stays down`];
-    return { findings: properties.map((each) => toFinding(each, estimate, gaps, notes)), searches };
+    return {
+      findings: properties.map((each) => toFinding(each, estimate, incompleteBecause, notes)),
+      searches,
+    };
   },
 };
 
 const toFinding = (
   property: RecoveryTimeProperty,
   estimate: RecoveryTimeEstimate,
-  gaps: readonly string[],
+  incompleteBecause: readonly string[],
   notes: readonly string[],
 ): Finding => ({
   property,
   violation: null,
-  gaps: gaps.length > 0 ? gaps : ["a sample cannot show that a property holds"],
+  incompleteBecause:
+    incompleteBecause.length > 0
+      ? incompleteBecause
+      : ["a sample cannot show that a property holds"],
   vacuity: null,
-  isEstimate: gaps.length === 0,
+  isEstimate: incompleteBecause.length === 0,
   recovery: {
     ...estimate,
     atLeast: estimate.atLeast.filter(({ ms }) => ms === property.atLeastMs).slice(0, 1),
@@ -102,7 +110,7 @@ function describeUnrecovered(batches: readonly Sample[][], horizonMs: number): s
 }
 
 /**
- * Simulates batches of equal size. If the budget runs out, it returns those that are complete.
+ * Simulates batches of equal size. If a limit is reached, it returns those that are complete.
  *
  * @param durationsMs - The times whose chance of being reached must be estimated.
  * @param effort - The size of a batch, as a fraction of its usual size.
@@ -111,7 +119,7 @@ async function sampleBatches(
   simulator: Simulator,
   durationsMs: readonly number[],
   effort: number,
-  budget: Budget,
+  limits: Limits,
 ): Promise<{ batches: Sample[][]; size: number; stopReason: MethodSearch["stopReason"] }> {
   const batches: Sample[][] = [];
   const longestMs = Math.max(0, ...durationsMs);
@@ -122,14 +130,14 @@ async function sampleBatches(
   };
   let size = minBatchSize;
   try {
-    await simulateBatch(simulator, size, 0, budget);
+    await simulateBatch(simulator, size, 0, limits);
     const affordable = Math.min(maxBatchSize, (size * stepsPerBatch) / simulator.steps);
     size = Math.max(minBatchSize, Math.round(effort * affordable));
     while (needsAnotherBatch())
-      batches.push(await simulateBatch(simulator, size, longestMs, budget));
+      batches.push(await simulateBatch(simulator, size, longestMs, limits));
     return { batches, size, stopReason: null };
   } catch (error) {
-    if (!(error instanceof BudgetSpentError)) throw error;
+    if (!(error instanceof LimitReachedError)) throw error;
     return { batches, size, stopReason: error.stopReason };
   }
 }
@@ -139,7 +147,7 @@ export async function simulateBatch(
   simulator: Simulator,
   size: number,
   splitUntilMs: number,
-  budget: Budget,
+  limits: Limits,
 ): Promise<Sample[]> {
   const samples: Sample[] = [];
   let runs = range(size).map(() => simulator.start());
@@ -149,7 +157,7 @@ export async function simulateBatch(
   };
   const { tickMs, timeoutMs } = simulator;
   for (let nowMs = 0; runs.length > 0 && nowMs < horizonTimeouts * timeoutMs; nowMs += tickMs) {
-    await budget.pollOrThrow(simulator.graph.size);
+    await limits.pollOrThrow(simulator.graph.size);
     for (const { count, fraction } of [firstSplits, ...(nowMs < splitUntilMs ? [laterSplits] : [])])
       for (; splits < count && runs.length <= fraction * size; splits += 1)
         runs = [...runs, ...runs.map(copyRun)];

@@ -15,7 +15,7 @@ import type { Message } from "../../../model/raft/message.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
 import { withoutStateSpaceReductions } from "../exhaustive/reductions.ts";
 import { ProofFailure } from "../method.ts";
-import { StepGraph, type LinkedState, type Outcome } from "./steps.ts";
+import { StepGraph, type LinkedState, type SimulatedStep } from "./steps.ts";
 
 /** A message takes a uniformly random time between these limits. */
 export type LatencyRange = readonly [minMs: number, maxMs: number];
@@ -179,7 +179,7 @@ export class Simulator {
     }
   }
 
-  #apply(run: Run, member: number, outcomes: readonly Outcome[], nowMs: number): void {
+  #apply(run: Run, member: number, outcomes: readonly SimulatedStep[], nowMs: number): void {
     const { next, messages, campaigns, isElected, isDeposed, panic } = this.#choose(outcomes);
     const wasLeader = run.states[member]!.node.role === "leader";
     this.steps += 1;
@@ -196,7 +196,7 @@ export class Simulator {
       if (this.#isLinked[member]![to]) this.#send(run, member, message, nowMs);
   }
 
-  #choose(outcomes: readonly Outcome[]): Outcome {
+  #choose(outcomes: readonly SimulatedStep[]): SimulatedStep {
     if (outcomes.length === 1) return outcomes[0]!;
     let rest = this.random();
     for (const outcome of outcomes) if ((rest -= outcome.probability) < 0) return outcome;

@@ -18,12 +18,12 @@ export interface LinkedState {
   readonly node: NodeState;
   /** The initial member, with this node. */
   readonly member: Member;
-  tick: readonly Outcome[] | null;
-  readonly deliveries: Map<Message, readonly Outcome[]>;
+  tick: readonly SimulatedStep[] | null;
+  readonly deliveries: Map<Message, readonly SimulatedStep[]>;
 }
 
 /** One result of a step. The probabilities of all results of a step add up to 1. */
-export interface Outcome extends Omit<RaftStepEffects, "node" | "isRemoved"> {
+export interface SimulatedStep extends Omit<RaftStepEffects, "node" | "isRemoved"> {
   readonly probability: number;
   /** It is null if the member has stopped. */
   readonly next: LinkedState | null;
@@ -78,11 +78,11 @@ export class StepGraph {
     return this.#states.get(key)!;
   }
 
-  tick(state: LinkedState): readonly Outcome[] {
+  tick(state: LinkedState): readonly SimulatedStep[] {
     return (state.tick ??= this.#computeTick(state.node));
   }
 
-  deliver(state: LinkedState, message: Message): readonly Outcome[] {
+  deliver(state: LinkedState, message: Message): readonly SimulatedStep[] {
     let outcomes = state.deliveries.get(message);
     if (outcomes === undefined) {
       outcomes = this.#step(state.node, { kind: "deliver", message }, 1);
@@ -91,7 +91,7 @@ export class StepGraph {
     return outcomes;
   }
 
-  #computeTick(node: NodeState): Outcome[] {
+  #computeTick(node: NodeState): SimulatedStep[] {
     const expiry = computeExpiryChance(this.cluster, node);
     return [
       ...this.#step(node, { kind: "tick", fires: true }, expiry),
@@ -99,7 +99,7 @@ export class StepGraph {
     ];
   }
 
-  #step(before: NodeState, input: InputWithoutTimeoutDraws, chance: number): Outcome[] {
+  #step(before: NodeState, input: InputWithoutTimeoutDraws, chance: number): SimulatedStep[] {
     if (chance === 0) return [];
     // This graph stores each step already. Only a module needs the model's cache, for its audits.
     const rules = this.cluster.memberRules[before.id - 1]!;

@@ -18,7 +18,7 @@ import {
 } from "../../properties/properties.ts";
 import { eventuallyRecovers } from "../../properties/recovery.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
-import type { Plan, PlanItem } from "../plan-item.ts";
+import type { Plan, PlannedTask } from "../plan-item.ts";
 import { resolveModelOptions } from "./setup.ts";
 import { resolveProperties } from "./user-files.ts";
 
@@ -93,7 +93,7 @@ const listDefaultProperties = ({ scenario, searchConfig }: ModelSetup): readonly
 export const needsFairTimeouts = (properties: readonly Property[]): boolean =>
   withPremises(properties).some(dependsOnFairTimeouts);
 
-const hasCollisionCounts = ({ setup, properties }: PlanItem): boolean =>
+const hasCollisionCounts = ({ setup, properties }: PlannedTask): boolean =>
   assumesFairTimeouts(setup.searchConfig.network) && properties.some(countsCollisions);
 
 /** Throws `UsageError` if an option applies only to a question that is not asked. */

@@ -5,8 +5,8 @@ import { parentPort } from "node:worker_threads";
 import type { ProgressReporter } from "../../explore/progress-reporter.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
 import { answerItem } from "../base.ts";
-import { startBudget } from "../default-limits.ts";
-import { restoreQuestion, serializeRun } from "./job.ts";
+import { startLimits } from "../default-limits.ts";
+import { restoreTask, serializeRun } from "./job.ts";
 import type { WorkerRequest, WorkerResponse } from "./worker-pool.ts";
 
 const post = (response: WorkerResponse): void => parentPort?.postMessage(response);
@@ -18,13 +18,13 @@ const progress: ProgressReporter = {
 };
 
 async function handleRequest(request: WorkerRequest): Promise<void> {
-  const budget = startBudget(request.limits, request.memoryFraction).with({
+  const limits = startLimits(request.limits, request.memoryFraction).with({
     progress,
     label: request.label,
     isInterrupted: () => Atomics.load(request.interrupted, 0) === 1,
   });
   try {
-    const runs = await answerItem(restoreQuestion(request.question), budget, (partial) =>
+    const runs = await answerItem(restoreTask(request.question), limits, (partial) =>
       post({ kind: "partial", runs: partial.map(serializeRun) }),
     );
     post({ kind: "done", runs: runs.map(serializeRun) });

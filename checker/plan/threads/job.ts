@@ -4,14 +4,14 @@ import type { SearchLimitOptions } from "../../../traces/format/options.ts";
 import type { Finding } from "../../methods/method.ts";
 import { withPremises } from "../../properties/properties.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
-import type { MethodRun, PlanItem } from "../plan-item.ts";
+import type { MethodRun, PlannedTask } from "../plan-item.ts";
 import { resolveProperties } from "../options/user-files.ts";
 
 /**
  * A question whose built-in properties are given by name. A variant module is identified by its
  * hash, so such a question never causes code to be loaded.
  */
-export type SerializedQuestion = Omit<PlanItem, "properties"> & {
+export type SerializedTask = Omit<PlannedTask, "properties"> & {
   readonly properties: readonly string[];
 };
 
@@ -21,21 +21,21 @@ export type SerializedRun = Omit<MethodRun, "findings"> & {
 
 /** The arguments of one call of `check`. A time limit counts from the start of the job. */
 export interface CheckJob {
-  readonly questions: readonly SerializedQuestion[];
+  readonly questions: readonly SerializedTask[];
   readonly limits: SearchLimitOptions;
 }
 
-export const serializeQuestion = (question: PlanItem): SerializedQuestion => ({
+export const serializeTask = (question: PlannedTask): SerializedTask => ({
   ...question,
   properties: question.properties.map(({ name }) => name),
 });
 
 /**
- * Reverses {@link serializeQuestion}, and makes the variant module available on this thread.
+ * Reverses {@link serializeTask}, and makes the variant module available on this thread.
  *
  * @throws UsageError if the main thread has not loaded that module.
  */
-export function restoreQuestion(question: SerializedQuestion): PlanItem {
+export function restoreTask(question: SerializedTask): PlannedTask {
   ensureVariantModuleLoaded(question.setup.variant);
   return { ...question, properties: resolveProperties(question.properties) };
 }
@@ -45,7 +45,7 @@ export const serializeRun = (run: MethodRun): SerializedRun => ({
   findings: run.findings.map((finding) => ({ ...finding, property: finding.property.name })),
 });
 
-export const restoreRun = (run: SerializedRun, { properties }: PlanItem): MethodRun => ({
+export const restoreRun = (run: SerializedRun, { properties }: PlannedTask): MethodRun => ({
   ...run,
   findings: run.findings.map((finding) => ({
     ...finding,

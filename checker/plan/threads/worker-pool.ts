@@ -2,22 +2,17 @@
 
 import type { Worker } from "node:worker_threads";
 
-import type { Budget, BudgetLimits } from "../../explore/limits.ts";
-import type { PlanItem } from "../plan-item.ts";
+import type { Limits, PortableLimits } from "../../explore/limits.ts";
+import type { PlannedTask } from "../plan-item.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
-import type { QuestionRunner } from "../check.ts";
-import {
-  restoreRun,
-  serializeQuestion,
-  type SerializedQuestion,
-  type SerializedRun,
-} from "./job.ts";
+import type { TaskRunner } from "../check.ts";
+import { restoreRun, serializeTask, type SerializedTask, type SerializedRun } from "./job.ts";
 import { graceMs, startWorker, watchForOverrun } from "./worker-entry.ts";
 import { describeUnstarted } from "../answer.ts";
 
 export interface WorkerRequest {
-  readonly question: SerializedQuestion;
-  readonly limits: BudgetLimits;
+  readonly question: SerializedTask;
+  readonly limits: PortableLimits;
   readonly label: string;
   /** A shared flag, which is set to 1 to stop the search. */
   readonly interrupted: Int32Array;
@@ -44,15 +39,15 @@ export class WorkerPool {
    * Answers a question on an idle thread. If the thread dies, only this question fails. If it
    * ignores an interrupt or the final deadline, it is ended, and its last partial answer stands.
    */
-  readonly answer: QuestionRunner = async (question, budget, onPartial) => {
+  readonly answer: TaskRunner = async (question, limits, onPartial) => {
     let runs = describeUnstarted(question);
-    const { isInterrupted, nowMs, finalDeadlineMs } = budget.options;
+    const { isInterrupted, nowMs, finalDeadlineMs } = limits.options;
     if (isInterrupted() || nowMs() >= finalDeadlineMs + toleranceMs) return runs;
     const worker = this.#idle.pop() ?? startWorker("plan/threads/job-worker");
     this.#workers.add(worker);
     let hasFinished = false;
     try {
-      hasFinished = await this.#ask(worker, question, budget, (received) => {
+      hasFinished = await this.#ask(worker, question, limits, (received) => {
         runs = received.map((run) => restoreRun(run, question));
         onPartial?.(runs);
       });
@@ -72,8 +67,8 @@ export class WorkerPool {
   /** Returns whether the thread has finished its answer, rather than overrun. */
   #ask(
     worker: Worker,
-    question: PlanItem,
-    { limits, progress, options }: Budget,
+    question: PlannedTask,
+    { portable, progress, options }: Limits,
     onRuns: (runs: readonly SerializedRun[]) => void,
   ): Promise<boolean> {
     const interrupted = new Int32Array(new SharedArrayBuffer(4));
@@ -92,8 +87,8 @@ export class WorkerPool {
         if (response.kind === "done") resolve(true);
       });
       worker.postMessage({
-        question: serializeQuestion(question),
-        limits,
+        question: serializeTask(question),
+        limits: portable,
         label: options.label,
         interrupted,
         memoryFraction: 1 / this.size,

@@ -168,7 +168,7 @@ function describeEffect(before: NodeState, { role, term, commit }: NodeState): s
  * tick depends on the value, so the choice goes backward.
  */
 function chooseTimeouts(trace: Trace, nodes: NodeHistory, rules: RaftRules): number[][] {
-  const { lean } = loadVariantSteps(variantOf(trace));
+  const { unchecked } = loadVariantSteps(variantOf(trace));
   const timeouts = [nodes[trace.steps.length]!.map(({ timeout }) => timeout)];
   for (const { index, member, action } of trace.steps.toReversed()) {
     const own = idOf(trace, member) - 1;
@@ -176,7 +176,7 @@ function chooseTimeouts(trace: Trace, nodes: NodeHistory, rules: RaftRules): num
     let possible = [before.timeout];
     if (before.timeoutOpen) possible.push(before.maxTimeout ?? 2 * rules.electionTick - 1);
     if (action.kind === "tick" || action.kind === "advance")
-      possible = callStepForAllTimeouts(lean, before, { kind: "tick", fires: false }, rules)
+      possible = callStepForAllTimeouts(unchecked, before, { kind: "tick", fires: false }, rules)
         .filter(({ result: { node, panic } }) =>
           trace.steps[index]!.changes.members[member]?.panic
             ? panic !== null

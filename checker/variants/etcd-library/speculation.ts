@@ -57,7 +57,7 @@ export function createSpeculation(
     return true;
   }
 
-  const lean: ConcreteTimeoutStepFunction = (node, input, rules) => {
+  const unchecked: ConcreteTimeoutStepFunction = (node, input, rules) => {
     const result = predict(node, input, rules);
     last = { node, input, rules, result };
     const key = createKey(last);
@@ -72,7 +72,7 @@ export function createSpeculation(
   };
 
   return {
-    lean,
+    unchecked,
     base: (node, input, rules) =>
       last?.node === node && last.input === input ? last.result : predict(node, input, rules),
     confirm() {

@@ -9,7 +9,7 @@ import { methodOrder, planRuns } from "../../../checker/plan/order.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { buildCheckReport } from "../../../checker/plan/results.ts";
 import { formatScopeBounds } from "../../../checker/cli/output/bounds.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { buildModelSetup, checkSetup } from "../../support/model.ts";
 
 /** Creates a clock that advances by `ms` each time it is read. */
@@ -24,7 +24,7 @@ function createSteppingClock(ms: number): () => number {
 test("all searches in one check share a single time limit", async () => {
   const nowMs = createSteppingClock(10);
   const startMs = nowMs();
-  const context = new Budget({ deadlineMs: startMs + 6000, nowMs });
+  const context = new Limits({ deadlineMs: startMs + 6000, nowMs });
   const setup = buildModelSetup("etcd-3.4", { searchConfig: { delay: 2, loss: 1, por: false } });
   const { explorations } = await checkSetup(
     setup,
@@ -40,8 +40,8 @@ test("all searches in one check share a single time limit", async () => {
 
 test("the report lists a proof that ran out of time, and does not call its scope complete", async () => {
   const questions = resolvePlan("etcd-3.4+prevote", { scenario: "rejoin", members: 5 });
-  const budget = new Budget({ deadlineMs: 200, nowMs: createSteppingClock(10) });
-  const report = buildCheckReport([await check(questions, budget)]);
+  const limits = new Limits({ deadlineMs: 200, nowMs: createSteppingClock(10) });
+  const report = buildCheckReport([await check(questions, limits)]);
   const text = formatScopeBounds(report).flat().join(" ").replaceAll(/\s+/g, " ");
   assert.match(text, /proof without tick counters, stopped \(time\);.* incomplete/);
 });
@@ -50,7 +50,7 @@ test("methods that use all of their time leave some for every later method", asy
   let nowMs = 0;
   const shares: number[] = [];
   for (const method of methodOrder) {
-    vi.spyOn(method, "run").mockImplementation((_question: unknown, { remainingMs }: Budget) => {
+    vi.spyOn(method, "run").mockImplementation((_question: unknown, { remainingMs }: Limits) => {
       shares.push(remainingMs);
       nowMs += remainingMs;
       return Promise.resolve({ findings: [], searches: [] });
@@ -58,7 +58,7 @@ test("methods that use all of their time leave some for every later method", asy
   }
   // Its steps end a real sample, so no time is kept for those after it.
   const questions = resolvePlan("etcd-3.6", { proposals: 2, crashes: 1, restarts: 1 }).slice(0, -2);
-  await check(questions, new Budget({ deadlineMs: 30_000, nowMs: () => nowMs }));
+  await check(questions, new Limits({ deadlineMs: 30_000, nowMs: () => nowMs }));
   assert.equal(shares.length, questions.flatMap(planRuns).length);
   assert.ok(Math.min(...shares) > 250, shares.join());
   assert.equal(Math.round(nowMs), 30_000);

@@ -74,7 +74,7 @@ test("a trap remains although a follower can still learn of an older commit", as
 test("a module that the trace's scenario cannot host is undecided", async () => {
   const variant = "test/checker/variants/cases/safe/restate-2657.variant.mjs";
   const finite = await check({ variant: "etcd-3.4" }, { properties: ["StepDowns:0"] });
-  for (const path of [incident, save("unhosted.json", finite.traces["StepDowns:0"])])
+  for (const path of [incident, save("unsupported.json", finite.traces["StepDowns:0"])])
     assert.match(
       (await runQuorate("replay", path, "--on", variant)).out,
       /^UNKNOWN [^]*cannot\s+host/,

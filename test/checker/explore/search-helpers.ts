@@ -6,7 +6,7 @@ import {
   type SearchResult,
 } from "../../../checker/explore/explore.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
-import { Budget, type BudgetOptions } from "../../../checker/explore/limits.ts";
+import { Limits, type LimitsOptions } from "../../../checker/explore/limits.ts";
 import type { StateObserver, TransitionSystem } from "../../../checker/explore/system.ts";
 import { generateRandomWalk } from "../../support/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
@@ -14,7 +14,7 @@ import type { RecordableClusterModel } from "../../../traces/format/record.ts";
 import { analyzeProgressProperties } from "../../../checker/methods/exhaustive/progress-analysis.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
 import { progressProperties } from "../../../checker/properties/progress-properties.ts";
-import type { ClusterSearchResult } from "../../../checker/methods/exhaustive/search-gaps.ts";
+import type { ClusterSearchResult } from "../../../checker/methods/exhaustive/incompleteness.ts";
 
 /**
  * Explores a system. By default, the search is exhaustive, has no limits, uses a clock that never
@@ -26,13 +26,13 @@ export const exploreWithTestDefaults = <LocalState, Shared, Observation, SharedO
   {
     limits,
     ...options
-  }: Partial<StateSpaceSearchOptions<Observation, SharedObservation>> & {
-    readonly limits?: Partial<BudgetOptions>;
+  }: Partial<Omit<StateSpaceSearchOptions<Observation, SharedObservation>, "limits">> & {
+    readonly limits?: Partial<LimitsOptions>;
   } = {},
 ): Promise<SearchResult<LocalState, Shared>> =>
   exploreStateSpace(system, {
     properties: [],
-    budget: new Budget({ nowMs: () => 0, ...limits }),
+    limits: new Limits({ nowMs: () => 0, ...limits }),
     keepsGraph: false,
     exploresAll: true,
     ...options,

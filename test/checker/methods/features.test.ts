@@ -6,8 +6,8 @@ import { test } from "vitest";
 
 import { methodOrder } from "../../../checker/plan/order.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { Budget, BudgetSpentError } from "../../../checker/explore/limits.ts";
-import { ProofFailure, type Question } from "../../../checker/methods/method.ts";
+import { Limits, LimitReachedError } from "../../../checker/explore/limits.ts";
+import { ProofFailure, type Task } from "../../../checker/methods/method.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { isReductionApplicable } from "../../../model/reductions/applicability.ts";
 import { reductionRegistry } from "../../../model/reductions/registry.ts";
@@ -38,17 +38,14 @@ for (const [where, add] of Object.entries(addFault)) {
     const proofs = methodOrder.filter(({ kind }) => kind === "proof");
     assert.ok(proofs.length >= 4);
     for (const proof of proofs) {
-      const question = questions.find(({ scope }) => proof.scopes.includes(scope.kind))!;
+      const task = questions.find(({ scope }) => proof.scopes.includes(scope.kind))!;
       const run = (setup: ModelSetup) => {
-        const asked: Question = { ...question, setup, properties: proof.plan(question)[0]! };
-        return proof.run(asked, new Budget({ maxStates: 0 }));
+        const asked: Task = { ...task, setup, properties: proof.plan(task)[0]! };
+        return proof.run(asked, new Limits({ maxStates: 0 }));
       };
       // Without the fault, the proof starts, and only the limit stops it.
-      await run(question.setup).catch((error) => assert.ok(error instanceof BudgetSpentError));
-      await assert.rejects(
-        run(add(question.setup)),
-        new ProofFailure("it does not cover diskLosses"),
-      );
+      await run(task.setup).catch((error) => assert.ok(error instanceof LimitReachedError));
+      await assert.rejects(run(add(task.setup)), new ProofFailure("it does not cover diskLosses"));
     }
   });
 

@@ -10,7 +10,7 @@ import { check } from "../../../checker/plan/check.ts";
 import { buildModel } from "../../../checker/plan/options/setup.ts";
 import { parseScenarioDocument } from "../../../checker/plan/options/user-files.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import {
   hasUninformedVoter,
   listInterruptedChanges,
@@ -70,7 +70,7 @@ test.for([
     const plan = resolvePlan(fileURLToPath(path), { seed: testSeed });
     const { traces } = await check(
       plan.filter(({ id }) => id === "generated-starts"),
-      new Budget(),
+      new Limits(),
     );
     const trace = traces["EventuallyStableLeader"]!;
     assert.match(JSON.stringify(trace.scenarioSettings), start);

@@ -3,7 +3,7 @@ import { join } from "node:path";
 
 import { check } from "../../../checker/plan/check.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { eventuallyRecovers } from "../../../checker/properties/recovery.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { testSeed } from "../../support/seeded.ts";
@@ -16,9 +16,9 @@ import { testSeed } from "../../support/seeded.ts";
  */
 export async function checkRecovery(variant: string, effort = 1) {
   const name = variant.includes("/") ? join(repositoryRoot, variant) : variant;
-  const [question] = resolvePlan(name, {}, [eventuallyRecovers]);
-  assert.ok(question?.scope.kind === "sample");
-  const scope = { ...question.scope, effort, seed: testSeed };
-  const { results, traces } = await check([{ ...question, scope }], new Budget());
+  const [task] = resolvePlan(name, {}, [eventuallyRecovers]);
+  assert.ok(task?.scope.kind === "sample");
+  const scope = { ...task.scope, effort, seed: testSeed };
+  const { results, traces } = await check([{ ...task, scope }], new Limits());
   return { result: results[0]!, trace: traces[eventuallyRecovers.name] };
 }

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { searchInvariants } from "../../../checker/methods/exhaustive/invariant-search.ts";
 import { searchWithModuleSafeguards } from "../../../checker/methods/exhaustive/module-safeguards.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
@@ -34,7 +34,7 @@ for (const mutant of mutantVariants) {
         scenario: mutant.scenario,
         searchConfig: { countedStepDowns: 1, ...searchConfig },
       });
-      const run = new Budget({
+      const run = new Limits({
         maxStates,
       });
       const { findings, searches } = await searchWithModuleSafeguards(setup, (model) =>

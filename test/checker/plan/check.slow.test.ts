@@ -5,22 +5,22 @@ import { setImmediate } from "node:timers/promises";
 
 import { test } from "vitest";
 
-import { answerQuestion } from "../../../checker/plan/answer.ts";
-import { check, type QuestionRunner } from "../../../checker/plan/check.ts";
+import { answerTask } from "../../../checker/plan/answer.ts";
+import { check, type TaskRunner } from "../../../checker/plan/check.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { runQuorate } from "../cli/in-process.ts";
 
 test("a violation of safety stops the later questions, and discards even their errors", async () => {
   const questions = resolvePlan("mutant:minority-quorum", { maxEntries: 1, delay: 0 });
-  const run: QuestionRunner = async (question, budget) => {
+  const run: TaskRunner = async (question, limits) => {
     const isAboutBase = !question.isAboutChange;
     const isFirst = question.scope === questions[0]!.scope;
-    if (isFirst || isAboutBase) return await answerQuestion(question, budget);
-    while (!budget.isSpent()) await setImmediate();
+    if (isFirst || isAboutBase) return await answerTask(question, limits);
+    while (!limits.isReached()) await setImmediate();
     throw new Error("discarded");
   };
-  const { results } = await check(questions, new Budget(), [run, run]);
+  const { results } = await check(questions, new Limits(), [run, run]);
   assert.equal(results[0]!.verdict, "violated");
   assert.equal(results.at(-1)!.notChecked, "stopped");
 });

@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { answerQuestion } from "../../../checker/plan/answer.ts";
+import { answerTask } from "../../../checker/plan/answer.ts";
 import { check } from "../../../checker/plan/check.ts";
 import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { scaleSamples } from "../../support/api.ts";
 
@@ -16,10 +16,10 @@ const small = { members: 2, maxEntries: 1, electionTick: 3 };
 
 test("the result is the same for any number of runners", async () => {
   const questions = scaleSamples(resolvePlan("etcd-3.6", small), 0.1);
-  const runners = [answerQuestion, answerQuestion, answerQuestion];
+  const runners = [answerTask, answerTask, answerTask];
   assert.deepEqual(
-    await check(questions, new Budget(), runners),
-    await check(questions, new Budget()),
+    await check(questions, new Limits(), runners),
+    await check(questions, new Limits()),
   );
 });
 
@@ -37,7 +37,7 @@ test("only the proof that a default check of seven members adds is bounded to on
 test("no search for lassos runs once a stable leader is proved", async () => {
   const properties = resolveProperties(["ElectionRounds"]);
   const questions = resolvePlan("etcd-3.6", { delay: 1, loss: 1 }, properties);
-  const runs = await answerQuestion(questions[0]!, new Budget({ maxStates: 2000 }));
+  const runs = await answerTask(questions[0]!, new Limits({ maxStates: 2000 }));
   assert.equal(runs[0]!.method, "any-state");
   assert.deepEqual(
     runs.filter(({ kind }) => kind === "sample"),
@@ -48,7 +48,7 @@ test("no search for lassos runs once a stable leader is proved", async () => {
 test("an unknown verdict says why each proof gave up", async () => {
   const properties = resolveProperties(["EventuallyStableLeader"]);
   const questions = resolvePlan("etcd-3.6", { delay: 2 }, properties);
-  const [result] = (await check(questions, new Budget({ maxStates: 100 }))).results;
+  const [result] = (await check(questions, new Limits({ maxStates: 100 }))).results;
   assert.deepEqual(result!.notes, [
     "the any-state proof gave up, because for this delay and skew, it needs --election-tick 7 or more",
     "the proof without tick counters gave up, because it does not cover delayed messages",

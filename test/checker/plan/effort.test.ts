@@ -3,10 +3,10 @@ import { join } from "node:path";
 import { range, sumBy } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { answerQuestion } from "../../../checker/plan/answer.ts";
+import { answerTask } from "../../../checker/plan/answer.ts";
 import { check } from "../../../checker/plan/check.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import type { Plan } from "../../../checker/plan/plan-item.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 
@@ -20,12 +20,12 @@ const listSmallSamples = (): Plan =>
 
 test("the repetitions of a sample differ, and add up to one result with any number of runners", async () => {
   const questions = listSmallSamples();
-  const report = await check(questions, new Budget());
-  const runners = range(4).map(() => answerQuestion);
-  expect(await check(questions, new Budget(), runners)).toEqual(report);
+  const report = await check(questions, new Limits());
+  const runners = range(4).map(() => answerTask);
+  expect(await check(questions, new Limits(), runners)).toEqual(report);
 
   const ofSafety = questions.filter(({ id }) => id === "random-search");
-  const parts = await Promise.all(ofSafety.map((each) => check([each], new Budget())));
+  const parts = await Promise.all(ofSafety.map((each) => check([each], new Limits())));
   const searches = parts.flatMap(({ explorations }) => explorations);
   expect(new Set(ofSafety.map(({ scope }) => "seed" in scope && scope.seed)).size).toBe(3 * 4);
   expect(new Set(searches.map(({ states }) => states)).size).toBeGreaterThan(8);
@@ -38,9 +38,9 @@ test("a sample is incomplete if a later repetition is stopped", async () => {
   const questions = listSmallSamples()
     .filter(({ id }) => id === "random-search")
     .slice(0, 2);
-  const stopAtOnce: typeof answerQuestion = (question) =>
-    answerQuestion(question, new Budget({ maxStates: 0 }));
-  const report = await check(questions, new Budget(), [answerQuestion, stopAtOnce]);
+  const stopAtOnce: typeof answerTask = (question) =>
+    answerTask(question, new Limits({ maxStates: 0 }));
+  const report = await check(questions, new Limits(), [answerTask, stopAtOnce]);
   expect(report.explorations).toMatchObject([{ stopReason: "states" }]);
   expect(report.results.filter(({ optional }) => optional)).toEqual([]);
 });

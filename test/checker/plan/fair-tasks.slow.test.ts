@@ -8,11 +8,11 @@ import { expect, test } from "vitest";
 import { check } from "../../../checker/plan/check.ts";
 import { acceptExpectedViolations } from "../../../checker/plan/expectations.ts";
 import { buildModel } from "../../../checker/plan/options/setup.ts";
-import type { PlanItem } from "../../../checker/plan/plan-item.ts";
+import type { PlannedTask } from "../../../checker/plan/plan-item.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { buildCheckReport } from "../../../checker/plan/results.ts";
 import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { generateStarts } from "../../../checker/methods/recovery/small-starts.ts";
 import { StartSearch } from "../../../checker/methods/recovery/start-search.ts";
 import { eventuallyStableLeader } from "../../../checker/properties/progress-properties.ts";
@@ -25,10 +25,10 @@ import { resolveExampleVariantPath } from "../variants/support.ts";
 const findCase = (name: string): string => join(import.meta.dirname, "cases/verdicts", name);
 
 /** Runs some questions of a default check, and returns its report on one line. */
-async function report(variant: string, isAsked: (item: PlanItem) => boolean, expected?: string) {
+async function report(variant: string, isAsked: (item: PlannedTask) => boolean, expected?: string) {
   const expectations = new Map(expected ? [[expected, "violated"] as const] : []);
   const plan = acceptExpectedViolations(resolvePlan(variant, {}).filter(isAsked), expectations);
-  const whole = buildCheckReport([await check(plan, new Budget())], expectations);
+  const whole = buildCheckReport([await check(plan, new Limits())], expectations);
   return formatCheckReport(whole, () => undefined, false)
     .join(" ")
     .replaceAll(/ +/g, " ");
@@ -36,7 +36,7 @@ async function report(variant: string, isAsked: (item: PlanItem) => boolean, exp
 
 const isAmong =
   (...ids: string[]) =>
-  ({ id }: PlanItem) =>
+  ({ id }: PlannedTask) =>
     ids.includes(id);
 
 test("a module's own stale read fails the check, although its base has another", async () => {
@@ -57,7 +57,7 @@ test.for([findCase("half-fix.mjs"), resolveExampleVariantPath("backoff.variant.t
 
 test("one flag accepts a livelock of the base, and the report advises another base", async () => {
   const variant = findCase("safe34.mjs");
-  const isAsked = (item: PlanItem): boolean =>
+  const isAsked = (item: PlannedTask): boolean =>
     item.id === "random-search" ? item.round === 1 : isAmong("follower-returns", "scenario")(item);
   expect(await report(variant, isAsked)).toMatch(
     /^FAIL safe34 can livelock.*, as etcd-3.4 can.*extends: "etcd-3.6".* add: --expect EventuallyStableLeader=violated$/,
@@ -113,7 +113,7 @@ test.for([
     const plan = resolvePlan({ ...variant, rules: {} }, { members, electionTick, seed }).filter(
       ({ id, round }) => round <= 3 || (id.startsWith("scenario") && members <= 3),
     );
-    const { results } = await check(scaleSamples(plan, 0.3), new Budget());
+    const { results } = await check(scaleSamples(plan, 0.3), new Limits());
     expect(results.filter(({ verdict, suspected }) => verdict === "violated" || suspected)).toEqual(
       [],
     );
@@ -125,7 +125,7 @@ test("etcd recovers from each start that meets the premise, also after a later e
   const counts = { holds: 0, outOfScope: 0 };
   for (const i of range(2)) {
     const setup = buildModel(`etcd-3.${6 + i}`, { electionTick: 3 });
-    const search = new StartSearch(setup, [eventuallyStableLeader], new Budget());
+    const search = new StartSearch(setup, [eventuallyStableLeader], new Limits());
     for (const start of generateStarts(2 * getTestSeed(context) + i, 12))
       expect((await search.searchAround(start))?.start).toBeUndefined();
     counts.holds += search.count("holds");

@@ -12,7 +12,7 @@ import { resolveVariant } from "../../../checker/plan/options/setup.ts";
 import type { Plan } from "../../../checker/plan/plan-item.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { summarizeCheck } from "../../../checker/plan/summary.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { loadVariantModuleObject } from "../../../checker/variants/load.ts";
 import type { VersionRules } from "../../../model/raft/rules.ts";
 import { scaleSamples } from "../../support/api.ts";
@@ -44,7 +44,7 @@ test("a stale read of a module is found, although its base has another", async (
   const plan = resolvePlan(findCase("plan/ack-old-heartbeat.mjs"), { seed });
   const { traces } = await check(
     plan.filter(({ id }) => id === "random-search"),
-    new Budget(),
+    new Limits(),
   );
   expect(traces["LinearizableReads"]!.steps.some(({ differs }) => differs)).toBe(true);
 });
@@ -86,7 +86,7 @@ test("an expected violation cancels no other question", async () => {
   const plan = resolvePlan(findCase("plan/stale-and-livelock.mjs"), { electionTick: 3 })
     .filter(({ id, round }) => id === "scenario" || (id === "random-search" && round === 1))
     .map((item) => ({ ...item, accepted: ["LinearizableReads"] }));
-  const { results } = await check(plan, new Budget());
+  const { results } = await check(plan, new Limits());
   const find = (name: string) => results.find(({ property }) => property === name)!;
   expect(find("LinearizableReads").verdict).toBe("violated");
   expect(find("ElectionSafety").basis!.states).toBeGreaterThan(30_000);
@@ -98,7 +98,7 @@ test("a scenario that cannot host a module costs only its rows, unless the user 
   const plan = resolvePlan(variant, {}).filter(({ id }) =>
     ["scenario", "generated-starts"].includes(id),
   );
-  const { verdict, results } = await check(scaleSamples(plan, 0.2), new Budget());
+  const { verdict, results } = await check(scaleSamples(plan, 0.2), new Limits());
   expect([verdict, results.at(-1)!.notChecked]).toEqual(["pass", "cannotHost"]);
   const chosen = await runQuorate("check", variant, "--scenario", "rejoin", "--delay", "1");
   expect(chosen.out).toMatch(/^UNKNOWN [^]*cannot host[^]*--scenario partition/);
@@ -122,7 +122,7 @@ test.for(["etcd-3.1.1", "etcd-3.6.8+lease-reads"])(
     const plan = resolvePlan(variant, { seed }).filter(
       ({ id, round }) => id === "random-search" && round <= 2,
     );
-    const { verdict, results } = await check(plan, new Budget());
+    const { verdict, results } = await check(plan, new Limits());
     expect([verdict, results.at(-1)!.base?.verdict]).toEqual(["fail", "violated"]);
     expect(results[0]!.basis!.states).toBeGreaterThan(130_000);
   },
@@ -134,7 +134,7 @@ test("a trap of the base is reported as such, and does not end the check", async
   const plan = resolvePlan(variant, { seed }).filter(
     ({ id, round }) => round === 1 && ["recovery", "follower-returns"].includes(id),
   );
-  const { results } = await check(plan, new Budget());
+  const { results } = await check(plan, new Limits());
   expect(results[0]).toMatchObject({ verdict: "violated", base: { verdict: "violated" } });
   expect(results.filter(({ notChecked }) => notChecked)).toEqual([]);
 });
@@ -167,7 +167,7 @@ test("a module that does what a JSON variant does gets the same verdict", async 
     const plans = [json, overrideRules(base, rules)].map((variant) =>
       resolvePlan(variant, options),
     );
-    const judge = async (plan: Plan) => (await check(plan, new Budget())).verdict;
+    const judge = async (plan: Plan) => (await check(plan, new Limits())).verdict;
     // A module also gets the requests that etcd would drop, so its executions differ, and a bug may
     // show in a later round. The long rounds run only if the first ones disagree.
     let pair = await Promise.all(

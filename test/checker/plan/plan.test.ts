@@ -8,9 +8,9 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { describeUnstarted } from "../../../checker/plan/answer.ts";
-import { check, type QuestionRunner } from "../../../checker/plan/check.ts";
+import { check, type TaskRunner } from "../../../checker/plan/check.ts";
 import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
-import { isEverydayFault, type Plan, type PlanItem } from "../../../checker/plan/plan-item.ts";
+import { isEverydayFault, type Plan, type PlannedTask } from "../../../checker/plan/plan-item.ts";
 import { acceptExpectedViolations } from "../../../checker/plan/expectations.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { buildCheckReport } from "../../../checker/plan/results.ts";
@@ -18,7 +18,7 @@ import { summarizeCheck } from "../../../checker/plan/summary.ts";
 import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
 import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
 import { formatJunitReport } from "../../../checker/cli/output/junit.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { silentProgressReporter } from "../../../checker/explore/progress-reporter.ts";
 import { isSampledScope } from "../../../checker/methods/method.ts";
 import { withPremises } from "../../../checker/properties/properties.ts";
@@ -76,7 +76,7 @@ test.for([2, 3, 4, 5])(
     const plan = resolvePlan(json, { electionTick });
     const omitted = plan.filter(({ skipped }) => skipped === "unfair").map(({ id }) => id);
     expect(omitted).toHaveLength([7, 1, 1, 0][electionTick - 2]!);
-    const report = buildCheckReport([await check(plan, new Budget(), [createRunner(() => false)])]);
+    const report = buildCheckReport([await check(plan, new Limits(), [createRunner(() => false)])]);
     const screen = formatCheckReport(report, () => undefined, false).join(" ");
     expect(/ticks +is +too +short +for +etcd/.test(screen)).toBe(omitted.length > 0);
   },
@@ -97,15 +97,15 @@ test.for<ModelOptions>([{ reads: 1 }, { scenario: "bootstrap", reads: 1 }])(
 /** Returns a runner that finds the violations that `isViolated` selects, after `countTurns` turns. */
 const createRunner =
   (
-    isViolated: (item: PlanItem, property: string) => boolean,
+    isViolated: (item: PlannedTask, property: string) => boolean,
     countTurns = () => 0,
-  ): QuestionRunner =>
+  ): TaskRunner =>
   async (item) => {
     for (let left = countTurns(); left > 0; left -= 1) await setImmediate();
     const findings = withPremises(item.properties).map((property) => ({
       property,
       violation: isViolated(item, property.name) ? "made up" : null,
-      gaps: isSampledScope(item.scope) ? ["only a sample"] : [],
+      incompleteBecause: isSampledScope(item.scope) ? ["only a sample"] : [],
       vacuity: null,
     }));
     return [
@@ -143,7 +143,7 @@ test("every planned question is reported, with the same outcome on any number of
     fc.asyncProperty(cases, async ({ variant, options, violations, accepted, turns }) => {
       const expectations = new Map(accepted.map((name): [string, Verdict] => [name, "violated"]));
       const plan = acceptExpectedViolations(resolvePlan(variant, options), expectations);
-      const isViolated = (item: PlanItem, property: string): boolean =>
+      const isViolated = (item: PlannedTask, property: string): boolean =>
         violations.some(([position, name, isShared]) => {
           const asking = plan.filter(({ properties }) =>
             properties.some((each) => each.name === name),
@@ -155,19 +155,19 @@ test("every planned question is reported, with the same outcome on any number of
             (isShared || item.setup === chosen.setup)
           );
         });
-      const found: { item: PlanItem; property: string }[] = [];
-      const watch = (item: PlanItem, property: string): boolean => {
+      const found: { item: PlannedTask; property: string }[] = [];
+      const watch = (item: PlannedTask, property: string): boolean => {
         const isFound = isViolated(item, property);
         if (isFound && item.isAboutChange === plan[0]!.isAboutChange)
           found.push({ item, property });
         return isFound;
       };
-      const result = await check(plan, new Budget(), [createRunner(watch)]);
+      const result = await check(plan, new Limits(), [createRunner(watch)]);
       const slow = createRunner(isViolated, () => turns.next().value as number);
       expect(
         await check(
           plan,
-          new Budget(),
+          new Limits(),
           range(4).map(() => slow),
         ),
       ).toEqual(result);
@@ -224,11 +224,11 @@ test("a livelock of the base does not hide a violation that the last sample find
 });
 
 /** Runs a check in which each question reports its progress once. */
-async function checkAndListNotes(plan: Plan, runner: QuestionRunner) {
+async function checkAndListNotes(plan: Plan, runner: TaskRunner) {
   const notes: string[] = [];
   const progress = { ...silentProgressReporter, note: (text: string) => void notes.push(text) };
-  const result = await check(plan, new Budget({ progress }), [
-    (item, budget) => (budget.progress.note(""), runner(item, budget)),
+  const result = await check(plan, new Limits({ progress }), [
+    (item, limits) => (limits.progress.note(""), runner(item, limits)),
   ]);
   return { result, notes };
 }

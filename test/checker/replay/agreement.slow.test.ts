@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 
 import { check as runPlan } from "../../../checker/plan/check.ts";
 import { resolveVariant } from "../../../checker/plan/options/setup.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { verifyAndExportTrace } from "../../../checker/apps/export-trace.ts";
 import { progressProperties } from "../../../checker/properties/progress-properties.ts";
 import { planForVariant } from "../../../checker/replay/other-variant.ts";
@@ -53,7 +53,7 @@ const maxStates = 4000;
 /** Returns the verdict of `replay --on`. */
 async function replayOn(trace: Trace, variant: string) {
   const plan = [planForVariant(trace, resolveVariant(variant), null)!];
-  return (await runPlan(plan, new Budget({ maxStates }))).verdict;
+  return (await runPlan(plan, new Limits({ maxStates }))).verdict;
 }
 
 const allDown = {

@@ -7,7 +7,7 @@ import { test } from "vitest";
 import { check as checkQuestions } from "../../../checker/plan/check.ts";
 import { attachExpectedVerdicts } from "../../../checker/plan/expectations.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { safetyProperties, type Property } from "../../../checker/properties/properties.ts";
 import { checkSmall, writeModule } from "./coverage.support.ts";
 import { computeCheckExitCode } from "../../support/api.ts";
@@ -43,7 +43,7 @@ test("a default check needs no proof, unless an expectation or a property asks f
       ({ scope }) => scope.kind === "anyNetwork",
     )!;
     const scope = { ...question.scope, effort: 0.01 };
-    return (await checkQuestions([{ ...question, scope }], new Budget({ maxStates: 1 }))).results;
+    return (await checkQuestions([{ ...question, scope }], new Limits({ maxStates: 1 }))).results;
   };
   const unasked = await proveWith([]);
   assert.ok(unasked.every(({ verdict }) => verdict === "unknown"));

@@ -11,7 +11,7 @@ import { acceptExpectedViolations } from "../../../checker/plan/expectations.ts"
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { buildCheckReport } from "../../../checker/plan/results.ts";
 import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { isEverydayFault, type Plan } from "../../../checker/plan/plan-item.ts";
 import { resolveExampleVariantPath } from "./support.ts";
 
@@ -32,14 +32,14 @@ test.for([
   const [[scope, property]] = faults;
   const plan = listEverydayFaults(findCase(name));
   const later = resolvePlan(findCase(name), {}).at(-1)!;
-  const result = await check([...plan, later], new Budget());
+  const result = await check([...plan, later], new Limits());
   assert.equal(result.verdict, "fail");
   assert.ok(replay(result.traces[property]!).ok);
   const text = formatCheckReport(buildCheckReport([result]), () => undefined, false).join(" ");
   assert.match(text.replaceAll(/ +/g, " "), new RegExp(`^FAIL .* if ${scope}, unlike etcd-3.6`));
   assert.ok(text.includes(`--expect ${property}=violated`), text);
   const expectations = new Map(faults.map(([, each]) => [each, "violated"] as const));
-  const whole = await check(acceptExpectedViolations(plan, expectations), new Budget());
+  const whole = await check(acceptExpectedViolations(plan, expectations), new Limits());
   const violated = whole.results.filter(({ verdict }) => verdict === "violated");
   assert.deepEqual(
     violated.map((each) => [each.scope, each.property, each.base?.verdict]),
@@ -55,7 +55,7 @@ test("a base without PreVote promises only that a leader becomes stable again", 
     findCase("flaky-resigns"),
   ]) {
     const plan = listEverydayFaults(variant).filter(({ id }) => id === "follower-returns");
-    const { verdict, results } = await check(plan, new Budget());
+    const { verdict, results } = await check(plan, new Limits());
     assert.equal(results[0]!.property, "EventuallyStableLeader");
     verdicts.push([verdict, results[0]!.verdict]);
   }
@@ -68,7 +68,7 @@ test("a base without PreVote promises only that a leader becomes stable again", 
 test("a search that reaches its cap on states is named, and does not fail the check", async () => {
   const questions = listEverydayFaults(findCase("hands-over-to-dead-favourite"));
   const capped = questions.map((question) => ({ ...question, maxStates: 1 }));
-  const result = await check(capped, new Budget());
+  const result = await check(capped, new Limits());
   assert.equal(result.verdict, "pass");
   const text = formatCheckReport(buildCheckReport([result]), () => undefined, false).join("\n");
   assert.match(text, /too many states to decide if mn-0 stays down/);

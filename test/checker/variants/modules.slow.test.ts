@@ -7,7 +7,7 @@ import { test } from "vitest";
 import { replay } from "../../../checker/api.ts";
 import { check } from "../../support/api.ts";
 import { runCheckAndParseReport } from "./support.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { WorkerPool } from "../../../checker/plan/threads/worker-pool.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
@@ -20,7 +20,7 @@ test("a worker thread rejects a job whose module has not already been loaded", a
   const [question] = resolvePlan(writeModule(""), options, properties);
   const pool = new WorkerPool(1);
   context.onTestFinished(() => pool.close());
-  const [run] = await pool.answer(question!, new Budget());
+  const [run] = await pool.answer(question!, new Limits());
   assert.deepEqual([run!.method, run!.coverage?.differs], ["absent-member", false]);
 
   const detector = writeLoadDetectingModule();
@@ -31,7 +31,7 @@ test("a worker thread rejects a job whose module has not already been loaded", a
     rules: { ...setup.variant.rules, module: detector.file },
   };
   const forged = { ...question!, setup: { ...setup, variant } };
-  await assert.rejects(pool.answer(forged, new Budget()), {
+  await assert.rejects(pool.answer(forged, new Limits()), {
     name: "UsageError",
     message: /not loaded/,
   });

@@ -9,11 +9,11 @@ import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
 import { check } from "../../../checker/plan/check.ts";
-import type { Question } from "../../../checker/methods/method.ts";
+import type { Task } from "../../../checker/methods/method.ts";
 import { safetyProperties, type Property } from "../../../checker/properties/properties.ts";
 import { randomSearch } from "../../../checker/methods/sampling/safety-sample.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
@@ -37,7 +37,7 @@ const rare = ["commit-only-in-heartbeats", "ignored-snapshot-acks-log", "read-ac
 
 for (const path of [...unsafe, ...rare.map((name) => `rare/${name}.variant.mjs`)]) {
   test(`${path} has a short counterexample that replays, and marks where it differs (seed ${testSeed})`, async () => {
-    const { results, traces } = await check([resolveSample(path)], new Budget());
+    const { results, traces } = await check([resolveSample(path)], new Limits());
     assert.equal(computeCheckExitCode(results), 1);
     assert.equal("LinearizableReads" in traces || !path.includes("read"), true);
     const trace = minBy(Object.values(traces), ({ steps }) => steps.length)!;
@@ -49,7 +49,7 @@ for (const path of [...unsafe, ...rare.map((name) => `rare/${name}.variant.mjs`)
 }
 
 test("a message can outlive the restart of its receiver, also in the replay", async () => {
-  const { traces } = await check([resolveSample("rare/openraft-511.variant.mjs", 3)], new Budget());
+  const { traces } = await check([resolveSample("rare/openraft-511.variant.mjs", 3)], new Limits());
   const trace = Object.values(traces)[0]!;
   assert.match(JSON.stringify(trace), /"messagesOutliveCrashes":true/);
   assert.ok(replay(trace).ok);
@@ -61,7 +61,7 @@ test("most searches under load find a bug of late application, and the trace sho
   let found = 0;
   for (let seed = first; seed < first + 3 && found < 2; seed += 1) {
     const sample = { ...question, scope: { ...scope, seed, loadShare: 1 } };
-    const [trace] = Object.values((await check([sample], new Budget())).traces);
+    const [trace] = Object.values((await check([sample], new Limits())).traces);
     if (trace === undefined) continue;
     found += 1;
     assert.equal(trace.scenarioSettings.appliesLate, true);
@@ -77,14 +77,14 @@ test("most searches under load find a bug that needs late application, two chang
   let found = 0;
   for (let seed = first; seed < first + 3 && found < 2; seed += 1) {
     const sample = { ...question, scope: { ...scope, seed, loadShare: 1 } };
-    const [trace] = Object.values((await check([sample], new Budget())).traces);
+    const [trace] = Object.values((await check([sample], new Limits())).traces);
     if (trace !== undefined && replay(trace).ok) found += 1;
   }
   assert.equal(found, 2, "two of three seeds must find it");
 });
 
 test("a change that moves to another entry violates LogMatching in that very step", async () => {
-  const { traces } = await check([resolveSample("rare/moved-change.variant.mjs")], new Budget());
+  const { traces } = await check([resolveSample("rare/moved-change.variant.mjs")], new Limits());
   const trace = traces["LogMatching"]!;
   assert.match(trace.reason, /entries of term \d+ with different contents/);
   assert.ok(trace.steps.at(-1)!.differs!.includes("log"));
@@ -94,7 +94,7 @@ test("a change that moves to another entry violates LogMatching in that very ste
 test("shrinking drops late application if it plays no part", async () => {
   const { setup, ...question } = resolveSample("default-check/forget-vote.variant.ts");
   const late = { ...setup, scenario: { ...setup.scenario, appliesLate: true } } as const;
-  const { traces } = await check([{ ...question, setup: late }], new Budget());
+  const { traces } = await check([{ ...question, setup: late }], new Limits());
   assert.doesNotMatch(JSON.stringify(traces["ElectionSafety"]), /appliesLate|pauseApply/);
 });
 
@@ -104,7 +104,7 @@ function proveSafety(path: string, effort: number) {
     ({ id }) => id === "any-network",
   )!;
   assert.equal(scope.kind, "anyNetwork");
-  return check([{ ...question, scope: { ...scope, effort, seed: testSeed } }], new Budget());
+  return check([{ ...question, scope: { ...scope, effort, seed: testSeed } }], new Limits());
 }
 
 test.for(["copycat-265", "ack-whole-log-3.6"])(
@@ -127,7 +127,7 @@ test("a suspicion that nothing confirms is not a pass", async () => {
 async function findTwoLeaders(seed: number, sizes?: number[]) {
   const { scope, ...question } = resolveSample("default-check/forget-vote.variant.ts");
   const sample = { ...scope, seed, sizes: sizes ?? scope.sizes };
-  const { traces } = await check([{ ...question, scope: sample }], new Budget());
+  const { traces } = await check([{ ...question, scope: sample }], new Limits());
   return traces["ElectionSafety"]!;
 }
 
@@ -145,7 +145,7 @@ test("shrinking keeps a size that the user has chosen", async () => {
 
 test("every invariant is evaluated on a counterexample", async () => {
   const question = resolveSample("default-check/forget-vote.variant.ts");
-  const { traces } = await check([question], new Budget());
+  const { traces } = await check([question], new Limits());
   assert.ok("ElectionSafety" in traces);
   const text = formatCounterexample(traces["VoteOncePerTerm"]!).join(" ");
   assert.match(text, /\*  ?vote: none \(base: \w+-\d\)/);
@@ -169,7 +169,7 @@ for (const name of [
   "volatile-commit.variant.mjs",
 ]) {
   test(`a sample runs all of ${name}, and neither refutes nor proves it`, async () => {
-    const { results } = await check([resolveSample(`safe/${name}`, 0.04)], new Budget());
+    const { results } = await check([resolveSample(`safe/${name}`, 0.04)], new Limits());
     for (const { verdict, optional, basis } of results) {
       assert.deepEqual([verdict, optional], ["unknown", true]);
       assert.ok(basis!.differingSteps! > 0);
@@ -185,7 +185,7 @@ test("a sample reports a violation even if the base has it too", async () => {
       localStates.some(({ role }) => role === "leader") ? "a member is leader" : null,
   };
   const inherited = { ...resolveSample(readLocal, 0.002), properties: [noLeader] };
-  const { findings } = await randomSearch.run(inherited, new Budget());
+  const { findings } = await randomSearch.run(inherited, new Limits());
   assert.equal(findings[0]!.violation, "a member is leader");
 });
 
@@ -202,17 +202,17 @@ test("a trace is recorded if membership changes were allowed, but it needs none"
   };
   const { findings } = await randomSearch.run(
     {
-      ...(question as Question<Property, "anyNetwork">),
+      ...(question as Task<Property, "anyNetwork">),
       setup: { ...setup, scenario },
       properties: safetyProperties.filter(({ name }) => name === "ElectionSafety"),
     },
-    new Budget(),
+    new Limits(),
   );
   assert.ok(replay(findings[0]!.trace!).ok);
 });
 
 test("a sample that a limit cuts short is unknown", async () => {
-  const { results } = await check([resolveSample(readLocal)], new Budget({ maxStates: 1 }));
+  const { results } = await check([resolveSample(readLocal)], new Limits({ maxStates: 1 }));
   assert.deepEqual(new Set(results.map(({ verdict }) => verdict)), new Set(["unknown"]));
   assert.ok(results.every(({ optional }) => optional === undefined));
 });

@@ -13,7 +13,7 @@ import { randomSearch } from "../../../checker/methods/sampling/safety-sample.ts
 import { termByTermProof } from "../../../checker/methods/proofs/any-network/term-by-term-proof.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { deriveVerdict } from "../../../checker/properties/evidence.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { runQuorate } from "../cli/in-process.ts";
@@ -33,7 +33,7 @@ async function runMethod(
 ) {
   const [question] = resolvePlan(variant, options, resolveProperties([property]));
   const scope = { ...question!.scope, maxEntries: 1, effort };
-  return method.run({ ...question!, scope }, new Budget());
+  return method.run({ ...question!, scope }, new Limits());
 }
 
 /** The unsafe modules, by an invariant that they violate. */
@@ -111,7 +111,7 @@ test("the proof does not accept a module that changes a step only beyond the bou
   const variant = resolveModule("beyond-bound/older-term-commit");
   const { findings } = await runMethod(termByTermProof, variant, "LeaderCompleteness");
   assert.equal(deriveVerdict(findings[0]!), "unknown");
-  assert.match(findings[0]!.gaps.join(), /\(MsgAppResp\) only for longer logs/);
+  assert.match(findings[0]!.incompleteBecause.join(), /\(MsgAppResp\) only for longer logs/);
 });
 
 const safeModules = {
@@ -167,7 +167,7 @@ test("an invariant that is vacuous on any network gives exit code 3", async () =
 test("an invariant that only the abstraction exercises is unknown", async () => {
   const variant = resolveModule("safe/no-pre-votes");
   const { findings } = await runMethod(termByTermProof, variant, "ElectionSafety", {}, 0.1);
-  assert.match(findings[0]!.gaps.join(), /may be vacuous/);
+  assert.match(findings[0]!.incompleteBecause.join(), /may be vacuous/);
 });
 
 test("a module is not blamed for an input that the proof made up", async () => {

@@ -15,7 +15,7 @@ import { test, type TestContext } from "vitest";
 import { exportTrace, replay } from "../../../checker/api.ts";
 import { check } from "../../../checker/plan/check.ts";
 import { resolveVariant } from "../../../checker/plan/options/setup.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { generateExecutions } from "../../../checker/methods/sampling/random.ts";
 import { ScheduleRunner, type ScheduleAction } from "../../../checker/methods/sampling/runner.ts";
 import { recordCounterexamples } from "../../../checker/methods/sampling/trace.ts";
@@ -151,7 +151,7 @@ test("the library agrees with etcd-3.7+joint in joint consensus, including its l
 async function searchSample(variant: string): Promise<PropertyResult> {
   const question = resolveWholeSample(variant);
   const scope = { ...question.scope, effort: 0.05 };
-  return (await check([{ ...question, scope }], new Budget())).results[0]!;
+  return (await check([{ ...question, scope }], new Limits())).results[0]!;
 }
 
 const inScenario = (path: string): string[] => [
@@ -294,7 +294,7 @@ for (const { name, property, reason, edit, appliesLate } of undoneFixes) {
       property === "EventuallyRecovers" ? "recovery" : "random-search",
     );
     const scope = { ...question.scope, ...(appliesLate && { loadShare: 1 }) };
-    const { traces } = await check([{ ...question, scope }], new Budget());
+    const { traces } = await check([{ ...question, scope }], new Limits());
     // Disjoint quorums can elect a second leader, or one that lacks an entry. The seed decides which.
     const trace = traces[property] ?? traces["LeaderCompleteness"];
     assert.ok(trace, `the sample violates ${Object.keys(traces).join() || "nothing"}`);
@@ -460,7 +460,7 @@ test("a Go test repeats random executions with every kind of step", async (conte
   const question = resolveWholeSample(library);
   const { setup, scope } = withLateApplication(question);
   const steps = loadVariantSteps(setup.variant);
-  const executions = generateExecutions({ ...scope, setup, electionTicks: [3] }, steps.lean);
+  const executions = generateExecutions({ ...scope, setup, electionTicks: [3] }, steps.unchecked);
   function kindOf(action: ScheduleAction): string {
     if ("change" in action) return action.change.kind;
     return "message" in action ? action.message.type : action.kind;
@@ -477,7 +477,7 @@ test("a Go test repeats random executions with every kind of step", async (conte
     if (kinds.size < missing.size / 2) continue;
     for (const kind of kinds) missing.delete(kind);
     const { id } = nodes[0]!;
-    const runner = new ScheduleRunner(source.start, steps.lean, [noPanicInvariant]);
+    const runner = new ScheduleRunner(source.start, steps.unchecked, [noPanicInvariant]);
     const execution = runner.run([...schedule, { kind: "transfer", member: id, to: id, draw: 0 }]);
     const [trace] = recordCounterexamples(
       { runner, execution, down: [] },

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { verifyTrace } from "../../../checker/replay/verify.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import {
   propagateFlagsToPredecessors,
@@ -153,7 +153,7 @@ test("a lasso found on a network without delay, reordering or loss also replays 
   const progress = ["StepDowns", "TimeToStableLeader", "EventuallyStableLeader"];
   // In etcd 3.4, leaders step down forever only if timeouts keep colliding.
   const searchConfig = { delay: 1, order: "any", loss: 1, fairTimeouts: false } as const;
-  const run = new Budget({ maxStates: 100_000 });
+  const run = new Limits({ maxStates: 100_000 });
   const setup = buildModelSetup("etcd-3.4", { searchConfig });
   const { results, traces } = await checkSetup(setup, progress, run);
   assert.deepEqual(

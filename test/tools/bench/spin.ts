@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { exploreStateSpace } from "../../../checker/explore/explore.ts";
 import type { InvariantProperty } from "../../../checker/explore/system.ts";
 import {
@@ -57,7 +57,7 @@ async function exploreInProcess(parameters: ElectionBenchmarkName): Promise<Coun
     createElectionBenchmarkSystem(parseElectionBenchmarkBounds(parameters)),
     {
       properties: [oneLeaderPerTerm],
-      budget: new Budget(),
+      limits: new Limits(),
       keepsGraph: false,
       exploresAll: true,
     },

@@ -11,7 +11,7 @@ import { join } from "node:path";
 import { Command } from "commander";
 
 import { parseTrace, replay } from "../../../checker/api.ts";
-import { Budget } from "../../../checker/explore/limits.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
 import { validateLogsAgainstVariants } from "../../../checker/apps/incident/conformance/select-variant.ts";
 import type { IncidentReport } from "../../../traces/format/incident.ts";
 import { readLogHistoryOrThrow } from "../../checker/apps/incident/helpers.ts";
@@ -120,7 +120,7 @@ for (const directory of command.args) {
     const { verdict } = await validateLogsAgainstVariants(
       history,
       { variant: "auto" },
-      new Budget(),
+      new Limits(),
     );
     if (verdict === "nonconforming") counts.falseAlarms += 1;
     if (verdict !== "conforming")

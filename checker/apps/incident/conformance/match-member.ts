@@ -9,7 +9,7 @@ import type { RaftEvent } from "../../../../model/raft/events.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { noNode, type NodeId, type Term } from "../../../../model/raft/ids.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
-import type { Budget } from "../../../explore/limits.ts";
+import type { Limits } from "../../../explore/limits.ts";
 import {
   advanceToSatisfyPrecondition,
   createUnknownMemberState,
@@ -77,7 +77,7 @@ export interface MemberLogMatchResult {
 export interface LogMatchContext {
   readonly rules: RaftRules;
   readonly members: readonly MemberSeenInLogs[];
-  readonly budget: Budget;
+  readonly limits: Limits;
   /** Whether the program logs changes of leader. Users of RawNode do not, because node.go does. */
   readonly logsLeaders: boolean;
   /** Whether any number of lines may be missing, as in a filtered log. */
@@ -132,7 +132,7 @@ export function matchMemberLogAgainstModel(
     const current = frontier.get(i);
     if (current === undefined) continue;
     frontier.delete(i);
-    if (i % 64 === 0 && context.budget.isSpent()) return finish("unknown", i, current);
+    if (i % 64 === 0 && context.limits.isReached()) return finish("unknown", i, current);
     // With gaps, the lines that follow may belong to other steps although they seem to continue this.
     const candidates = (context.allowsAnyGap ? [Infinity, 1, 2, 3] : [Infinity]).flatMap((length) =>
       listCandidateStepsForLogLine(lines, i, stepContext, length),

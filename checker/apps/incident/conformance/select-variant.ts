@@ -15,8 +15,8 @@ import { resolveVariant } from "../../../plan/options/setup.ts";
 import { noCheckQuorumSuffix } from "../../../plan/options/user-files.ts";
 import { UsageError } from "../../../../traces/util/usage-error.ts";
 import { assertNotVariantModule } from "../../../variants/load.ts";
-import type { Budget } from "../../../explore/limits.ts";
-import { stopDescriptions } from "../../../methods/exhaustive/search-gaps.ts";
+import type { Limits } from "../../../explore/limits.ts";
+import { stopDescriptions } from "../../../methods/exhaustive/incompleteness.ts";
 
 /**
  * Validates the logs against the given variant or, for "auto", against the best-matching of the
@@ -26,7 +26,7 @@ import { stopDescriptions } from "../../../methods/exhaustive/search-gaps.ts";
 export async function validateLogsAgainstVariants(
   history: LogHistory,
   { variant, electionTick }: { readonly variant: string; readonly electionTick?: number },
-  budget: Budget,
+  limits: Limits,
 ): Promise<LogValidationReport> {
   const ticks = electionTick ?? inferElectionTick(history);
   const unchecked = (history.otherClusterMembers ?? []).map(
@@ -39,11 +39,11 @@ export async function validateLogsAgainstVariants(
   const validateEach = async (names: readonly string[], allowsAnyGap = false) => {
     const results: VariantValidation[] = [];
     for (const name of names) {
-      await budget.yieldIfDue();
+      await limits.yieldIfDue();
       const resolved = assertNotVariantModule(resolveVariant(name), "validate");
       const target = { variant: resolved, electionTick: ticks, allowsAnyGap };
       results.push(
-        lineages.map((lineage) => validateHistory(lineage, target, budget)).reduce(combine),
+        lineages.map((lineage) => validateHistory(lineage, target, limits)).reduce(combine),
       );
     }
     return results;
@@ -72,7 +72,7 @@ export async function validateLogsAgainstVariants(
     return { ...found, ...undecided, verdict: "unknown", violations, notes: unchecked };
   }
 
-  let others = budget.isSpent() ? [] : await validateEach(etcdVariants.map(({ name }) => name));
+  let others = limits.isReached() ? [] : await validateEach(etcdVariants.map(({ name }) => name));
   const fitting = maxBy(
     others.filter(({ verdict }) => verdict === "conforming"),
     scoreValidation,
@@ -95,7 +95,7 @@ export async function validateLogsAgainstVariants(
   others = others.filter(
     (other) => other.variant !== found.variant && explainsAsWell(other, found),
   );
-  const stopReason = found.verdict === "unknown" ? budget.findStopReason() : null;
+  const stopReason = found.verdict === "unknown" ? limits.findStopReason() : null;
   const stopNotes = stopReason === null ? [] : [`the check ${stopDescriptions[stopReason]}`];
   const isPartial = unchecked.length > 0 && found.verdict === "conforming";
   return {

@@ -28,7 +28,7 @@ import {
   type MemberWithLog,
 } from "./match-member.ts";
 import { selectVariantForEtcdVersion } from "../history/versions.ts";
-import type { Budget } from "../../../explore/limits.ts";
+import type { Limits } from "../../../explore/limits.ts";
 
 interface ValidationTarget {
   readonly variant: { readonly name: string; readonly rules: VersionRules };
@@ -41,14 +41,14 @@ interface ValidationTarget {
 export type VariantValidation = Omit<LogValidationReport, "otherConformingVariants" | "violations">;
 
 /**
- * Checks each member's log against one variant. The verdict is "unknown" if `budget` stops the
+ * Checks each member's log against one variant. The verdict is "unknown" if a limit stops the
  * check before it finds a line that the model cannot produce, or if many lines must be missing and
  * no filter explains it.
  */
 export function validateHistory(
   history: LogHistory,
   target: ValidationTarget,
-  budget: Budget,
+  limits: Limits,
 ): VariantValidation {
   const { variant, electionTick, allowsAnyGap = false } = target;
   const members = listMembersSeenInLogs(history).map((member) => ({
@@ -60,7 +60,7 @@ export function validateHistory(
   const context = {
     rules: createRules(members, target),
     members,
-    budget,
+    limits,
     logsLeaders,
     allowsAnyGap,
   };
@@ -110,11 +110,11 @@ export function findFilteredLine(
   history: LogHistory,
   members: readonly MemberSeenInLogs[],
   target: ValidationTarget,
-  budget: Budget,
+  limits: Limits,
 ): string | null {
   const logged = history.members.flatMap(({ raft }) => raft.map(({ parsed }) => parsed.kind));
   if (difference(Object.keys(lineExamples), logged).length === 0) return null;
-  const context = { rules: createRules(members, target), members, budget };
+  const context = { rules: createRules(members, target), members, limits };
   const results = matchMembers({ ...context, logsLeaders: true, allowsAnyGap: true });
   return classifyGaps(results, logged).example;
 }

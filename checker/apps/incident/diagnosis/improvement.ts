@@ -21,16 +21,16 @@ import type {
 import { toCliArguments, type ModelOptions } from "../../../../traces/format/options.ts";
 import { formatChance, formatEstimatedTime } from "../../../../traces/render/estimate.ts";
 import type { Plan } from "../../../plan/plan-item.ts";
-import { buildUnstartedResult, check, type QuestionRunner } from "../../../plan/check.ts";
+import { buildUnstartedResult, check, type TaskRunner } from "../../../plan/check.ts";
 import { defaultLatencyMs } from "../../../plan/questions.ts";
 import { resolvePlan } from "../../../plan/plan.ts";
 import type { CheckResult } from "../../../plan/results.ts";
 import { buildModel, resolveVariant } from "../../../plan/options/setup.ts";
 import { resolveProperties } from "../../../plan/options/user-files.ts";
-import { stopDescriptions } from "../../../methods/exhaustive/search-gaps.ts";
+import { stopDescriptions } from "../../../methods/exhaustive/incompleteness.ts";
 import { computeMaxCoveredDelay } from "../../../methods/proofs/any-state/applicability.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
-import type { Budget } from "../../../explore/limits.ts";
+import type { Limits } from "../../../explore/limits.ts";
 import { formatCommandHint } from "../../../../traces/util/command-hint.ts";
 
 export interface ImprovementRequest {
@@ -44,9 +44,9 @@ export interface ImprovementRequest {
   readonly variant: string;
   readonly release: string;
   /** Each runner is given one check at a time. */
-  readonly runners: readonly QuestionRunner[];
-  /** The budget of all checks together. */
-  readonly budget: Budget;
+  readonly runners: readonly TaskRunner[];
+  /** The limits of all checks together. */
+  readonly limits: Limits;
   /** Receives the result after each check. What is still to be checked is unknown in it. */
   readonly onPartial?: (result: ImprovementResult) => void;
 }
@@ -265,10 +265,10 @@ const halveSamples = (questions: Plan): Plan =>
 async function runChecks(
   checks: readonly PlannedCheck[],
   share: number,
-  { runners, budget }: ImprovementRequest,
+  { runners, limits }: ImprovementRequest,
   onResult?: () => void,
 ): Promise<void> {
-  const shared = budget.share(share);
+  const shared = limits.share(share);
   let next = 0;
   await Promise.all(
     runners.map(async (run) => {

@@ -18,10 +18,10 @@ import type { LogHistory } from "../history/history.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { filterElectionEventsByKind } from "../history/observations.ts";
 import { formatCountWithNoun } from "../../../../traces/util/format.ts";
-import type { Budget } from "../../../explore/limits.ts";
+import type { Limits } from "../../../explore/limits.ts";
 import { UsageError } from "../../../../traces/util/usage-error.ts";
 import { checkImprovement, type ImprovementResult } from "./improvement.ts";
-import type { QuestionRunner } from "../../../plan/check.ts";
+import type { TaskRunner } from "../../../plan/check.ts";
 import { createOutageScenario } from "./outage-scenario.ts";
 import { OutageTraceFinder, type OutageReproduction } from "./outage-trace.ts";
 import { quoteWarnings } from "./warnings.ts";
@@ -155,8 +155,8 @@ function isClusterStillDown({ isClusterWide }: LeaderOutage, logs: LogAnalysis):
 export async function checkIncident(
   described: IncidentAnalysis,
   options: IncidentOptions,
-  runners: readonly QuestionRunner[],
-  budget: Budget,
+  runners: readonly TaskRunner[],
+  limits: Limits,
   onPartial?: (analysis: IncidentAnalysis) => void,
 ): Promise<IncidentAnalysis> {
   const { logs, findings, analyzed } = described;
@@ -165,27 +165,27 @@ export async function checkIncident(
   const reproductions = new Map<number, OutageReproduction>();
   const uncheckedAdvice = adviseOnPreVote(findings.outages[analyzed]!.cause, logs);
   const result = { ...described, reproductions, uncheckedAdvice };
-  const totalMs = budget.remainingMs;
-  budget.progress.note("Reproducing the logs");
+  const totalMs = limits.remainingMs;
+  limits.progress.note("Reproducing the logs");
   const timers = resolveTimers(logs, options);
   const finder = new OutageTraceFinder(logs, timers);
   const periods = listReportedOutages(logs);
   const reproduction = await finder.find(
     periods[analyzed]!,
-    budget.within(timeShares.analyzed * totalMs),
+    limits.within(timeShares.analyzed * totalMs),
   );
   reproductions.set(analyzed, reproduction);
   onPartial?.(result);
-  const others = budget.within(timeShares.others * totalMs);
+  const others = limits.within(timeShares.others * totalMs);
   const longestFirst = [...periods.keys()].sort(
     (a, b) => findings.outages[b]!.durationMs - findings.outages[a]!.durationMs,
   );
   for (const i of longestFirst.slice(0, maxReproducedOutages))
-    if (i !== analyzed && !others.isSpent())
+    if (i !== analyzed && !others.isReached())
       reproductions.set(i, await finder.find(periods[i]!, others));
   const { trace } = reproduction;
-  await budget.yieldIfDue();
-  if (trace === null || budget.options.isInterrupted()) return result;
+  await limits.yieldIfDue();
+  if (trace === null || limits.options.isInterrupted()) return result;
 
   const outage = findings.outages[analyzed]!;
   const scenario = createOutageScenario(trace, outage, periods[analyzed]!, logs);
@@ -219,7 +219,7 @@ export async function checkIncident(
     variant: trace.variant,
     release: release ?? trace.variant,
     runners,
-    budget,
+    limits,
     onPartial: (partial) => onPartial?.(addModel(partial)),
   }).catch((error: unknown) => {
     // Logs can describe a cluster that `check` does not accept, such as one with extreme timers.

@@ -33,8 +33,8 @@ import {
 } from "../reproduction/reproduce.ts";
 import { validateLogsAgainstVariants } from "../conformance/select-variant.ts";
 import { findFilteredLine, rankLikelyVariants } from "../conformance/validate.ts";
-import { stopDescriptions } from "../../../methods/exhaustive/search-gaps.ts";
-import type { Budget } from "../../../explore/limits.ts";
+import { stopDescriptions } from "../../../methods/exhaustive/incompleteness.ts";
+import type { Limits } from "../../../explore/limits.ts";
 
 /** The result of the search for an outage's trace. */
 export interface OutageReproduction {
@@ -71,7 +71,7 @@ export class OutageTraceFinder {
   }
 
   /** Reproduces the episode in which an outage ends or, if it is ongoing, its longest episode. */
-  async find(outage: LeaderOutage, budget: Budget): Promise<OutageReproduction> {
+  async find(outage: LeaderOutage, limits: Limits): Promise<OutageReproduction> {
     const { next } = outage;
     const missing = (reason: string) => ({ message: `Not reproduced: ${reason}.`, trace: null });
     const isRepaired = this.#analysis.periods.some(
@@ -99,16 +99,17 @@ export class OutageTraceFinder {
       );
 
     const part = this.#shorten(episode, outage);
-    this.#variant ??= resolveVariant(await this.#selectVariant(budget));
+    this.#variant ??= resolveVariant(await this.#selectVariant(limits));
     const target = { variant: this.#variant, electionTick: this.#timers.electionTick };
     const { members } = part ?? episode;
-    const filtered = findFilteredLine(this.#analysis.history, members, target, budget);
+    const filtered = findFilteredLine(this.#analysis.history, members, target, limits);
     // That test takes every member for a voter.
     if (filtered !== null && episode.members.every(({ isVoter }) => isVoter))
       return missing(`lines such as "${filtered}" are missing. A trace needs unfiltered logs`);
-    const early = part === null ? null : await this.#reproduce(part, budget.share(1 / 2));
-    const matched = early !== null && (early.trace !== null || budget.isSpent()) ? part! : episode;
-    const { match, trace } = this.#results.get(matched) ?? (await this.#reproduce(matched, budget));
+    const early = part === null ? null : await this.#reproduce(part, limits.share(1 / 2));
+    const matched =
+      early !== null && (early.trace !== null || limits.isReached()) ? part! : episode;
+    const { match, trace } = this.#results.get(matched) ?? (await this.#reproduce(matched, limits));
     if (trace === null) return missing(describeFailure(match));
     const sentences = [
       `Reproduced: a trace of ${trace.steps.length} model steps matches all ${match.lines} election lines and their timestamps.`,
@@ -155,20 +156,20 @@ export class OutageTraceFinder {
     return later === undefined ? null : truncateEpisode(episode, later.position);
   }
 
-  async #reproduce(episode: LogEpisode, budget: Budget): Promise<EpisodeReproduction> {
-    const limits = budget.with({ maxStates: maxStatesPerEpisode, label: "Reproducing the logs" });
-    const result = await reproduceEpisode(episode, this.#variant!, this.#timers, limits);
+  async #reproduce(episode: LogEpisode, limits: Limits): Promise<EpisodeReproduction> {
+    const share = limits.with({ maxStates: maxStatesPerEpisode, label: "Reproducing the logs" });
+    const result = await reproduceEpisode(episode, this.#variant!, this.#timers, share);
     this.#results.set(episode, result);
     return result;
   }
 
   /** Returns the variant of the logged version or, without one, the variant that matches best. */
-  async #selectVariant(budget: Budget): Promise<string> {
+  async #selectVariant(limits: Limits): Promise<string> {
     const { history } = this.#analysis;
     const likely = rankLikelyVariants(history);
     if (likely.length === 1) return likely[0]!;
     const options = { variant: "auto", electionTick: this.#timers.electionTick };
-    return (await validateLogsAgainstVariants(history, options, budget)).variant;
+    return (await validateLogsAgainstVariants(history, options, limits)).variant;
   }
 }
 

@@ -29,7 +29,7 @@ import { maxReplayedWrites } from "./initial-state.ts";
 import type { LookAhead } from "./look-ahead.ts";
 import { eventMatchesLogLine } from "../conformance/match-member.ts";
 import type { EpisodeTimingConstraints, ExecutionTime } from "./timing.ts";
-import type { Budget } from "../../../explore/limits.ts";
+import type { Limits } from "../../../explore/limits.ts";
 
 /** What all executions of one search share. */
 export interface GuidedExecutionContext {
@@ -38,7 +38,7 @@ export interface GuidedExecutionContext {
   readonly cluster: ClusterTransitionSystem;
   readonly timing: EpisodeTimingConstraints;
   readonly lookAhead: LookAhead;
-  readonly budget: Budget;
+  readonly limits: Limits;
 }
 
 /** A step of an execution. The steps form a list, from the latest to the first. */
@@ -121,7 +121,7 @@ export class GuidedExecution {
 
   /** Takes all steps that need no choice, but none after the last line. */
   settle(): void {
-    while (!this.isComplete && !this.context.budget.isSpent()) {
+    while (!this.isComplete && !this.context.limits.isReached()) {
       if (this.deliverOne(false) || this.writeOne() || this.deliverOne(true) || this.crashOne())
         continue;
       for (const [i, member] of this.members.entries()) if (isRunning(member)) this.stallInbox(i);
@@ -131,7 +131,7 @@ export class GuidedExecution {
 
   /** Makes the client writes that members still need, before a fault cuts them off. */
   writeFor(needy: readonly number[]): void {
-    while (!this.context.budget.isSpent() && this.writeOne(needy)) while (this.deliverOne(false));
+    while (!this.context.limits.isReached() && this.writeOne(needy)) while (this.deliverOne(false));
   }
 
   /** Appends a transition, unless it contradicts the lines or their timestamps. */

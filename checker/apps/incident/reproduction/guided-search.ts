@@ -21,7 +21,7 @@ import type { RaftVariant } from "../../../../model/cluster/variants.ts";
 import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
 import { createInitialState } from "../../../../model/cluster/initial-state.ts";
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
-import type { Budget, SearchStopReason } from "../../../explore/limits.ts";
+import type { Limits, SearchStopReason } from "../../../explore/limits.ts";
 import { listEpisodeLines, type LogEpisode } from "./episodes.ts";
 import { listChoices } from "./guided-choices.ts";
 import { GuidedExecution, isRunning, type GuidedExecutionContext } from "./guided-execution.ts";
@@ -76,10 +76,10 @@ export async function searchForExecution(
   episode: LogEpisode,
   variant: RaftVariant,
   scenario: Scenario,
-  budget: Budget,
+  limits: Limits,
 ): Promise<GuidedSearchResult> {
   const searches = strategies.map((strategy) => ({
-    states: exploreExecutions(episode, variant, scenario, strategy, budget),
+    states: exploreExecutions(episode, variant, scenario, strategy, limits),
     statesPerTurn: strategy.statesPerTurn,
     matchedLines: -1,
   }));
@@ -97,12 +97,12 @@ export async function searchForExecution(
         [search.matchedLines, stalledStates] = [matchedLines, 0];
       if (best === undefined || matchedLines > best.matchedLines) best = execution;
       if (execution.isComplete) return { best, stopReason: null };
-      const stopReason = await budget.poll(states);
+      const stopReason = await limits.poll(states);
       if (stopReason !== null) return { best, stopReason };
     }
     if (stalledStates === statesPerTurn) searches.push(search);
   }
-  return { best: best!, stopReason: budget.findStopReason() ?? "exhausted" };
+  return { best: best!, stopReason: limits.findStopReason() ?? "exhausted" };
 }
 
 /** An execution that is computed only when the search reaches it. */
@@ -119,9 +119,9 @@ function* exploreExecutions(
   variant: RaftVariant,
   scenario: Scenario,
   strategy: Strategy,
-  budget: Budget,
+  limits: Limits,
 ): Generator<GuidedExecution, undefined> {
-  const context = createContext(episode, variant, scenario, strategy, budget);
+  const context = createContext(episode, variant, scenario, strategy, limits);
   /** Stacks of executions, by their cost less their progress. */
   const queue = new Map<number, QueuedExecution[]>();
   const enqueue = (progress: number, queued: QueuedExecution): void => {
@@ -185,7 +185,7 @@ function createContext(
   variant: RaftVariant,
   given: Scenario,
   { isPunctual }: Strategy,
-  budget: Budget,
+  limits: Limits,
 ): GuidedExecutionContext {
   const rules = resolveSetupRules({ variant, scenario: given });
   const timing = new EpisodeTimingConstraints(episode, { ...given, isPunctual });
@@ -198,7 +198,7 @@ function createContext(
     { variant, scenario: allowAllFaults(scenario), searchConfig: guidedSearchConfig },
     { steps: createUncachedSteps(rules) },
   );
-  return { episode, scenario, cluster, timing, lookAhead, budget };
+  return { episode, scenario, cluster, timing, lookAhead, limits };
 }
 
 const allowAllFaults = (scenario: Scenario): Scenario => ({

@@ -33,7 +33,7 @@ import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import { applyTransition } from "../../../explore/successors.ts";
 import { findInvariant } from "../../../properties/properties.ts";
-import { Budget, BudgetSpentError, type SearchStopReason } from "../../../explore/limits.ts";
+import { Limits, LimitReachedError, type SearchStopReason } from "../../../explore/limits.ts";
 import { listEpisodeLines, findMemberRestartedInEpisode, type LogEpisode } from "./episodes.ts";
 import { createUncachedSteps } from "../../../../model/cluster/step-cache.ts";
 import { guidedSearchConfig, searchForExecution } from "./guided-search.ts";
@@ -66,10 +66,10 @@ export async function reproduceEpisode(
   episode: LogEpisode,
   variant: RaftVariant,
   timers: TimerSettings,
-  budget: Budget,
+  limits: Limits,
 ): Promise<EpisodeReproduction> {
   const scenario = deriveScenario(episode, timers);
-  const { best, stopReason } = await searchForExecution(episode, variant, scenario, budget);
+  const { best, stopReason } = await searchForExecution(episode, variant, scenario, limits);
   const { matchedLines } = best;
   const lines = listEpisodeLines(episode);
   const pending = episode.members.map((member, i) => member.lines?.[best.time.cursors[i]!]);
@@ -84,10 +84,10 @@ export async function reproduceEpisode(
   if (stopReason !== null) return { match, trace: null };
   try {
     // Recording may exceed the limits of the search, but must stop at Ctrl-C.
-    const { isInterrupted } = budget.options;
-    return { match, trace: await recordExecution(best, variant, new Budget({ isInterrupted })) };
+    const { isInterrupted } = limits.options;
+    return { match, trace: await recordExecution(best, variant, new Limits({ isInterrupted })) };
   } catch (error) {
-    if (!(error instanceof BudgetSpentError)) throw error;
+    if (!(error instanceof LimitReachedError)) throw error;
     return { match: { ...match, stopReason: "interrupted" }, trace: null };
   }
 }
@@ -96,14 +96,14 @@ export async function reproduceEpisode(
 async function recordExecution(
   { context, scenario, time, lastStep, matchedLines }: GuidedExecution,
   variant: RaftVariant,
-  budget: Budget,
+  limits: Limits,
 ): Promise<Trace> {
   const steps: GuidedStep[] = [];
   for (let step = lastStep; step !== null; step = step.previous) steps.push(step);
   steps.reverse();
   const rounds = steps.filter(({ isCampaign }) => isCampaign).length;
   const actions = steps.map(({ action }) => action);
-  const { setup, path } = await findStrictestSetup(variant, scenario, actions, rounds, budget);
+  const { setup, path } = await findStrictestSetup(variant, scenario, actions, rounds, limits);
   const cluster = createCluster(setup, stepNode);
   const machine = createUnreducedStateMachine(cluster);
   const reason = `the execution matches ${matchedLines} of the ${matchedLines} election lines in the logs`;
@@ -122,7 +122,7 @@ async function recordExecution(
   const { stepTimesMs, clockStartMs } = context.timing.solve(time, steps);
   const recorded: TraceStep[] = [];
   for (const [i, step] of path.entries()) {
-    await budget.pollOrThrow(i);
+    await limits.pollOrThrow(i);
     recorded.push({ ...recordStep(step, i), timeMs: stepTimesMs[i]! });
   }
   const toleranceMs = computeToleranceMs(scenario.tickMs);
@@ -177,7 +177,7 @@ async function findStrictestSetup(
   searchScenario: Scenario,
   actions: readonly ClusterAction[],
   rounds: number,
-  budget: Budget,
+  limits: Limits,
 ): Promise<{ setup: ModelSetup; path: ClusterStepWithOutputs[] }> {
   const count = (kind: ClusterAction["kind"]): number =>
     actions.filter((action) => action.kind === kind).length;
@@ -204,7 +204,7 @@ async function findStrictestSetup(
     // The model counts campaigns only if they are bounded.
     ...(rounds > 1 && { maxCampaigns: rounds }),
   });
-  let path = await takeActions({ variant, scenario, searchConfig }, actions, budget);
+  let path = await takeActions({ variant, scenario, searchConfig }, actions, limits);
   if (path === null) throw new Error("the execution that matches the logs cannot be replayed");
   for (const choices of stricterNetworks) {
     for (const overrides of choices) {
@@ -213,7 +213,7 @@ async function findStrictestSetup(
       const stricterPath = await takeActions(
         { variant, scenario, searchConfig: stricter },
         actions,
-        budget,
+        limits,
       );
       if (stricterPath === null) continue;
       [searchConfig, path] = [stricter, stricterPath];
@@ -237,13 +237,13 @@ const stricterNetworks: readonly (readonly SearchConfigOverrides[])[] = [
 async function takeActions(
   setup: ModelSetup,
   actions: readonly ClusterAction[],
-  budget: Budget,
+  limits: Limits,
 ): Promise<ClusterStepWithOutputs[] | null> {
   const steps = createUncachedSteps(resolveSetupRules(setup));
   const cluster = createUnreducedCluster(setup, { steps });
   const path: ClusterStepWithOutputs[] = [];
   for (const action of actions) {
-    await budget.pollOrThrow(path.length);
+    await limits.pollOrThrow(path.length);
     const state = path.at(-1)?.after ?? cluster.initial[0];
     const i = action.member - 1;
     const transition = cluster

@@ -15,16 +15,16 @@ export const absentMemberProof: Method = {
   kind: "proof",
   scopes: ["scenario"],
 
-  plan(question) {
-    const properties = selectProperties(question, "counter", "progress").filter(
+  plan(task) {
+    const properties = selectProperties(task, "counter", "progress").filter(
       (property) => property.kind !== "progress" || property.followsFromUnchangedLeader,
     );
-    return question.setup.scenario.targets.length === 1 ? [properties] : [];
+    return task.setup.scenario.targets.length === 1 ? [properties] : [];
   },
 
-  async run({ setup, properties }, budget) {
+  async run({ setup, properties }, limits) {
     const searchConfig = withoutStateSpaceReductions(setup.searchConfig);
-    const proof = await verifyAbsentMemberCannotDisrupt({ ...setup, searchConfig }, budget);
+    const proof = await verifyAbsentMemberCannotDisrupt({ ...setup, searchConfig }, limits);
     const entries = formatCountWithNoun(proof.automaton.maxWrites, "write");
     const bound =
       proof.automaton.maxWrites === 0

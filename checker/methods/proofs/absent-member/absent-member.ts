@@ -44,10 +44,13 @@ import type { ClusterTransitionSystem } from "../../../../model/cluster/system.t
 import { stepWithoutOutput } from "../../../../model/raft/inputs.ts";
 import { incrementTerm, asNodeId } from "../../../../model/raft/ids.ts";
 import { hasCycle } from "../../exhaustive/scc.ts";
-import { listSearchGaps, type ClusterSearchResult } from "../../exhaustive/search-gaps.ts";
+import {
+  explainIncompleteSearch,
+  type ClusterSearchResult,
+} from "../../exhaustive/incompleteness.ts";
 import { featureGroups, type Feature } from "../../../../model/cluster/features.ts";
 import { assertCovered, ProofFailure } from "../../method.ts";
-import { BudgetSpentError, type Budget } from "../../../explore/limits.ts";
+import { LimitReachedError, type Limits } from "../../../explore/limits.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
 import { exploreStateSpace } from "../../../explore/explore.ts";
@@ -101,11 +104,11 @@ const noSuspiciousEdge: ClusterInvariant = {
  * Tries to verify that the scenario's only fault target never disrupts the leader.
  *
  * @throws ProofFailure if the argument above does not apply, or a suspicious transition is reachable.
- * @throws BudgetSpentError if a search limit was reached.
+ * @throws LimitReachedError if a search limit was reached.
  */
 export async function verifyAbsentMemberCannotDisrupt(
   setup: ModelSetup,
-  budget: Budget,
+  limits: Limits,
 ): Promise<AbsentMemberProof> {
   assertCovered(setup, coveredFeatures);
   const { scenario, searchConfig } = setup;
@@ -125,18 +128,18 @@ export async function verifyAbsentMemberCannotDisrupt(
     absent,
     proposals > 0 ? proposals + searchConfig.network.dup : 0,
   );
-  await buildAutomaton(automaton, budget);
+  await buildAutomaton(automaton, limits);
 
   const explored = await exploreStateSpace(buildTimedCluster(setup, automaton), {
     properties: [noSuspiciousEdge],
     keepsGraph: true,
     exploresAll: false,
-    budget,
+    limits,
   });
   if (explored.violations[0] !== null)
     throw new ProofFailure("it cannot rule out that the leader is disrupted");
-  if (explored.stopReason !== null) throw new BudgetSpentError(explored.stopReason);
-  const [gap] = listSearchGaps(explored);
+  if (explored.stopReason !== null) throw new LimitReachedError(explored.stopReason);
+  const [gap] = explainIncompleteSearch(explored);
   if (gap !== undefined) throw new ProofFailure(gap);
   // If heartbeats can be exchanged forever, time stops, and no timeout has been tested.
   if (hasCycle(explored.graph!, edgeLabelFlags.time | edgeLabelFlags.fault))
@@ -144,14 +147,14 @@ export async function verifyAbsentMemberCannotDisrupt(
   return { memberName: exact.members[absent - 1]!.name, automaton, explored };
 }
 
-async function buildAutomaton(automaton: MemberTimingAutomaton, budget: Budget): Promise<void> {
+async function buildAutomaton(automaton: MemberTimingAutomaton, limits: Limits): Promise<void> {
   try {
     for (const builder = automaton.build(); builder.next().done !== true;) {
       const { length } = automaton.nodes;
       if (automaton.mayDisrupt)
         throw new ProofFailure("it cannot rule out that the faulty member disrupts the leader");
       if (length > maxNodes) throw new ProofFailure("the faulty member has too many states");
-      await budget.pollOrThrow(length);
+      await limits.pollOrThrow(length);
     }
   } catch (error) {
     // The automaton over-approximates the possible inputs, so a variant module may have failed on

@@ -6,7 +6,7 @@
 
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import type { Trace } from "../../../../traces/format/documents.ts";
-import type { Budget, SearchStopReason } from "../../../explore/limits.ts";
+import type { Limits, SearchStopReason } from "../../../explore/limits.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
 import { Dice } from "../../dice.ts";
@@ -93,7 +93,7 @@ const statesAfterViolation = 300;
  */
 export async function checkAsyncSafety(
   request: AsyncSafetyRequest,
-  budget: Budget,
+  limits: Limits,
 ): Promise<AsyncSafetyOutcome> {
   const { setup, step, maxEntries, seed, effort } = request;
   const scale = maxEntries * effort;
@@ -106,13 +106,13 @@ export async function checkAsyncSafety(
     // Try for longer to exercise every invariant, in case elections rarely succeed.
     const maxSteps = auditSize.realSteps * scale * (audit.unexercised.length > 0 ? 3 : share);
     if (audit.steps >= maxSteps || audit.brokenAssumption !== null) break;
-    if ((await budget.poll()) !== null) break;
+    if ((await limits.poll()) !== null) break;
   }
 
   for (;;) {
     const { refinements } = protocol;
     const local = new MemberReachableStatesCache(protocol, maxEntries);
-    const outcome = await searchAbstraction(request, local, budget);
+    const outcome = await searchAbstraction(request, local, limits);
     let { stopReason } = outcome;
     const findBrokenAssumption = (): BrokenAssumption | null =>
       local.brokenAssumption ??
@@ -123,7 +123,7 @@ export async function checkAsyncSafety(
 
     const tests = audit.testMadeUpSteps(local.steps, auditSize.madeUpSteps * scale * share);
     while (!hasFailed() && runWithoutCoverage(() => tests.next()).done !== true)
-      stopReason = await budget.poll();
+      stopReason = await limits.poll();
     if (!hasFailed() && protocol.refinements > refinements) continue;
     return {
       ...outcome,
@@ -142,7 +142,7 @@ export async function checkAsyncSafety(
 async function searchAbstraction(
   request: AsyncSafetyRequest,
   local: MemberReachableStatesCache,
-  budget: Budget,
+  limits: Limits,
 ): Promise<SearchOutcome> {
   const { properties } = request;
   const search = new TermByTermSearch(local);
@@ -160,7 +160,7 @@ async function searchAbstraction(
     if (tried.has(boundary) || tried.size >= confirmationLimits.boundaries) return;
     if (allowance.actions <= 0) return;
     tried.add(boundary);
-    const traces = await findTraces(request, local, boundary, property, allowance, budget);
+    const traces = await findTraces(request, local, boundary, property, allowance, limits);
     for (const [violated, trace] of traces)
       if (!counterexamples.has(violated)) counterexamples.set(violated, trace);
     if (traces.size > 0 || allowance.actions <= 0 || tried.size === confirmationLimits.boundaries)
@@ -174,7 +174,7 @@ async function searchAbstraction(
       if ((state.suspected & (1 << i)) !== 0) await examine(property, boundary);
     }
     if (counterexamples.size === properties.length || search.states >= lastState) break;
-    stopReason = await budget.poll(search.states);
+    stopReason = await limits.poll(search.states);
     if (stopReason !== null) break;
   }
   const { states, depth, frontier } = search;
@@ -193,21 +193,21 @@ async function findTraces(
   boundary: ClusterStateAtTermStart,
   property: ClusterInvariant,
   allowance: { actions: number },
-  budget: Budget,
+  limits: Limits,
 ): Promise<ReadonlyMap<ClusterInvariant, Trace>> {
-  const goals = await planCounterexampleGoalPerTerm(local, boundary, property, budget);
+  const goals = await planCounterexampleGoalPerTerm(local, boundary, property, limits);
   for (const oneEntryPerAppend of [false, true]) {
     const scenario = { ...setup.scenario, oneEntryPerAppend };
     const start = { setup: { ...setup, scenario }, draw: 0 };
     const runner = new ScheduleRunner(start, step, [property]);
     const maxActions = confirmationLimits.actionsPerAttempt * scenario.members;
-    const concretizer = new CounterexampleConcretizer(local, runner, maxActions, budget);
+    const concretizer = new CounterexampleConcretizer(local, runner, maxActions, limits);
     const schedule = await concretizer.findSchedule(goals);
     allowance.actions -= concretizer.actions;
     if (schedule === null) continue;
     const found = { runner, execution: runner.run(schedule), down: [] };
     const violates = ({ execution }: Failure): boolean => execution.violated !== null;
-    const shrunk = await shrinkFailure(found, { setup }, violates, budget);
+    const shrunk = await shrinkFailure(found, { setup }, violates, limits);
     return recordCounterexamples(shrunk, properties, {
       ...loadVariantSteps(setup.variant),
       checked: step,

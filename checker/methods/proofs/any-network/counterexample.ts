@@ -12,7 +12,7 @@ import type { NodeState } from "../../../../model/raft/node.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 import type { Execution, ScheduleAction, ScheduleRunner } from "../../sampling/runner.ts";
-import type { Budget } from "../../../explore/limits.ts";
+import type { Limits } from "../../../explore/limits.ts";
 import { selectInvariantsAsBitmask, type MemberReachableStatesCache } from "./local-closure.ts";
 import { createLogTermRanker, type LogAndCommitIndex } from "./term-model.ts";
 import {
@@ -43,13 +43,13 @@ interface TermEnd {
 
 /**
  * Returns the goal of each term, in order. The goals are computed backward from the term in which
- * the abstraction violates `property`. There are none if the budget stops the search.
+ * the abstraction violates `property`. There are none if a limit stops the search.
  */
 export async function planCounterexampleGoalPerTerm(
   local: MemberReachableStatesCache,
   last: ClusterStateAtTermStart,
   property: ClusterInvariant,
-  budget: Budget,
+  limits: Limits,
 ): Promise<CounterexampleTermGoal[]> {
   const mask = selectInvariantsAsBitmask((invariant) => invariant === property);
   const goals: CounterexampleTermGoal[] = [];
@@ -73,11 +73,11 @@ export async function planCounterexampleGoalPerTerm(
           ...replica,
           commit: decrementIndex(replicas[i]!.commit),
         });
-        if ((await findGoals(local, lowered, isGoal, budget)).size === 0) break;
+        if ((await findGoals(local, lowered, isGoal, limits)).size === 0) break;
         replicas = lowered;
       }
     }
-    const states = await findGoals(local, replicas, isGoal, budget);
+    const states = await findGoals(local, replicas, isGoal, limits);
     if (states.size === 0) return [];
     goals.unshift({ boundary, distances: measureDistances(states), minCommits });
     minCommits = replicas.toSorted((a, b) => a.source - b.source).map(({ commit }) => commit);
@@ -96,14 +96,14 @@ async function findGoals(
   local: MemberReachableStatesCache,
   start: readonly LogAndCommitIndex[],
   isGoal: (state: AbstractStateInTerm) => boolean,
-  budget: Budget,
+  limits: Limits,
 ): Promise<Set<AbstractStateInTerm>> {
   const goals = new Set<AbstractStateInTerm>();
   let statesLeft = statesAfterGoal;
   for (const state of exploreSingleTerm(local, start)) {
     if (isGoal(state)) goals.add(state);
     if (goals.size > 0) statesLeft -= 1;
-    if (statesLeft === 0 || (await budget.poll()) !== null) break;
+    if (statesLeft === 0 || (await limits.poll()) !== null) break;
   }
   return goals;
 }
@@ -127,7 +127,7 @@ export class CounterexampleConcretizer {
     readonly local: MemberReachableStatesCache,
     readonly runner: ScheduleRunner,
     readonly maxActions: number,
-    readonly budget: Budget,
+    readonly limits: Limits,
   ) {}
 
   /** Returns a schedule that violates the runner's property, or null if none was found. */
@@ -167,7 +167,7 @@ export class CounterexampleConcretizer {
 
     while (this.actions < this.maxActions) {
       const execution = queuesByCost.find((queue) => queue?.length)?.shift();
-      if (execution === undefined || (await this.budget.poll()) !== null) break;
+      if (execution === undefined || (await this.limits.poll()) !== null) break;
       const messages = new Map(execution.inFlight.map((sent) => [messageKey(sent), sent]));
       for (const step of listSteps(execution, [...messages.values()], term, members[0]!)) {
         const next = this.runner.apply(execution, step);

@@ -5,7 +5,7 @@
 
 import { featureGroups } from "../../../../model/cluster/features.ts";
 import { formatWithThousandsSeparators } from "../../../../traces/util/format.ts";
-import { listSearchGaps } from "../../exhaustive/search-gaps.ts";
+import { explainIncompleteSearch } from "../../exhaustive/incompleteness.ts";
 import { describeBrokenAssumption } from "./assumptions.ts";
 import { checkAsyncSafety, type AsyncSafetyOutcome } from "./async-safety.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
@@ -24,16 +24,16 @@ export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
   name: "term-by-term",
   kind: "proof",
   scopes: ["anyNetwork"],
-  plan: (question) => [selectProperties(question, "safety")],
+  plan: (task) => [selectProperties(task, "safety")],
 
-  async run({ setup, scope, properties }, budget) {
+  async run({ setup, scope, properties }, limits) {
     assertCovered(setup, [...memberFaults, ...messageFaults, ...asynchrony, "proposals", "module"]);
     const request = { ...scope, setup, properties, step: loadStepFunction(setup.variant) };
-    const limit = Math.min(scope.maxProofStates ?? Infinity, budget.limits.maxStates);
-    const outcome = await checkAsyncSafety(request, budget.with({ maxStates: limit }));
+    const limit = Math.min(scope.maxProofStates ?? Infinity, limits.portable.maxStates);
+    const outcome = await checkAsyncSafety(request, limits.with({ maxStates: limit }));
     if (
       outcome.stopReason === "states" &&
-      limit < budget.limits.maxStates &&
+      limit < limits.portable.maxStates &&
       outcome.suspected.length === 0
     )
       throw new ProofFailure(
@@ -44,17 +44,18 @@ export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
     const note = `the proof's assumptions were tested on ${steps} steps, not proved`;
     const findings = properties.map((property): Finding => {
       const trace = outcome.counterexamples.get(property);
-      const gaps = listGaps(property, outcome);
+      const incompleteBecause = explainIncompleteProof(property, outcome);
       const isSuspected =
         outcome.counterexamples.size === 0 && outcome.suspected.includes(property);
       return {
         property,
         violation: trace?.reason ?? null,
-        gaps,
+        incompleteBecause,
         vacuity: outcome.vacuous.includes(property)
           ? "no execution on any network exercises the property"
           : null,
-        notes: gaps.length === 0 && setup.variant.rules.module !== undefined ? [note] : [],
+        notes:
+          incompleteBecause.length === 0 && setup.variant.rules.module !== undefined ? [note] : [],
         ...(isSuspected && { suspected: true }),
         ...(trace && { trace }),
       };
@@ -65,7 +66,7 @@ export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
 };
 
 /** Returns the main reason why the search does not prove an invariant, or nothing if it does. */
-function listGaps(property: ClusterInvariant, outcome: AsyncSafetyOutcome): string[] {
+function explainIncompleteProof(property: ClusterInvariant, outcome: AsyncSafetyOutcome): string[] {
   const { counterexamples, suspected, brokenAssumption, unexercised, vacuous } = outcome;
   if (counterexamples.size > 0) return ["another invariant is violated"];
   if (suspected.includes(property))
@@ -78,18 +79,22 @@ function listGaps(property: ClusterInvariant, outcome: AsyncSafetyOutcome): stri
     return [
       `${describeBrokenAssumption(brokenAssumption)}; add --scenario to check only a scenario`,
     ];
-  const searchGaps = listSearchGaps(outcome);
+  const searchShortfalls = explainIncompleteSearch(outcome);
   if (outcome.stopReason !== null && outcome.frontier === 0)
-    return searchGaps.map((gap) => `${gap} while it tested its assumptions`);
-  if (searchGaps.length === 0 && outcome.unsearchedChanges.length > 0) {
+    return searchShortfalls.map((gap) => `${gap} while it tested its assumptions`);
+  if (searchShortfalls.length === 0 && outcome.unsearchedChanges.length > 0) {
     const kinds = outcome.unsearchedChanges.join(", ");
     return [
       `the module was seen to change a step (${kinds}) only for longer logs than the proof searched; raise --max-entries`,
     ];
   }
-  if (searchGaps.length === 0 && unexercised.includes(property) && !vacuous.includes(property))
+  if (
+    searchShortfalls.length === 0 &&
+    unexercised.includes(property) &&
+    !vacuous.includes(property)
+  )
     return [
       "no violation exists, but no random execution exercises the property, so it may be vacuous",
     ];
-  return searchGaps;
+  return searchShortfalls;
 }

@@ -5,7 +5,7 @@
 
 import { resolveSetupRules } from "../../../../model/cluster/setup.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
-import { BudgetSpentError } from "../../../explore/limits.ts";
+import { LimitReachedError } from "../../../explore/limits.ts";
 import { assertAnyStateProofApplies } from "./applicability.ts";
 import { proveFromAnyState } from "./prove.ts";
 import { completeEvidence } from "../../../properties/evidence.ts";
@@ -22,15 +22,15 @@ export const anyStateProof: Method = {
 
   plan: ({ properties }) => [properties.filter((property) => property === eventuallyStableLeader)],
 
-  async run({ setup }, budget) {
+  async run({ setup }, limits) {
     assertAnyStateProofApplies(setup);
     const rules = resolveSetupRules(setup);
     const key = JSON.stringify(rules);
     const states =
       statesByRules.get(key) ??
-      (await proveFromAnyState({ rules, step: stepNodeUnfrozen }, budget));
+      (await proveFromAnyState({ rules, step: stepNodeUnfrozen }, limits));
     statesByRules.set(key, states);
-    if (states >= budget.limits.maxStates) throw new BudgetSpentError("states");
+    if (states >= limits.portable.maxStates) throw new LimitReachedError("states");
     return {
       findings: [{ property: eventuallyStableLeader, ...completeEvidence }],
       searches: [{ states, stopReason: null }],

@@ -5,7 +5,7 @@ import { range, uniqBy } from "es-toolkit";
 import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
 import { quorumSize } from "../../../../model/raft/quorum.ts";
 import type { EveryField } from "../../../../model/raft/update.ts";
-import type { Budget } from "../../../explore/limits.ts";
+import type { Limits } from "../../../explore/limits.ts";
 import { checkFacts } from "./facts.ts";
 import {
   demand,
@@ -39,9 +39,9 @@ interface Election {
  * Proves the claim of README.md for every majority of the members.
  *
  * @returns The number of abstract states.
- * @throws ProofFailure if a part of the argument cannot be shown, or BudgetSpentError.
+ * @throws ProofFailure if a part of the argument cannot be shown, or LimitReachedError.
  */
-export async function proveFromAnyState(protocol: Protocol, budget: Budget): Promise<number> {
+export async function proveFromAnyState(protocol: Protocol, limits: Limits): Promise<number> {
   const { length } = protocol.rules.members;
   const { start, advance } = createElectionModel(protocol);
   const startAny = (members: readonly AbstractMember[], rises: number): Election[] =>
@@ -52,7 +52,7 @@ export async function proveFromAnyState(protocol: Protocol, budget: Budget): Pro
     const found = new Map(initial.map((election) => [toElectionKey(election), election]));
     for (const election of found.values()) {
       states += 1;
-      await budget.pollOrThrow(states);
+      await limits.pollOrThrow(states);
       for (const next of expand(election)) found.set(toElectionKey(next), next);
     }
   }

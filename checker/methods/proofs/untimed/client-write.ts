@@ -9,7 +9,7 @@
 import { groupBy } from "es-toolkit";
 
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
-import { BudgetSpentError, type Budget } from "../../../explore/limits.ts";
+import { LimitReachedError, type Limits } from "../../../explore/limits.ts";
 import { hasLeaderWithQuorum, isLogCommittedOnAll } from "../../../properties/invariants.ts";
 import { ProofFailure } from "../../method.ts";
 import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";
@@ -24,7 +24,7 @@ import { toModelMembers, type UntimedModel, type UntimedState } from "./model.ts
 export async function proveWriteCommits(
   model: UntimedModel,
   recurrent: readonly UntimedState[],
-  budget: Budget,
+  limits: Limits,
 ): Promise<number | null> {
   const led = recurrent.filter((state) => hasLeaderWithQuorum(toModelMembers(state)));
   if (led.length === 0 || led.some((state) => findCommittedEnd(state) === null)) return null;
@@ -33,7 +33,7 @@ export async function proveWriteCommits(
   try {
     for (const [end, settled] of Object.entries(statesByEnd)) {
       const initial = settled.map(prepareForWrite);
-      const graph = await exploreUntimedModel(model, initial, assertNoCampaign, budget);
+      const graph = await exploreUntimedModel(model, initial, assertNoCampaign, limits);
       // Without an election, only the write can extend the leader's log.
       const isSettled = findFairRecurrence(graph).states.every(
         (state) => state.budget.proposals > 0 || (findCommittedEnd(state) ?? 0) > Number(end),
@@ -42,7 +42,7 @@ export async function proveWriteCommits(
       states += graph.states;
     }
   } catch (error) {
-    if (error instanceof ProofFailure || error instanceof BudgetSpentError) return null;
+    if (error instanceof ProofFailure || error instanceof LimitReachedError) return null;
     throw error;
   }
   return states;

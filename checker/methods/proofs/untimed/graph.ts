@@ -8,7 +8,7 @@
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
 import { findSccsCached, hasCycle, unionOfLabelsByComponent } from "../../exhaustive/scc.ts";
 import { StateGraphBuilder, type StateGraph } from "../../../explore/graph.ts";
-import type { Budget } from "../../../explore/limits.ts";
+import type { Limits } from "../../../explore/limits.ts";
 import { ProofFailure } from "../../method.ts";
 import type { UntimedEdge, UntimedMember, UntimedModel, UntimedState } from "./model.ts";
 import { createStateNumbering } from "./symmetry.ts";
@@ -32,14 +32,14 @@ const readPosition = (packed: number, i: number): number => (packed >> (bitsPerM
  *
  * @param initial - The states to start from. The last one becomes state 0.
  * @param visit - Called once for each stored state.
- * @throws BudgetSpentError if a limit was reached.
+ * @throws LimitReachedError if a limit was reached.
  * @throws ProofFailure if the model or `visit` throws it.
  */
 export async function exploreUntimedModel(
   model: UntimedModel,
   initial: readonly UntimedState[],
   visit: (state: UntimedState) => void,
-  budget: Budget,
+  limits: Limits,
 ): Promise<UntimedGraph> {
   const memberCount = model.initial.members.length;
   const order = new Int32Array(memberCount);
@@ -69,8 +69,8 @@ export async function exploreUntimedModel(
   let count = 0;
   for (const state of initial) store(state);
   for (let next = unexpanded.pop(); next !== undefined; next = unexpanded.pop()) {
-    if (count % statesPerPoll === 0 || orders.length >= budget.options.maxStates)
-      await budget.pollOrThrow(orders.length);
+    if (count % statesPerPoll === 0 || orders.length >= limits.options.maxStates)
+      await limits.pollOrThrow(orders.length);
     const { id, state } = next;
     while (numbersById.length <= id) numbersById.push(-1);
     numbersById[id] = count;

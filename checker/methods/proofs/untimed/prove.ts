@@ -12,7 +12,7 @@ import type { NodeState } from "../../../../model/raft/node.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import { countEdgesWithLabel, findWorstCasePath } from "../../exhaustive/worst-case.ts";
 import { isLibraryVariant } from "../../../variants/load.ts";
-import type { Budget } from "../../../explore/limits.ts";
+import type { Limits } from "../../../explore/limits.ts";
 import { RowTable } from "../../../explore/row-table.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { VariantModuleContractError } from "../../../variants/step-call.ts";
@@ -55,12 +55,12 @@ export interface UntimedGoals {
  *
  * @throws ProofFailure if it does not cover the model, an assumption about the rules fails, or
  *   terms keep growing.
- * @throws BudgetSpentError if a limit was reached.
+ * @throws LimitReachedError if a limit was reached.
  */
 export async function proveWithoutTickCounters(
   requested: ModelSetup,
   goals: UntimedGoals,
-  budget: Budget,
+  limits: Limits,
   isSymmetric = true,
 ): Promise<UntimedProof> {
   const setup = avoidTermZero(requested);
@@ -95,16 +95,16 @@ export async function proveWithoutTickCounters(
       model,
       [model.initial],
       (state) => monitor.check(state),
-      budget,
+      limits,
     );
-    const graph = { ...explored, throwIfAborted: () => budget.throwIfSpent() };
+    const graph = { ...explored, throwIfAborted: () => limits.throwIfReached() };
     const recurrence = findFairRecurrence(graph);
     const keepsElecting = (recurrence.edgeLabels & edgeLabelFlags.election) !== 0;
     const verified = monitor.listVerified();
     const concrete = new UntimedModel(setup, cluster, steps);
     const writeStates =
       goals.hasWrite && !keepsElecting
-        ? await proveWriteCommits(concrete, recurrence.states, budget)
+        ? await proveWriteCommits(concrete, recurrence.states, limits)
         : null;
     return {
       states: graph.states + (writeStates ?? 0),
@@ -120,7 +120,7 @@ export async function proveWithoutTickCounters(
     };
   } catch (error) {
     if (error instanceof SymmetryBroken)
-      return await proveWithoutTickCounters(setup, goals, budget, false);
+      return await proveWithoutTickCounters(setup, goals, limits, false);
     if (!(error instanceof VariantModuleContractError)) throw error;
     throw new ProofFailure("the module breaks its contract in a state that may be unreachable");
   }

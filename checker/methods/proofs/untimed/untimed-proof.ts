@@ -16,21 +16,21 @@ export const untimedProof: Method = {
   kind: "proof",
   scopes: ["scenario"],
 
-  plan(question) {
-    const progress = selectProperties(question, "progress").filter(
+  plan(task) {
+    const progress = selectProperties(task, "progress").filter(
       (property) => isGoalProperty(property) || property.expectation === "boundedCount",
     );
-    return [[...selectProperties(question, "safety", "counter"), ...progress]];
+    return [[...selectProperties(task, "safety", "counter"), ...progress]];
   },
 
-  async run({ setup, properties }, budget) {
+  async run({ setup, properties }, limits) {
     const invariants = properties.filter(
       (property): property is ClusterInvariant => property.kind === "safety",
     );
     const hasWrite = properties.some(submitsWrite);
-    const proof = await proveWithoutTickCounters(setup, { invariants, hasWrite }, budget);
+    const proof = await proveWithoutTickCounters(setup, { invariants, hasWrite }, limits);
     // The untimed model has more executions, so an invariant that it exercises may be vacuous.
-    const exercised = await listExercisedInvariants(setup, proof.invariants, budget);
+    const exercised = await listExercisedInvariants(setup, proof.invariants, limits);
     const findings = properties.flatMap(
       (property) => deriveFinding(property, { ...proof, invariants: exercised }) ?? [],
     );

@@ -1,6 +1,6 @@
 /** Test helpers that load logs and validate them without going through the CLI. */
 
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import { variantsAndMutants } from "../../../../checker/plan/options/setup.ts";
 import type { RaftVariant } from "../../../../model/cluster/variants.ts";
 import {
@@ -28,4 +28,4 @@ export const validateAgainstVariant = (
   variant: string,
   electionTick: number,
 ): VariantValidation =>
-  validateHistory(history, { variant: getVariantByName(variant), electionTick }, new Budget());
+  validateHistory(history, { variant: getVariantByName(variant), electionTick }, new Limits());

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import { checkLinearizability } from "../../../../checker/apps/jepsen/linearizability.ts";
 import {
   dataTypeNames,
@@ -99,7 +99,7 @@ for (const dataType of dataTypeNames)
         return { ...event, type };
       });
       const history = toHistory(events, dataType);
-      const { verdict, violations } = checkLinearizability(history, new Budget());
+      const { verdict, violations } = checkLinearizability(history, new Limits());
       if (!history.operations.some(isRequired)) return assert.equal(verdict, "unknown");
       verdicts.add(verdict);
       const first = history.operations
@@ -133,7 +133,7 @@ for (const shape of shapes) {
     const check = (changed: readonly HistoryEvent[]) =>
       checkLinearizability(
         toHistory(changed, dataType),
-        new Budget({ maxStates: 20 * operations }),
+        new Limits({ maxStates: 20 * operations }),
       );
     assert.equal(check(events).verdict, "linearizable");
 
@@ -151,6 +151,6 @@ test("saves scarce indeterminate operations for the reads that need them", () =>
     { ...shape, dataType: "register" },
     createSeededRandom(1).below,
   );
-  const limits = new Budget({ maxStates: 10_000 });
+  const limits = new Limits({ maxStates: 10_000 });
   assert.equal(checkLinearizability(toHistory(events, "register"), limits).verdict, "linearizable");
 });

@@ -10,7 +10,7 @@ import { test } from "vitest";
 import {
   StepGraph,
   type LinkedState,
-  type Outcome,
+  type SimulatedStep,
 } from "../../../../checker/methods/simulation/steps.ts";
 import {
   defaultSearchConfig,
@@ -116,7 +116,7 @@ function computeLazyDistributions(
   const branch = (
     [{ states, queue }, prior]: Weighted<LazyCluster>[number],
     i: number,
-    outcomes: readonly Outcome[],
+    outcomes: readonly SimulatedStep[],
   ): Weighted<LazyCluster> =>
     outcomes.map(({ next, messages, probability }) => [
       {

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { replay } from "../../../../checker/api.ts";
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import { searchProgress } from "../../../../checker/methods/exhaustive/progress-search.ts";
 import { findProgressProperty } from "../../../../checker/properties/properties.ts";
 import { check } from "../../../support/api.ts";
@@ -18,7 +18,7 @@ test("the liveness search stops at the first lasso", async () => {
       searchConfig: { delay: "sync", abstraction: "progress" },
     }),
     [findProgressProperty("EventuallyStableLeader")!],
-    new Budget(),
+    new Limits(),
   );
   assert.deepEqual(
     searches.map(({ frontier, stopReason }) => [frontier! > 0, stopReason]),

@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { replay } from "../../../../checker/api.ts";
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import { silentProgressReporter } from "../../../../checker/explore/progress-reporter.ts";
 import { exploreStateGraph } from "../../../../checker/methods/exhaustive/finished-search.ts";
 import { continueWithFixedTimeouts } from "../../../../checker/methods/exhaustive/progress-continuation.ts";
@@ -53,7 +53,7 @@ for (const reason of ["time", "interrupted"]) {
     const { findings, searches } = await searchProgress(
       setup,
       properties.map((name) => findProgressProperty(name)!),
-      new Budget({
+      new Limits({
         deadlineMs: 1000,
         progress: { ...silentProgressReporter, note: () => (analyses += 1) },
         nowMs: () => (reason === "time" && analyses > 1 ? 1000 : 0),
@@ -79,10 +79,10 @@ test("the continuation finds nothing if there is no state to continue from", asy
   const setup = buildModelSetup("etcd-3.5", { scenario: "partition" });
   const cluster = createCluster(setup);
   // Each of these states has a leader.
-  const explored = await exploreStateGraph(cluster, new Budget({ maxStates: 5 }));
+  const explored = await exploreStateGraph(cluster, new Limits({ maxStates: 5 }));
   const properties = [findProgressProperty("EventuallyFollowed")!];
   const search = { setup, cluster, explored };
-  assert.deepEqual(await continueWithFixedTimeouts(search, 0, properties, new Budget()), []);
+  assert.deepEqual(await continueWithFixedTimeouts(search, 0, properties, new Limits()), []);
 });
 
 test("the continuation finds a lasso beyond the frontier, unless the deadlock is fixed", async () => {
@@ -95,12 +95,12 @@ test("the continuation finds a lasso beyond the frontier, unless the deadlock is
       scenario: "checker/examples/bugs/longest-log-lowest-term.scenario.json",
       searchConfig: { delay: "sync" },
     });
-    const budget = new Budget({ maxStates: 10 });
-    const { findings: alone } = await searchProgress(setup, properties, budget);
+    const limits = new Limits({ maxStates: 10 });
+    const { findings: alone } = await searchProgress(setup, properties, limits);
     assert.deepEqual(alone.map(deriveVerdict), ["unknown"]);
     const cluster = createCluster(setup);
-    const search = { setup, cluster, explored: await exploreStateGraph(cluster, budget) };
-    const findings = await continueWithFixedTimeouts(search, 0, properties, new Budget());
+    const search = { setup, cluster, explored: await exploreStateGraph(cluster, limits) };
+    const findings = await continueWithFixedTimeouts(search, 0, properties, new Limits());
     assert.deepEqual(findings.map(deriveVerdict), expected);
     for (const { trace } of findings) assert.ok(trace?.claim.kind === "lasso" && replay(trace).ok);
   }

@@ -14,7 +14,7 @@ import {
   findShortLasso,
 } from "../../../../checker/methods/exhaustive/paths.ts";
 import { analyzeProgressProperties } from "../../../../checker/methods/exhaustive/progress-analysis.ts";
-import type { ClusterSearchResult } from "../../../../checker/methods/exhaustive/search-gaps.ts";
+import type { ClusterSearchResult } from "../../../../checker/methods/exhaustive/incompleteness.ts";
 import {
   findSccs,
   findSccsCached,
@@ -164,7 +164,7 @@ test("reports a deadlock when every edge from a state is a fault", () => {
     { verdict: "unknown", execution },
     { verdict: "violated", execution },
   ]);
-  assert.match(liveness[0]!.gaps[0]!, /time cannot pass/);
+  assert.match(liveness[0]!.incompleteBecause[0]!, /time cannot pass/);
   assert.match(liveness[1]!.violation!, /stable leader/);
 });
 

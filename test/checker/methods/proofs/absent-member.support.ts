@@ -4,7 +4,7 @@ import { verifyAbsentMemberCannotDisrupt } from "../../../../checker/methods/pro
 import type { ModelOptions } from "../../../../checker/api.ts";
 import { resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
 import { tryProof } from "../../../support/proofs.ts";
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 
 export const partition = (variant: string, options: ModelOptions = {}): ModelSetup =>
@@ -16,4 +16,4 @@ export const partition = (variant: string, options: ModelOptions = {}): ModelSet
   });
 
 export const verify = (setup: ModelSetup, maxStates = Infinity) =>
-  tryProof(verifyAbsentMemberCannotDisrupt(setup, new Budget({ maxStates })));
+  tryProof(verifyAbsentMemberCannotDisrupt(setup, new Limits({ maxStates })));

@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { buildModel } from "../../../../checker/plan/options/setup.ts";
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import { exploreStateGraph } from "../../../../checker/methods/exhaustive/finished-search.ts";
 import { analyzeProgressProperties } from "../../../../checker/methods/exhaustive/progress-analysis.ts";
 import { proveFromAnyState } from "../../../../checker/methods/proofs/any-state/prove.ts";
@@ -38,16 +38,18 @@ const buildSetups = (variant: string): ModelSetup[] =>
 
 async function isProved(setup: ModelSetup, step: Step): Promise<boolean> {
   const protocol = { rules: resolveSetupRules(setup), step };
-  return (await findProofFailure(proveFromAnyState(protocol, new Budget()))) === null;
+  return (await findProofFailure(proveFromAnyState(protocol, new Limits()))) === null;
 }
 
 /** Returns why the exact search does not confirm EventuallyStableLeader, or null if it does. */
 async function findObjection(setups: readonly ModelSetup[], step: Step): Promise<string | null> {
   for (const setup of setups) {
-    const budget = new Budget({ maxStates: 15_000 });
-    const explored = await exploreStateGraph(createCluster(setup, step), budget);
-    const { violation, gaps } = analyzeProgressProperties(explored, [eventuallyStableLeader])[0]!;
-    const objection = violation ?? gaps[0];
+    const limits = new Limits({ maxStates: 15_000 });
+    const explored = await exploreStateGraph(createCluster(setup, step), limits);
+    const { violation, incompleteBecause } = analyzeProgressProperties(explored, [
+      eventuallyStableLeader,
+    ])[0]!;
+    const objection = violation ?? incompleteBecause[0];
     if (objection !== undefined) return `${setup.scenario.name}: ${objection}`;
   }
   return null;

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { buildModel } from "../../../../checker/plan/options/setup.ts";
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import { progressSearch } from "../../../../checker/methods/exhaustive/progress-search.ts";
 import { deriveVerdict } from "../../../../checker/properties/evidence.ts";
 import { eventuallyStableLeader } from "../../../../checker/properties/progress-properties.ts";
@@ -31,13 +31,13 @@ test("the exact search agrees on both sides of the timing inequality", async () 
   ] as const) {
     const scenario = "checker/examples/leader-down.json";
     const setup = buildModel("etcd-3.6", { scenario, electionTick, delay });
-    const question = {
+    const task = {
       scope: { kind: "scenario" } as const,
       scopeName: "test",
       setup,
       properties: [eventuallyStableLeader],
     };
-    const { findings } = await progressSearch.run(question, new Budget());
+    const { findings } = await progressSearch.run(task, new Limits());
     const expected = isAnyStateProofApplicable(setup) ? "holds" : "violated";
     assert.equal(deriveVerdict(findings[0]!), expected, `${electionTick} ticks, delay ${delay}`);
   }

@@ -1,7 +1,7 @@
 /** Shared by async-safety.test.ts and async-safety.slow.test.ts. */
 
 import { resolvePlan } from "../../../../checker/plan/plan.ts";
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import {
   checkAsyncSafety,
   type AsyncSafetyRequest,
@@ -30,5 +30,5 @@ export function search(request: Partial<AsyncSafetyRequest>) {
     effort: 1,
     step: stepNodeUnfrozen,
   };
-  return checkAsyncSafety({ ...defaults, ...request }, new Budget());
+  return checkAsyncSafety({ ...defaults, ...request }, new Limits());
 }

@@ -10,7 +10,7 @@ import { test } from "vitest";
 
 import { check as checkQuestions } from "../../../../checker/plan/check.ts";
 import { resolvePlan } from "../../../../checker/plan/plan.ts";
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import { currentTermPlaceholder } from "../../../../checker/methods/proofs/any-network/term-model.ts";
 import {
   electionSafetyInvariant,
@@ -74,7 +74,7 @@ test("uses the exact search for an invariant that the term-by-term search does n
     electionSafetyInvariant,
     oneLeader,
   ]);
-  const context = new Budget({ maxStates: 200 });
+  const context = new Limits({ maxStates: 200 });
   const { results } = await checkQuestions(scaleSamples(questions, 0.2), context);
   assert.deepEqual(
     results.map(({ property, method, verdict }) => [property, method, verdict]),

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 
 import { resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
 import { resolveProperties } from "../../../../checker/plan/options/user-files.ts";
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import { invariantSearch } from "../../../../checker/methods/exhaustive/invariant-search.ts";
 import { progressSearch } from "../../../../checker/methods/exhaustive/progress-search.ts";
-import type { Finding, Method, Question } from "../../../../checker/methods/method.ts";
+import type { Finding, Method, Task } from "../../../../checker/methods/method.ts";
 import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed-proof.ts";
 import { loadVariantModuleObject } from "../../../../checker/variants/load.ts";
 import type { VariantModule } from "../../../../checker/variants/types.ts";
@@ -16,7 +16,7 @@ import type { RaftVariant } from "../../../../model/cluster/variants.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { tryProof } from "../../../support/proofs.ts";
 
-export const limitStates = (maxStates: number) => new Budget({ maxStates });
+export const limitStates = (maxStates: number) => new Limits({ maxStates });
 
 const provable = [
   "safety",
@@ -28,18 +28,15 @@ const provable = [
   "StepDowns",
 ];
 
-export const ask = (setup: ModelSetup, names: readonly string[]): Question => ({
+export const ask = (setup: ModelSetup, names: readonly string[]): Task => ({
   scope: { kind: "scenario" } as const,
   setup,
   properties: resolveProperties(names),
 });
 
 /** Returns the findings of the proof, of which it has none if it gives up. */
-export const listFindings = async (
-  question: Question,
-  budget: Budget,
-): Promise<readonly Finding[]> =>
-  (await tryProof(untimedProof.run(question, budget)))?.findings ?? [];
+export const listFindings = async (task: Task, limits: Limits): Promise<readonly Finding[]> =>
+  (await tryProof(untimedProof.run(task, limits)))?.findings ?? [];
 
 type ModuleStep = VariantModule["step"];
 
@@ -59,18 +56,18 @@ export async function provesNoPanic(condition: Condition, options: ModelOptions)
     "etcd-3.4",
     Object.assign(step, { toString: () => String(condition) }),
   );
-  const question = ask(resolveModelOptions(variant, options), ["NoPanic"]);
-  return (await listFindings(question, limitStates(Infinity))).length > 0;
+  const task = ask(resolveModelOptions(variant, options), ["NoPanic"]);
+  return (await listFindings(task, limitStates(Infinity))).length > 0;
 }
 
 export const exampleModule = (name: string): string =>
   `checker/examples/variants/${name}.variant.ts`;
 
-async function runExactSearch(question: Question, maxStates: number): Promise<Finding[]> {
+async function runExactSearch(task: Task, maxStates: number): Promise<Finding[]> {
   const findings: Finding[] = [];
   for (const method of [invariantSearch, progressSearch] as Method[]) {
-    for (const properties of method.plan(question).filter(({ length }) => length > 0)) {
-      const outcome = await method.run({ ...question, properties }, limitStates(maxStates));
+    for (const properties of method.plan(task).filter(({ length }) => length > 0)) {
+      const outcome = await method.run({ ...task, properties }, limitStates(maxStates));
       findings.push(...outcome.findings);
     }
   }
@@ -82,24 +79,25 @@ export async function compareWithExactSearch(
   setup: ModelSetup,
   maxStates = 30_000,
 ): Promise<number> {
-  const question = ask(setup, provable);
-  const proved = await listFindings(question, limitStates(maxStates));
+  const task = ask(setup, provable);
+  const proved = await listFindings(task, limitStates(maxStates));
   const properties = proved.map(({ property }) => property);
-  const exact = await runExactSearch({ ...question, properties }, maxStates);
-  for (const { property, violation, largest, gaps, vacuity } of exact) {
+  const exact = await runExactSearch({ ...task, properties }, maxStates);
+  for (const { property, violation, largest, incompleteBecause, vacuity } of exact) {
     const { upperBound = 0 } = proved.find((finding) => finding.property === property)!;
     assert.equal(violation, null, property.name);
-    if (gaps.length === 0 && property.kind === "safety") assert.equal(vacuity, null, property.name);
+    if (incompleteBecause.length === 0 && property.kind === "safety")
+      assert.equal(vacuity, null, property.name);
     assert.ok(Number(largest ?? 0) <= upperBound, `${property.name}: ${largest} > ${upperBound}`);
   }
-  return exact.filter(({ gaps }) => gaps.length === 0).length;
+  return exact.filter(({ incompleteBecause }) => incompleteBecause.length === 0).length;
 }
 
 export async function listProved(
   variant: string | RaftVariant,
   options: ModelOptions,
 ): Promise<string[]> {
-  const question = ask(resolveModelOptions(variant, options), provable.slice(1));
-  const findings = await listFindings(question, limitStates(Infinity));
+  const task = ask(resolveModelOptions(variant, options), provable.slice(1));
+  const findings = await listFindings(task, limitStates(Infinity));
   return findings.map(({ property }) => property.name);
 }

@@ -152,8 +152,8 @@ test("declines where its argument does not apply", async () => {
     { scenario: "replace-member" },
   ];
   for (const options of uncovered) {
-    const question = ask(resolveModelOptions("etcd-3.5", options), ["ElectionRounds"]);
-    await assert.rejects(untimedProof.run(question, limitStates(1)), /it does not cover/);
+    const task = ask(resolveModelOptions("etcd-3.5", options), ["ElectionRounds"]);
+    await assert.rejects(untimedProof.run(task, limitStates(1)), /it does not cover/);
   }
 });
 
@@ -269,14 +269,14 @@ for (const [variant, options] of models) {
     async function explore(rules: UntimedRules) {
       const steps = new UntimedSteps(cluster.memberRules, () => undefined, rules);
       const model = new UntimedModel(setup, cluster, steps);
-      const budget = limitStates(Infinity);
+      const limits = limitStates(Infinity);
       const violated = new Set<string>();
       const visit = (state: UntimedState): void => {
         const localStates = toModelMembers(state).map(toObservableMemberState);
         for (const { name, checkState } of safetyProperties)
           if (checkState?.({ localStates, shared: unreadSharedState })) violated.add(name);
       };
-      const graph = await exploreUntimedModel(model, [model.initial], visit, budget);
+      const graph = await exploreUntimedModel(model, [model.initial], visit, limits);
       const bounds = [edgeLabelFlags.campaign, edgeLabelFlags.stepDown].map((label) => {
         const weights = countEdgesWithLabel(graph, label);
         const result = findWorstCasePath(graph, { weights, until: null, endsWith: 0 });

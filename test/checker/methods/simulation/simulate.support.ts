@@ -1,6 +1,6 @@
 /** Runs the simulator on samples whose size a test chooses. */
 
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import { simulateBatch } from "../../../../checker/methods/simulation/recovery-time.ts";
 import { Simulator, type LatencyRange } from "../../../../checker/methods/simulation/simulator.ts";
 import { summarizeBatches } from "../../../../checker/methods/simulation/statistics.ts";
@@ -23,6 +23,6 @@ export async function simulateRecovery(
   const simulator = new Simulator(setup, latency, new Dice(seed).drawFraction);
   const batches = [];
   while (batches.length < 10)
-    batches.push(await simulateBatch(simulator, runs / 10, atLeastMs, new Budget()));
+    batches.push(await simulateBatch(simulator, runs / 10, atLeastMs, new Limits()));
   return summarizeBatches(batches, simulator.tickMs, [atLeastMs]);
 }

@@ -14,7 +14,7 @@ import {
   type ScenarioFile,
 } from "../../../../checker/api.ts";
 import { loadUserProperties } from "../../../../checker/plan/options/user-files.ts";
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import { exploreStateSpace } from "../../../../checker/explore/explore.ts";
 import { withInvariantReductions } from "../../../../checker/methods/exhaustive/reductions.ts";
 import {
@@ -61,7 +61,7 @@ async function findsViolation(
   const setup = { ...buildModelSetup(syncRejoin.variant, syncRejoin), searchConfig };
   const explored = await exploreStateSpace(withFullStateObservation(createCluster(setup)), {
     properties: [adaptUserInvariant(property, "test")],
-    budget: new Budget(),
+    limits: new Limits(),
     keepsGraph: false,
     exploresAll: false,
   });

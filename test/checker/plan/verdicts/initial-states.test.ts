@@ -5,10 +5,10 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test, type TestContext } from "vitest";
 
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import { exploreStateSpace } from "../../../../checker/explore/explore.ts";
 import { invariantSearch } from "../../../../checker/methods/exhaustive/invariant-search.ts";
-import { listSearchGaps } from "../../../../checker/methods/exhaustive/search-gaps.ts";
+import { explainIncompleteSearch } from "../../../../checker/methods/exhaustive/incompleteness.ts";
 import type { Method } from "../../../../checker/methods/method.ts";
 import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed-proof.ts";
 import { proveWithoutTickCounters } from "../../../../checker/methods/proofs/untimed/prove.ts";
@@ -135,7 +135,7 @@ async function compareInvariants(setup: ModelSetup): Promise<("holds" | "violate
   const question = { scope: { kind: "scenario" }, scopeName: "", setup, properties } as const;
   const findings = [];
   for (const method of [invariantSearch, untimedProof] as Method[]) {
-    const outcome = await tryProof(method.run(question, new Budget({ maxStates })));
+    const outcome = await tryProof(method.run(question, new Limits({ maxStates })));
     findings.push(...(outcome?.findings ?? []));
   }
   const timeouts = setup.scenario.members === 2 ? "eager" : "lazy";
@@ -145,7 +145,7 @@ async function compareInvariants(setup: ModelSetup): Promise<("holds" | "violate
       properties: safetyProperties,
       keepsGraph: false,
       exploresAll: false,
-      budget: new Budget({ maxStates: 4 * maxStates }),
+      limits: new Limits({ maxStates: 4 * maxStates }),
     },
   );
   const decided = findings.filter((finding) =>
@@ -155,7 +155,7 @@ async function compareInvariants(setup: ModelSetup): Promise<("holds" | "violate
     const expected = unreduced.violations[i] === null ? "holds" : "violated";
     if (expected === "violated")
       assert.ok(mayBeDamaged(setup.scenario), `${name} is violated without damage`);
-    else if (listSearchGaps(unreduced).length > 0) return [];
+    else if (explainIncompleteSearch(unreduced).length > 0) return [];
     const verdicts = decided.filter(({ property }) => property.name === name).map(deriveVerdict);
     for (const verdict of verdicts) assert.equal(verdict, expected, name);
     return verdicts.length > 0 ? [expected] : [];
@@ -194,11 +194,11 @@ test("the proof without tick counters ends even if a leader and a follower excha
     const goals = { invariants: [], hasWrite: true };
     const setup = tryResolveModel(config)!;
     const proof = await tryProof(
-      proveWithoutTickCounters(setup, goals, new Budget({ maxStates: 1000 })),
+      proveWithoutTickCounters(setup, goals, new Limits({ maxStates: 1000 })),
     );
     if (proof?.commitsWrite !== true) return;
     const exact = withSearchOverrides(setup, { abstraction: "none" });
-    const { results } = await checkSetup(exact, ["EventuallyCommitted"], new Budget({ maxStates }));
+    const { results } = await checkSetup(exact, ["EventuallyCommitted"], new Limits({ maxStates }));
     assert.ok(results.every(({ verdict }) => verdict !== "violated"));
   });
 });
@@ -239,7 +239,7 @@ test("no verdict and no worst case depends on the order of the members", async (
         const { results } = await checkSetup(
           tryResolveModel(config)!,
           names,
-          new Budget({ maxStates }),
+          new Limits({ maxStates }),
         );
         for (const { property, verdict, worst } of results.filter(
           (result) => result.verdict !== "unknown",

@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { checkSetup } from "../../../support/model.ts";
 import { simulateRecovery } from "../../methods/simulation/simulate.support.ts";
 import { verifyTrace } from "../../../../checker/replay/verify.ts";
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import { findInvariant } from "../../../../checker/properties/properties.ts";
 import type { SearchConfigOverrides } from "../../../../model/cluster/config.ts";
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
@@ -80,7 +80,7 @@ async function decideProperties(
       ...reductions,
     },
   );
-  const context = new Budget({ maxStates });
+  const context = new Limits({ maxStates });
   const { results, traces } = await checkSetup(setup, properties, context);
   for (const trace of Object.values(traces)) {
     const found = verifyTrace(trace, findInvariant(trace.claim.property));

@@ -9,7 +9,7 @@ import { test } from "vitest";
 
 import type { ScenarioFile } from "../../../../checker/api.ts";
 import { resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
-import { Budget } from "../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 import { verifyAbsentMemberCannotDisrupt } from "../../../../checker/methods/proofs/absent-member/absent-member.ts";
 import { adaptModule } from "../../../../checker/methods/proofs/untimed/module.ts";
 import { proveWithoutTickCounters } from "../../../../checker/methods/proofs/untimed/prove.ts";
@@ -35,7 +35,7 @@ const proveUntimed = (variant: string, scenario: ScenarioFile) =>
   proveWithoutTickCounters(
     resolveModelOptions(variant, { scenario }),
     { invariants: [], hasWrite: false },
-    new Budget({ maxStates: 30 }),
+    new Limits({ maxStates: 30 }),
   );
 
 for (const [name, property] of [
@@ -56,7 +56,7 @@ test("the proof without tick counters survives an endless exchange after a write
   const proof = await proveWithoutTickCounters(
     setup,
     { invariants: [], hasWrite: true },
-    new Budget(),
+    new Limits(),
   );
   assert.equal(proof.commitsWrite, false);
 });
@@ -122,7 +122,7 @@ test("the absent-member proof delivers reports about snapshots", async () => {
     ],
   };
   const plain = resolveModelOptions("etcd-3.5", { scenario });
-  assert.equal(await findProofFailure(verifyAbsentMemberCannotDisrupt(plain, new Budget())), null);
+  assert.equal(await findProofFailure(verifyAbsentMemberCannotDisrupt(plain, new Limits())), null);
   const { results } = await checkSetup(resolveModelOptions(variant, { scenario }), ["StepDowns:0"]);
   assert.equal(results[0]!.verdict, "violated");
 });

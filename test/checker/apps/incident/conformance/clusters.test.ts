@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import { range } from "es-toolkit";
 import { test } from "vitest";
 
-import { Budget } from "../../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../../checker/explore/limits.ts";
 import { findInvariantViolationsInLogs } from "../../../../../checker/apps/incident/conformance/log-invariants.ts";
 import { validateLogsAgainstVariants } from "../../../../../checker/apps/incident/conformance/select-variant.ts";
 import type {
@@ -62,7 +62,7 @@ test("accepts complete and partial logs of real clusters", async () => {
       const result = await validateLogsAgainstVariants(
         transformLogs(history, transform, seed + 1),
         { variant: "auto" },
-        new Budget(),
+        new Limits(),
       );
       assert.equal(
         result.verdict,
@@ -90,7 +90,7 @@ for (const variant of ["etcd-3.1.4", "etcd-3.4", "etcd-3.4+prevote", "etcd-3.6"]
         );
         if (verdict !== "conforming" && transformName !== "truncated" && isTooLossy) {
           const options = { variant, electionTick: 5 };
-          const report = await validateLogsAgainstVariants(partial, options, new Budget());
+          const report = await validateLogsAgainstVariants(partial, options, new Limits());
           assert.equal(report.lines.matched, report.lines.raft, `seed ${seed}`);
           assert.notEqual(report.verdict, "nonconforming", `seed ${seed}`);
           continue;

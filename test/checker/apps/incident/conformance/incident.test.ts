@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 
 import { test } from "vitest";
 
-import { Budget } from "../../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../../checker/explore/limits.ts";
 import { validateLogsAgainstVariants } from "../../../../../checker/apps/incident/conformance/select-variant.ts";
 import type {
   LogHistory,
@@ -29,7 +29,7 @@ const transformLogs = (
 });
 
 test("the logs of etcd#9464 conform to etcd 3.1.4 but not to later versions", async () => {
-  const result = await validateLogsAgainstVariants(incident, { variant: "auto" }, new Budget());
+  const result = await validateLogsAgainstVariants(incident, { variant: "auto" }, new Limits());
   assert.equal(result.variant, "etcd-3.1.4");
   assert.equal(result.verdict, "conforming");
   assert.deepEqual(result.lines, { raft: 126, matched: 126, missing: 0, ignored: 0 });

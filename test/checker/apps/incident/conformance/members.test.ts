@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 
 import { test } from "vitest";
 
-import { Budget } from "../../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../../checker/explore/limits.ts";
 import { validateLogsAgainstVariants } from "../../../../../checker/apps/incident/conformance/select-variant.ts";
 import type {
   LogHistory,
@@ -28,7 +28,7 @@ test("matches every line of a history with membership changes and snapshots", as
   const { variant, verdict, lines } = await validateLogsAgainstVariants(
     recorded,
     { variant: "auto" },
-    new Budget(),
+    new Limits(),
   );
   assert.deepEqual([variant, verdict], ["etcd-3.4+prevote", "conforming"]);
   assert.deepEqual(lines, { raft: 180, matched: 180, missing: 0, ignored: 2 });

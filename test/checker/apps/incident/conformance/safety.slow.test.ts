@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { Budget } from "../../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../../checker/explore/limits.ts";
 import { validateLogsAgainstVariants } from "../../../../../checker/apps/incident/conformance/select-variant.ts";
 import { legal, readLog } from "./safety.support.ts";
 
@@ -19,7 +19,7 @@ test("finds no violation whichever lines are missing", async () => {
       const report = await validateLogsAgainstVariants(
         { ...history, members },
         { variant: "auto" },
-        new Budget(),
+        new Limits(),
       );
       assert.notEqual(
         report.verdict,

@@ -11,7 +11,7 @@ import { fileURLToPath } from "node:url";
 
 import { test } from "vitest";
 
-import { Budget } from "../../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../../checker/explore/limits.ts";
 import { findInvariantViolationsInLogs } from "../../../../../checker/apps/incident/conformance/log-invariants.ts";
 import { validateLogsAgainstVariants } from "../../../../../checker/apps/incident/conformance/select-variant.ts";
 import { runQuorate } from "../../../cli/in-process.ts";
@@ -23,7 +23,7 @@ test("accepts the unaltered log", async () => {
   const report = await validateLogsAgainstVariants(
     await readLog(legal),
     { variant: "auto" },
-    new Budget(),
+    new Limits(),
   );
   assert.deepEqual([report.verdict, report.violations, report.lines.raft], ["conforming", [], 26]);
 });
@@ -87,7 +87,7 @@ for (const [description, from, to, invariant, lines] of [
 
 test("notes a counted vote for which the voter has no line", async () => {
   const history = await readLog(legal.replace(/^b2 .*cast MsgVote.*\n/m, ""));
-  const report = await validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
+  const report = await validateLogsAgainstVariants(history, { variant: "auto" }, new Limits());
   assert.match(
     report.notes?.join() ?? "",
     /no line shows that 1 received vote was sent.*raft\.log:8/,
@@ -99,7 +99,7 @@ test("accepts a user of the library that has PreVote but not CheckQuorum", async
 b2 became pre-candidate at term 3
 a1 became leader at term 3
 a1 [logterm: 3, index: 6, vote: a1] cast MsgPreVote for b2 [logterm: 3, index: 6] at term 3`);
-  const report = await validateLogsAgainstVariants(history, { variant: "auto" }, new Budget());
+  const report = await validateLogsAgainstVariants(history, { variant: "auto" }, new Limits());
   assert.equal(report.verdict, "conforming");
   assert.match(report.variant, /\+no-check-quorum$/);
 });
@@ -111,7 +111,7 @@ b2 became candidate at term 3`;
   const report = await validateLogsAgainstVariants(
     await readLog(joint),
     { variant: "auto" },
-    new Budget(),
+    new Limits(),
   );
   assert.equal(report.verdict, "unsupported");
   assert.match(report.notes?.[0] ?? "", /raft\.log:27 shows joint consensus/);

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { answerQuestion } from "../../../../../checker/plan/answer.ts";
+import { answerTask } from "../../../../../checker/plan/answer.ts";
 import { formatModelResults } from "../../../../../checker/cli/output/incident-screen.ts";
-import { Budget } from "../../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../../checker/explore/limits.ts";
 import { checkIncident } from "../../../../../checker/apps/incident/diagnosis/incident.ts";
 import { buildIncidentReport } from "../../../../../checker/apps/incident/diagnosis/report.ts";
 import { replay } from "../../../../../checker/api.ts";
@@ -50,8 +50,8 @@ test("a cluster of two has a trace and a comparison with PreVote", async () => {
     ...{
       variant: "etcd-3.4",
       release: "etcd 3.4",
-      runners: [answerQuestion],
-      budget: new Budget(),
+      runners: [answerTask],
+      limits: new Limits(),
     },
   });
   assert.notEqual(improvement.preVote, "unknown");
@@ -62,9 +62,9 @@ test("an unknown cell comes with its reason and a command", async () => {
   const explained = await explain(
     readSamples<Record<string, LogFiles>>("first-screen")["long-names"]!,
   );
-  const runOutOfTime: typeof answerQuestion = (question, budget, ...rest) =>
-    answerQuestion(question, budget.within(0), ...rest);
-  const analysis = await checkIncident(explained, {}, [runOutOfTime], new Budget());
+  const runOutOfTime: typeof answerTask = (question, limits, ...rest) =>
+    answerTask(question, limits.within(0), ...rest);
+  const analysis = await checkIncident(explained, {}, [runOutOfTime], new Limits());
   const screen = formatModelResults(buildIncidentReport(analysis, null), "RETRY");
   assert.match(screen, /Some cells are unknown: .*--max-seconds.*longer:\n {2}RETRY/s);
 });

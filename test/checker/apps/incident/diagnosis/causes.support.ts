@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 
-import { answerQuestion } from "../../../../../checker/plan/answer.ts";
-import { Budget } from "../../../../../checker/explore/limits.ts";
+import { answerTask } from "../../../../../checker/plan/answer.ts";
+import { Limits } from "../../../../../checker/explore/limits.ts";
 import {
   checkIncident,
   describeIncident,
@@ -26,12 +26,7 @@ export async function explain(files: LogFiles, options?: LogReadOptions) {
 /** Also searches for the trace, which must exist, and compares the cluster with PreVote. */
 export async function reproduce(files: LogFiles, options?: LogReadOptions) {
   const explained = await explain(files, options);
-  const { reproductions, model } = await checkIncident(
-    explained,
-    {},
-    [answerQuestion],
-    new Budget(),
-  );
+  const { reproductions, model } = await checkIncident(explained, {}, [answerTask], new Limits());
   const { trace, message } = reproductions.get(explained.analyzed!)!;
   assert.ok(trace !== null, message);
   return { ...explained, trace, model: model! };

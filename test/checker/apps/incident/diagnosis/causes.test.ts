@@ -7,8 +7,8 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { answerQuestion } from "../../../../../checker/plan/answer.ts";
-import { Budget } from "../../../../../checker/explore/limits.ts";
+import { answerTask } from "../../../../../checker/plan/answer.ts";
+import { Limits } from "../../../../../checker/explore/limits.ts";
 import {
   checkIncident,
   describeIncident,
@@ -33,8 +33,8 @@ test("Ctrl-C also stops the recording of a trace", async () => {
   const finder = () => new OutageTraceFinder(explained.logs, { tickMs: 100, electionTick: 10 });
   const outage = explained.logs.outages[1]!;
   let polls = 0;
-  await finder().find(outage, new Budget({ isInterrupted: () => ++polls < 0 }));
-  const stopped = await finder().find(outage, new Budget({ isInterrupted: () => --polls <= 0 }));
+  await finder().find(outage, new Limits({ isInterrupted: () => ++polls < 0 }));
+  const stopped = await finder().find(outage, new Limits({ isInterrupted: () => --polls <= 0 }));
   assert.match(stopped.message, /was interrupted\. The best trace matches (\d+) of \1 /);
 });
 
@@ -167,7 +167,7 @@ test("does not say that the logs show no election beside a member's campaigns", 
   const described = await explain({
     "kv1.log": recordings["follower-partitioned"]!["kv1.log"]!.replace(/\n.*at term 9\b[^]*/, ""),
   });
-  const { reproductions } = await checkIncident(described, {}, [answerQuestion], new Budget());
+  const { reproductions } = await checkIncident(described, {}, [answerTask], new Limits());
   assert.match(described.course, /campaigned \d+ times/);
   assert.match(reproductions.get(0)!.message, /^Reproduced/);
 });

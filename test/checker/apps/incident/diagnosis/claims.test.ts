@@ -13,7 +13,7 @@ import { runQuorate } from "../../../cli/in-process.ts";
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), "utf8");
 const incidentLines = read("../../../../../traces/examples/incident.txt").split("\n");
 const readExample = (name: string): Trace =>
-  JSON.parse(read(`../../../../traces/examples/${name}.trace.json`)) as Trace;
+  JSON.parse(read(`../../../../../traces/examples/${name}.trace.json`)) as Trace;
 
 function writeInput(context: TestContext, text: string): string {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));

@@ -6,9 +6,9 @@ import { brotliDecompressSync } from "node:zlib";
 
 import { test } from "vitest";
 
-import { Budget } from "../../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../../checker/explore/limits.ts";
 import { validateLogsAgainstVariants } from "../../../../../checker/apps/incident/conformance/select-variant.ts";
-import { answerQuestion } from "../../../../../checker/plan/answer.ts";
+import { answerTask } from "../../../../../checker/plan/answer.ts";
 import {
   checkIncident,
   describeIncident,
@@ -33,7 +33,7 @@ const validate = async (logs: readonly RecordedLogFile[]) =>
   validateLogsAgainstVariants(
     await readLogHistoryOrThrow(...logs),
     { variant: "auto" },
-    new Budget(),
+    new Limits(),
   );
 
 for (const [name, verdict] of Object.entries({
@@ -77,7 +77,7 @@ for (const name of [
 ]) {
   test(`${name} has a trace, and no table because PreVote is on`, async () => {
     const described = await describeLogs(samples[name]!);
-    const { model } = await checkIncident(described, {}, [answerQuestion], new Budget());
+    const { model } = await checkIncident(described, {}, [answerTask], new Limits());
     assert.deepEqual([model?.improvement.preVote, model?.improvement.rows], ["alreadyOn", []]);
   });
 }
@@ -166,7 +166,7 @@ test("answers logs that hold only warnings, and leaves out those of other progra
 
 test("without PreVote, the table needs a known state and results that the outage bears out", async () => {
   const described = await describeLogs(samples["leader-killed-and-back-3.6.6"]!);
-  const { scenario } = (await checkIncident(described, {}, [answerQuestion], new Budget())).model!;
+  const { scenario } = (await checkIncident(described, {}, [answerTask], new Limits())).model!;
   const outage = described.findings.outages[0]!;
   const ask = async (change: Partial<ImprovementRequest>) => {
     const { improvement } = await checkImprovement({
@@ -174,8 +174,8 @@ test("without PreVote, the table needs a known state and results that the outage
       ...{
         variant: "etcd-3.4",
         release: "etcd 3.4",
-        runners: [answerQuestion],
-        budget: new Budget(),
+        runners: [answerTask],
+        limits: new Limits(),
       },
       ...change,
     });

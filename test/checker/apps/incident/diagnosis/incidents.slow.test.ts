@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { replay } from "../../../../../checker/api.ts";
-import { answerQuestion } from "../../../../../checker/plan/answer.ts";
-import { Budget } from "../../../../../checker/explore/limits.ts";
+import { answerTask } from "../../../../../checker/plan/answer.ts";
+import { Limits } from "../../../../../checker/explore/limits.ts";
 import {
   checkIncident,
   describeIncident,
@@ -45,8 +45,8 @@ test("finds a trace in which a paused member handles several equal pre-votes", a
     const { reproductions, analyzed } = await checkIncident(
       described,
       {},
-      [answerQuestion],
-      new Budget(),
+      [answerTask],
+      new Limits(),
     );
     const { trace, message } = reproductions.get(analyzed!)!;
     assert.ok(trace !== null && replay(trace).ok, message);

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { mapValues } from "es-toolkit";
 
 import { replay } from "../../../../../checker/api.ts";
-import { Budget } from "../../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../../checker/explore/limits.ts";
 import { listReportedOutages } from "../../../../../checker/apps/incident/diagnosis/findings.ts";
 import { createOutageScenario } from "../../../../../checker/apps/incident/diagnosis/outage-scenario.ts";
 import { OutageTraceFinder } from "../../../../../checker/apps/incident/diagnosis/outage-trace.ts";
@@ -23,7 +23,7 @@ export async function findTrace(files: LogFiles) {
   const { logs, analyzed, outage } = await explain(files);
   const period = listReportedOutages(logs)[analyzed!]!;
   const finder = new OutageTraceFinder(logs, resolveTimers(logs, {}));
-  const { trace, message } = await finder.find(period, new Budget());
+  const { trace, message } = await finder.find(period, new Limits());
   if (trace === null) return { message, down: null };
   assert.ok(replay(trace).ok, "the trace does not replay");
   const { cluster = [] } = createOutageScenario(trace, outage, period, logs);

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { Budget } from "../../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../../checker/explore/limits.ts";
 import { analyzeLogHistory } from "../../../../../checker/apps/incident/diagnosis/analysis.ts";
 import { listReportedOutages } from "../../../../../checker/apps/incident/diagnosis/findings.ts";
 import { OutageTraceFinder } from "../../../../../checker/apps/incident/diagnosis/outage-trace.ts";
@@ -65,7 +65,7 @@ for (const { name, logs } of recordings) {
     const finder = new OutageTraceFinder(analysis, resolveTimers(analysis, {}));
     for (const [i, outage] of listReportedOutages(analysis).entries()) {
       if (withoutTrace[name]?.includes(i + 1)) continue;
-      const { trace, message } = await finder.find(outage, new Budget());
+      const { trace, message } = await finder.find(outage, new Limits());
       expect(trace, `outage ${i + 1}: ${message}`).not.toBeNull();
     }
   });

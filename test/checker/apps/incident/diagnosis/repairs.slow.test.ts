@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { mapValues } from "es-toolkit";
 import { describe, expect, test } from "vitest";
 
-import { Budget } from "../../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../../checker/explore/limits.ts";
 import { validateLogsAgainstVariants } from "../../../../../checker/apps/incident/conformance/select-variant.ts";
 import { createTempDirectory } from "../../../../support/temp-directory.ts";
 import { runIncident } from "../../../cli/incident-logs.support.ts";
@@ -51,7 +51,7 @@ describe.for(["3.1", "3.4", "3.7"])("etcd %s", (release) => {
     const { verdict } = await validateLogsAgainstVariants(
       logs.history,
       { variant: "auto" },
-      new Budget(),
+      new Limits(),
     );
     // A forced member takes part in its old cluster until it has replayed the removal of its peers.
     if (name.startsWith("forced")) expect(verdict).not.toBe("nonconforming");

@@ -13,7 +13,7 @@ import {
 import type { LogHistory } from "../../../../../checker/apps/incident/history/history.ts";
 import { collectLogObservations } from "../../../../../checker/apps/incident/history/observations.ts";
 import { getVariantByName } from "../helpers.ts";
-import { Budget } from "../../../../../checker/explore/limits.ts";
+import { Limits } from "../../../../../checker/explore/limits.ts";
 import { assertTraceMatchesLogs } from "./matching.ts";
 
 /** Lists the episodes in which a leader is elected or, if there are none, all episodes. */
@@ -34,7 +34,7 @@ export async function reproduce(
   history: LogHistory,
   { episode = 0, variant = "etcd-3.1.4", tickMs = 300, electionTick = 5, maxStates = 20_000 } = {},
 ): Promise<EpisodeReproduction> {
-  const limits = new Budget({ maxStates });
+  const limits = new Limits({ maxStates });
   const result = await reproduceEpisode(
     listDisruptions(history)[episode]!,
     getVariantByName(variant),

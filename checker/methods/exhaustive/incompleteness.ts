@@ -53,22 +53,22 @@ export const withinCampaignBound = <Search extends Pick<SearchExtent, "boundHits
 ): Search => ({ ...search, boundHits: { ...search.boundHits, campaigns: 0 } });
 
 /** Describes each bound that excluded a step of a real execution. */
-export const listBoundGaps = ({ boundHits = {} }: Pick<SearchExtent, "boundHits">): string[] =>
+export const explainBoundsHit = ({ boundHits = {} }: Pick<SearchExtent, "boundHits">): string[] =>
   Object.entries(truncatingBounds).flatMap(([bound, describe]) => {
     const hits = boundHits[bound] ?? 0;
     return hits > 0 ? [describe(formatTimesOccurred(hits))] : [];
   });
 
 /** Lists the reasons why a search may have missed executions. It is empty if there are none. */
-export function listSearchGaps(search: SearchExtent): string[] {
+export function explainIncompleteSearch(search: SearchExtent): string[] {
   const { states, frontier, stopReason, memoryLimit } = search;
-  if (stopReason === null && frontier === 0) return listBoundGaps(search);
+  if (stopReason === null && frontier === 0) return explainBoundsHit(search);
   const cause =
     stopReason === null
       ? "stopped at a counterexample"
       : stopDescriptions[memoryLimit ?? stopReason];
   // Earlier methods may have used up the time, and the size of this search would then mislead.
-  if (states <= 1) return [`the search ${cause}`, ...listBoundGaps(search)];
+  if (states <= 1) return [`the search ${cause}`, ...explainBoundsHit(search)];
   const size = `${formatWithThousandsSeparators(states)} states found, ${formatWithThousandsSeparators(frontier)} unexplored`;
-  return [`the search ${cause} (${size})`, ...listBoundGaps(search)];
+  return [`the search ${cause} (${size})`, ...explainBoundsHit(search)];
 }
