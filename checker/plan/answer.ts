@@ -1,4 +1,4 @@
-/** Answers one question by running methods, in the order of order.ts, until nothing is undecided. */
+/** Answers one task by running methods, in the order of order.ts, until nothing is undecided. */
 
 import { setImmediate } from "node:timers/promises";
 
@@ -25,7 +25,7 @@ import { recordCoverage } from "../variants/coverage.ts";
 import { listModuleStatements } from "../variants/load.ts";
 import { UnsupportedModuleError } from "../variants/step-call.ts";
 import { isSampledElsewhere, methodTitles, planRuns } from "./order.ts";
-import type { MethodRun, PlannedTask } from "./plan-item.ts";
+import type { MethodRun, PlannedTask } from "./planned-task.ts";
 
 /** A search that stays this narrow has a few million states at most, and takes seconds. */
 const attemptLimits = { maxFrontier: 40_000 };
@@ -37,18 +37,18 @@ const attemptLimits = { maxFrontier: 40_000 };
  * @throws UsageError if a variant module or a user's property breaks its contract.
  */
 export async function answerTask(
-  question: PlannedTask,
+  task: PlannedTask,
   limits: Limits,
   onPartial?: (runs: MethodRun[]) => void,
 ): Promise<MethodRun[]> {
   // Without bounded clock skew, the model has no time, and thus no fair executions.
-  const hasTime = question.setup.searchConfig.network.skew !== "async";
-  const asked = question.properties;
-  const plan = planRuns({ ...question, properties: hasTime ? withPremises(asked) : asked });
+  const hasTime = task.setup.searchConfig.network.skew !== "async";
+  const asked = task.properties;
+  const plan = planRuns({ ...task, properties: hasTime ? withPremises(asked) : asked });
   const runs: MethodRun[] = [];
   for (const [i, { method, properties: planned }] of plan.entries()) {
     const open = planned.filter((property) => mayChangeVerdict(method, property, asked, runs));
-    if (open.length === 0 || (method.kind === "sample" && !needsSample(question, runs))) continue;
+    if (open.length === 0 || (method.kind === "sample" && !needsSample(task, runs))) continue;
     // An exhaustive search that runs anyway also turns upper bounds into exact worst cases.
     const isImprovable = (property: Property): boolean =>
       method.kind === "exhaustive" && findBest(property, runs)?.finding.upperBound !== undefined;
@@ -58,7 +58,7 @@ export async function answerTask(
       .filter((run) =>
         run.properties.some((each) => mayChangeVerdict(run.method, each, asked, runs)),
       );
-    const isAttempt = open.every(({ name }) => question.attempted?.includes(name));
+    const isAttempt = open.every(({ name }) => task.attempted?.includes(name));
     const share = limits.allot(plan.length, later.length).with(isAttempt ? attemptLimits : {});
     const gap = `the ${methodTitles[method.name]} was still running when it had to be ended`;
     let early: readonly Finding[] = [];
@@ -67,17 +67,17 @@ export async function answerTask(
       onPartial?.([...runs, describeUnfinished(method, asked, gap, early)]);
     };
     announce([]);
-    runs.push(await runMethod(method, { ...question, properties }, share, announce));
-    if (runs.at(-1)!.skipsRest !== undefined || refutesSafety(question, runs)) break;
+    runs.push(await runMethod(method, { ...task, properties }, share, announce));
+    if (runs.at(-1)!.skipsRest !== undefined || refutesSafety(task, runs)) break;
   }
   return runs;
 }
 
-/** Returns the answer that stands until the first method of a question begins. */
-export function describeUnstarted(question: Task): MethodRun[] {
-  const { method } = planRuns(question)[0]!;
+/** Returns the answer that stands until the first method of a task begins. */
+export function describeUnstarted(task: Task): MethodRun[] {
+  const { method } = planRuns(task)[0]!;
   const gap = "the check was stopped before this search began";
-  return [describeUnfinished(method, question.properties, gap)];
+  return [describeUnfinished(method, task.properties, gap)];
 }
 
 /** Returns a run that leaves each property unknown, unless `early` or an earlier run decides it. */
@@ -107,8 +107,8 @@ const describeUnfinished = (
  * The long samples of a change stand in for a proof that has failed. But a sample of the proof's own
  * small scope confirms a suspicion far sooner.
  */
-const needsSample = (question: Task, runs: readonly MethodRun[]): boolean =>
-  !(isSampledElsewhere(question) && question.setup.variant.base) ||
+const needsSample = (task: Task, runs: readonly MethodRun[]): boolean =>
+  !(isSampledElsewhere(task) && task.setup.variant.base) ||
   runs.some(({ findings }) => findings.some(({ suspected }) => suspected));
 
 function mayChangeVerdict(
@@ -142,21 +142,21 @@ function mayChangeVerdict(
 
 async function runMethod(
   method: Method,
-  question: Task,
+  task: Task,
   limits: Limits,
   announce: Announce,
 ): Promise<MethodRun> {
-  const isModule = listModuleStatements(question.setup.variant) !== null;
+  const isModule = listModuleStatements(task.setup.variant) !== null;
   // An abort arrives through the event loop, and a proof may compute for long before it first polls.
   await setImmediate();
   const run = async (): Promise<MethodOutcome> =>
     method.kind === "proof" && limits.options.isInterrupted()
       ? describeFailure(new LimitReachedError("interrupted"))
-      : await method.run(question, limits, announce).catch(describeFailure);
+      : await method.run(task, limits, announce).catch(describeFailure);
   const [running, coverage] = isModule ? recordCoverage(run) : [run(), null];
   const outcome = await running;
   limits.progress.done();
-  const examined = question.properties.map(({ name }) => name);
+  const examined = task.properties.map(({ name }) => name);
   return { method: method.name, kind: method.kind, examined, ...outcome, coverage };
 }
 

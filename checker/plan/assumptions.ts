@@ -42,8 +42,8 @@ const fairnessDescriptions = {
     "is in flight) occur only finitely often (--no-fair-timeouts drops this assumption)",
 };
 
-const describeFairness = (question: Task): string | null =>
-  listFairness(question)
+const describeFairness = (task: Task): string | null =>
+  listFairness(task)
     .map((name) => fairnessDescriptions[name])
     .join("; ") || null;
 
@@ -97,30 +97,30 @@ export function describeUnspentBudgets(
   ];
 }
 
-/** Describes the model, network, bounds and faults of a question. */
-export function describeAssumptions(question: Task): CheckAssumptions {
-  const { setup, scope } = question;
+/** Describes the model, network, bounds and faults of a task. */
+export function describeAssumptions(task: Task): CheckAssumptions {
+  const { setup, scope } = task;
   const names = listScenarioMembers(setup.scenario).map(({ name }) => name);
   const rules = describeRules(setup, names);
   const model = isSampledScope(scope) ? rules : `${setup.scenario.members} members, ${rules}`;
   switch (scope.kind) {
     case "scenario":
-      return { model, ...describeScenario(question, names) };
+      return { model, ...describeScenario(task, names) };
     case "latency":
       return { model, ...describeSimulation(setup, scope.latencyMs, names) };
     case "anyState":
-      return { model, ...describeAnyState(question) };
+      return { model, ...describeAnyState(task) };
     case "anyNetwork":
       return { model, ...describeAnyNetwork(setup.scenario.members, scope.maxEntries) };
     case "starts":
-      return { model, ...describeStarts(question) };
+      return { model, ...describeStarts(task) };
     case "trace":
-      return { model, ...describeScenario(question, names), summary: "one execution" };
+      return { model, ...describeScenario(task, names), summary: "one execution" };
     case "sample":
       return {
         model,
         ...describeSample(scope.sizes),
-        ...(question.properties.includes(eventuallyRecovers) && recoveryAssumptions),
+        ...(task.properties.includes(eventuallyRecovers) && recoveryAssumptions),
       };
   }
 }
@@ -128,11 +128,8 @@ export function describeAssumptions(question: Task): CheckAssumptions {
 const countedStepDowns =
   "step-downs count deposed leaders, not those that crash or resign for lack of a quorum";
 
-function describeScenario(
-  question: Task,
-  names: readonly string[],
-): Omit<CheckAssumptions, "model"> {
-  const { setup, properties } = question;
+function describeScenario(task: Task, names: readonly string[]): Omit<CheckAssumptions, "model"> {
+  const { setup, properties } = task;
   const { scenario } = setup;
   const faults = listFaults(setup, names);
   const bounds = listBounds(setup);
@@ -147,7 +144,7 @@ function describeScenario(
   if (scenarioHasMembershipChanges(scenario) && !scenarioHasLateApplication(scenario))
     summary.push(`no ${lateApplication}`);
   if (properties.some(submitsWrite)) bounds.push("1 final write for EventuallyCommitted");
-  if (listFairness(question).includes("timeouts")) summary.push("timeouts stop colliding");
+  if (listFairness(task).includes("timeouts")) summary.push("timeouts stop colliding");
   const unfair = setup.searchConfig.network.fairTimeouts === false && explainUnfairTimeouts(setup);
   if (unfair) summary.push(`timeouts may collide forever, because ${unfair}`);
   return {
@@ -158,7 +155,7 @@ function describeScenario(
     bounds: [...listMinorBounds(setup), ...bounds],
     faults,
     excludedFaults: listExcludedFaults(setup),
-    fairness: describeFairness(question),
+    fairness: describeFairness(task),
   };
 }
 
@@ -229,8 +226,8 @@ const describeAnyNetwork = (
   fairness: null,
 });
 
-function describeAnyState(question: Task): Omit<CheckAssumptions, "model"> {
-  const { setup } = question;
+function describeAnyState(task: Task): Omit<CheckAssumptions, "model"> {
+  const { setup } = task;
   const start = "any state that satisfies Raft's invariants";
   const faults = "any faults, if they stop and leave a majority running and fully connected";
   return {
@@ -249,7 +246,7 @@ function describeAnyState(question: Task): Omit<CheckAssumptions, "model"> {
       "reordering",
       lateApplication,
     ],
-    fairness: describeFairness(question),
+    fairness: describeFairness(task),
   };
 }
 
@@ -273,17 +270,17 @@ function describeSample(sizes: readonly number[]): Omit<CheckAssumptions, "model
   };
 }
 
-const describeStarts = (question: Task): Omit<CheckAssumptions, "model"> => ({
-  summary: `2 to 5 members; ${summarizeTiming(question.setup)}; a majority can elect${question.setup.variant.rules.preVote ? "" : ", and knows which changes are committed"}`,
+const describeStarts = (task: Task): Omit<CheckAssumptions, "model"> => ({
+  summary: `2 to 5 members; ${summarizeTiming(task.setup)}; a majority can elect${task.setup.variant.rules.preVote ? "" : ", and knows which changes are committed"}`,
   scenario:
     "2 to 5 voters and learners, of which some are down, lag, miss a membership change, or have conflicting or compacted logs; " +
     "a majority runs, with a member that can be elected; without PreVote, a voter that has a committed change knows that it is committed",
-  network: describeNetwork(question.setup),
-  clocks: describeClocks(question.setup),
+  network: describeNetwork(task.setup),
+  clocks: describeClocks(task.setup),
   bounds: ["a random sample of starts, with all executions from each"],
   faults: [],
   excludedFaults: ["any fault after the start"],
-  fairness: describeFairness(question),
+  fairness: describeFairness(task),
 });
 
 const recoveryAssumptions = {

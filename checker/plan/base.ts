@@ -11,53 +11,53 @@ import type { Finding } from "../methods/method.ts";
 import { presupposesStableLeader, type Property, withPremises } from "../properties/properties.ts";
 import { answerTask } from "./answer.ts";
 import { resolveModelOptions } from "./options/setup.ts";
-import { isEverydayFault, type MethodRun, type PlannedTask } from "./plan-item.ts";
+import { isEverydayFault, type MethodRun, type PlannedTask } from "./planned-task.ts";
 import { planAlone } from "./plan.ts";
-import { askAboutTrace, askInScenario, maxAddedStates } from "./questions.ts";
+import { askAboutTrace, askInScenario, maxAddedStates } from "./tasks.ts";
 import { listResults } from "./results.ts";
 import { isSharedWithBase } from "./verdict.ts";
 
 /**
- * Answers a question on this thread. A method that can go on after a violation learns which ones the
+ * Answers a task on this thread. A method that can go on after a violation learns which ones the
  * user expects, and which ones the base has too, so that those do not hide any other.
  */
-export const answerItem: typeof answerTask = (item, limits, onPartial) => {
+export const answerWithBase: typeof answerTask = (task, limits, onPartial) => {
   async function rankViolation(finding: Finding): Promise<number> {
-    const answer = (question: PlannedTask) => answerTask(question, limitTo(question, limits));
-    const answers = await askBase(item, [finding], answer);
+    const answer = (ofBase: PlannedTask) => answerTask(ofBase, limitTo(ofBase, limits));
+    const answers = await askBase(task, [finding], answer);
     const isShared = isSharedWithBase(addRemark(finding, answers));
-    return (isShared ? 2 : 0) + (item.accepted?.includes(finding.property.name) ? 1 : 0);
+    return (isShared ? 2 : 0) + (task.accepted?.includes(finding.property.name) ? 1 : 0);
   }
-  return answerTask({ ...item, rankViolation }, limits, onPartial);
+  return answerTask({ ...task, rankViolation }, limits, onPartial);
 };
 
 const limitTo = ({ maxStates = Infinity }: PlannedTask, limits: Limits): Limits =>
   limits.with({ maxStates: Math.min(maxStates, limits.portable.maxStates) });
 
-/** Returns the runs of an item, with the base's answer in each finding for which it was asked. */
+/** Returns the runs of a task, with the base's answer in each finding for which it was asked. */
 export async function consultBase(
-  item: PlannedTask,
+  task: PlannedTask,
   runs: readonly MethodRun[],
-  answer: (question: PlannedTask) => Promise<MethodRun[]>,
+  answer: (task: PlannedTask) => Promise<MethodRun[]>,
 ): Promise<MethodRun[]> {
   const findings = runs.flatMap((run) => run.findings);
-  const answers = await askBase(item, findings, answer);
+  const answers = await askBase(task, findings, answer);
   const annotate = (finding: Finding): Finding =>
-    finding.violation === null && item.role === "added" ? finding : addRemark(finding, answers);
+    finding.violation === null && task.role === "added" ? finding : addRemark(finding, answers);
   return runs.map((run) => ({ ...run, findings: run.findings.map(annotate) }));
 }
 
 async function askBase(
-  item: PlannedTask,
+  task: PlannedTask,
   findings: readonly Finding[],
-  answer: (question: PlannedTask) => Promise<MethodRun[]>,
+  answer: (task: PlannedTask) => Promise<MethodRun[]>,
 ): Promise<PropertyResult[]> {
   const answers: PropertyResult[] = [];
   const isViolated = ({ name }: Property) =>
     answers.some(({ property, verdict }) => property === name && verdict === "violated");
-  for (const question of item.isAboutChange ? listQuestions(item, findings) : [])
-    if (!question.properties.every(isViolated))
-      answers.push(...listResults({ item: question, runs: await answer(question) }));
+  for (const ofBase of task.isAboutChange ? listTasks(task, findings) : [])
+    if (!ofBase.properties.every(isViolated))
+      answers.push(...listResults({ task: ofBase, runs: await answer(ofBase) }));
   return answers;
 }
 
@@ -75,27 +75,27 @@ function addRemark(finding: Finding, answers: readonly PropertyResult[]): Findin
 const maxReadStates = 5_000;
 
 /**
- * The base gets the same question about progress in a scenario, and each other counterexample. Some
+ * The base gets the same task about progress in a scenario, and each other counterexample. Some
  * releases serve stale reads, and may need other actions for one, so their reads are also searched.
  */
-function listQuestions(item: PlannedTask, findings: readonly Finding[]): PlannedTask[] {
-  const variant = item.setup.variant.base!;
+function listTasks(task: PlannedTask, findings: readonly Finding[]): PlannedTask[] {
+  const variant = task.setup.variant.base!;
   const violations = findings.filter(({ violation, trace }) => violation !== null && trace);
-  const { askedSetup, properties } = item;
-  const isCompared = askedSetup !== undefined && (violations.length > 0 || !isEverydayFault(item));
+  const { askedSetup, properties } = task;
+  const isCompared = askedSetup !== undefined && (violations.length > 0 || !isEverydayFault(task));
   const compared = isCompared
     ? withPremises(properties.filter(({ kind }) => kind !== "safety"))
     : [];
-  const questions = violations
+  const tasks = violations
     .filter(({ property }) => !compared.includes(property))
     .flatMap(({ trace, property }) => [
       { ...askAboutTrace(trace!, variant, property), maxStates: maxAddedStates },
       ...(property.kind === "reads" ? [askAboutReads(variant, property)] : []),
     ])
     .map(planAlone);
-  if (compared.length === 0) return questions;
+  if (compared.length === 0) return tasks;
   const { setup } = askInScenario({ ...askedSetup!, variant }, compared);
-  return [planAlone({ ...item, setup, properties: compared }), ...questions];
+  return [planAlone({ ...task, setup, properties: compared }), ...tasks];
 }
 
 const askAboutReads = (variant: RaftVariant, property: Property) => ({

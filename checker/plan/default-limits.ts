@@ -12,7 +12,7 @@ import { Limits, type PortableLimits, type MemoryLimit } from "../explore/limits
 import { isLibraryVariant } from "../variants/load.ts";
 import { createOptionsValidator } from "./options/options-validator.ts";
 import { computeMemoryLimitBytes } from "./threads/worker-entry.ts";
-import type { Plan } from "./plan-item.ts";
+import type { Plan } from "./planned-task.ts";
 import { lastRound } from "./plan.ts";
 
 /** Returns its argument, or throws `UsageError` if a limit is malformed. */

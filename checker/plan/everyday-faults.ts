@@ -5,7 +5,7 @@ import type { ScenarioFile } from "../../traces/format/documents.ts";
 import type { ModelOptions } from "../../traces/format/options.ts";
 
 interface EverydayFault {
-  /** The ID of its question. */
+  /** The ID of its task. */
   readonly id: string;
   /** The name of the scope. It completes a sentence, as in "it can livelock if …". */
   readonly name: string;

@@ -8,7 +8,7 @@ import {
   safetyProperties,
 } from "../properties/properties.ts";
 import { UsageError } from "../../traces/util/usage-error.ts";
-import type { Plan } from "./plan-item.ts";
+import type { Plan } from "./planned-task.ts";
 
 export type ExpectedVerdicts = ReadonlyMap<string, Verdict>;
 
@@ -23,10 +23,10 @@ export function acceptExpectedViolations(plan: Plan, expectations: ExpectedVerdi
   const accepted = [...expectations.keys()]
     .flatMap(listNamed)
     .filter((name) => expectations.get(findExpectation(name, expectations)) === "violated");
-  return plan.map((item) => ({ ...item, accepted }));
+  return plan.map((task) => ({ ...task, accepted }));
 }
 
-/** Marks the violations among the results of one item that its `accepted` covers. */
+/** Marks the violations among the results of one task that its `accepted` covers. */
 export const markAccepted = (
   results: readonly PropertyResult[],
   accepted: readonly string[] = [],
@@ -103,7 +103,7 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
       ({ variant, property, optional }) =>
         variant === result.variant && listNamed(name).includes(property) && !optional,
     );
-    // A quick check may omit the very question that would meet it, and then leaves it undecided.
+    // A quick check may omit the very task that would meet it, and then leaves it undecided.
     const isUnmet =
       expected === "violated" && !required.some(({ verdict }) => verdict === expected);
     if (isUnmet && result.notChecked === "quick") return { ...result, expected };

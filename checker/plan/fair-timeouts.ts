@@ -19,7 +19,7 @@ import type { Task } from "../methods/method.ts";
 import { dependsOnFairTimeouts, withPremises } from "../properties/properties.ts";
 import { UnsupportedModuleError } from "../variants/step-call.ts";
 
-/** Lists what the properties of a question assume to be fair. */
+/** Lists what the properties of a task assume to be fair. */
 export function listFairness({ setup, properties: asked }: Task): ("delivery" | "timeouts")[] {
   const properties = withPremises(asked);
   if (!properties.some(({ kind }) => kind === "progress" || kind === "eventually")) return [];

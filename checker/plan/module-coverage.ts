@@ -14,7 +14,7 @@ import type { ModuleStatement } from "../variants/instrument.ts";
 import { findLibrary, listModuleStatements } from "../variants/load.ts";
 import type { Finding, Task } from "../methods/method.ts";
 import type { ModuleCoverage } from "../variants/coverage.ts";
-import { isEverydayFault, type Outcome } from "./plan-item.ts";
+import { isEverydayFault, type Outcome } from "./planned-task.ts";
 
 /** What a check has left out. */
 export interface UncheckedCode {
@@ -35,10 +35,10 @@ export interface UncheckedCode {
  * @returns null if the variant is a release, there is no such run, or a violation ended the sample.
  */
 export function findUncheckedCode(outcomes: readonly Outcome[]): UncheckedCode | null {
-  const samples = outcomes.filter(({ item }) => samplesSafety(item));
+  const samples = outcomes.filter(({ task }) => samplesSafety(task));
   if (samples.some((each) => each.skipped === "stopped" || endsAtViolation(each))) return null;
   const complete = outcomes
-    .filter(({ item }) => !isEverydayFault(item))
+    .filter(({ task }) => !isEverydayFault(task))
     .flatMap(({ runs }) => runs)
     .filter(({ findings }) =>
       findings.some(
@@ -51,7 +51,7 @@ export function findUncheckedCode(outcomes: readonly Outcome[]): UncheckedCode |
   const {
     setup: { variant },
     mayActLikeBase,
-  } = outcomes[0]!.item;
+  } = outcomes[0]!.task;
   if (all.length === 0) return findUncheckedRules(variant, samples);
   const [unreached, unsearched] = [listUnreached(variant, all), listUnreached(variant, complete)];
   const library = findLibrary(variant);
@@ -122,10 +122,10 @@ function describeMissedCode(statements: readonly ModuleStatement[]): string | nu
 const samplesSafety = ({ scope, properties }: Task): boolean =>
   scope.kind === "sample" && properties.some(({ kind }) => kind === "safety");
 
-const endsAtViolation = ({ item, runs }: Outcome): boolean =>
+const endsAtViolation = ({ task, runs }: Outcome): boolean =>
   runs
     .flatMap(({ findings }) => findings)
-    .some(({ property, violation }) => violation && !item.accepted?.includes(property.name));
+    .some(({ property, violation }) => violation && !task.accepted?.includes(property.name));
 
 /** Lists the statements of a module that none of the records contains. */
 function listUnreached(variant: RaftVariant, records: readonly ModuleCoverage[]) {

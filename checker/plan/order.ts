@@ -1,6 +1,6 @@
 /**
  * Lists the methods in the order in which they run. A method itself states only what it can decide.
- * README.md lists, for each method, a question that no other one decides.
+ * README.md lists, for each method, a task that no other one decides.
  */
 
 import { listUncoveredFeatures } from "../../model/cluster/features.ts";
@@ -83,9 +83,9 @@ function limitEffortBeforeProof(
   return {
     ...method,
     scopes: ["anyNetwork"],
-    plan: (question) => (isSampledElsewhere(question) ? [] : method.plan(question)),
-    run: ({ scope, ...question }, limits) =>
-      method.run({ ...question, scope: { ...scope, effort: fraction * scope.effort } }, limits),
+    plan: (task) => (isSampledElsewhere(task) ? [] : method.plan(task)),
+    run: ({ scope, ...task }, limits) =>
+      method.run({ ...task, scope: { ...scope, effort: fraction * scope.effort } }, limits),
   };
 }
 
@@ -96,21 +96,21 @@ const maxFrontier = 4000;
 const moduleFactor = 5;
 
 /** Returns a method that gives up at a number of states, and then reports only what it has decided. */
-function limitStates(method: Method, getMaxStates: (question: Task) => number): Method {
+function limitStates(method: Method, getMaxStates: (task: Task) => number): Method {
   const isDecided = ({ incompleteBecause, violation }: Finding): boolean =>
     incompleteBecause.length === 0 || violation !== null;
   return {
     ...method,
     // No proof decides a user's invariant, so it needs no first try.
-    plan: (question) =>
-      getMaxStates(question) > 0 && !question.needsOnlyVerdicts
-        ? method.plan(question).filter(([first]) => first?.kind !== "user")
+    plan: (task) =>
+      getMaxStates(task) > 0 && !task.needsOnlyVerdicts
+        ? method.plan(task).filter(([first]) => first?.kind !== "user")
         : [],
-    async run(question, limits, announce) {
-      const factor = question.setup.variant.rules.module === undefined ? 1 : moduleFactor;
-      const limit = Math.min(factor * getMaxStates(question), limits.portable.maxStates);
+    async run(task, limits, announce) {
+      const factor = task.setup.variant.rules.module === undefined ? 1 : moduleFactor;
+      const limit = Math.min(factor * getMaxStates(task), limits.portable.maxStates);
       const limited = limits.with({ maxStates: limit, maxFrontier });
-      const outcome = await method.run(question, limited, announce);
+      const outcome = await method.run(task, limited, announce);
       if (outcome.searches.every(({ stopReason }) => stopReason === null)) return outcome;
       const findings = outcome.findings.filter(isDecided);
       const searches = outcome.searches.map((search) => ({ ...search, stopReason: null }));
@@ -125,14 +125,14 @@ export interface PlannedRun {
   readonly properties: readonly Property[];
 }
 
-/** Lists the runs that may answer a question, in order. */
-export function planRuns(question: Task): PlannedRun[] {
-  const { kind } = question.scope;
-  const allowsProofs = kind !== "scenario" || !configuresExactSearch(question.setup);
+/** Lists the runs that may answer a task, in order. */
+export function planRuns(task: Task): PlannedRun[] {
+  const { kind } = task.scope;
+  const allowsProofs = kind !== "scenario" || !configuresExactSearch(task.setup);
   return methodOrder
     .filter((method) => method.scopes.includes(kind))
     .filter((method) => method.kind !== "proof" || allowsProofs)
-    .flatMap((method) => method.plan(question).map((properties) => ({ method, properties })))
+    .flatMap((method) => method.plan(task).map((properties) => ({ method, properties })))
     .filter(({ properties }) => properties.length > 0);
 }
 

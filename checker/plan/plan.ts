@@ -1,4 +1,4 @@
-/** The plan of a check: which questions it asks, and when. README.md explains the table. */
+/** The plan of a check: which tasks it asks, and when. README.md explains the table. */
 
 import { range, sortBy } from "es-toolkit";
 
@@ -13,11 +13,11 @@ import {
   type CheckKind,
   type CheckRequest,
 } from "./options/request.ts";
-import type { PlannedTask } from "./plan-item.ts";
-import * as ask from "./questions.ts";
+import type { PlannedTask } from "./planned-task.ts";
+import * as ask from "./tasks.ts";
 
 interface PlanRow {
-  /** Returns the row's questions, or none if they concern none of the request's properties. */
+  /** Returns the row's tasks, or none if they concern none of the request's properties. */
   readonly ask: (request: CheckRequest) => ask.UnplacedTask[];
   /** The row's round in each kind of check that has it. */
   readonly rounds: Partial<Record<CheckKind, number>>;
@@ -29,7 +29,7 @@ interface PlanRow {
 }
 
 /** `--quick` ends after this round. The later ones take seconds each, and seldom find a violation. */
-export const lastQuickRound = 2;
+export const lastQuickStage = 2;
 /** This round has the longest samples, and those that `--effort` adds. */
 export const lastRound = 6;
 
@@ -43,16 +43,16 @@ const rows: readonly PlanRow[] = [
   { ask: ask.sampleSafety, part: 0.03, rounds: { release: 1, change: 1 } },
   { ask: ask.sampleRecovery, part: 1 / 6, rounds: { release: 1, change: 1 } },
   { ask: ask.searchEverydayFaults, rounds: { change: 1 } },
-  { ask: ask.sampleSafety, part: 0.1, loadShare: 0, rounds: { change: lastQuickRound } },
+  { ask: ask.sampleSafety, part: 0.1, loadShare: 0, rounds: { change: lastQuickStage } },
   { ask: ask.sampleRecovery, part: 5 / 6, rounds: { release: 3 }, unlessHolds: ask.anyStateId },
-  { ask: ask.sampleRecovery, part: 5 / 6, rounds: { change: lastQuickRound } },
+  { ask: ask.sampleRecovery, part: 5 / 6, rounds: { change: lastQuickStage } },
   { ask: ask.searchGeneratedStarts, rounds: { change: 3 } },
   { ask: ask.sampleSafety, part: 0.15, loadShare: 1, rounds: { change: 4 } },
   { ask: ask.sampleSafety, part: 0.72, loadShare: 0, rounds: { change: lastRound } },
 ];
 
 /**
- * Plans the check of one variant. The options that disable reductions never remove a question.
+ * Plans the check of one variant. The options that disable reductions never remove a task.
  *
  * @param properties - The properties to check. If it is empty, the default properties are checked.
  * @throws UsageError if an option is invalid or has no effect, or a property cannot be decided
@@ -66,18 +66,18 @@ export function resolvePlan(
   const options: ModelOptions = quick ? { ...others, quick } : others;
   const request = parseRequest(variant, options, properties);
   const applicable = rows.filter(({ rounds }) => request.kind in rounds);
-  const items = applicable.flatMap((row, i) => {
+  const tasks = applicable.flatMap((row, i) => {
     const laterParts = applicable.slice(i + 1).filter((later) => later.ask === row.ask).length;
     const { rounds, unlessHolds } = row;
     const place = {
       ...placeInRound(rounds[request.kind]!),
       isAboutChange: request.kind === "change",
       ...(unlessHolds && { unlessHolds }),
-      ...(options.quick && rounds[request.kind]! > lastQuickRound && { skipped: "quick" as const }),
+      ...(options.quick && rounds[request.kind]! > lastQuickStage && { skipped: "quick" as const }),
     };
-    return row.ask(request).map((question) => takePart({ ...question, ...place }, row, laterParts));
+    return row.ask(request).map((task) => takePart({ ...task, ...place }, row, laterParts));
   });
-  const plan = items.flatMap((item) => applyEffort(item, options.effort));
+  const plan = tasks.flatMap((task) => applyEffort(task, options.effort));
   rejectOptionsUnusedBySearches(options, plan);
   return sortBy(plan, ["round"]);
 }
@@ -88,9 +88,9 @@ const placeInRound = (round: number) =>
     ? ({ round, budgetClass: "main", isCanceledBy: "unsafety" } as const)
     : ({ round, budgetClass: "rest", isCanceledBy: "anyViolation" } as const);
 
-/** Returns a question as the only item of a plan. */
-export const planAlone = (question: ask.UnplacedTask): PlannedTask => ({
-  ...question,
+/** Returns a task as the only task of a plan. */
+export const planAlone = (task: ask.UnplacedTask): PlannedTask => ({
+  ...task,
   ...placeInRound(0),
   isAboutChange: false,
 });
@@ -102,32 +102,32 @@ const shiftSeed = (seed: number, offset: number): number => (seed + offset) % 2 
 
 /** Cuts a sample down to the part that a row asks for. The last part keeps the user's seed. */
 function takePart(
-  item: PlannedTask,
+  task: PlannedTask,
   { part, loadShare }: PlanRow,
   laterParts: number,
 ): PlannedTask {
-  const { scope } = item;
-  if (part === undefined || scope.kind !== "sample") return item;
+  const { scope } = task;
+  if (part === undefined || scope.kind !== "sample") return task;
   const seed = shiftSeed(scope.seed, laterParts * partStride);
   const load = loadShare !== undefined && { loadShare };
   return {
-    ...item,
+    ...task,
     userSeed: scope.seed,
     scope: { ...scope, seed, effort: part * scope.effort, ...load },
   };
 }
 
 /**
- * Implements `--effort`. A sample is repeated with other seeds, each time as an item of its own, so
+ * Implements `--effort`. A sample is repeated with other seeds, each time as a task of its own, so
  * that the repetitions can run on any number of threads. That of a proof or a simulation is enlarged.
  */
-function applyEffort(item: PlannedTask, effort = 1): PlannedTask[] {
-  const { scope } = item;
-  if (!("effort" in scope)) return [item];
+function applyEffort(task: PlannedTask, effort = 1): PlannedTask[] {
+  const { scope } = task;
+  if (!("effort" in scope)) return [task];
   if (!isSampledScope(scope))
-    return [{ ...item, scope: { ...scope, effort: effort * scope.effort } }];
+    return [{ ...task, scope: { ...scope, effort: effort * scope.effort } }];
   return range(effort).map((i) => ({
-    ...item,
+    ...task,
     scope: { ...scope, seed: shiftSeed(scope.seed, i * repetitionStride) },
     ...(i > 0 && placeInRound(lastRound)),
   }));

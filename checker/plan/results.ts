@@ -22,11 +22,11 @@ import { presupposesStableLeader, submitsWrite, type Property } from "../propert
 import { findBest, type AttributedFinding } from "./answer.ts";
 import { describeAssumptions, describeUnspentBudgets } from "./assumptions.ts";
 import { blameScenario } from "./blame.ts";
-import { mergeParts, sampleCounts } from "./merge-parts.ts";
+import { mergeSamples, sampleCounts } from "./merge-samples.ts";
 import { addUncheckedCode, findUncheckedCode, type UncheckedCode } from "./module-coverage.ts";
 import { methodTitles } from "./order.ts";
-import { isEverydayFault, type MethodRun, type Outcome, type PlannedTask } from "./plan-item.ts";
-import { judge, mayStayUndecided, skipRules, sortByImportance } from "./verdict.ts";
+import { isEverydayFault, type MethodRun, type Outcome, type PlannedTask } from "./planned-task.ts";
+import { decideVerdict, mayStayUndecided, skipRules, sortByImportance } from "./verdict.ts";
 import { attachExpectedVerdicts, type ExpectedVerdicts } from "./expectations.ts";
 
 /** The verdicts of a check, with their bounds and traces. */
@@ -40,24 +40,24 @@ export interface CheckResult extends Pick<
   readonly traces: Readonly<Record<string, Trace>>;
 }
 
-/** @param parts - The outcome of each item of the plan. */
+/** @param parts - The outcome of each task of the plan. */
 export function buildCheckResult(parts: readonly Outcome[]): CheckResult {
-  const outcomes = mergeParts(parts);
+  const outcomes = mergeSamples(parts);
   const unchecked = findUncheckedCode(outcomes);
   const checks: CheckResult["checks"][number][] = [];
   const results: PropertyResult[] = [];
   const explorations: CheckResult["explorations"][number][] = [];
   const found = new Map<PropertyResult, Trace>();
   for (const outcome of outcomes) {
-    const { item, runs } = outcome;
-    const own = item.properties.map((property) => {
+    const { task, runs } = outcome;
+    const own = task.properties.map((property) => {
       const { result, trace } = reportProperty(outcome, property, unchecked);
       if (trace !== undefined) found.set(result, trace);
       return result;
     });
     results.push(...own);
     if (own.every(({ notChecked }) => notChecked !== undefined)) continue;
-    const subject = identify(item);
+    const subject = identify(task);
     for (const { method, searches } of runs)
       explorations.push(...searches.map((search) => ({ ...subject, method, ...search })));
     const unreached =
@@ -68,7 +68,7 @@ export function buildCheckResult(parts: readonly Outcome[]): CheckResult {
   const shown = uniqBy(sortByImportance([...found.keys()]), ({ property }) => property);
   const kept = new Map([...found].filter(([result]) => shown.includes(result)));
   return {
-    verdict: judge(results).verdict,
+    verdict: decideVerdict(results).verdict,
     checks,
     results: results.map((result) =>
       kept.has(result) ? { ...result, depth: kept.get(result)!.steps.length } : result,
@@ -78,9 +78,9 @@ export function buildCheckResult(parts: readonly Outcome[]): CheckResult {
   };
 }
 
-/** Returns the results of one item, as far as they do not depend on the others. */
+/** Returns the results of one task, as far as they do not depend on the others. */
 export const listResults = (outcome: Outcome): PropertyResult[] =>
-  outcome.item.properties.map((property) => reportProperty(outcome, property, null).result);
+  outcome.task.properties.map((property) => reportProperty(outcome, property, null).result);
 
 const identify = ({ setup, id, scopeName }: PlannedTask) => ({
   variant: setup.variant.name,
@@ -100,11 +100,11 @@ function reportProperty(
   property: Property,
   unchecked: UncheckedCode | null,
 ): { result: PropertyResult; trace?: Trace | undefined } {
-  const { item, runs, skipped } = outcome;
-  const subject = { ...identify(item), role: item.role, property: property.name };
+  const { task, runs, skipped } = outcome;
+  const subject = { ...identify(task), role: task.role, property: property.name };
   const notChecked = runs.length === 0 ? skipped : runs.at(-1)!.skipsRest;
   if (notChecked !== undefined) {
-    const { reason, mayPass } = skipRules[notChecked](item);
+    const { reason, mayPass } = skipRules[notChecked](task);
     const result: Mutable<PropertyResult> = { ...subject, verdict: "unknown", notChecked, reason };
     if (mayPass) result.optional = true;
     if (notChecked === "cannotHost") result.notes = [hostingAdvice];
@@ -112,23 +112,23 @@ function reportProperty(
   }
 
   const { run, finding: own } = selectFinding(property, runs);
-  const finding = addUncheckedCode(addNotes(own, item, runs), item, unchecked);
+  const finding = addUncheckedCode(addNotes(own, task, runs), task, unchecked);
   const basis = describeBasis(property, run);
   if (skipped === "stopped" || skipped === "quick") basis.isPartial = true;
   const missesChange = deriveVerdict(finding) === "holds" && run.coverage?.differs === false;
-  if (item.isAboutChange && !isEverydayFault(item) && missesChange) basis.missesChange = true;
+  if (task.isAboutChange && !isEverydayFault(task) && missesChange) basis.missesChange = true;
   const result: PropertyResult = {
     ...subject,
     ...reportFinding(finding),
     method: run.method,
     basis,
     ...pickDefined(finding, ["base"]),
-    ...(mayStayUndecided(item, finding, run, unchecked?.gap != null) && { optional: true }),
+    ...(mayStayUndecided(task, finding, run, unchecked?.gap != null) && { optional: true }),
   };
   if (basis.missesChange) return { result };
   return {
     result,
-    trace: (item.askedSetup ? noteAskedSettings(finding, item.askedSetup) : finding).trace,
+    trace: (task.askedSetup ? noteAskedSettings(finding, task.askedSetup) : finding).trace,
   };
 }
 
@@ -140,7 +140,7 @@ export function buildCheckReport(
   const results = variants.flatMap(({ results }) => attachExpectedVerdicts(results, expectations));
   const checks = variants.flatMap(({ checks }) => checks);
   const explorations = variants.flatMap(({ explorations }) => explorations);
-  const { verdict } = judge(results);
+  const { verdict } = decideVerdict(results);
   return { format: "quorate-report", version: 2, verdict, results, checks, explorations };
 }
 
@@ -192,7 +192,7 @@ function explainFailure({ method, kind, searches: [search] }: MethodRun): string
 }
 
 /** Adds what a reader would ask next: why no proof helped, or whether any protocol could do better. */
-function addNotes(finding: Finding, question: Task, runs: readonly MethodRun[]): Finding {
+function addNotes(finding: Finding, task: Task, runs: readonly MethodRun[]): Finding {
   const failedProofs = runs.filter(
     ({ kind, examined, findings }) =>
       kind === "proof" &&
@@ -200,8 +200,8 @@ function addNotes(finding: Finding, question: Task, runs: readonly MethodRun[]):
       findings.every(({ property }) => property !== finding.property),
   );
   if (finding.trace?.claim.property === eventuallyStableLeader.name)
-    return blameScenario({ ...finding, cause: "livelock" }, question);
-  if (deriveVerdict(finding) !== "unknown") return blameScenario(finding, question);
+    return blameScenario({ ...finding, cause: "livelock" }, task);
+  if (deriveVerdict(finding) !== "unknown") return blameScenario(finding, task);
   const added = failedProofs
     .flatMap(explainFailure)
     .filter((text) => !finding.incompleteBecause.includes(text));
@@ -260,10 +260,10 @@ function reportFinding(finding: Finding): Omit<PropertyResult, keyof Subject | "
 type Mutable<Fields> = { -readonly [Name in keyof Fields]: Fields[Name] };
 
 function summarizeScope(
-  { item, runs }: Outcome,
+  { task, runs }: Outcome,
   results: readonly PropertyResult[],
 ): Omit<CheckConfigurationSummary, keyof Subject> {
-  const { scope, setup, properties } = item;
+  const { scope, setup, properties } = task;
   const decisive = uniq(properties.map((property) => selectFinding(property, runs).run)).filter(
     ({ kind }) => kind !== "sample",
   );
@@ -281,12 +281,12 @@ function summarizeScope(
   const counted = searches.filter(({ actions }) => actions !== undefined);
   const notes = complete ? describeUnspentBudgets(setup, counted) : [];
   return {
-    kind: isEverydayFault(item) ? "everydayFault" : scope.kind,
+    kind: isEverydayFault(task) ? "everydayFault" : scope.kind,
     scenarioSettings: setup.scenario,
     network: setup.searchConfig.network,
     bounds: setup.searchConfig.bounds,
     ...(scope.kind === "anyNetwork" && { maxEntries: scope.maxEntries }),
-    assumptions: describeAssumptions(item),
+    assumptions: describeAssumptions(task),
     complete,
     notes,
   };

@@ -1,6 +1,6 @@
 /**
  * Turns the outcomes of a plan into the verdict of the check. The exit code and every format get it
- * from {@link judge}, so they cannot disagree. README.md has the rules as a table.
+ * from {@link decideVerdict}, so they cannot disagree. README.md has the rules as a table.
  */
 
 import { sortBy, uniq } from "es-toolkit";
@@ -19,12 +19,12 @@ import {
   safetyProperties,
   visibleHarms,
 } from "../properties/properties.ts";
-import { isEverydayFault, type MethodRun, type PlannedTask } from "./plan-item.ts";
+import { isEverydayFault, type MethodRun, type PlannedTask } from "./planned-task.ts";
 
 export const exitCodes = { pass: 0, fail: 1, unknown: 3 } as const;
 
 /** Returns the verdict, and the result that best explains why it is not "pass". */
-export function judge<T extends PropertyResult>(
+export function decideVerdict<T extends PropertyResult>(
   results: readonly T[],
 ): { verdict: CheckReport["verdict"]; culprit: T | undefined } {
   const [culprit] = sortByImportance(listUnexpectedResults(results));
@@ -32,9 +32,9 @@ export function judge<T extends PropertyResult>(
   return { verdict: isInconclusiveVerdict(culprit.verdict) ? "unknown" : "fail", culprit };
 }
 
-/** For each reason to skip a question: its wording, and whether the check can pass all the same. */
+/** For each reason to skip a task: its wording, and whether the check can pass all the same. */
 export const skipRules: Readonly<
-  Record<SkipReason, (item: PlannedTask) => { reason: string; mayPass: boolean }>
+  Record<SkipReason, (task: PlannedTask) => { reason: string; mayPass: boolean }>
 > = {
   stopped: () => ({ reason: "the check stopped at an earlier violation", mayPass: false }),
   violatedElsewhere: () => ({ reason: "the expected violation was already found", mayPass: true }),
@@ -66,18 +66,18 @@ const abandonableScopes: readonly PlannedTask["scope"]["kind"][] = [
  * full and run all of a change. The search of an everyday fault may end only at its limit on states.
  */
 export function mayStayUndecided(
-  item: PlannedTask,
+  task: PlannedTask,
   finding: Finding,
   run: MethodRun,
   hasUnsampledCode: boolean,
 ): boolean {
   if (deriveVerdict(finding) !== "unknown" || finding.suspected) return false;
-  if (item.scope.kind === "sample" && hasUnsampledCode) return false;
-  if (item.role !== "added" && !item.attempted?.includes(finding.property.name)) return false;
+  if (task.scope.kind === "sample" && hasUnsampledCode) return false;
+  if (task.role !== "added" && !task.attempted?.includes(finding.property.name)) return false;
   return run.searches.every(({ stopReason }) => {
     if (stopReason === null) return true;
-    if (isEverydayFault(item)) return stopReason === "states";
-    return abandonableScopes.includes(item.scope.kind) && stopReason !== "interrupted";
+    if (isEverydayFault(task)) return stopReason === "states";
+    return abandonableScopes.includes(task.scope.kind) && stopReason !== "interrupted";
   });
 }
 
@@ -115,7 +115,7 @@ export const isInconclusiveVerdict = (verdict: Verdict): boolean =>
 /**
  * Returns the results that make a check fail: those without their expected verdict, and all results
  * of a variant for which every property is vacuous and none has an explicit expectation. A violation
- * stands for the questions that it has stopped.
+ * stands for the tasks that it has stopped.
  */
 export function listUnexpectedResults<T extends PropertyResult>(results: readonly T[]): T[] {
   const hasChecked = (variant: string): boolean =>

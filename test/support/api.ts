@@ -6,9 +6,9 @@
 import assert from "node:assert/strict";
 
 import * as api from "../../checker/api.ts";
-import type { Plan } from "../../checker/plan/plan-item.ts";
+import type { Plan } from "../../checker/plan/planned-task.ts";
 import { exitCodes } from "../../checker/plan/verdict.ts";
-import { summarizeCheck } from "../../checker/plan/summary.ts";
+import { summarizeCheck } from "../../checker/cli/output/summary.ts";
 
 /** A time limit that no test reaches, in seconds. */
 const unreachedSeconds = 3600;
@@ -19,10 +19,10 @@ export const check: typeof api.check = (config, options) =>
 export const validateHistories: typeof api.validateHistories = (sources, options) =>
   api.validateHistories(sources, { maxSeconds: unreachedSeconds, ...options });
 
-/** Scales the random samples of questions, for tests of something other than what those find. */
-export const scaleSamples = (questions: Plan, factor: number): Plan =>
-  questions.map(({ scope, ...question }) => ({
-    ...question,
+/** Scales the random samples of tasks, for tests of something other than what those find. */
+export const scaleSamples = (tasks: Plan, factor: number): Plan =>
+  tasks.map(({ scope, ...task }) => ({
+    ...task,
     scope: "effort" in scope ? { ...scope, effort: factor * scope.effort } : scope,
   }));
 

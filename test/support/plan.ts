@@ -3,21 +3,21 @@
 import { sumBy } from "es-toolkit";
 
 import { testSeed } from "./seeded.ts";
-import type { PlannedTask } from "../../checker/plan/plan-item.ts";
+import type { PlannedTask } from "../../checker/plan/planned-task.ts";
 import { resolvePlan } from "../../checker/plan/plan.ts";
 import type { Task } from "../../checker/methods/method.ts";
 import type { Property } from "../../checker/properties/properties.ts";
 import type { ModelOptions } from "../../traces/format/options.ts";
 
-export type SampleItem = Omit<PlannedTask, "scope"> & Task<Property, "sample">;
+export type SampleTask = Omit<PlannedTask, "scope"> & Task<Property, "sample">;
 
-/** Returns a sample of a default check as one item, with the size of all its parts and the given seed. */
+/** Returns a sample of a default check as one task, with the size of all its parts and the given seed. */
 export function resolveWholeSample(
   variant: string,
   options: ModelOptions = {},
   id: "random-search" | "recovery" = "random-search",
-): SampleItem {
-  const parts = resolvePlan(variant, options).filter((item) => item.id === id) as SampleItem[];
+): SampleTask {
+  const parts = resolvePlan(variant, options).filter((task) => task.id === id) as SampleTask[];
   const effort = sumBy(parts, ({ scope }) => scope.effort);
   return { ...parts[0]!, scope: { ...parts[0]!.scope, seed: options.seed ?? testSeed, effort } };
 }

@@ -16,8 +16,8 @@ import {
 import { check, buildUnstartedResult, type TaskRunner } from "../../plan/check.ts";
 import { acceptExpectedViolations, parseExpectedVerdicts } from "../../plan/expectations.ts";
 import { getDefaultMaxSeconds, validateSearchLimits } from "../../plan/default-limits.ts";
-import type { Plan } from "../../plan/plan-item.ts";
-import { answerItem } from "../../plan/base.ts";
+import type { Plan } from "../../plan/planned-task.ts";
+import { answerWithBase } from "../../plan/base.ts";
 import { resolvePlan } from "../../plan/plan.ts";
 import { buildCheckReport, type CheckResult } from "../../plan/results.ts";
 import { loadProperties } from "../../plan/options/user-files.ts";
@@ -139,9 +139,9 @@ async function runCheckCommand(
     Object.keys(modelOptionSchemas) as (keyof ModelOptions)[],
   );
   const checks = variants.map((variant) => resolvePlan(variant, modelOptions, properties));
-  assertDistinctVariantNames(checks.map(([question]) => question!.setup.variant));
+  assertDistinctVariantNames(checks.map(([task]) => task!.setup.variant));
   listTimeoutNotes(options.electionTimeout, checks[0]![0]!.setup.scenario).forEach(note);
-  const names = checks.flat().flatMap((question) => question.properties.map(({ name }) => name));
+  const names = checks.flat().flatMap((task) => task.properties.map(({ name }) => name));
   const expectations = parseExpectedVerdicts(options.expect, names);
 
   const startMs = performance.now();
@@ -203,7 +203,7 @@ async function runCheckCommand(
 
 /**
  * Calls `checkVariant` once for each variant. The threads are divided among the variants, and those
- * of one variant among its questions.
+ * of one variant among its tasks.
  */
 async function checkVariants(
   checks: readonly Plan[],
@@ -221,7 +221,9 @@ async function checkVariants(
   const sharesTimeLimit = mayHang.slice(0, -1).includes(true) && limits.remainingMs < Infinity;
   const mustBeEndable = sharesTimeLimit && !hasPropertyFile(checks.flat());
   const usesThisThread = !hasModule || (threads === 1 && !mustBeEndable);
-  const runners = range(threads).map((i) => (i === 0 && usesThisThread ? answerItem : pool.answer));
+  const runners = range(threads).map((i) =>
+    i === 0 && usesThisThread ? answerWithBase : pool.answer,
+  );
   const lanes = Math.min(threads, checks.length);
   // The variants run in batches of `lanes`, and each batch has an equal part of the time limit.
   const batches = Math.ceil(checks.length / lanes);
@@ -246,18 +248,18 @@ async function checkVariants(
 const briefCheckSeconds = 5;
 
 /** A user-defined property is a function, which cannot be sent to a worker. */
-const hasPropertyFile = (questions: Plan): boolean =>
-  questions.some(({ properties }) =>
+const hasPropertyFile = (tasks: Plan): boolean =>
+  tasks.some(({ properties }) =>
     properties.some(({ kind }) => kind === "user" || kind === "eventually"),
   );
 
 function countThreads(
-  questions: Plan,
+  tasks: Plan,
   { jobs, maxStates = Infinity, maxSeconds = Infinity }: CheckCommandOptions,
 ): number {
-  if (hasPropertyFile(questions) && jobs !== undefined && jobs > 1)
+  if (hasPropertyFile(tasks) && jobs !== undefined && jobs > 1)
     throw new UsageError(`--jobs ${jobs} has no effect: a property file runs on one thread.`);
   const isLimited = maxStates <= 10_000 || maxSeconds <= briefCheckSeconds;
-  if (hasPropertyFile(questions) || (jobs === undefined && isLimited)) return 1;
-  return Math.min(questions.length, jobs ?? availableParallelism());
+  if (hasPropertyFile(tasks) || (jobs === undefined && isLimited)) return 1;
+  return Math.min(tasks.length, jobs ?? availableParallelism());
 }

@@ -28,8 +28,8 @@ import {
 import { nameBriefly } from "../output/bounds.ts";
 import { createInterruptSignal, createProgressReporter } from "../output/supervisor.ts";
 import { formatCsvTable, formatSplitTable, type TextTable } from "../output/table.ts";
-import { exitCodes, judge } from "../../plan/verdict.ts";
-import { summarizeCheck, type ScopedResult } from "../../plan/summary.ts";
+import { exitCodes, decideVerdict } from "../../plan/verdict.ts";
+import { summarizeCheck, type ScopedResult } from "../output/summary.ts";
 import { describeRow } from "../output/check-report.ts";
 import { describeResult, listQualifications } from "../output/result-text.ts";
 
@@ -136,8 +136,8 @@ async function runSweepJobs(
   note: CommandContext["note"],
 ): Promise<{ found: SweepReport; hasUsageError: boolean }> {
   const { plan, cells } = readSweepPlan(path);
-  for (const { parameters, questions } of cells)
-    listTimeoutNotes(parameters.electionTimeout, questions[0]!.setup.scenario).forEach(note);
+  for (const { parameters, tasks } of cells)
+    listTimeoutNotes(parameters.electionTimeout, tasks[0]!.setup.scenario).forEach(note);
   const sourceVersion = getQuorateSourceHash();
   const store = openResultCache(directory, sourceVersion);
   const startMs = performance.now();
@@ -273,7 +273,7 @@ function listMeasurements(cells: readonly SweepCell[], isCsv: boolean): [string,
     result ? summarizeCheck(result).variants[0]!.rows : [],
   );
   const measured = Object.values(groupBy(rows, ({ title }) => title)).flatMap((group) => {
-    const { culprit } = judge(group.map(({ evidence }) => evidence[0]!));
+    const { culprit } = decideVerdict(group.map(({ evidence }) => evidence[0]!));
     const row = group.find(({ evidence }) => evidence[0] === culprit) ?? group.at(-1)!;
     if (row.topic === "property" && !row.evidence[0]!.optional)
       return listResultCells(row.evidence[0]!, isCsv);

@@ -10,7 +10,7 @@ import type {
 import { formatWithThousandsSeparators, wrapText } from "../../../traces/util/format.ts";
 import { formatLocations } from "../../plan/module-coverage.ts";
 import { methodTitles } from "../../plan/order.ts";
-import { isSameTask } from "../../plan/summary.ts";
+import { isSameTask } from "./summary.ts";
 import { isSampledScope } from "../../methods/method.ts";
 
 /** The texts that describe one variant or cell of a table, keyed by their titles in the report. */

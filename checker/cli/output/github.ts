@@ -5,7 +5,7 @@ import { stripVTControlCharacters } from "node:util";
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { formatScopeBounds } from "./bounds.ts";
 import { listUnexpectedResults, isInconclusiveVerdict } from "../../plan/verdict.ts";
-import { summarizeCheck, type ScopedResult } from "../../plan/summary.ts";
+import { summarizeCheck, type ScopedResult } from "./summary.ts";
 import { formatCheckReport } from "./check-report.ts";
 import { describeResult } from "./result-text.ts";
 

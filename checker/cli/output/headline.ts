@@ -10,7 +10,7 @@ import {
   type CheckSummary,
   type ScopedResult,
   type VariantSummary,
-} from "../../plan/summary.ts";
+} from "./summary.ts";
 import { eventuallyStableLeader } from "../../properties/progress-properties.ts";
 import { summarizeRecoveryTime } from "./recovery-time.ts";
 import { followsFromLivelock } from "../../plan/expectations.ts";

@@ -3,7 +3,7 @@
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { formatScopeBounds } from "./bounds.ts";
 import { describeResult } from "./result-text.ts";
-import { summarizeCheck, type ScopedResult } from "../../plan/summary.ts";
+import { summarizeCheck, type ScopedResult } from "./summary.ts";
 import { listUnexpectedResults } from "../../plan/verdict.ts";
 
 export function formatJunitReport(report: CheckReport): string {

@@ -16,11 +16,11 @@ import {
   wrapText,
 } from "../../../traces/util/format.ts";
 import { defaultMaxSeconds } from "../../plan/default-limits.ts";
-import type { Plan } from "../../plan/plan-item.ts";
+import type { Plan } from "../../plan/planned-task.ts";
 import { isModulePath } from "../../variants/compile.ts";
 import { findCheckoutDirectory, listModuleStatements } from "../../variants/load.ts";
 import { formatCommandHint } from "../../../traces/util/command-hint.ts";
-import { isSameTask, summarizeCheck, type ScopedResult } from "../../plan/summary.ts";
+import { isSameTask, summarizeCheck, type ScopedResult } from "./summary.ts";
 import { findGoTestObstacle, formatGoTestFileName } from "../../variants/etcd-library/go-test.ts";
 import { rejectModelWithoutProbabilities } from "../../plan/options/ineffective-options.ts";
 import { sampleOptions } from "../../plan/options/request.ts";

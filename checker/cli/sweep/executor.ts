@@ -29,11 +29,11 @@ export type JobExecutor = (
 /** Runs a job of a sweep. A failure is an outcome, so that the other jobs can continue. */
 export async function runSweepJob(
   pool: WorkerPool,
-  { questions, limits: asked }: CheckJob,
+  { tasks, limits: asked }: CheckJob,
   signal: AbortSignal,
 ): Promise<JobOutcome> {
   try {
-    const restored = questions.map(restoreTask);
+    const restored = tasks.map(restoreTask);
     const { maxSeconds = getDefaultMaxSeconds(restored) } = asked;
     const limits = startLimits({ ...asked, maxSeconds }).with({
       isInterrupted: () => signal.aborted,

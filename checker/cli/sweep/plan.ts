@@ -28,7 +28,7 @@ import { toCanonicalJson, computeContentHash } from "./store.ts";
 
 /** A job that belongs to a sweep plan. */
 export interface SweepJob extends CheckJob {
-  /** A hash of the questions and the limits. */
+  /** A hash of the tasks and the limits. */
   readonly id: string;
   /** The combination of parameter values, or "cell" of the plan's matrix, that the job runs. */
   readonly parameters: SweepParameters;
@@ -113,8 +113,8 @@ function createSweepJob(
     noReduction: noReduction?.split(","),
   } as unknown as ModelOptions;
   const properties = resolveProperties(property?.split(",") ?? []);
-  const questions = resolvePlan(resolvePath(variant), options, properties);
-  const job = { questions: questions.map(serializeTask), limits };
+  const tasks = resolvePlan(resolvePath(variant), options, properties);
+  const job = { tasks: tasks.map(serializeTask), limits };
   const args = [resolvePath(variant), ...toCliArguments({ property, ...options, ...limits })];
   const command = `check ${args.map(quoteForShell).join(" ")}`;
   return { ...job, id: computeContentHash(toCanonicalJson(job)), parameters, command };

@@ -102,7 +102,7 @@ export const createRedisQueueExecutor =
  * different variant than the job, an error outcome is returned.
  */
 export function validateJobOutcome(
-  { questions }: Pick<SweepJob, "questions">,
+  { tasks }: Pick<SweepJob, "tasks">,
   returned: unknown,
 ): JobOutcome {
   const { result = null, error, isUsageError } = Object(returned) as Record<string, unknown>;
@@ -117,7 +117,7 @@ export function validateJobOutcome(
     };
   const parsed = parseJobResult(JSON.stringify(result));
   const variants = uniq(parsed?.results.map(({ variant }) => variant) ?? []);
-  const matchesJob = variants.length === 1 && variants[0] === questions[0]?.setup.variant.name;
+  const matchesJob = variants.length === 1 && variants[0] === tasks[0]?.setup.variant.name;
   return matchesJob
     ? { result: parsed }
     : { result: null, error: "Redis returned an invalid result" };

@@ -18,7 +18,7 @@ import {
 } from "../../properties/properties.ts";
 import { eventuallyRecovers } from "../../properties/recovery.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
-import type { Plan, PlannedTask } from "../plan-item.ts";
+import type { Plan, PlannedTask } from "../planned-task.ts";
 import { resolveModelOptions } from "./setup.ts";
 import { resolveProperties } from "./user-files.ts";
 
@@ -96,7 +96,7 @@ export const needsFairTimeouts = (properties: readonly Property[]): boolean =>
 const hasCollisionCounts = ({ setup, properties }: PlannedTask): boolean =>
   assumesFairTimeouts(setup.searchConfig.network) && properties.some(countsCollisions);
 
-/** Throws `UsageError` if an option applies only to a question that is not asked. */
+/** Throws `UsageError` if an option applies only to a task that is not asked. */
 function rejectOptionsUnusedByProperties(request: Omit<CheckRequest, "kind">): void {
   const { options, properties } = request;
   const { maxEntries, latency, fairTimeouts } = options;

@@ -1,10 +1,10 @@
-/** The entry point of a worker thread, which answers the questions that worker-pool.ts sends. */
+/** The entry point of a worker thread, which answers the tasks that worker-pool.ts sends. */
 
 import { parentPort } from "node:worker_threads";
 
 import type { ProgressReporter } from "../../explore/progress-reporter.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
-import { answerItem } from "../base.ts";
+import { answerWithBase } from "../base.ts";
 import { startLimits } from "../default-limits.ts";
 import { restoreTask, serializeRun } from "./job.ts";
 import type { WorkerRequest, WorkerResponse } from "./worker-pool.ts";
@@ -24,7 +24,7 @@ async function handleRequest(request: WorkerRequest): Promise<void> {
     isInterrupted: () => Atomics.load(request.interrupted, 0) === 1,
   });
   try {
-    const runs = await answerItem(restoreTask(request.question), limits, (partial) =>
+    const runs = await answerWithBase(restoreTask(request.task), limits, (partial) =>
       post({ kind: "partial", runs: partial.map(serializeRun) }),
     );
     post({ kind: "done", runs: runs.map(serializeRun) });

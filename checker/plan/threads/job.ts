@@ -1,15 +1,15 @@
-/** Converts questions and answers to plain data, which another thread or machine can read. */
+/** Converts tasks and answers to plain data, which another thread or machine can read. */
 
 import type { SearchLimitOptions } from "../../../traces/format/options.ts";
 import type { Finding } from "../../methods/method.ts";
 import { withPremises } from "../../properties/properties.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
-import type { MethodRun, PlannedTask } from "../plan-item.ts";
+import type { MethodRun, PlannedTask } from "../planned-task.ts";
 import { resolveProperties } from "../options/user-files.ts";
 
 /**
- * A question whose built-in properties are given by name. A variant module is identified by its
- * hash, so such a question never causes code to be loaded.
+ * A task whose built-in properties are given by name. A variant module is identified by its
+ * hash, so such a task never causes code to be loaded.
  */
 export type SerializedTask = Omit<PlannedTask, "properties"> & {
   readonly properties: readonly string[];
@@ -21,13 +21,13 @@ export type SerializedRun = Omit<MethodRun, "findings"> & {
 
 /** The arguments of one call of `check`. A time limit counts from the start of the job. */
 export interface CheckJob {
-  readonly questions: readonly SerializedTask[];
+  readonly tasks: readonly SerializedTask[];
   readonly limits: SearchLimitOptions;
 }
 
-export const serializeTask = (question: PlannedTask): SerializedTask => ({
-  ...question,
-  properties: question.properties.map(({ name }) => name),
+export const serializeTask = (task: PlannedTask): SerializedTask => ({
+  ...task,
+  properties: task.properties.map(({ name }) => name),
 });
 
 /**
@@ -35,9 +35,9 @@ export const serializeTask = (question: PlannedTask): SerializedTask => ({
  *
  * @throws UsageError if the main thread has not loaded that module.
  */
-export function restoreTask(question: SerializedTask): PlannedTask {
-  ensureVariantModuleLoaded(question.setup.variant);
-  return { ...question, properties: resolveProperties(question.properties) };
+export function restoreTask(task: SerializedTask): PlannedTask {
+  ensureVariantModuleLoaded(task.setup.variant);
+  return { ...task, properties: resolveProperties(task.properties) };
 }
 
 export const serializeRun = (run: MethodRun): SerializedRun => ({

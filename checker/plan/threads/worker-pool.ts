@@ -1,9 +1,9 @@
-/** Answers questions on worker threads, for `quorate check`, `quorate incident` and sweeps. */
+/** Answers tasks on worker threads, for `quorate check`, `quorate incident` and sweeps. */
 
 import type { Worker } from "node:worker_threads";
 
 import type { Limits, PortableLimits } from "../../explore/limits.ts";
-import type { PlannedTask } from "../plan-item.ts";
+import type { PlannedTask } from "../planned-task.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
 import type { TaskRunner } from "../check.ts";
 import { restoreRun, serializeTask, type SerializedTask, type SerializedRun } from "./job.ts";
@@ -11,7 +11,7 @@ import { graceMs, startWorker, watchForOverrun } from "./worker-entry.ts";
 import { describeUnstarted } from "../answer.ts";
 
 export interface WorkerRequest {
-  readonly question: SerializedTask;
+  readonly task: SerializedTask;
   readonly limits: PortableLimits;
   readonly label: string;
   /** A shared flag, which is set to 1 to stop the search. */
@@ -36,19 +36,19 @@ export class WorkerPool {
   constructor(readonly size: number) {}
 
   /**
-   * Answers a question on an idle thread. If the thread dies, only this question fails. If it
+   * Answers a task on an idle thread. If the thread dies, only this task fails. If it
    * ignores an interrupt or the final deadline, it is ended, and its last partial answer stands.
    */
-  readonly answer: TaskRunner = async (question, limits, onPartial) => {
-    let runs = describeUnstarted(question);
+  readonly answer: TaskRunner = async (task, limits, onPartial) => {
+    let runs = describeUnstarted(task);
     const { isInterrupted, nowMs, finalDeadlineMs } = limits.options;
     if (isInterrupted() || nowMs() >= finalDeadlineMs + toleranceMs) return runs;
     const worker = this.#idle.pop() ?? startWorker("plan/threads/job-worker");
     this.#workers.add(worker);
     let hasFinished = false;
     try {
-      hasFinished = await this.#ask(worker, question, limits, (received) => {
-        runs = received.map((run) => restoreRun(run, question));
+      hasFinished = await this.#ask(worker, task, limits, (received) => {
+        runs = received.map((run) => restoreRun(run, task));
         onPartial?.(runs);
       });
       return runs;
@@ -67,7 +67,7 @@ export class WorkerPool {
   /** Returns whether the thread has finished its answer, rather than overrun. */
   #ask(
     worker: Worker,
-    question: PlannedTask,
+    task: PlannedTask,
     { portable, progress, options }: Limits,
     onRuns: (runs: readonly SerializedRun[]) => void,
   ): Promise<boolean> {
@@ -87,7 +87,7 @@ export class WorkerPool {
         if (response.kind === "done") resolve(true);
       });
       worker.postMessage({
-        question: serializeTask(question),
+        task: serializeTask(task),
         limits: portable,
         label: options.label,
         interrupted,

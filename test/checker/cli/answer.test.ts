@@ -8,7 +8,7 @@ import {
   attachExpectedVerdicts,
   parseExpectedVerdicts,
 } from "../../../checker/plan/expectations.ts";
-import { judge } from "../../../checker/plan/verdict.ts";
+import { decideVerdict } from "../../../checker/plan/verdict.ts";
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { check } from "../../support/api.ts";
 import { formatSplitTable } from "../../../checker/cli/output/table.ts";
@@ -61,7 +61,7 @@ test("an invariant that is violated as expected may be vacuous in another scope"
     verdict,
   }));
   const expectations = new Map([["LogMatching", "violated" as const]]);
-  assert.equal(judge(attachExpectedVerdicts(results, expectations)).verdict, "pass");
+  assert.equal(decideVerdict(attachExpectedVerdicts(results, expectations)).verdict, "pass");
 });
 
 test.for([
@@ -75,7 +75,7 @@ test.for([
   const subject = { variant: "mine", role: "asked", question: "one", scope: "one" } as const;
   const results = names.map((property, i) => ({ ...subject, property, verdict: verdicts[i]! }));
   const expectations = parseExpectedVerdicts(expected.split(" "), names);
-  assert.equal(judge(attachExpectedVerdicts(results, expectations)).verdict, verdict);
+  assert.equal(decideVerdict(attachExpectedVerdicts(results, expectations)).verdict, verdict);
 });
 
 test("a wide table is split, and each part repeats the keys", () => {

@@ -39,9 +39,9 @@ test("all searches in one check share a single time limit", async () => {
 });
 
 test("the report lists a proof that ran out of time, and does not call its scope complete", async () => {
-  const questions = resolvePlan("etcd-3.4+prevote", { scenario: "rejoin", members: 5 });
+  const tasks = resolvePlan("etcd-3.4+prevote", { scenario: "rejoin", members: 5 });
   const limits = new Limits({ deadlineMs: 200, nowMs: createSteppingClock(10) });
-  const report = buildCheckReport([await check(questions, limits)]);
+  const report = buildCheckReport([await check(tasks, limits)]);
   const text = formatScopeBounds(report).flat().join(" ").replaceAll(/\s+/g, " ");
   assert.match(text, /proof without tick counters, stopped \(time\);.* incomplete/);
 });
@@ -57,9 +57,9 @@ test("methods that use all of their time leave some for every later method", asy
     });
   }
   // Its steps end a real sample, so no time is kept for those after it.
-  const questions = resolvePlan("etcd-3.6", { proposals: 2, crashes: 1, restarts: 1 }).slice(0, -2);
-  await check(questions, new Limits({ deadlineMs: 30_000, nowMs: () => nowMs }));
-  assert.equal(shares.length, questions.flatMap(planRuns).length);
+  const tasks = resolvePlan("etcd-3.6", { proposals: 2, crashes: 1, restarts: 1 }).slice(0, -2);
+  await check(tasks, new Limits({ deadlineMs: 30_000, nowMs: () => nowMs }));
+  assert.equal(shares.length, tasks.flatMap(planRuns).length);
   assert.ok(Math.min(...shares) > 250, shares.join());
   assert.equal(Math.round(nowMs), 30_000);
 });

@@ -11,16 +11,16 @@ import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { Limits } from "../../../checker/explore/limits.ts";
 import { runQuorate } from "../cli/in-process.ts";
 
-test("a violation of safety stops the later questions, and discards even their errors", async () => {
-  const questions = resolvePlan("mutant:minority-quorum", { maxEntries: 1, delay: 0 });
-  const run: TaskRunner = async (question, limits) => {
-    const isAboutBase = !question.isAboutChange;
-    const isFirst = question.scope === questions[0]!.scope;
-    if (isFirst || isAboutBase) return await answerTask(question, limits);
+test("a violation of safety stops the later tasks, and discards even their errors", async () => {
+  const tasks = resolvePlan("mutant:minority-quorum", { maxEntries: 1, delay: 0 });
+  const run: TaskRunner = async (task, limits) => {
+    const isAboutBase = !task.isAboutChange;
+    const isFirst = task.scope === tasks[0]!.scope;
+    if (isFirst || isAboutBase) return await answerTask(task, limits);
     while (!limits.isReached()) await setImmediate();
     throw new Error("discarded");
   };
-  const { results } = await check(questions, new Limits(), [run, run]);
+  const { results } = await check(tasks, new Limits(), [run, run]);
   assert.equal(results[0]!.verdict, "violated");
   assert.equal(results.at(-1)!.notChecked, "stopped");
 });

@@ -1,4 +1,4 @@
-/** Tests how a check distributes its questions, which methods it runs, and what its rows say. */
+/** Tests how a check distributes its tasks, which methods it runs, and what its rows say. */
 
 import assert from "node:assert/strict";
 
@@ -15,12 +15,9 @@ import { scaleSamples } from "../../support/api.ts";
 const small = { members: 2, maxEntries: 1, electionTick: 3 };
 
 test("the result is the same for any number of runners", async () => {
-  const questions = scaleSamples(resolvePlan("etcd-3.6", small), 0.1);
+  const tasks = scaleSamples(resolvePlan("etcd-3.6", small), 0.1);
   const runners = [answerTask, answerTask, answerTask];
-  assert.deepEqual(
-    await check(questions, new Limits(), runners),
-    await check(questions, new Limits()),
-  );
+  assert.deepEqual(await check(tasks, new Limits(), runners), await check(tasks, new Limits()));
 });
 
 test("only the proof that a default check of seven members adds is bounded to one entry", () => {
@@ -36,8 +33,8 @@ test("only the proof that a default check of seven members adds is bounded to on
 
 test("no search for lassos runs once a stable leader is proved", async () => {
   const properties = resolveProperties(["ElectionRounds"]);
-  const questions = resolvePlan("etcd-3.6", { delay: 1, loss: 1 }, properties);
-  const runs = await answerTask(questions[0]!, new Limits({ maxStates: 2000 }));
+  const tasks = resolvePlan("etcd-3.6", { delay: 1, loss: 1 }, properties);
+  const runs = await answerTask(tasks[0]!, new Limits({ maxStates: 2000 }));
   assert.equal(runs[0]!.method, "any-state");
   assert.deepEqual(
     runs.filter(({ kind }) => kind === "sample"),
@@ -47,8 +44,8 @@ test("no search for lassos runs once a stable leader is proved", async () => {
 
 test("an unknown verdict says why each proof gave up", async () => {
   const properties = resolveProperties(["EventuallyStableLeader"]);
-  const questions = resolvePlan("etcd-3.6", { delay: 2 }, properties);
-  const [result] = (await check(questions, new Limits({ maxStates: 100 }))).results;
+  const tasks = resolvePlan("etcd-3.6", { delay: 2 }, properties);
+  const [result] = (await check(tasks, new Limits({ maxStates: 100 }))).results;
   assert.deepEqual(result!.notes, [
     "the any-state proof gave up, because for this delay and skew, it needs --election-tick 7 or more",
     "the proof without tick counters gave up, because it does not cover delayed messages",

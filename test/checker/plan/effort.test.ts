@@ -7,24 +7,24 @@ import { answerTask } from "../../../checker/plan/answer.ts";
 import { check } from "../../../checker/plan/check.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { Limits } from "../../../checker/explore/limits.ts";
-import type { Plan } from "../../../checker/plan/plan-item.ts";
+import type { Plan } from "../../../checker/plan/planned-task.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 
 const variant = join(repositoryRoot, "checker/examples/variants/keep-timer.variant.ts");
 
 /** Lists the samples of a default check with `--effort 3`, each cut down to a few executions. */
 const listSmallSamples = (): Plan =>
-  resolvePlan(variant, { effort: 3 }).flatMap(({ scope, ...question }) =>
-    scope.kind === "sample" ? [{ ...question, scope: { ...scope, effort: 0.0005 } }] : [],
+  resolvePlan(variant, { effort: 3 }).flatMap(({ scope, ...task }) =>
+    scope.kind === "sample" ? [{ ...task, scope: { ...scope, effort: 0.0005 } }] : [],
   );
 
 test("the repetitions of a sample differ, and add up to one result with any number of runners", async () => {
-  const questions = listSmallSamples();
-  const report = await check(questions, new Limits());
+  const tasks = listSmallSamples();
+  const report = await check(tasks, new Limits());
   const runners = range(4).map(() => answerTask);
-  expect(await check(questions, new Limits(), runners)).toEqual(report);
+  expect(await check(tasks, new Limits(), runners)).toEqual(report);
 
-  const ofSafety = questions.filter(({ id }) => id === "random-search");
+  const ofSafety = tasks.filter(({ id }) => id === "random-search");
   const parts = await Promise.all(ofSafety.map((each) => check([each], new Limits())));
   const searches = parts.flatMap(({ explorations }) => explorations);
   expect(new Set(ofSafety.map(({ scope }) => "seed" in scope && scope.seed)).size).toBe(3 * 4);
@@ -35,12 +35,11 @@ test("the repetitions of a sample differ, and add up to one result with any numb
 });
 
 test("a sample is incomplete if a later repetition is stopped", async () => {
-  const questions = listSmallSamples()
+  const tasks = listSmallSamples()
     .filter(({ id }) => id === "random-search")
     .slice(0, 2);
-  const stopAtOnce: typeof answerTask = (question) =>
-    answerTask(question, new Limits({ maxStates: 0 }));
-  const report = await check(questions, new Limits(), [answerTask, stopAtOnce]);
+  const stopAtOnce: typeof answerTask = (task) => answerTask(task, new Limits({ maxStates: 0 }));
+  const report = await check(tasks, new Limits(), [answerTask, stopAtOnce]);
   expect(report.explorations).toMatchObject([{ stopReason: "states" }]);
   expect(report.results.filter(({ optional }) => optional)).toEqual([]);
 });

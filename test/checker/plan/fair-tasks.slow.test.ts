@@ -1,4 +1,4 @@
-/** Tests that every violation counts, and that etcd passes the questions that a check chooses. */
+/** Tests that every violation counts, and that etcd passes the tasks that a check chooses. */
 
 import { join } from "node:path";
 
@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { check } from "../../../checker/plan/check.ts";
 import { acceptExpectedViolations } from "../../../checker/plan/expectations.ts";
 import { buildModel } from "../../../checker/plan/options/setup.ts";
-import type { PlannedTask } from "../../../checker/plan/plan-item.ts";
+import type { PlannedTask } from "../../../checker/plan/planned-task.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { buildCheckReport } from "../../../checker/plan/results.ts";
 import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
@@ -24,8 +24,8 @@ import { resolveExampleVariantPath } from "../variants/support.ts";
 
 const findCase = (name: string): string => join(import.meta.dirname, "cases/verdicts", name);
 
-/** Runs some questions of a default check, and returns its report on one line. */
-async function report(variant: string, isAsked: (item: PlannedTask) => boolean, expected?: string) {
+/** Runs some tasks of a default check, and returns its report on one line. */
+async function report(variant: string, isAsked: (task: PlannedTask) => boolean, expected?: string) {
   const expectations = new Map(expected ? [[expected, "violated"] as const] : []);
   const plan = acceptExpectedViolations(resolvePlan(variant, {}).filter(isAsked), expectations);
   const whole = buildCheckReport([await check(plan, new Limits())], expectations);
@@ -57,8 +57,8 @@ test.for([findCase("half-fix.mjs"), resolveExampleVariantPath("backoff.variant.t
 
 test("one flag accepts a livelock of the base, and the report advises another base", async () => {
   const variant = findCase("safe34.mjs");
-  const isAsked = (item: PlannedTask): boolean =>
-    item.id === "random-search" ? item.round === 1 : isAmong("follower-returns", "scenario")(item);
+  const isAsked = (task: PlannedTask): boolean =>
+    task.id === "random-search" ? task.round === 1 : isAmong("follower-returns", "scenario")(task);
   expect(await report(variant, isAsked)).toMatch(
     /^FAIL safe34 can livelock.*, as etcd-3.4 can.*extends: "etcd-3.6".* add: --expect EventuallyStableLeader=violated$/,
   );

@@ -10,11 +10,15 @@ import { expect, test } from "vitest";
 import { describeUnstarted } from "../../../checker/plan/answer.ts";
 import { check, type TaskRunner } from "../../../checker/plan/check.ts";
 import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
-import { isEverydayFault, type Plan, type PlannedTask } from "../../../checker/plan/plan-item.ts";
+import {
+  isEverydayFault,
+  type Plan,
+  type PlannedTask,
+} from "../../../checker/plan/planned-task.ts";
 import { acceptExpectedViolations } from "../../../checker/plan/expectations.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { buildCheckReport } from "../../../checker/plan/results.ts";
-import { summarizeCheck } from "../../../checker/plan/summary.ts";
+import { summarizeCheck } from "../../../checker/cli/output/summary.ts";
 import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
 import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
 import { formatJunitReport } from "../../../checker/cli/output/junit.ts";
@@ -32,21 +36,21 @@ const module = resolveExampleVariantPath("keep-timer.variant.ts");
 const json = resolveExampleVariantPath("../without-lead-fix.json");
 const mutant = "mutant:pre-vote-changes-term";
 
-const listQuestions = (plan: Plan): string[] =>
+const listTasks = (plan: Plan): string[] =>
   uniq(plan.flatMap(({ id, properties }) => properties.map(({ name }) => `${id} ${name}`)));
 
-test("every kind of change gets the same questions in the same rounds", () => {
+test("every kind of change gets the same tasks in the same rounds", () => {
   const describe = (variant: string) =>
-    resolvePlan(variant, { preVote: true }).map((item) => [
-      item.round,
-      item.role,
-      item.scope,
-      listQuestions([item]),
+    resolvePlan(variant, { preVote: true }).map((task) => [
+      task.round,
+      task.role,
+      task.scope,
+      listTasks([task]),
     ]);
   expect([describe(json), describe(mutant)]).toEqual([describe(module), describe(module)]);
 });
 
-test("the table in checker/README.md has the rounds of every question", () => {
+test("the table in checker/README.md has the rounds of every task", () => {
   const readme = readFileSync(new URL("../../../checker/README.md", import.meta.url), "utf8");
   const rows = [...readme.matchAll(/^\| `([\w-]+)`[^|]*\|[^|]*\|([^|]*)\|([^|]*)\|([^|]*)\|$/gm)]
     .filter(([row]) => readme.indexOf(row) < readme.indexOf("## The methods"))
@@ -55,7 +59,7 @@ test("the table in checker/README.md has the rounds of every question", () => {
     compact(rows.map(({ id, cells }) => /\d/.exec(cells[column]!)?.[0].concat(` ${id}`))).sort();
   const listPlanned = (plan: Plan): string[] =>
     plan
-      .filter((item) => !isEverydayFault(item) || item.id === "split-votes")
+      .filter((task) => !isEverydayFault(task) || task.id === "split-votes")
       .map(({ round, id }) => `${round} ${id}`)
       .sort();
   const named = resolveProperties(["safety", "RecoveryTime", "EventuallyRecovers"]);
@@ -90,26 +94,26 @@ test("a setting applies to the base too", () => {
 test.for<ModelOptions>([{ reads: 1 }, { scenario: "bootstrap", reads: 1 }])(
   "reads are checked in a scenario that allows them: %j",
   (options) => {
-    expect(listQuestions(resolvePlan("etcd-3.6", options))).toContain("scenario LinearizableReads");
+    expect(listTasks(resolvePlan("etcd-3.6", options))).toContain("scenario LinearizableReads");
   },
 );
 
 /** Returns a runner that finds the violations that `isViolated` selects, after `countTurns` turns. */
 const createRunner =
   (
-    isViolated: (item: PlannedTask, property: string) => boolean,
+    isViolated: (task: PlannedTask, property: string) => boolean,
     countTurns = () => 0,
   ): TaskRunner =>
-  async (item) => {
+  async (task) => {
     for (let left = countTurns(); left > 0; left -= 1) await setImmediate();
-    const findings = withPremises(item.properties).map((property) => ({
+    const findings = withPremises(task.properties).map((property) => ({
       property,
-      violation: isViolated(item, property.name) ? "made up" : null,
-      incompleteBecause: isSampledScope(item.scope) ? ["only a sample"] : [],
+      violation: isViolated(task, property.name) ? "made up" : null,
+      incompleteBecause: isSampledScope(task.scope) ? ["only a sample"] : [],
       vacuity: null,
     }));
     return [
-      { ...describeUnstarted(item)[0]!, findings, searches: [{ states: 1, stopReason: null }] },
+      { ...describeUnstarted(task)[0]!, findings, searches: [{ states: 1, stopReason: null }] },
     ];
   };
 
@@ -120,7 +124,7 @@ const names = [
   "EventuallyRecovers",
 ];
 
-test("every planned question is reported, with the same outcome on any number of threads", async (context) => {
+test("every planned task is reported, with the same outcome on any number of threads", async (context) => {
   const cases = fc.record({
     variant: fc.constantFrom("etcd-3.4", "etcd-3.6", json, mutant),
     options: fc.record(
@@ -143,7 +147,7 @@ test("every planned question is reported, with the same outcome on any number of
     fc.asyncProperty(cases, async ({ variant, options, violations, accepted, turns }) => {
       const expectations = new Map(accepted.map((name): [string, Verdict] => [name, "violated"]));
       const plan = acceptExpectedViolations(resolvePlan(variant, options), expectations);
-      const isViolated = (item: PlannedTask, property: string): boolean =>
+      const isViolated = (task: PlannedTask, property: string): boolean =>
         violations.some(([position, name, isShared]) => {
           const asking = plan.filter(({ properties }) =>
             properties.some((each) => each.name === name),
@@ -151,15 +155,15 @@ test("every planned question is reported, with the same outcome on any number of
           const chosen = asking[position % asking.length]!;
           return (
             name === property &&
-            item.scope === chosen.scope &&
-            (isShared || item.setup === chosen.setup)
+            task.scope === chosen.scope &&
+            (isShared || task.setup === chosen.setup)
           );
         });
-      const found: { item: PlannedTask; property: string }[] = [];
-      const watch = (item: PlannedTask, property: string): boolean => {
-        const isFound = isViolated(item, property);
-        if (isFound && item.isAboutChange === plan[0]!.isAboutChange)
-          found.push({ item, property });
+      const found: { task: PlannedTask; property: string }[] = [];
+      const watch = (task: PlannedTask, property: string): boolean => {
+        const isFound = isViolated(task, property);
+        if (isFound && task.isAboutChange === plan[0]!.isAboutChange)
+          found.push({ task, property });
         return isFound;
       };
       const result = await check(plan, new Limits(), [createRunner(watch)]);
@@ -174,7 +178,7 @@ test("every planned question is reported, with the same outcome on any number of
 
       const report = buildCheckReport([result], expectations);
       expect(report.results.map(({ question, property }) => `${question} ${property}`)).toEqual(
-        listQuestions(plan),
+        listTasks(plan),
       );
       for (const { verdict, reason, notChecked } of report.results) {
         expect(verdict === "holds" || reason !== undefined).toBe(true);
@@ -190,10 +194,10 @@ test("every planned question is reported, with the same outcome on any number of
 
       // Whatever the base does, a violation is a failure or has been accepted, in every format.
       const violated = report.results.filter(({ verdict }) => verdict === "violated");
-      for (const { item, property } of found)
+      for (const { task, property } of found)
         if (report.verdict !== "fail" && !accepted.includes(property))
           expect.fail(
-            `${property} is violated in ${item.id}, but the verdict is ${report.verdict}`,
+            `${property} is violated in ${task.id}, but the verdict is ${report.verdict}`,
           );
       const failures = violated.filter(({ expected }) => expected !== "violated");
       if (failures.length > 0) expect(screen).toMatch(/^FAIL/);
@@ -213,22 +217,22 @@ test("every planned question is reported, with the same outcome on any number of
 
 test("a livelock of the base does not hide a violation that the last sample finds", async () => {
   const plan = resolvePlan(json, {});
-  const runner = createRunner((item, property) =>
-    item.scope === plan.at(-1)!.scope
+  const runner = createRunner((task, property) =>
+    task.scope === plan.at(-1)!.scope
       ? property === "NoPanic"
-      : item.id === "scenario" && property === "EventuallyStableLeader",
+      : task.id === "scenario" && property === "EventuallyStableLeader",
   );
   const { result, notes } = await checkAndListNotes(plan, runner);
   expect(summarizeCheck(result).culprit!.property).toBe("NoPanic");
   expect([notes[0], notes.at(-1)]).toEqual(["", "[fails; Ctrl-C shows how] "]);
 });
 
-/** Runs a check in which each question reports its progress once. */
+/** Runs a check in which each task reports its progress once. */
 async function checkAndListNotes(plan: Plan, runner: TaskRunner) {
   const notes: string[] = [];
   const progress = { ...silentProgressReporter, note: (text: string) => void notes.push(text) };
   const result = await check(plan, new Limits({ progress }), [
-    (item, limits) => (limits.progress.note(""), runner(item, limits)),
+    (task, limits) => (limits.progress.note(""), runner(task, limits)),
   ]);
   return { result, notes };
 }

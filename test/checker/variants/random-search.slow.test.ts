@@ -18,14 +18,14 @@ import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { computeCheckExitCode } from "../../support/api.ts";
-import { resolveWholeSample, type SampleItem } from "../../support/plan.ts";
+import { resolveWholeSample, type SampleTask } from "../../support/plan.ts";
 import { getTestSeed, testSeed } from "../../support/seeded.ts";
 
 const findCase = (path: string): string => fileURLToPath(new URL(`cases/${path}`, import.meta.url));
 
 const readLocal = "default-check/read-local.variant.mjs";
 
-function resolveSample(path: string, effort = 1): SampleItem {
+function resolveSample(path: string, effort = 1): SampleTask {
   const { scope, ...question } = resolveWholeSample(findCase(path));
   return { ...question, scope: { ...scope, effort } };
 }

@@ -30,7 +30,7 @@ import { runQuorate } from "../../checker/cli/in-process.ts";
 import { runCheckAndParseReport } from "../../checker/variants/support.ts";
 import { buildMessage, buildNode, buildRules } from "../../support/builders.ts";
 import { assertGoTestFinds, runGoTestBothWays } from "./go-test.ts";
-import { resolveWholeSample, type SampleItem } from "../../support/plan.ts";
+import { resolveWholeSample, type SampleTask } from "../../support/plan.ts";
 import { getTestSeed } from "../../support/seeded.ts";
 
 type Edit = readonly [pattern: RegExp, replacement: string, file?: string];
@@ -89,7 +89,7 @@ for (const variant of ["etcd-library", "etcd-library+no-prevote"]) {
 }
 
 /** Returns a random search of a default check in which every execution may apply entries late. */
-function withLateApplication(question: SampleItem): typeof question {
+function withLateApplication(question: SampleTask): typeof question {
   const scenario = { ...question.setup.scenario, appliesLate: true } as const;
   return { ...question, setup: { ...question.setup, scenario } };
 }

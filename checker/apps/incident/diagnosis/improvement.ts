@@ -20,9 +20,9 @@ import type {
 } from "../../../../traces/format/incident.ts";
 import { toCliArguments, type ModelOptions } from "../../../../traces/format/options.ts";
 import { formatChance, formatEstimatedTime } from "../../../../traces/render/estimate.ts";
-import type { Plan } from "../../../plan/plan-item.ts";
+import type { Plan } from "../../../plan/planned-task.ts";
 import { buildUnstartedResult, check, type TaskRunner } from "../../../plan/check.ts";
-import { defaultLatencyMs } from "../../../plan/questions.ts";
+import { defaultLatencyMs } from "../../../plan/tasks.ts";
 import { resolvePlan } from "../../../plan/plan.ts";
 import type { CheckResult } from "../../../plan/results.ts";
 import { buildModel, resolveVariant } from "../../../plan/options/setup.ts";
@@ -105,7 +105,7 @@ const firstShare = 0.7;
 /** A check, whose result is unknown until `runChecks` replaces it. */
 interface PlannedCheck {
   readonly options: ModelOptions;
-  readonly questions: Plan;
+  readonly tasks: Plan;
   result: CheckResult;
 }
 
@@ -198,13 +198,13 @@ function selectVariants(asItWas: Heading): Columns<Heading> {
 }
 
 function planCheck({ variant }: Heading, options: ModelOptions, names: string[]): PlannedCheck {
-  const questions = halveSamples(resolvePlan(variant, options, resolveProperties(names)));
-  return { options, questions, result: buildUnstartedResult(questions) };
+  const tasks = halveSamples(resolvePlan(variant, options, resolveProperties(names)));
+  return { options, tasks, result: buildUnstartedResult(tasks) };
 }
 
 const withoutTraces = (planned: PlannedCheck): PlannedCheck => ({
   ...planned,
-  questions: planned.questions.map((question) => ({ ...question, needsOnlyVerdicts: true })),
+  tasks: planned.tasks.map((task) => ({ ...task, needsOnlyVerdicts: true })),
 });
 
 function planColumns(
@@ -252,9 +252,9 @@ const planHarderRows = (columns: readonly Column[], scenario: ScenarioFile) =>
   });
 
 /** The table shows at most two digits, so it makes do with half of the usual sample. */
-const halveSamples = (questions: Plan): Plan =>
-  questions.map(({ scope, ...question }) => ({
-    ...question,
+const halveSamples = (tasks: Plan): Plan =>
+  tasks.map(({ scope, ...task }) => ({
+    ...task,
     scope: scope.kind === "latency" ? { ...scope, effort: scope.effort / 2 } : scope,
   }));
 
@@ -275,7 +275,7 @@ async function runChecks(
       while (next < checks.length) {
         const isLast = checks.length - next <= runners.length;
         const planned = checks[next++]!;
-        planned.result = await check(planned.questions, shared.share(isLast ? 1 : 1 / 2), [run]);
+        planned.result = await check(planned.tasks, shared.share(isLast ? 1 : 1 / 2), [run]);
         onResult?.();
       }
     }),
@@ -324,7 +324,7 @@ function buildTable(comparison: Comparison, request: ImprovementRequest): Improv
       return estimate === undefined ? unknown : { text: format(estimate) };
     });
   const failures = new Map<ComparisonCell, FailedCheck>();
-  function judge(checked: PlannedCheck, property: string): ComparisonCell {
+  function fillCell(checked: PlannedCheck, property: string): ComparisonCell {
     const cell =
       property === "ElectionRounds"
         ? formatWorstCase(findResult(checked, property))
@@ -336,14 +336,16 @@ function buildTable(comparison: Comparison, request: ImprovementRequest): Improv
     return cell;
   }
   const rows = [
-    fill(`Safety (${invariantNames.length} invariants)`, ({ safety }) => judge(safety, "safety")),
-    fill("Liveness (a stable leader)", ({ progress }) => judge(progress, liveness)),
+    fill(`Safety (${invariantNames.length} invariants)`, ({ safety }) =>
+      fillCell(safety, "safety"),
+    ),
+    fill("Liveness (a stable leader)", ({ progress }) => fillCell(progress, liveness)),
     ...harderRows.map(({ label, checks }) => ({
       label,
-      cells: checks.map((each) => judge(each, liveness)),
+      cells: checks.map((each) => fillCell(each, liveness)),
     })),
     fill("Election rounds, worst case if no vote splits", ({ progress }) =>
-      judge(progress, "ElectionRounds"),
+      fillCell(progress, "ElectionRounds"),
     ),
     fillEstimate("Recovery time, mean", ({ meanMs }) => formatEstimatedTime(meanMs, 2)),
     fillEstimate("  99th percentile", ({ p99Ms }) => formatEstimatedTime(p99Ms, 2)),

@@ -71,11 +71,11 @@ test("a thread that dies fails only its own job", async (context) => {
   const { cell, result } = await createFinishedJob();
   const pool = new WorkerPool(1);
   context.onTestFinished(() => pool.close());
-  // A question without a network makes the thread throw an uncaught TypeError.
-  const question = cell.questions[0]!;
-  const setup = { ...question.setup, searchConfig: null as never };
+  // A task without a network makes the thread throw an uncaught TypeError.
+  const task = cell.tasks[0]!;
+  const setup = { ...task.setup, searchConfig: null as never };
   const { signal } = new AbortController();
-  const failed = await runSweepJob(pool, { ...cell, questions: [{ ...question, setup }] }, signal);
+  const failed = await runSweepJob(pool, { ...cell, tasks: [{ ...task, setup }] }, signal);
   const next = await runSweepJob(pool, cell, signal);
   assert.deepEqual([failed.result, failed.isUsageError], [null, false]);
   assert.deepEqual(next.result, result);

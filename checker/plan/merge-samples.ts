@@ -4,20 +4,20 @@ import { sortBy, sumBy } from "es-toolkit";
 
 import { groupToMap } from "../../traces/util/group.ts";
 import { isSampledScope, type Finding } from "../methods/method.ts";
-import type { MethodRun, Outcome, PlannedTask } from "./plan-item.ts";
+import type { MethodRun, Outcome, PlannedTask } from "./planned-task.ts";
 import { isSharedWithBase } from "./verdict.ts";
 
 /** The figures that give the size of a sample, apart from its states or steps. */
 export const sampleCounts = ["executions", "differingSteps", "starts", "undecidedStarts"] as const;
 
-/** Returns one outcome for each question. A sample then has a single run, unless it was skipped. */
-export const mergeParts = (outcomes: readonly Outcome[]): Outcome[] =>
-  [...groupToMap(outcomes, ({ item }) => item.id).values()].map((parts) => {
-    const { item } = parts[0]!;
+/** Returns one outcome for each task. A sample then has a single run, unless it was skipped. */
+export const mergeSamples = (outcomes: readonly Outcome[]): Outcome[] =>
+  [...groupToMap(outcomes, ({ task }) => task.id).values()].map((parts) => {
+    const { task } = parts[0]!;
     const runs = parts.flatMap((part) => part.runs);
-    if (!isSampledScope(item.scope) || runs.length === 0) return parts[0]!;
+    if (!isSampledScope(task.scope) || runs.length === 0) return parts[0]!;
     const skipped = parts.find((part) => part.skipped)?.skipped;
-    return { item, runs: [mergeRuns(runs, item)], ...(skipped && { skipped }) };
+    return { task, runs: [mergeRuns(runs, task)], ...(skipped && { skipped }) };
   });
 
 /** Adds up the sizes and the coverage, and keeps for each property the finding that says most. */

@@ -6,19 +6,19 @@ import type {
   CheckConfigurationSummary,
   CheckReport,
   PropertyResult,
-} from "../../traces/format/documents.ts";
-import { formatCountWithNoun } from "../../traces/util/format.ts";
-import { groupToMap } from "../../traces/util/group.ts";
-import { isSampledScope } from "../methods/method.ts";
-import { safetyProperties } from "../properties/properties.ts";
-import { everydayFaults } from "./everyday-faults.ts";
+} from "../../../traces/format/documents.ts";
+import { formatCountWithNoun } from "../../../traces/util/format.ts";
+import { groupToMap } from "../../../traces/util/group.ts";
+import { isSampledScope } from "../../methods/method.ts";
+import { safetyProperties } from "../../properties/properties.ts";
+import { everydayFaults } from "../../plan/everyday-faults.ts";
 import {
   isSafetyResult,
   isSharedWithBase,
-  judge,
+  decideVerdict,
   listUnexpectedResults,
   sortByImportance,
-} from "./verdict.ts";
+} from "../../plan/verdict.ts";
 
 /** A result, and its scope unless it was not checked. */
 export interface ScopedResult extends PropertyResult {
@@ -81,11 +81,11 @@ export function summarizeCheck({
   }));
   const variants = [...groupToMap(scoped, ({ variant }) => variant)].map(([name, own]) => ({
     name,
-    ...judge(own),
+    ...decideVerdict(own),
     rows: listRows(own),
     results: own,
   }));
-  return { ...judge(scoped), results: scoped, variants };
+  return { ...decideVerdict(scoped), results: scoped, variants };
 }
 
 export const isLeftToFullCheck = ({ notChecked }: PropertyResult): boolean =>
@@ -118,7 +118,7 @@ function listRows(results: readonly ScopedResult[]): SummaryRow[] {
     );
     const [first] = sortBy(sortByImportance(notable), [(result) => !unexpected.includes(result)]);
     if (first?.verdict === "violated") return { ...row, evidence: [first], omitted: [] };
-    const [silent, others] = partition(selectOnePerQuestion(group), saysNothing);
+    const [silent, others] = partition(selectOnePerTask(group), saysNothing);
     const rest = selectSupport(others, results).filter(
       (result) => !first || (row.topic !== "everydayFaults" && !isSameTask(result, first)),
     );
@@ -133,7 +133,7 @@ function listRows(results: readonly ScopedResult[]): SummaryRow[] {
   ]);
 }
 
-const selectOnePerQuestion = (group: readonly ScopedResult[]): ScopedResult[] =>
+const selectOnePerTask = (group: readonly ScopedResult[]): ScopedResult[] =>
   [...groupToMap(group, ({ question }) => question).values()].map(
     (results) =>
       results.find(({ verdict }) => verdict === "unknown") ??

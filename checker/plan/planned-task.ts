@@ -1,4 +1,4 @@
-/** Defines an item of a check's plan (see plan.ts), and what can become of it. */
+/** Defines a task of a check's plan (see plan.ts), and what can become of it. */
 
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type {
@@ -10,16 +10,16 @@ import type {
 import type { MethodOutcome, Task } from "../methods/method.ts";
 import type { ModuleCoverage } from "../variants/coverage.ts";
 
-/** A question, with its place in a check. A method sees only the `Task`. */
+/** A task, with its place in a check. A method sees only the `Task`. */
 export interface PlannedTask extends Task {
-  /** Identifies the question. A sample is taken in several parts, which share their ID and a result. */
+  /** Identifies the task. A sample is taken in several parts, which share their ID and a result. */
   readonly id: string;
   /** The scope's name in reports, such as "any network" or "rejoin, sync, crashes 1". */
   readonly scopeName: string;
   readonly role: TaskRole;
   /** Its place in the order of the plan. */
   readonly round: number;
-  /** The "main" questions have most of the time to themselves, and the "rest" share what is left. */
+  /** The "main" tasks have most of the time to themselves, and the "rest" share what is left. */
   readonly budgetClass: "main" | "rest";
   /** What makes the check skip it: an earlier violation of any kind, or only one of safety. */
   readonly isCanceledBy: "anyViolation" | "unsafety";
@@ -29,9 +29,9 @@ export interface PlannedTask extends Task {
   readonly mayActLikeBase?: true;
   /** The model that the options define, before any setting was derived from the variant. */
   readonly askedSetup?: ModelSetup;
-  /** The ID of an earlier question that makes this one unnecessary if it holds. */
+  /** The ID of an earlier task that makes this one unnecessary if it holds. */
   readonly unlessHolds?: string;
-  /** Why the question is not put at all, if the options already imply that. */
+  /** Why the task is not put at all, if the options already imply that. */
   readonly skipped?: SkipReason;
   /** For a part of a sample, the `--seed` from which its own is derived. */
   readonly userSeed?: number;
@@ -41,10 +41,10 @@ export interface PlannedTask extends Task {
   readonly attempted?: readonly string[];
 }
 
-/** The items of one variant's check, in the order of their rounds. */
+/** The tasks of one variant's check, in the order of their rounds. */
 export type Plan = readonly PlannedTask[];
 
-/** The outcome of running one method on some properties of a question. */
+/** The outcome of running one method on some properties of a task. */
 export interface MethodRun extends MethodOutcome {
   readonly method: MethodName;
   readonly kind: MethodKind;
@@ -56,12 +56,12 @@ export interface MethodRun extends MethodOutcome {
   readonly skipsRest?: SkipReason;
 }
 
-/** What has become of an item. */
+/** What has become of a task. */
 export interface Outcome {
-  readonly item: PlannedTask;
-  /** It is empty only if the item was skipped. */
+  readonly task: PlannedTask;
+  /** It is empty only if the task was skipped. */
   readonly runs: readonly MethodRun[];
-  /** Why the item did not run or, for a sample that has runs, why the rest of it did not. */
+  /** Why the task did not run or, for a sample that has runs, why the rest of it did not. */
   readonly skipped?: SkipReason;
 }
 

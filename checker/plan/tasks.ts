@@ -1,4 +1,4 @@
-/** Builds the questions of each row of the plan (see plan.ts) from what the user has asked. */
+/** Builds the tasks of each row of the plan (see plan.ts) from what the user has asked. */
 
 import { compact, once, partition } from "es-toolkit";
 
@@ -40,7 +40,7 @@ import {
 } from "./options/request.ts";
 import { buildModel, resolveModelOptions, resolveScenario } from "./options/setup.ts";
 import { resolveProperties } from "./options/user-files.ts";
-import type { PlannedTask } from "./plan-item.ts";
+import type { PlannedTask } from "./planned-task.ts";
 
 export type UnplacedTask = Omit<
   PlannedTask,
@@ -127,7 +127,7 @@ export function proveLiveness(request: CheckRequest): UnplacedTask[] {
 const asksLiveness = ({ properties }: CheckRequest): boolean =>
   properties.includes(eventuallyStableLeader);
 
-/** Asks about the scenario, with one question for each model that its properties need. */
+/** Asks about the scenario, with one task for each model that its properties need. */
 export function searchScenarios(request: CheckRequest): UnplacedTask[] {
   const { kind, options, isDefault } = request;
   const searched = listSearchedProperties(request);
@@ -139,7 +139,7 @@ export function searchScenarios(request: CheckRequest): UnplacedTask[] {
   return [...groups].flatMap(([id, group]) => {
     const { setup, askedSetup } = group[0]!;
     const properties = group.map(({ property }) => property);
-    const question: UnplacedTask = {
+    const task: UnplacedTask = {
       id,
       role: isChosenByCheck ? "default" : "asked",
       scope: { kind: "scenario" },
@@ -150,8 +150,8 @@ export function searchScenarios(request: CheckRequest): UnplacedTask[] {
       ...pickDefined(options, ["collisions"]),
       ...(hasUsualSize && { maxStates: maxDefaultStates }),
     };
-    if (kind === "change" && isChosenByCheck) return omitUnfairProgress(question);
-    return isDefault ? limitDefaultsUnderDelay(question) : [question];
+    if (kind === "change" && isChosenByCheck) return omitUnfairProgress(task);
+    return isDefault ? limitDefaultsUnderDelay(task) : [task];
   });
 }
 
@@ -182,25 +182,25 @@ function listSearchedProperties(request: CheckRequest) {
 }
 
 /** A release shows what such a timeout does. For a change, that would hide what the change does. */
-function omitUnfairProgress(question: UnplacedTask): UnplacedTask[] {
-  const [progress, others] = partition(question.properties, ({ kind }) => kind === "progress");
+function omitUnfairProgress(task: UnplacedTask): UnplacedTask[] {
+  const [progress, others] = partition(task.properties, ({ kind }) => kind === "progress");
   const omitted = omitIfUnfair({
-    ...question,
-    id: `${question.id}-progress`,
+    ...task,
+    id: `${task.id}-progress`,
     properties: progress,
   });
-  return omitted.skipped ? [{ ...question, properties: others }, omitted] : [question];
+  return omitted.skipped ? [{ ...task, properties: others }, omitted] : [task];
 }
 
 /** Two default properties need the exact search, which rarely finishes if messages take time. */
-function limitDefaultsUnderDelay(question: UnplacedTask): UnplacedTask[] {
-  const { id, setup, collisions } = question;
+function limitDefaultsUnderDelay(task: UnplacedTask): UnplacedTask[] {
+  const { id, setup, collisions } = task;
   const { delay, skew } = setup.searchConfig.network;
   if (setup.scenario.properties !== undefined || typeof delay !== "number" || skew === "async")
-    return [question];
+    return [task];
   return [
-    { ...question, attempted: collisions === undefined ? ["ElectionRounds"] : [] },
-    { ...question, id: `${id}-write`, properties: [eventuallyCommitted], skipped: "tooLarge" },
+    { ...task, attempted: collisions === undefined ? ["ElectionRounds"] : [] },
+    { ...task, id: `${id}-write`, properties: [eventuallyCommitted], skipped: "tooLarge" },
   ];
 }
 
@@ -220,7 +220,7 @@ export function askInScenario(askedSetup: ModelSetup, properties: readonly Prope
 }
 
 /**
- * Puts the question of a trace to a variant. A finite counterexample is repeated step by step. A cycle,
+ * Puts the task of a trace to a variant. A finite counterexample is repeated step by step. A cycle,
  * a worst case or a match of logs depends on every detail of the rules that made it, so that another
  * variant's failure to repeat it would show nothing. Its scenario is searched instead.
  *
@@ -264,18 +264,18 @@ export function searchEverydayFaults(request: CheckRequest): UnplacedTask[] {
   return everydayFaults.map((fault) => {
     const { options, properties } = preVote && checkQuorum ? fault : (fault.relaxed ?? fault);
     const setup = buildModel(variant, { ...options, ...timing });
-    const question = askInScenario(setup, resolveProperties(properties));
+    const task = askInScenario(setup, resolveProperties(properties));
     const { id, name: scopeName } = fault;
-    return omitIfUnfair({ ...question, id, role: "added", scopeName, maxStates: maxAddedStates });
+    return omitIfUnfair({ ...task, id, role: "added", scopeName, maxStates: maxAddedStates });
   });
 }
 
-/** Omits a question about progress if the election timeout is so short that etcd itself can livelock. */
-function omitIfUnfair(question: UnplacedTask): UnplacedTask {
-  const { scenario, searchConfig } = question.setup;
+/** Omits a task about progress if the election timeout is so short that etcd itself can livelock. */
+function omitIfUnfair(task: UnplacedTask): UnplacedTask {
+  const { scenario, searchConfig } = task.setup;
   const delay = getMaxMessageDelayTicks(searchConfig.network)!;
   const isFair = delay <= computeMaxCoveredDelay(scenario.electionTick, 1);
-  return isFair ? question : { ...question, skipped: "unfair" };
+  return isFair ? task : { ...task, skipped: "unfair" };
 }
 
 /** Asks whether a change gets a stable leader from small starts of other shapes. */
@@ -310,7 +310,7 @@ export function estimateRecoveryTime(request: CheckRequest): UnplacedTask[] {
   return [{ id: "latency", role: "asked", scope, scopeName, setup, properties }];
 }
 
-/** Extends the question about any network to what its proof excludes, as a random sample. */
+/** Extends the task about any network to what its proof excludes, as a random sample. */
 export const sampleSafety = (request: CheckRequest): UnplacedTask[] => [
   {
     ...describeSample(request),
