@@ -1,7 +1,7 @@
 /** Converts a verified trace to other formats. */
 
+import type { ClusterState } from "../../model/cluster/system.ts";
 import type { Trace } from "../../traces/format/documents.ts";
-import type { ModelClusterState } from "../../traces/format/record.ts";
 import { serializeQuorateDocument } from "../../traces/format/write.ts";
 import { formatUnknownNameError } from "../../traces/util/suggest.ts";
 import { verifyTrace } from "../replay/verify.ts";
@@ -22,7 +22,7 @@ export interface TraceExporter {
   readonly description: string;
   readonly write: (
     trace: Trace,
-    states: readonly ModelClusterState[],
+    states: readonly ClusterState[],
     options: ExportOptions,
   ) => Promise<string> | string;
 }
@@ -86,8 +86,8 @@ export async function verifyAndExportTrace(
   const found = verifyTrace(trace);
   if (!found.ok) throw new UsageError(`${where}: ${found.error}`);
   // The wording in the file is not verified, so it must not be shown as a result.
-  const { unverified, variant, states } = found;
+  const { unverified, variant, path } = found;
   const reason = `${unverified ? `not verified, because ${unverified}: ` : ""}${found.reason}`;
   if (unverified) options.onUnverified?.(`the claim was not verified, because ${unverified}.`);
-  return await exporter.write({ ...trace, reason, variant }, states, options);
+  return await exporter.write({ ...trace, reason, variant }, path.states, options);
 }

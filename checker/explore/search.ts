@@ -10,7 +10,12 @@ import { InvariantChecker } from "./invariant-checker.ts";
 import { IntegerList } from "./memory.ts";
 import { RowTable } from "./row-table.ts";
 import { noState, SuccessorBatch } from "./successor-batch.ts";
-import type { GlobalState, InvariantProperty, StateObserver, TransitionSystem } from "./system.ts";
+import type {
+  GlobalState,
+  InvariantProperty,
+  StateObserver,
+  TransitionSystem,
+} from "../../model/system/transition-system.ts";
 
 /** The first violation of a property, with a shortest counterexample. */
 export interface InvariantViolation<LocalState, Shared> {

@@ -6,6 +6,7 @@
 
 import { maxBy, sum } from "es-toolkit";
 
+import { Path, type ClusterStep } from "../../model/cluster/path.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type { Trace, TraceStep } from "../../traces/format/documents.ts";
@@ -13,7 +14,6 @@ import { pickDefined } from "../../traces/format/options.ts";
 import {
   recordsAction,
   recordTrace,
-  type ClusterStepWithOutputs,
   type RecordableClusterModel,
 } from "../../traces/format/record.ts";
 import type { Property } from "../properties/properties.ts";
@@ -23,7 +23,6 @@ import {
   createClusterForTrace,
   createUnreducedStateMachine,
   findFirstViolation,
-  listStates,
   readSetup,
 } from "./exhaustive/concretize.ts";
 import type { Finding, Method } from "./method.ts";
@@ -61,11 +60,10 @@ function repeatCounterexample(original: Trace, variant: RaftVariant, property: P
   const open = { property, violation: null, incompleteBecause, vacuity: null };
   let found: Pick<Trace, "claim" | "reason"> | null = null;
   if ("checkState" in property) {
-    found = findFirstViolation(system, property, listStates(system, path));
-    if (found !== null) path.length = (found.claim.step ?? -1) + 1;
+    found = findFirstViolation(system, property, path.states);
   } else if (goal !== undefined) {
-    const step = path.findIndex(({ action }) => action.kind === "stopFaults");
-    const members = path[step]?.after.localStates;
+    const step = path.steps.findIndex(({ action }) => action.kind === "stopFaults");
+    const members = path.steps[step]?.after.localStates;
     if (!members || !isGoalApplicable(goal, members)) return open;
     const search = searchWayOut(setup, members, goal);
     if (search.outcome === "undecided")
@@ -78,7 +76,8 @@ function repeatCounterexample(original: Trace, variant: RaftVariant, property: P
   }
   if (found === null) return open;
   const claim = { ...pickDefined(original.claim, ["propertyFile"]), ...found.claim };
-  return { ...open, violation: found.reason, trace: record({ ...found, claim }) };
+  const length = goal === undefined ? (claim.step ?? -1) + 1 : path.steps.length;
+  return { ...open, violation: found.reason, trace: record({ ...found, claim }, length) };
 }
 
 /** Creates the model in which the steps of a trace are taken. Only a trap has a `goal`. */
@@ -99,7 +98,7 @@ export function createReplayModel(trace: Trace, property: Property | null) {
  * Takes the actions of a trace on a variant, as far as that can.
  *
  * @returns The model, the `path` in it, and the position in that path of each original step, or null
- *   for a step that the variant cannot take. `record` turns the path into a trace.
+ *   for a step that the variant cannot take. `record` turns the path, or a prefix, into a trace.
  */
 export function followTrace(
   original: Trace,
@@ -117,14 +116,14 @@ export function followTrace(
   };
   const { system, machine, goal } = createReplayModel(target, property);
   const setup = readSetup(target);
-  const path: ClusterStepWithOutputs[] = [];
+  const path = new Path(machine.initial, machine.successors);
   const positions = steps.map((step) => {
-    const taken = followAction(machine, path.at(-1)?.after ?? machine.initial, step);
+    const taken = followAction(machine, path.state, step);
     path.push(...taken);
-    return taken.length > 0 ? path.length - 1 : null;
+    return taken.length > 0 ? path.steps.length - 1 : null;
   });
-  const record = (found: Pick<Trace, "claim" | "reason">): Trace =>
-    recordTrace({ ...setup, ...found }, machine, path);
+  const record = (found: Pick<Trace, "claim" | "reason">, length?: number): Trace =>
+    recordTrace({ ...setup, ...found }, machine, path.steps.slice(0, length));
   return { setup, system, goal, path, positions, record };
 }
 
@@ -139,13 +138,13 @@ function followAction(
   machine: RecordableClusterModel,
   from: RecordableClusterModel["initial"],
   recorded: TraceStep,
-): ClusterStepWithOutputs[] {
+): ClusterStep[] {
   const { members } = machine;
   const id = members.findIndex(({ name }) => name === recorded.member) + 1;
   const wanted = recorded.action;
   const isOnLink = ({ from, to }: Message): boolean =>
     !("message" in wanted) || (to === id && members[from - 1]!.name === wanted.message.from);
-  function matches({ action }: ClusterStepWithOutputs): boolean {
+  function matches({ action }: ClusterStep): boolean {
     if (action.member !== id || action.kind !== wanted.kind) return false;
     if ("message" in action && "message" in wanted)
       return action.message.type === wanted.message.type && isOnLink(action.message);
@@ -153,14 +152,14 @@ function followAction(
     return !hasTarget || recordsAction(recorded, action, members);
   }
   // The same state counts most, then whether a timer expires, then the same action and role.
-  const rate = ({ action, sent, after }: ClusterStepWithOutputs): number =>
+  const rate = ({ action, sent, after }: ClusterStep): number =>
     sum([
       machine.hashOf(after) === recorded.hash ? 8 : 0,
       "fires" in action && sent.length > 0 === recorded.sent.length > 0 ? 4 : 0,
       recordsAction(recorded, action, members) ? 2 : 0,
       after.localStates[id - 1]!.node.role === recorded.members[recorded.member]!.role ? 1 : 0,
     ]);
-  const added: ClusterStepWithOutputs[] = [];
+  const added: ClusterStep[] = [];
   while (added.length <= maxAddedDeliveries) {
     const enabled = machine.successors(added.at(-1)?.after ?? from);
     const best = maxBy(enabled.filter(matches), rate);

@@ -11,7 +11,7 @@
 import { isEqual } from "es-toolkit";
 
 import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
-import type { ModelClusterState } from "../../traces/format/record.ts";
+import type { ClusterState } from "../../model/cluster/system.ts";
 import { toStateView, type StateView, type UserLivenessProperty } from "./user-property.ts";
 
 const farIterations = { first: 2 ** 40, count: 10_000 };
@@ -27,7 +27,7 @@ export const sampledCycleNote = `the condition reads terms or indexes that grow 
  */
 export function repeatCycle(
   { isTrueOf }: UserLivenessProperty,
-  states: readonly ModelClusterState[],
+  states: readonly ClusterState[],
   members: readonly MemberIdentity[],
 ): "exact" | "sampled" | "unconfirmed" {
   const views = states.map((state) => toStateView(state, members));

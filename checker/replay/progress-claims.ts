@@ -9,10 +9,10 @@ import { range } from "es-toolkit";
 import { assumesFairTimeouts } from "../../model/cluster/collisions.ts";
 import { overrideSearchConfig } from "../../model/cluster/config.ts";
 import { edgeLabelFlags, faultOrRepairLabels } from "../../model/cluster/edge-labels.ts";
-import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
+import type { ClusterStep } from "../../model/cluster/path.ts";
+import type { ClusterTransitionSystem, ClusterState } from "../../model/cluster/system.ts";
 import { createCluster } from "../../model/reductions/compose.ts";
 import type { Trace, TraceClaim } from "../../traces/format/documents.ts";
-import type { ModelClusterState } from "../../traces/format/record.ts";
 import { formatCountWithNoun } from "../../traces/util/format.ts";
 import { searchBreadthFirst } from "../explore/bfs.ts";
 import { summarizeSearch } from "../explore/explore.ts";
@@ -25,7 +25,7 @@ import {
   prepareForWrite,
   withClientWrite,
 } from "../methods/exhaustive/client-write.ts";
-import { readSetup, type LabeledStep } from "../methods/exhaustive/concrete-steps.ts";
+import { readSetup } from "../methods/exhaustive/concrete-steps.ts";
 import {
   analyzeGoal,
   analyzeProgressProperties,
@@ -64,7 +64,7 @@ export interface Demonstration extends Pick<Trace, "claim" | "reason"> {
 export interface Replayed {
   readonly trace: Trace;
   readonly cluster: ClusterTransitionSystem;
-  readonly steps: readonly LabeledStep[];
+  readonly steps: readonly ClusterStep[];
 }
 
 /** Whether something is shown, or null if the search for that was too large. */
@@ -121,9 +121,9 @@ function conclude(
   return { claim, reason, isViolation, ...(isShown === null && { unverified }) };
 }
 
-const listStates = ({ cluster, steps }: Replayed): ModelClusterState[] => [
+const listStates = ({ cluster, steps }: Replayed): ClusterState[] => [
   cluster.initial[0],
-  ...steps.map(({ step }) => step.after),
+  ...steps.map(({ after }) => after),
 ];
 
 /** Returns the states and steps on which a claim rests: a cycle, the last state, or the whole path. */
@@ -137,7 +137,7 @@ function toGraph(replayed: Replayed): ExploredGraph {
   for (const [i, { edgeLabels }] of replayed.steps.slice(start, end).entries())
     builder.addEdge(i, (i + 1) % states.length, edgeLabels);
   builder.finishStates(states.length);
-  const flag = (isFlagged: (members: ModelClusterState["localStates"]) => boolean) =>
+  const flag = (isFlagged: (members: ClusterState["localStates"]) => boolean) =>
     Uint8Array.from(states, ({ localStates }) => Number(isFlagged(localStates)));
   return {
     graph: builder.build(states.length),
@@ -158,7 +158,7 @@ const analyze = (replayed: Replayed, graph: ExploredGraph, property: ProgressPro
   analyzeProgressProperties(graph, [property], hasFairTimeouts(replayed, property))[0]!;
 
 /** Tests whether the trace ends in a fair way in which a goal is never true. */
-const avoidsGoal = (replayed: Replayed, isGoal: (state: ModelClusterState) => boolean): boolean =>
+const avoidsGoal = (replayed: Replayed, isGoal: (state: ClusterState) => boolean): boolean =>
   analyzeGoal(toGraph(replayed), isGoal, replayed.trace.network).counterexample !== null;
 
 /** Tests whether no stable leader can be reached from the end of the trace. */
@@ -205,18 +205,15 @@ function neverCommitsWrite(replayed: Replayed): Answer {
   const { trace, cluster, steps } = replayed;
   const { cycle } = trace.claim;
   const states = listStates(replayed);
-  const kinds = steps.map(({ step }) => step.action.kind);
+  const kinds = steps.map(({ action }) => action.kind);
   const write = kinds.lastIndexOf("propose");
   if (cycle === undefined || write === -1 || write >= cycle.start) return false;
 
   const initial = [prepareForWrite(states[write]!)] as const;
   const extended = { ...withClientWrite(cluster, false), initial };
-  const later = repeatSteps(
-    extended,
-    steps.slice(write).map(({ step }) => step),
-  );
+  const later = repeatSteps(extended, steps.slice(write));
   const claim = { ...trace.claim, cycle: { start: cycle.start - write, end: cycle.end - write } };
-  const rest = later && { trace: { ...trace, claim }, cluster: extended, steps: later };
+  const rest = later && { trace: { ...trace, claim }, cluster: extended, steps: later.steps };
   if (rest === null || !avoidsGoal(rest, isNoWritePending)) return false;
 
   // The write may come at any time after a settled state, and is no part of the scenario's budget.
@@ -249,7 +246,7 @@ const maxStates = 1_000_000;
  */
 function searchFrom(
   trace: Trace,
-  initial: readonly ModelClusterState[],
+  initial: readonly ClusterState[],
   excludedLabels: number,
   decide: (explored: ClusterSearchResult) => Answer,
 ): Answer {
@@ -262,7 +259,7 @@ function searchFrom(
   const system = {
     ...cluster,
     initial,
-    findExcludedLabels: (state: ModelClusterState) =>
+    findExcludedLabels: (state: ClusterState) =>
       excludedLabels | (excludedLabels & edgeLabelFlags.collision ? findCollisionLabels(state) : 0),
     guard(...request: Parameters<typeof cluster.guard>) {
       const result = cluster.guard(...request);

@@ -3,20 +3,15 @@
  * it reports.
  */
 
+import type { Path } from "../../model/cluster/path.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/format/documents.ts";
-import { recordsAction, type ModelClusterState } from "../../traces/format/record.ts";
 import {
   describeDifference,
   replayTraceSteps,
   type TraceReplayResult,
 } from "../../traces/format/replay.ts";
-import type { LabeledStep } from "../methods/exhaustive/concrete-steps.ts";
-import {
-  findFirstViolation,
-  listEnabledSteps,
-  readSetup,
-} from "../methods/exhaustive/concretize.ts";
+import { findFirstViolation, readSetup } from "../methods/exhaustive/concretize.ts";
 import { deriveTrapClaim } from "../methods/recovery/trap.ts";
 import { createReplayModel } from "../methods/repetition.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
@@ -55,7 +50,7 @@ export function verifyTrace(
   const model = createReplayModel(trace, property);
   const replayed = replayTraceSteps(trace, model.machine);
   if (!replayed.ok) return replayed;
-  const found = deriveClaim(trace, model, replayed.states, property);
+  const found = deriveClaim(trace, model, replayed.path, property);
   if (typeof found === "string")
     return { ok: false, step: -1, error: `all steps are valid, but ${found}.` };
   const { propertyFile, ...stated } = trace.claim;
@@ -71,8 +66,8 @@ export function verifyTrace(
  */
 function deriveClaim(
   trace: Trace,
-  { system: cluster, machine, goal }: ReturnType<typeof createReplayModel>,
-  states: readonly ModelClusterState[],
+  { system: cluster, goal }: ReturnType<typeof createReplayModel>,
+  { states, steps }: Path,
   property: Property | null,
 ): Demonstration | string {
   const { kind, property: name } = trace.claim;
@@ -101,11 +96,6 @@ function deriveClaim(
   const flaw = findFlawOfModel(trace);
   if (flaw !== null) return `there is no ${kind}: ${flaw}`;
 
-  const steps = trace.steps.map((recorded, i) => {
-    const isTaken = ({ step: { action, after } }: LabeledStep) =>
-      recordsAction(recorded, action, trace.members) && machine.hashOf(after) === recorded.hash;
-    return listEnabledSteps(cluster, states[i]!).find(isTaken)!;
-  });
   const replayed = { trace, cluster, steps };
   const found =
     property?.kind === "progress"

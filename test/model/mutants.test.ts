@@ -8,8 +8,8 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { replay } from "../../checker/api.ts";
-import { canonicalizeState } from "../../checker/explore/successors.ts";
-import type { InvariantProperty } from "../../checker/explore/system.ts";
+import { canonicalizeState } from "../../model/system/successors.ts";
+import type { InvariantProperty } from "../../model/system/transition-system.ts";
 import { safetyProperties, findInvariant } from "../../checker/properties/properties.ts";
 import { mutantVariants } from "../../checker/variants/mutants.ts";
 import { clusterStateKey } from "../../model/cluster/cluster.ts";

@@ -6,12 +6,10 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import {
-  describeStepViolation,
-  listEnabledSteps,
-} from "../../checker/methods/exhaustive/concretize.ts";
+import { describeStepViolation } from "../../checker/methods/exhaustive/concretize.ts";
 import { buildModelSetup } from "../support/model.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
+import { listEnabledSteps } from "../../model/cluster/path.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import { addReadRequest, receiveReadAck } from "../../model/raft/read-only.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
@@ -93,8 +91,8 @@ function reachesStaleRead(variant: string): boolean {
   for (const expected of staleReadSteps) {
     states = states
       .flatMap((state) => listEnabledSteps(cluster, state))
-      .filter(({ step }) => describeAction(step.action) === expected)
-      .map(({ step }) => step.after);
+      .filter((step) => describeAction(step.action) === expected)
+      .map(({ after }) => after);
   }
   return states.some(
     (state) => describeStepViolation(cluster, linearizableReadsInvariant, state, state) !== null,

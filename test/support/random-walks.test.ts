@@ -5,8 +5,8 @@ import { test } from "vitest";
 import { createUnreducedStateMachine } from "../../checker/methods/exhaustive/concretize.ts";
 import { buildModelSetup } from "./model.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
+import type { ClusterStep } from "../../model/cluster/path.ts";
 import { createCluster } from "../../model/reductions/compose.ts";
-import type { ClusterStepWithOutputs } from "../../traces/format/record.ts";
 import { listRandomWalkActions } from "../checker/explore/search-helpers.ts";
 import { createSeededRandom } from "./random-walks.ts";
 
@@ -22,10 +22,7 @@ test("createSeededRandom returns uniform numbers that depend on the seed", () =>
   assert.equal(new Set(first).size, first.length);
 });
 
-const findStep = (
-  steps: readonly ClusterStepWithOutputs[],
-  action: ClusterAction,
-): ClusterStepWithOutputs | undefined =>
+const findStep = (steps: readonly ClusterStep[], action: ClusterAction): ClusterStep | undefined =>
   steps.find((step) => JSON.stringify(step.action) === JSON.stringify(action));
 
 const manyFaults = {

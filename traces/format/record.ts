@@ -9,8 +9,9 @@ import { overrideSearchConfig, type SearchConfig } from "../../model/cluster/con
 import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
 import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { Member } from "../../model/cluster/member.ts";
+import type { ClusterStep, StepLister } from "../../model/cluster/path.ts";
 import type { MemberIdentity, Scenario } from "../../model/cluster/scenarios.ts";
-import type { RaftEvent } from "../../model/raft/events.ts";
+import type { ClusterState } from "../../model/cluster/system.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
@@ -26,30 +27,16 @@ import { isJsonEqual } from "../util/json-diff.ts";
 export interface RecordableClusterModel {
   /** The members, in the same order as their local states. */
   readonly members: readonly MemberIdentity[];
-  readonly initial: ModelClusterState;
-  readonly successors: (state: ModelClusterState) => readonly ClusterStepWithOutputs[];
+  readonly initial: ClusterState;
+  readonly successors: StepLister;
   /** Hashes the entire state to 12 hexadecimal digits. */
-  readonly hashOf: (state: ModelClusterState) => string;
+  readonly hashOf: (state: ClusterState) => string;
   /**
    * Returns a key that is equal for states that differ only by a shift of terms and log indexes.
    */
-  readonly canonicalKey: (state: ModelClusterState) => string;
+  readonly canonicalKey: (state: ClusterState) => string;
   /** Returns the names of the bounds that disable steps in this state. */
-  readonly limitingBounds: (state: ModelClusterState) => readonly string[];
-}
-
-/** The state of the whole cluster. */
-export interface ModelClusterState {
-  readonly localStates: readonly Member[];
-  readonly shared: ClusterEnvironment;
-}
-
-/** A transition of the cluster, with the events and messages that it produces. */
-export interface ClusterStepWithOutputs {
-  readonly action: ClusterAction;
-  readonly events: readonly RaftEvent[];
-  readonly sent: readonly Message[];
-  readonly after: ModelClusterState;
+  readonly limitingBounds: (state: ClusterState) => readonly string[];
 }
 
 /**
@@ -72,7 +59,7 @@ type Members = readonly Pick<MemberIdentity, "name" | "id">[];
 export function recordTrace(
   { variant, scenario, searchConfig, claim, reason }: TraceHeader,
   machine: RecordedModel,
-  path: readonly ClusterStepWithOutputs[],
+  path: readonly ClusterStep[],
 ): Trace {
   // A built-in scenario lists the targets of the largest cluster.
   const targets = scenario.targets.filter((target) => target <= machine.members.length);
@@ -125,7 +112,7 @@ export function createStepRecorder(
   { members, initial, hashOf }: RecordedModel,
   rulesAt: (index: number) => VersionRules = () => rules,
   infersLosses = false,
-): (step: ClusterStepWithOutputs, index: number) => TraceStep {
+): (step: ClusterStep, index: number) => TraceStep {
   const idOf = (node: NodeId): string => (node === 0 ? "0" : members[node - 1]!.id);
   const countTicks = createTickCounter();
   const linkMessages = createMessageLinker();
@@ -181,7 +168,7 @@ export function recordsAction(step: TraceStep, action: ClusterAction, members: M
 const keyByName = <Value>(values: readonly Value[], members: Members): Record<string, Value> =>
   Object.fromEntries(values.map((value, i) => [members[i]!.name, value]));
 
-function findLeader({ localStates }: ModelClusterState, members: Members): string | null {
+function findLeader({ localStates }: ClusterState, members: Members): string | null {
   const leaders = localStates.filter(({ up, node }) => up && node.role === "leader");
   const latest = maxBy(leaders, ({ node }) => node.term);
   return latest === undefined ? null : members[latest.node.id - 1]!.name;
@@ -189,8 +176,8 @@ function findLeader({ localStates }: ModelClusterState, members: Members): strin
 
 /** Returns the fields that differ between two states, as a step of a trace lists them. */
 export function diffStates(
-  before: ModelClusterState,
-  after: ModelClusterState,
+  before: ClusterState,
+  after: ClusterState,
   members: Members,
 ): TraceStateChanges {
   const changes = after.localStates.map((member, i) => {

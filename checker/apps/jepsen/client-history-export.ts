@@ -11,11 +11,12 @@
  */
 
 import type { ClientReadEffect } from "../../../model/cluster/environment.ts";
+import type { ClusterState } from "../../../model/cluster/system.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import { recordsAction, type ModelClusterState } from "../../../traces/format/record.ts";
+import { recordsAction } from "../../../traces/format/record.ts";
 import { createClusterForTrace } from "../../methods/exhaustive/concretize.ts";
-import { computeSuccessors } from "../../explore/successors.ts";
+import { computeSuccessors } from "../../../model/system/successors.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
 
 type EventValue = number | string | null | (number | null)[];
@@ -34,7 +35,7 @@ const faultKinds = ["crash", "restart", "isolate", "cut", "heal", "pause", "resu
  * @param states - The result of replaying the trace.
  * @throws UsageError if the trace has no read.
  */
-export function formatClientHistory(trace: Trace, states: readonly ModelClusterState[]): string {
+export function formatClientHistory(trace: Trace, states: readonly ClusterState[]): string {
   const { steps, members } = trace;
   if (!steps.some(({ action }) => action.kind === "read"))
     throw new UsageError(
@@ -83,7 +84,7 @@ export function formatClientHistory(trace: Trace, states: readonly ModelClusterS
 /** Returns what each step tells the client of its member. A trace does not record that. */
 function listReadEffects(
   trace: Trace,
-  states: readonly ModelClusterState[],
+  states: readonly ClusterState[],
 ): (ClientReadEffect | undefined)[] {
   const cluster = createClusterForTrace(trace);
   return trace.steps.map((recorded, i) => {

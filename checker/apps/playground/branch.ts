@@ -5,24 +5,16 @@ import { mapValues, omit, pick, unionBy } from "es-toolkit";
 import { clusterStateKey, createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig, type NetworkModel } from "../../../model/cluster/config.ts";
 import { nodeStateKey } from "../../../model/cluster/member.ts";
+import { startPath, type ClusterStep } from "../../../model/cluster/path.ts";
 import { listScenarioMembers } from "../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem, ClusterState } from "../../../model/cluster/system.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import { computeMaxElectionTimeout } from "../../../model/raft/election.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import {
-  diffStates,
-  recordsAction,
-  type ClusterStepWithOutputs,
-  type ModelClusterState,
-} from "../../../traces/format/record.ts";
+import { diffStates, recordsAction } from "../../../traces/format/record.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
-import {
-  findFirstViolation,
-  listEnabledSteps,
-  readSetup,
-} from "../../methods/exhaustive/concrete-steps.ts";
+import { findFirstViolation, readSetup } from "../../methods/exhaustive/concrete-steps.ts";
 import { linearizableReadsInvariant } from "../../properties/invariants.ts";
 import { safetyProperties } from "../../properties/properties.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
@@ -34,13 +26,13 @@ interface Stage {
   readonly from: number;
   readonly setup: ModelSetup;
   readonly cluster: ClusterTransitionSystem;
-  readonly start: ModelClusterState;
+  readonly start: ClusterState;
 }
 
 export interface Branch {
   readonly trace: Trace;
   readonly stages: readonly Stage[];
-  readonly steps: readonly ClusterStepWithOutputs[];
+  readonly steps: readonly ClusterStep[];
   /** The number of steps that it has in common with the trace. */
   readonly shared: number;
 }
@@ -93,21 +85,17 @@ export function openBranch(trace: Trace): Branch {
     throw new UsageError("Its search counted no ticks, so the members' timers are unknown.");
   const setup = widenSetup(trace);
   const cluster = createUnreducedCluster(setup);
-  const [start] = cluster.initial;
-  const steps: ClusterStepWithOutputs[] = [];
+  const path = startPath(cluster);
+  const { initial: start, steps } = path;
   for (const recorded of trace.steps) {
     if (recorded.action.kind === "stopFaults") break;
-    const before = steps.at(-1)?.after ?? start;
     const actor = trace.members.findIndex(({ name }) => name === recorded.member);
     // The hashes cover the budgets, so the changes must select among the outcomes of an action.
-    const found = listEnabledSteps(cluster, before, actor).find(
-      ({ step: { action, after } }) =>
-        recordsAction(recorded, action, trace.members) &&
-        isJsonEqual(diffStates(before, after, trace.members).members, recorded.changes.members),
-    );
-    if (found === undefined)
+    const matches = ({ action, before, after }: ClusterStep): boolean =>
+      recordsAction(recorded, action, trace.members) &&
+      isJsonEqual(diffStates(before, after, trace.members).members, recorded.changes.members);
+    if (!path.take(matches, start.localStates[actor]!.node.id))
       throw new UsageError(`The model in this page does not repeat step ${steps.length + 1}.`);
-    steps.push(found.step);
   }
   return { trace, stages: [{ from: 0, setup, cluster, start }], steps, shared: steps.length };
 }
@@ -128,7 +116,7 @@ export const cutBranch = ({ trace, stages, steps, shared }: Branch, count: numbe
   shared: Math.min(shared, count),
 });
 
-export const extendBranch = (branch: Branch, steps: readonly ClusterStepWithOutputs[]): Branch => ({
+export const extendBranch = (branch: Branch, steps: readonly ClusterStep[]): Branch => ({
   ...branch,
   steps: [...branch.steps, ...steps],
 });
@@ -141,7 +129,7 @@ export const hasSwitch = ({ stages }: Branch): boolean =>
       (from > 0 || clusterStateKey(start) !== clusterStateKey(cluster.initial[0])),
   );
 
-export const hasMessages = ({ localStates }: ModelClusterState): boolean =>
+export const hasMessages = ({ localStates }: ClusterState): boolean =>
   localStates.some(({ inbox, up, paused }) => inbox.length > 0 && up && paused === undefined);
 
 function changeNetwork(branch: Branch, network: Pick<NetworkModel, "delay" | "skew">): Branch {
@@ -158,7 +146,7 @@ function changeNetwork(branch: Branch, network: Pick<NetworkModel, "delay" | "sk
  */
 export function extendOnWiderNetwork(
   branch: Branch,
-  plan: (branch: Branch) => readonly ClusterStepWithOutputs[],
+  plan: (branch: Branch) => readonly ClusterStep[],
 ): Branch {
   const { setup, state } = getTip(branch);
   const old = pick(setup.searchConfig.network, ["delay", "skew"]);
@@ -191,17 +179,15 @@ export function extendOnWiderNetwork(
  */
 export function mergeStages(branch: Branch): Branch {
   const { setup, cluster } = getTip(branch);
-  const [start] = cluster.initial;
-  const steps: ClusterStepWithOutputs[] = [];
+  const path = startPath(cluster);
+  const { initial: start, steps } = path;
   for (const { action, after } of branch.steps) {
     const actor = action.member - 1;
-    const keyOf = ({ localStates }: ModelClusterState) => nodeStateKey(localStates[actor]!.node);
-    const found = listEnabledSteps(cluster, steps.at(-1)?.after ?? start, actor).find(
-      ({ step }) => isJsonEqual(step.action, action) && keyOf(step.after) === keyOf(after),
-    );
-    if (found === undefined)
+    const keyOf = ({ localStates }: ClusterState) => nodeStateKey(localStates[actor]!.node);
+    const matches = (step: ClusterStep): boolean =>
+      isJsonEqual(step.action, action) && keyOf(step.after) === keyOf(after);
+    if (!path.take(matches, action.member))
       throw new UsageError(`That needs a wider network, which forbids step ${steps.length + 1}.`);
-    steps.push(found.step);
   }
   return { ...branch, stages: [{ from: 0, setup, cluster, start }], steps };
 }

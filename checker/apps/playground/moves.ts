@@ -1,6 +1,7 @@
 /** The moves that a reader can make. Each is deterministic, so a list of them identifies a branch. */
 
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
+import { listEnabledSteps } from "../../../model/cluster/path.ts";
 import {
   appendTimeRules,
   appendTimeSuffix,
@@ -13,7 +14,6 @@ import {
 import { allowsJointChanges } from "../../../model/raft/rules.ts";
 import { findClosestVariant } from "../../../traces/render/configuration.ts";
 import { formatDuration } from "../../../traces/util/format.ts";
-import { listEnabledSteps } from "../../methods/exhaustive/concrete-steps.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
 import {
   cutBranch,
@@ -52,7 +52,7 @@ export interface Move {
 /** Lists the single steps by which a branch can go on. */
 export function listNextSteps(branch: Branch) {
   const { cluster, state } = getTip(branch);
-  return listEnabledSteps(cluster, state).map(({ step }) => step);
+  return listEnabledSteps(cluster, state);
 }
 
 /** Takes the steps of some kind until none is left. Throws `refusal` if there is none at all. */

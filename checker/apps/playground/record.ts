@@ -1,12 +1,9 @@
 /** Records a branch as a trace: for the page to show, or for `quorate replay`. */
 
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
+import type { ClusterState } from "../../../model/cluster/system.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import {
-  createStepRecorder,
-  recordTrace,
-  type ModelClusterState,
-} from "../../../traces/format/record.ts";
+import { createStepRecorder, recordTrace } from "../../../traces/format/record.ts";
 import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
 import type { ExecutionTimeline } from "../../../traces/render/timeline.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
@@ -21,7 +18,7 @@ const noViolation = {
 } as const;
 
 /** Records the steps. Each logs in the words of the release that took it. */
-function recordBranch(branch: Branch, hashOf: (state: ModelClusterState) => string) {
+function recordBranch(branch: Branch, hashOf: (state: ClusterState) => string) {
   const { setup, cluster, start } = branch.stages[0]!;
   const violations = listViolations(branch);
   const machine = { members: cluster.members, initial: start, hashOf };
@@ -94,7 +91,7 @@ export async function saveBranch(staged: Branch): Promise<Trace> {
   const branch = staged.stages.length > 1 ? mergeStages(staged) : staged;
   if (crypto.subtle === undefined)
     throw new UsageError("To save a trace, open this page from a file or over HTTPS.");
-  const hashes = new Map<ModelClusterState, string>();
+  const hashes = new Map<ClusterState, string>();
   for (const state of [branch.stages[0]!.start, ...branch.steps.map(({ after }) => after)]) {
     const key = new TextEncoder().encode(clusterStateKey(state));
     const bytes = new Uint8Array(await crypto.subtle.digest("SHA-256", key), 0, hashDigits / 2);

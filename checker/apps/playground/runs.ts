@@ -5,10 +5,10 @@ import { sortBy } from "es-toolkit";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import { edgeLabelFlags, leaderChangeLabels } from "../../../model/cluster/edge-labels.ts";
 import type { Member } from "../../../model/cluster/member.ts";
+import type { ClusterStep } from "../../../model/cluster/path.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 import { isElectionType, type Message } from "../../../model/raft/message.ts";
-import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
-import { applyTransition } from "../../explore/successors.ts";
+import { applyTransition } from "../../../model/system/successors.ts";
 import { Dice } from "../../methods/dice.ts";
 import { computeExpiryChance } from "../../methods/simulation/steps.ts";
 import { hasLeaderWithQuorum, isLeaderFollowedByAll } from "../../properties/invariants.ts";
@@ -39,7 +39,7 @@ interface Scheduler {
 }
 
 /** A step, and its time in ticks from the start of the run. */
-type TimedStep = ClusterStepWithOutputs & { readonly edgeLabels: number; readonly time: number };
+type TimedStep = ClusterStep & { readonly time: number };
 
 const isImmediate = ({ kind }: ClusterAction): boolean =>
   ["peersConnect", "advance", "resume", "resumeApply"].includes(kind);
@@ -119,7 +119,7 @@ function* takeSteps(
     if (isTick(action, state.localStates[processIndex]!))
       time = Math.max(time, dueAt[processIndex]!++);
     hasReported = isSnapshotSuccess(action);
-    yield { action, events, sent, after, edgeLabels, time };
+    yield { action, events, sent, edgeLabels, before: state, after, time };
     state = after;
   }
 }

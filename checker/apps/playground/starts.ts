@@ -4,6 +4,7 @@ import { range } from "es-toolkit";
 
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
+import { startPath, type ClusterStep } from "../../../model/cluster/path.ts";
 import {
   defaultMemberIdentities,
   emptyMember,
@@ -12,30 +13,28 @@ import {
 } from "../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
-import { recordTrace, type ClusterStepWithOutputs } from "../../../traces/format/record.ts";
+import { recordTrace } from "../../../traces/format/record.ts";
 import type { PlaygroundStart } from "../../../traces/render/html/page-data.ts";
 import { buildModel, resolveModelOptions } from "../../plan/options/setup.ts";
 import { createUnreducedStateMachine } from "../../methods/exhaustive/concretize.ts";
 
 /** Selects the next step of a start's opening, or none to end it. */
-type Opening = (
-  enabled: readonly ClusterStepWithOutputs[],
-  stepCount: number,
-) => ClusterStepWithOutputs | undefined;
+type Opening = (enabled: readonly ClusterStep[], stepCount: number) => ClusterStep | undefined;
 
 /** A module's members may exchange messages forever. */
 const maxOpeningSteps = 100;
 
 function record(setup: ModelSetup, opening?: Opening) {
-  const machine = createUnreducedStateMachine(createUnreducedCluster(setup));
-  const path: ClusterStepWithOutputs[] = [];
-  while (path.length < maxOpeningSteps) {
-    const step = opening?.(machine.successors(path.at(-1)?.after ?? machine.initial), path.length);
+  const cluster = createUnreducedCluster(setup);
+  const path = startPath(cluster);
+  while (path.steps.length < maxOpeningSteps) {
+    const step = opening?.(path.listEnabled(), path.steps.length);
     if (step === undefined) break;
     path.push(step);
   }
   const claim = { kind: "walk", property: "WhatIf" } as const;
-  return recordTrace({ ...setup, claim, reason: "a start of the playground" }, machine, path);
+  const header = { ...setup, claim, reason: "a start of the playground" };
+  return recordTrace(header, createUnreducedStateMachine(cluster), path.steps);
 }
 
 /** Returns a model whose members are named S1, S2 and so on. It has etcd's default timers. */

@@ -24,11 +24,10 @@ import {
   type ModelMemberTransition,
 } from "../../../model/cluster/member-transition.ts";
 import { knowsLeader, type Member } from "../../../model/cluster/member.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem, ClusterState } from "../../../model/cluster/system.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import type { EveryField } from "../../../model/raft/update.ts";
-import type { ModelClusterState } from "../../../traces/format/record.ts";
 import { isLogCommittedOnAll, listMembersLinkedToLeader } from "../../properties/invariants.ts";
 import { findStableStates } from "./liveness.ts";
 import { flagStatesWithLeader } from "./progress-analysis.ts";
@@ -79,7 +78,7 @@ interface EffectWithWrite extends SharedEffect {
 }
 
 /** Converts a settled state to an initial state of {@link withClientWrite}. */
-export function prepareForWrite({ localStates, shared }: ModelClusterState): ModelClusterState {
+export function prepareForWrite({ localStates, shared }: ClusterState): ClusterState {
   const environment: EnvironmentWithWrite = {
     ...shared,
     // States that differ only in unspent faults have the same future.
@@ -100,7 +99,7 @@ export function prepareForWrite({ localStates, shared }: ModelClusterState): Mod
 }
 
 /** Tests whether the write is unsubmitted, can be retried, or is committed on every connected member. */
-export function isNoWritePending({ localStates, shared }: ModelClusterState): boolean {
+export function isNoWritePending({ localStates, shared }: ClusterState): boolean {
   const { remainingBudget, isAppended, writers } = shared as EnvironmentWithWrite;
   if (remainingBudget.proposals > 0) return true;
   if (isAppended) return isLogCommittedOnAll(localStates);

@@ -1,41 +1,20 @@
-/** Lists and judges the steps of concrete states. It uses nothing of Node.js, so a page can run it. */
+/** Judges the steps of concrete states. It uses nothing of Node.js, so a page can run it. */
 
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem, ClusterState } from "../../../model/cluster/system.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import {
-  readScenario,
-  type ClusterStepWithOutputs,
-  type ModelClusterState,
-} from "../../../traces/format/record.ts";
-import { computeSuccessors } from "../../explore/successors.ts";
+import { readScenario } from "../../../traces/format/record.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 
 /** A trace identifies a state by this many hexadecimal digits of the SHA-256 hash of its key. */
 export const hashDigits = 12;
 
-export interface LabeledStep {
-  readonly step: ClusterStepWithOutputs;
-  readonly edgeLabels: number;
-}
-
-/** Returns the steps that are enabled in a state, or those of one process, with their edge labels. */
-export const listEnabledSteps = (
-  cluster: ClusterTransitionSystem,
-  state: ModelClusterState,
-  actor?: number,
-): readonly LabeledStep[] =>
-  computeSuccessors(cluster, state, actor).steps.map(({ transition, edgeLabels, after }) => {
-    const { action, events, sent } = transition;
-    return { step: { action, events, sent, after }, edgeLabels };
-  });
-
 /** Describes how a step or its target state violates a property. Returns null if neither does. */
 export function describeStepViolation(
   cluster: ClusterTransitionSystem,
   { checkState, checkTransition }: ClusterInvariant,
-  before: ModelClusterState,
-  after: ModelClusterState,
+  before: ClusterState,
+  after: ClusterState,
 ): string | null {
   const localStates = after.localStates.map((localState, processIndex) =>
     cluster.observe(processIndex, localState),
@@ -61,7 +40,7 @@ export function describeStepViolation(
 export function findFirstViolation(
   cluster: ClusterTransitionSystem,
   property: ClusterInvariant,
-  states: readonly ModelClusterState[],
+  states: readonly ClusterState[],
 ): Pick<Trace, "claim" | "reason"> | null {
   for (const [i, after] of states.entries()) {
     const text = describeStepViolation(cluster, property, states[i - 1] ?? after, after);

@@ -3,27 +3,28 @@
 import { createHash } from "node:crypto";
 
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem, ClusterState } from "../../../model/cluster/system.ts";
 import type { Member } from "../../../model/cluster/member.ts";
+import {
+  listEnabledSteps,
+  startPath,
+  type ClusterStep,
+  type Path,
+} from "../../../model/cluster/path.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import type {
-  RecordableClusterModel,
-  ModelClusterState,
-  ClusterStepWithOutputs,
-} from "../../../traces/format/record.ts";
-import { canonicalizeState, computeSuccessors, applyRelabeling } from "../../explore/successors.ts";
-import { hashDigits, listEnabledSteps, readSetup, type LabeledStep } from "./concrete-steps.ts";
+import type { RecordableClusterModel } from "../../../traces/format/record.ts";
+import {
+  canonicalizeState,
+  computeSuccessors,
+  applyRelabeling,
+} from "../../../model/system/successors.ts";
+import { hashDigits, readSetup } from "./concrete-steps.ts";
 
-export {
-  describeStepViolation,
-  findFirstViolation,
-  listEnabledSteps,
-  readSetup,
-} from "./concrete-steps.ts";
+export { describeStepViolation, findFirstViolation, readSetup } from "./concrete-steps.ts";
 
 /**
  * Creates a state machine that offers every enabled step of the cluster, for recording and
@@ -35,7 +36,7 @@ export function createUnreducedStateMachine(
   return {
     members: cluster.members,
     initial: cluster.initial[0],
-    successors: (state) => listEnabledSteps(cluster, state).map(({ step }) => step),
+    successors: (state, member) => listEnabledSteps(cluster, state, member),
     limitingBounds: (state) => computeSuccessors(cluster, state).refused,
     hashOf: (state) =>
       createHash("sha256").update(clusterStateKey(state)).digest("hex").slice(0, hashDigits),
@@ -50,8 +51,8 @@ export function createUnreducedStateMachine(
  */
 function normalizeCrashedMembers(
   cluster: ClusterTransitionSystem,
-  { localStates, shared }: ModelClusterState,
-): ModelClusterState {
+  { localStates, shared }: ClusterState,
+): ClusterState {
   const alive = localStates.find(({ up }) => up);
   const isDownForever = (localState: Member, processIndex: number): boolean =>
     !localState.up && cluster.transitions(processIndex, localState).transitions.length === 0;
@@ -69,46 +70,34 @@ function normalizeCrashedMembers(
   };
 }
 
-/** Returns the initial state and the state after each step of a path. */
-export const listStates = (
-  { initial }: ClusterTransitionSystem,
-  path: readonly ClusterStepWithOutputs[],
-): ModelClusterState[] => [initial[0], ...path.map(({ after }) => after)];
-
-type StepPredicate = (before: ModelClusterState, after: ModelClusterState) => boolean;
+type StepPredicate = (before: ClusterState, after: ClusterState) => boolean;
 
 /**
  * Returns the concrete steps that follow a path of canonical states. `states` excludes the initial
  * state.
  *
  * @param isLast - A condition that the last step must satisfy.
- * @returns The steps, or null if no concrete execution follows the path. That can happen only if
+ * @returns The path, or null if no concrete execution follows the path. That can happen only if
  *   normalization truncated a large gap between logs (see canonical.ts).
  */
 export function concretizePath(
   cluster: ClusterTransitionSystem,
-  states: readonly ModelClusterState[],
+  states: readonly ClusterState[],
   isLast: StepPredicate = () => true,
-): readonly ClusterStepWithOutputs[] | null {
-  const taken: ClusterStepWithOutputs[] = [];
-  let state: ModelClusterState = cluster.initial[0];
+): Path | null {
+  const path = startPath(cluster);
   for (const [i, to] of states.entries()) {
-    const from = state;
     const reachesTarget = isRepresentativeOf(cluster, to);
     const isAcceptable: StepPredicate = i === states.length - 1 ? isLast : () => true;
-    const found = listEnabledSteps(cluster, from).find(
-      ({ step: { after } }) => reachesTarget(after) && isAcceptable(from, after),
-    );
-    if (found === undefined) return null;
-    taken.push(found.step);
-    state = found.step.after;
+    if (!path.take(({ before, after }) => reachesTarget(after) && isAcceptable(before, after)))
+      return null;
   }
-  return taken;
+  return path;
 }
 
 /** An edge of a path in the state graph, given by its target state and its labels. */
 export interface StatePathEdge {
-  readonly to: ModelClusterState;
+  readonly to: ClusterState;
   readonly edgeLabels: number;
 }
 
@@ -120,33 +109,30 @@ export interface StatePathEdge {
 export function concretizeGraphPath(
   cluster: ClusterTransitionSystem,
   edges: readonly StatePathEdge[],
-): readonly ClusterStepWithOutputs[] | null {
-  let state: ModelClusterState = cluster.initial[0];
-  let representative = canonicalizeState(cluster, state);
-  const steps: ClusterStepWithOutputs[] = [];
+): readonly ClusterStep[] | null {
+  const path = startPath(cluster);
+  let representative = canonicalizeState(cluster, path.state);
   // A lasso repeats the edges of its cycle, and finding a position is the expensive part.
   const findPosition = memoizeByObject(({ to, edgeLabels }: StatePathEdge) => {
     const target = clusterStateKey(to);
-    const reachesTarget = ({ after }: ClusterStepWithOutputs): boolean =>
+    const reachesTarget = ({ after }: ClusterStep): boolean =>
       clusterStateKey(canonicalizeState(cluster, after)) === target;
-    for (const actor of representative.localStates.keys()) {
-      const position = listEnabledSteps(cluster, representative, actor).findIndex(
-        (step) => step.edgeLabels === edgeLabels && reachesTarget(step.step),
+    for (const member of representative.localStates.map(({ node }) => node.id)) {
+      const position = listEnabledSteps(cluster, representative, member).findIndex(
+        (step) => step.edgeLabels === edgeLabels && reachesTarget(step),
       );
-      if (position !== -1) return { actor, position };
+      if (position !== -1) return { member, position };
     }
     return undefined;
   });
   for (const edge of edges) {
     const place = findPosition(edge);
-    const found: LabeledStep | undefined =
-      place && listEnabledSteps(cluster, state, place.actor)[place.position];
-    if (found === undefined) return null;
-    steps.push(found.step);
-    state = found.step.after;
+    const step = place && path.listEnabled(place.member)[place.position];
+    if (step === undefined) return null;
+    path.push(step);
     representative = edge.to;
   }
-  return steps;
+  return path.steps;
 }
 
 /**
@@ -155,8 +141,8 @@ export function concretizeGraphPath(
  */
 function isRepresentativeOf(
   cluster: ClusterTransitionSystem,
-  canonical: ModelClusterState,
-): (state: ModelClusterState) => boolean {
+  canonical: ClusterState,
+): (state: ClusterState) => boolean {
   const target = clusterStateKey(canonical);
   const targetSignatures = sortedSignatures(cluster, canonical);
   const symmetries = cluster.canonical?.symmetries ?? [];
@@ -174,7 +160,7 @@ function isRepresentativeOf(
 
 function sortedSignatures(
   { canonical }: ClusterTransitionSystem,
-  { localStates }: ModelClusterState,
+  { localStates }: ClusterState,
 ): string {
   const signatures = localStates.map(
     (localState, processIndex) => canonical?.signature(processIndex, localState) ?? "",

@@ -19,7 +19,7 @@ import { memoizeByObject } from "../../../model/memoize.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import { isResponseType, messageTraits, type Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
-import type { StepSelection } from "../../explore/system.ts";
+import type { StepSelection } from "../../../model/system/transition-system.ts";
 import { findFirstLogConflict } from "../../properties/invariants.ts";
 
 const coveredFeatures = [

@@ -1,15 +1,14 @@
 /** Describes a finished search of a scenario, for invariants and for progress properties. */
 
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem, ClusterState } from "../../../model/cluster/system.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { selectReductions } from "../../../model/reductions/registry.ts";
-import type { ModelClusterState } from "../../../traces/format/record.ts";
 import type { ClusterSearchResult } from "./incompleteness.ts";
 import { withZeroCounts } from "../../explore/counters.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
 import type { Limits } from "../../explore/limits.ts";
-import { canonicalizeState } from "../../explore/successors.ts";
+import { canonicalizeState } from "../../../model/system/successors.ts";
 import type { MethodSearch } from "../method.ts";
 
 /** The outcome of a search, together with the model that was explored. */
@@ -26,7 +25,7 @@ export const labelSearch = ({ variant, scenario }: ModelSetup): string =>
 /** Explores all states of a model within the limits, and records the graph. It needs a state to start from. */
 export function exploreStateGraph(
   cluster: Omit<ClusterTransitionSystem, "initial"> & {
-    readonly initial: readonly [ModelClusterState, ...ModelClusterState[]];
+    readonly initial: readonly [ClusterState, ...ClusterState[]];
   },
   limits: Limits,
   isDecided: (
@@ -46,7 +45,7 @@ export function exploreStateGraph(
 /** Returns the position in `initial` of a state from which a search reached `state`. */
 export function findInitialStateIndex(
   cluster: ClusterTransitionSystem,
-  initial: readonly ModelClusterState[],
+  initial: readonly ClusterState[],
   explored: ClusterSearchResult,
   state: number,
 ): number {

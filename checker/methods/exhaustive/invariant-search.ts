@@ -23,7 +23,6 @@ import {
   createUnreducedStateMachine,
   describeStepViolation,
   findFirstViolation,
-  listStates,
 } from "./concretize.ts";
 import { orderDeliveries } from "./delivery-order.ts";
 import { markDifferencesOnPath } from "../../variants/differences.ts";
@@ -288,7 +287,7 @@ function recordCounterexample(
     if (mayBeSpurious) return null;
     throw new Error(`${cluster.name}: cannot concretize the path that violates ${property.name}`);
   }
-  const found = findFirstViolation(cluster, property, listStates(cluster, path));
+  const found = findFirstViolation(cluster, property, path.states);
   if (found === null) throw new Error(`the concrete path does not violate ${property.name}`);
   const claim = isUserProperty(property)
     ? { ...found.claim, propertyFile: basename(property.origin) }
@@ -296,7 +295,7 @@ function recordCounterexample(
   const trace = recordTrace(
     { ...setup, ...found, claim },
     createUnreducedStateMachine(cluster),
-    path,
+    path.steps,
   );
-  return markDifferencesOnPath(trace, cluster, path, loadVariantSteps(setup.variant));
+  return markDifferencesOnPath(trace, cluster, path.steps, loadVariantSteps(setup.variant));
 }

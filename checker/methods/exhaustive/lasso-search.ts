@@ -4,9 +4,9 @@
  */
 
 import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
+import type { ClusterStep } from "../../../model/cluster/path.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
-import type { ClusterStepWithOutputs } from "../../../traces/format/record.ts";
 import { listTimeoutAssignments, withFixedTimeouts } from "./fixed-timeouts.ts";
 import { analyzeProgressProperties } from "./progress-analysis.ts";
 import type { Limits } from "../../explore/limits.ts";
@@ -116,7 +116,7 @@ export async function listExercisedInvariants(
 export function findLassos(
   search: FinishedSearch,
   properties: readonly ProgressProperty[],
-  prefix?: readonly ClusterStepWithOutputs[],
+  prefix?: readonly ClusterStep[],
 ): Finding[] {
   const analyzed = analyzeProgressProperties(
     search.explored,

@@ -14,10 +14,10 @@ import { assumesFairTimeouts, awaitsElectionMessage } from "../../../model/clust
 import type { NetworkModel } from "../../../model/cluster/config.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import { nodeStateKey, type Member } from "../../../model/cluster/member.ts";
+import type { ClusterState } from "../../../model/cluster/system.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { copyNode } from "../../../model/raft/update.ts";
-import type { ModelClusterState } from "../../../traces/format/record.ts";
 import type { StateGraph } from "../../explore/graph.ts";
 import {
   countEdgesWithLabel,
@@ -139,7 +139,7 @@ export function analyzeProgressProperties(
 /** Checks that every fair execution satisfies `isGoal` infinitely often. */
 export function analyzeGoal(
   explored: ExploredGraph,
-  isGoal: (state: ModelClusterState) => boolean,
+  isGoal: (state: ClusterState) => boolean,
   network: NetworkModel,
 ): { readonly counterexample: WorstCasePathOrLasso | null; readonly incompleteBecause: string[] } {
   const graph = getLabeledGraph(explored, assumesFairTimeouts(network));
@@ -228,7 +228,7 @@ const toUntimedNodeKey = memoizeByObject((node: NodeState) =>
 /** Flags the states that satisfy a predicate. */
 export function flagStatesWhere(
   { graph, states, stateAt }: ExploredGraph,
-  predicate: (state: ModelClusterState) => boolean,
+  predicate: (state: ClusterState) => boolean,
 ): Uint8Array {
   return new Uint8Array(states).map((_, state) => {
     if ((state & 0xffff) === 0) graph?.throwIfAborted?.();

@@ -8,8 +8,8 @@ import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { ClusterState } from "../../../model/cluster/system.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
-import type { ModelClusterState } from "../../../traces/format/record.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { analyzeProgressProperties, type ProgressFinding } from "./progress-analysis.ts";
@@ -19,7 +19,7 @@ import {
   type Limits,
   type BreadthFirstStopReason,
 } from "../../explore/limits.ts";
-import type { StepSelection } from "../../explore/system.ts";
+import type { StepSelection } from "../../../model/system/transition-system.ts";
 import {
   countsCollisions,
   dependsOnFairTimeouts,
@@ -200,7 +200,7 @@ function selectSteps(
 }
 
 /** Returns the labels of the steps from a state that would be collisions. */
-export const findCollisionLabels = ({ localStates }: ModelClusterState): number =>
+export const findCollisionLabels = ({ localStates }: ClusterState): number =>
   localStates.some(awaitsElectionMessage) ? edgeLabelFlags.timeout : 0;
 
 /**

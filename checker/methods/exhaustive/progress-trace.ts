@@ -1,18 +1,17 @@
 /** Records a path or a lasso of a state graph as a trace of the unreduced model. */
 
 import { memberKey } from "../../../model/cluster/member.ts";
+import { startPath, type ClusterStep, type Path } from "../../../model/cluster/path.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import type { Trace, TraceClaim } from "../../../traces/format/documents.ts";
-import { recordTrace, type ClusterStepWithOutputs } from "../../../traces/format/record.ts";
-import type { LabeledStep } from "./concrete-steps.ts";
+import { recordTrace } from "../../../traces/format/record.ts";
 import {
   concretizeGraphPath,
   createUnreducedStateMachine,
-  listEnabledSteps,
   type StatePathEdge,
 } from "./concretize.ts";
 import { findShortestPath, type GraphPath } from "./paths.ts";
@@ -29,7 +28,7 @@ const maxWarmUpIterations = 8;
 function concretizeSearchPath(
   { cluster, explored }: FinishedSearch,
   paths: readonly GraphPath[],
-): readonly ClusterStepWithOutputs[] | null {
+): readonly ClusterStep[] | null {
   const edgesOf = memoizeByObject(({ edges, states }: GraphPath): readonly StatePathEdge[] =>
     edges.map((edge, i) => ({
       to: explored.stateAt(states[i + 1]!),
@@ -43,7 +42,7 @@ function concretizeSearchPath(
 export const concretizePathTo = (
   search: FinishedSearch,
   target: number,
-): readonly ClusterStepWithOutputs[] | null =>
+): readonly ClusterStep[] | null =>
   concretizeSearchPath(search, [
     findShortestPath(search.explored.graph!, (state) => state === target)!,
   ]);
@@ -62,7 +61,7 @@ export function recordProgressTrace(
   subject: Omit<TraceClaim, "kind" | "cycle">,
   reason: string,
   execution: WorstCasePathOrLasso,
-  prefix: readonly ClusterStepWithOutputs[] = [],
+  prefix: readonly ClusterStep[] = [],
 ): Trace | null {
   const { setup, cluster, explored } = search;
   const handleSpuriousPath = (problem: string): null => {
@@ -76,16 +75,16 @@ export function recordProgressTrace(
   };
   const concrete = createCluster(concreteSetup, stepNode);
   const machine = createUnreducedStateMachine(concrete);
-  const record = (claim: TraceClaim, path: readonly ClusterStepWithOutputs[]): Trace => {
+  const record = (claim: TraceClaim, path: readonly ClusterStep[]): Trace => {
     const trace = recordTrace({ ...concreteSetup, reason, claim }, machine, path);
     return markDifferencesOnPath(trace, concrete, path, loadVariantSteps(setup.variant));
   };
-  const concretize = (paths: readonly GraphPath[]): readonly ClusterStepWithOutputs[] | null => {
+  const concretize = (paths: readonly GraphPath[]): readonly ClusterStep[] | null => {
     const steps = concretizeSearchPath(search, paths);
     if (steps === null) return null;
     const repeated = repeatSteps(concrete, [...prefix, ...steps]);
     if (repeated === null) throw new Error(`${cluster.name}: cannot repeat a step`);
-    return repeated.map(({ step }) => step);
+    return repeated.steps;
   };
   if (execution.kind === "witness") {
     const steps = concretize([execution.path]);
@@ -116,19 +115,16 @@ export function recordProgressTrace(
  */
 export function repeatSteps(
   cluster: ClusterTransitionSystem,
-  steps: readonly ClusterStepWithOutputs[],
-): LabeledStep[] | null {
-  const describe = ({ action, after }: ClusterStepWithOutputs): string =>
+  steps: readonly ClusterStep[],
+): Path | null {
+  const describe = ({ action, after }: ClusterStep): string =>
     JSON.stringify([action, after.localStates.map(memberKey)]);
-  const repeated: LabeledStep[] = [];
+  const path = startPath(cluster);
   for (const original of steps) {
+    const { kind, member } = original.action;
     const wanted = describe(original);
-    const state = repeated.at(-1)?.step.after ?? cluster.initial[0];
-    const found = listEnabledSteps(cluster, state, original.action.member - 1).find(
-      ({ step }) => step.action.kind === original.action.kind && describe(step) === wanted,
-    );
-    if (found === undefined) return null;
-    repeated.push(found);
+    if (!path.take((step) => step.action.kind === kind && describe(step) === wanted, member))
+      return null;
   }
-  return repeated;
+  return path;
 }

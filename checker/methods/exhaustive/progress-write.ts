@@ -5,11 +5,10 @@
 
 import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem, ClusterState } from "../../../model/cluster/system.ts";
 import { isReductionApplicable } from "../../../model/reductions/applicability.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import type { ModelClusterState } from "../../../traces/format/record.ts";
 import {
   isNoWritePending,
   listSettledStates,
@@ -89,7 +88,7 @@ async function recordWrite(
 ): Promise<Trace | null> {
   const prefix = concretizePathTo(search, settledState);
   if (prefix === null) return null;
-  const start: ModelClusterState = prefix.at(-1)?.after ?? search.cluster.initial[0];
+  const start: ClusterState = prefix.at(-1)?.after ?? search.cluster.initial[0];
   const cluster = { ...base, initial: [prepareForWrite(start)] as const };
   const explored = await exploreStateGraph(cluster, limits);
   const result = checkAlwaysEventually(

@@ -69,7 +69,7 @@ async function search(
   const trace = counterexample && recordProgressTrace(finished, subject, violation, counterexample);
   if (trace === null) return { findings: [finding], searches };
   const replayed = replayTraceSteps(trace, createUnreducedStateMachine(cluster));
-  const iterations = replayed.ok ? replayed.states.slice(trace.claim.cycle?.start ?? -1) : [];
+  const iterations = replayed.ok ? replayed.path.states.slice(trace.claim.cycle?.start ?? -1) : [];
   const repetition = replayed.ok
     ? repeatCycle(property, iterations, cluster.members)
     : "unconfirmed";

@@ -12,20 +12,17 @@ import { omit } from "es-toolkit";
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { Member } from "../../../model/cluster/member.ts";
+import { Path, type ClusterStep, type StepLister } from "../../../model/cluster/path.ts";
 import { resolveSetupRules, type ModelSetup } from "../../../model/cluster/setup.ts";
 import { drawOpenTimeout, stopFaults, withoutFaults } from "../../../model/cluster/stop-faults.ts";
+import type { ClusterState } from "../../../model/cluster/system.ts";
 import { createCanonicalizer } from "../../../model/reductions/canonical.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import {
-  recordTrace,
-  type ClusterStepWithOutputs,
-  type ModelClusterState,
-  type RecordableClusterModel,
-} from "../../../traces/format/record.ts";
+import { recordTrace, type RecordableClusterModel } from "../../../traces/format/record.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { searchBreadthFirst } from "../../explore/bfs.ts";
 import { Search } from "../../explore/search.ts";
-import type { InvariantProperty } from "../../explore/system.ts";
+import type { InvariantProperty } from "../../../model/system/transition-system.ts";
 import {
   eventuallyRecovers,
   isGoalApplicable,
@@ -125,7 +122,7 @@ const staysTrapped = (goal: RecoveryGoal): InvariantProperty<Member, unknown> =>
  */
 export function deriveTrapClaim(
   setup: Pick<ModelSetup, "variant" | "scenario">,
-  { localStates }: ModelClusterState,
+  { localStates }: ClusterState,
   goal: RecoveryGoal,
   step: number,
 ): Pick<Trace, "claim" | "reason"> | null {
@@ -162,23 +159,32 @@ export function withStopOfFaults(
 ): RecordableClusterModel {
   const setup = withoutFaults(faulty, goal.budgets ?? {});
   const synchronous = createUnreducedStateMachine(createUnreducedCluster(setup));
-  const statesAfterStop = new WeakSet<ModelClusterState>();
-  function stop({ localStates }: ModelClusterState): ClusterStepWithOutputs {
-    const members = localStates.map((member, i) =>
+  const statesAfterStop = new WeakSet<ClusterState>();
+  function stop(before: ClusterState): ClusterStep {
+    const members = before.localStates.map((member, i) =>
       drawOpenTimeout(member, Math.trunc(timeouts[i]!) || 0, setup.scenario.electionTick),
     );
     // Every step belongs to a member, so this one is attributed to the first that is running.
     const member = (members.find(({ up }) => up) ?? members[0]!).node.id;
     const drawn = members.map(({ node }) => node.timeout);
     const action = { kind: "stopFaults", member, timeouts: drawn } as const;
-    return { action, events: [], sent: [], after: stopFaults(members, setup) };
+    return {
+      action,
+      events: [],
+      sent: [],
+      edgeLabels: 0,
+      before,
+      after: stopFaults(members, setup),
+    };
   }
-  function successors(state: ModelClusterState): readonly ClusterStepWithOutputs[] {
+  const successors: StepLister = (state, member) => {
     const isAfterStop = statesAfterStop.has(state);
-    const steps = isAfterStop ? synchronous.successors(state) : [stop(state)];
+    const steps = isAfterStop
+      ? synchronous.successors(state, member)
+      : [stop(state)].filter(({ action }) => member === undefined || action.member === member);
     for (const { after } of steps) statesAfterStop.add(after);
-    return isAfterStop ? steps : [...steps, ...machine.successors(state)];
-  }
+    return isAfterStop ? steps : [...steps, ...machine.successors(state, member)];
+  };
   return { ...machine, successors };
 }
 
@@ -197,13 +203,14 @@ export function recordTrap(
   timeouts: readonly number[],
 ): Trace | null {
   const machine = withStopOfFaults(faultyMachine, setup, goal, timeouts);
-  const steps = machine.successors(path.at(-1)?.after ?? machine.initial).slice(0, 1);
-  const { after: trap } = steps[0]!;
-  const found = deriveTrapClaim(setup, trap, goal, path.length);
+  const rest = new Path(path.state, machine.successors);
+  rest.take(({ action }) => action.kind === "stopFaults");
+  const trap = rest.state;
+  const found = deriveTrapClaim(setup, trap, goal, path.steps.length);
   if (found === null) return null;
   let ticks = 2 * setup.scenario.electionTick * trap.localStates.filter(({ up }) => up).length;
-  while (steps.length < maxStepsInTrap) {
-    const enabled = machine.successors(steps.at(-1)!.after);
+  while (rest.steps.length < maxStepsInTrap) {
+    const enabled = rest.listEnabled();
     const next =
       enabled.find(({ action }) => action.kind === "deliver") ??
       enabled.find(
@@ -213,12 +220,12 @@ export function recordTrap(
       ) ??
       enabled.findLast(({ action }) => action.kind === "tick" || action.kind === "reportSnapshot");
     if (next === undefined || (next.action.kind === "tick" && ticks-- === 0)) break;
-    steps.push(next);
+    rest.push(next);
   }
-  const trace = recordTrace({ ...setup, ...found }, machine, [...path, ...steps]);
+  const trace = recordTrace({ ...setup, ...found }, machine, [...path.steps, ...rest.steps]);
   const rules = resolveSetupRules(setup);
   const memberRules = trap.localStates.map(() => rules);
-  const laterCalls = listStepCalls(trap, steps, memberRules, variantSteps.unchecked);
+  const laterCalls = listStepCalls(trap, rest.steps, memberRules, variantSteps.unchecked);
   return markDifferences(
     trace,
     [...calls, ...laterCalls],

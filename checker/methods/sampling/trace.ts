@@ -7,22 +7,16 @@ import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { zeroFaultBudgets, budgetDefinitions } from "../../../model/cluster/budgets.ts";
+import { startPath, type ClusterStep, type Path } from "../../../model/cluster/path.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { computeMaxElectionTimeout } from "../../../model/raft/election.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import {
-  recordTrace,
-  type RecordableClusterModel,
-  type ClusterStepWithOutputs,
-} from "../../../traces/format/record.ts";
-import {
-  createUnreducedStateMachine,
-  findFirstViolation,
-  listStates,
-} from "../exhaustive/concretize.ts";
+import { recordTrace, type RecordableClusterModel } from "../../../traces/format/record.ts";
+import { createUnreducedStateMachine, findFirstViolation } from "../exhaustive/concretize.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import type {
   ConcreteTimeoutStepFunction,
@@ -56,12 +50,12 @@ export function recordCounterexamples(
   const setup = allowFaults(counterexample.runner.start.setup, steps);
   const cluster = createCluster(setup, stepNode);
   const machine = createUnreducedStateMachine(cluster);
-  const path = followSteps(machine, steps);
+  const path = followSteps(cluster, steps);
   const traces = new Map<ClusterInvariant, Trace>();
   for (const property of properties) {
-    const found = findFirstViolation(cluster, property, listStates(cluster, path));
+    const found = findFirstViolation(cluster, property, path.states);
     if (found === null) continue;
-    const prefix = path.slice(0, (found.claim.step ?? -1) + 1);
+    const prefix = path.steps.slice(0, (found.claim.step ?? -1) + 1);
     traces.set(
       property,
       markDifferences(recordTrace({ ...setup, ...found }, machine, prefix), steps, base, checked),
@@ -74,7 +68,7 @@ export function recordCounterexamples(
 export interface FollowedSchedule {
   readonly setup: ModelSetup;
   readonly machine: RecordableClusterModel;
-  readonly path: readonly ClusterStepWithOutputs[];
+  readonly path: Path;
   readonly steps: readonly ModelStep[];
 }
 
@@ -86,10 +80,11 @@ export function followSchedule(
   const crashes = failure.down.map((member) => ({ kind: "crash", member }) as const);
   const steps = [...listModelSteps(failure, step), ...crashes];
   const setup = allowFaults(failure.runner.start.setup, steps);
-  const machine = createUnreducedStateMachine(createCluster(setup, stepNode));
-  const path = followSteps(machine, steps);
-  if (path.length < steps.length) throw new Error(`the model cannot repeat step ${path.length}`);
-  return { setup, machine, path, steps };
+  const cluster = createCluster(setup, stepNode);
+  const path = followSteps(cluster, steps);
+  const { length } = path.steps;
+  if (length < steps.length) throw new Error(`the model cannot repeat step ${length}`);
+  return { setup, machine: createUnreducedStateMachine(cluster), path, steps };
 }
 
 function listModelSteps(
@@ -177,26 +172,18 @@ function needsDuplicate(steps: readonly ModelStep[], position: number): boolean 
 }
 
 /** Returns the steps of the model that correspond to the given ones, as far as there are any. */
-function followSteps(
-  machine: RecordableClusterModel,
-  steps: readonly ModelStep[],
-): ClusterStepWithOutputs[] {
-  const path: ClusterStepWithOutputs[] = [];
+function followSteps(cluster: ClusterTransitionSystem, steps: readonly ModelStep[]): Path {
+  const path = startPath(cluster);
   for (const step of steps) {
     const { kind, member, call } = step;
-    const hasResult = ({ sent, after }: ClusterStepWithOutputs): boolean =>
+    const hasResult = ({ sent, after }: ClusterStep): boolean =>
       call === undefined ||
       (isPlainDataEqual(sent, call.result.sent) &&
         representsResult(after.localStates[member - 1]!, call));
-    const next = machine
-      .successors(path.at(-1)?.after ?? machine.initial)
-      .filter(({ action }) => action.member === member && action.kind === kind)
-      .filter(({ action }) =>
-        isPlainDataEqual(Reflect.get(action, "message"), findDeliveredMessage(step)),
-      )
-      .find(hasResult);
-    if (next === undefined) break;
-    path.push(next);
+    const hasAction = ({ action }: ClusterStep): boolean =>
+      action.kind === kind &&
+      isPlainDataEqual(Reflect.get(action, "message"), findDeliveredMessage(step));
+    if (!path.take((next) => hasAction(next) && hasResult(next), member)) break;
   }
   return path;
 }

@@ -11,6 +11,7 @@ import { readFileSync } from "node:fs";
 import { clamp, lowerFirst, snakeCase, upperFirst } from "es-toolkit";
 
 import { resolveSetupRules } from "../../../model/cluster/setup.ts";
+import type { ClusterState } from "../../../model/cluster/system.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import {
   confChangeTypeNames,
@@ -22,7 +23,7 @@ import type { ConfChange, NodeState, SingleChange } from "../../../model/raft/no
 import type { RaftRules } from "../../../model/raft/rules.ts";
 import type { Trace, TraceStep } from "../../../traces/format/documents.ts";
 import { numberMembers } from "../../../traces/format/member-names.ts";
-import { readScenario, type ModelClusterState } from "../../../traces/format/record.ts";
+import { readScenario } from "../../../traces/format/record.ts";
 import { hashForFileName } from "../../../traces/format/write.ts";
 import { findInvariant } from "../../properties/properties.ts";
 import { recoveryGoals } from "../../properties/recovery.ts";
@@ -86,7 +87,7 @@ export function findGoTestObstacle(trace: Trace): string | null {
  *
  * @throws UsageError if {@link findGoTestObstacle} finds one.
  */
-export function formatTraceAsGoTest(trace: Trace, states: readonly ModelClusterState[]): string {
+export function formatTraceAsGoTest(trace: Trace, states: readonly ClusterState[]): string {
   const obstacle = findGoTestObstacle(trace);
   if (obstacle !== null)
     throw new UsageError(

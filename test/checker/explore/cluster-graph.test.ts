@@ -9,7 +9,7 @@ import { omit } from "es-toolkit";
 import { test } from "vitest";
 
 import type { SearchResult } from "../../../checker/explore/explore.ts";
-import { canonicalizeState } from "../../../checker/explore/successors.ts";
+import { canonicalizeState } from "../../../model/system/successors.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import type { InvariantProperty } from "../../../checker/explore/system.ts";
+import type { InvariantProperty } from "../../../model/system/transition-system.ts";
 import { selectBySuite } from "../../support/suite.ts";
 import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
 import {

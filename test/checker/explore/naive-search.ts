@@ -7,8 +7,12 @@ import {
   computeSuccessors,
   applyTransition,
   type StateSuccessors,
-} from "../../../checker/explore/successors.ts";
-import type { GlobalState, Transition, TransitionSystem } from "../../../checker/explore/system.ts";
+} from "../../../model/system/successors.ts";
+import type {
+  GlobalState,
+  Transition,
+  TransitionSystem,
+} from "../../../model/system/transition-system.ts";
 
 /**
  * Computes the successors of a state under partial-order reduction. Uses the ample transition of

@@ -9,8 +9,8 @@ import fc from "fast-check";
 import { test, type TestContext } from "vitest";
 
 import type { SearchResult } from "../../../checker/explore/explore.ts";
-import { canonicalizeState } from "../../../checker/explore/successors.ts";
-import type { InvariantProperty, GlobalState } from "../../../checker/explore/system.ts";
+import { canonicalizeState } from "../../../model/system/successors.ts";
+import type { InvariantProperty, GlobalState } from "../../../model/system/transition-system.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { selectBySuite } from "../../support/suite.ts";
 import {

@@ -7,7 +7,7 @@ import {
 } from "../../../checker/explore/explore.ts";
 import type { StateGraph } from "../../../checker/explore/graph.ts";
 import { Limits, type LimitsOptions } from "../../../checker/explore/limits.ts";
-import type { StateObserver, TransitionSystem } from "../../../checker/explore/system.ts";
+import type { StateObserver, TransitionSystem } from "../../../model/system/transition-system.ts";
 import { generateRandomWalk } from "../../support/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { RecordableClusterModel } from "../../../traces/format/record.ts";

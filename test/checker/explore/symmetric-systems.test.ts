@@ -8,8 +8,8 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test, type TestContext } from "vitest";
 
-import { canonicalizeState, applyRelabeling } from "../../../checker/explore/successors.ts";
-import type { InvariantProperty } from "../../../checker/explore/system.ts";
+import { canonicalizeState, applyRelabeling } from "../../../model/system/successors.ts";
+import type { InvariantProperty } from "../../../model/system/transition-system.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { selectBySuite } from "../../support/suite.ts";
 import { runNaiveSearch, globalStateKey } from "./naive-search.ts";

@@ -11,7 +11,7 @@ import { omit } from "es-toolkit";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import { computeSuccessors } from "../../../checker/explore/successors.ts";
+import { computeSuccessors } from "../../../model/system/successors.ts";
 import { describeStepViolation } from "../../../checker/methods/exhaustive/concretize.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { mutantVariants } from "../../../checker/variants/mutants.ts";

@@ -12,9 +12,10 @@ import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive
 import { verifyTrace } from "../../../checker/replay/verify.ts";
 import { nameVariant } from "../../../checker/replay/trace-names.ts";
 import { verifyAndExportTrace } from "../../../checker/apps/export-trace.ts";
+import type { ClusterStep } from "../../../model/cluster/path.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
-import { recordTrace, type ClusterStepWithOutputs } from "../../../traces/format/record.ts";
+import { recordTrace } from "../../../traces/format/record.ts";
 import { buildPageHeaderData } from "../../../traces/render/html/page-data.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "../cli/in-process.ts";
@@ -65,7 +66,7 @@ test("a cycle on which no time passes is no livelock", () => {
   // A link breaks and heals, again and again, before the first tick.
   const setup = buildModel("etcd-3.4", { scenario: "bootstrap", flapping: ["mn-0--mn-1"] });
   const machine = createUnreducedStateMachine(createCluster(setup));
-  const path: ClusterStepWithOutputs[] = [];
+  const path: ClusterStep[] = [];
   while (path.length < 4) {
     const enabled = machine.successors(path.at(-1)?.after ?? machine.initial);
     path.push(enabled.find(({ action }) => "link" in action)!);

@@ -9,7 +9,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import { computeSuccessors } from "../../../checker/explore/successors.ts";
+import { computeSuccessors } from "../../../model/system/successors.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";

@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { computeSuccessors } from "../../../checker/explore/successors.ts";
+import { computeSuccessors } from "../../../model/system/successors.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";

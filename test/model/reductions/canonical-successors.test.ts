@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import { canonicalizeState, computeSuccessors } from "../../../checker/explore/successors.ts";
+import { canonicalizeState, computeSuccessors } from "../../../model/system/successors.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
 import { enqueueMessage } from "../../../model/cluster/member.ts";

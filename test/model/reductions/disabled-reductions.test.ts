@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import type { SearchResult } from "../../../checker/explore/explore.ts";
-import { canonicalizeState } from "../../../checker/explore/successors.ts";
+import { canonicalizeState } from "../../../model/system/successors.ts";
 import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig, type SearchConfigOverrides } from "../../../model/cluster/config.ts";

@@ -2,8 +2,8 @@
 
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import { resolveSetupRules, type ModelSetup } from "../../../model/cluster/setup.ts";
+import type { ClusterState } from "../../../model/cluster/system.ts";
 import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";
-import type { ModelClusterState } from "../../../traces/format/record.ts";
 import { buildModelSetup } from "../../support/model.ts";
 
 export const buildSetup = (
@@ -17,7 +17,7 @@ export function createStabilityDetector({
   variant,
   scenario,
   searchConfig,
-}: ModelSetup): (state: ModelClusterState) => boolean {
+}: ModelSetup): (state: ClusterState) => boolean {
   const rules = resolveSetupRules({ variant, scenario });
   const reduction = createStableLeaderReduction(rules, searchConfig);
   return ({ localStates }) =>

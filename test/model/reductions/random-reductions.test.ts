@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { canonicalizeState } from "../../../checker/explore/successors.ts";
-import type { InvariantProperty } from "../../../checker/explore/system.ts";
+import { canonicalizeState } from "../../../model/system/successors.ts";
+import type { InvariantProperty } from "../../../model/system/transition-system.ts";
 import { findInvariant, safetyProperties } from "../../../checker/properties/properties.ts";
 import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";

@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { canonicalizeState } from "../../../checker/explore/successors.ts";
+import { canonicalizeState } from "../../../model/system/successors.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import { clusterStateKey } from "../../../model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";

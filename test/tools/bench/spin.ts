@@ -13,7 +13,7 @@ import { parseArgs } from "node:util";
 
 import { Limits } from "../../../checker/explore/limits.ts";
 import { exploreStateSpace } from "../../../checker/explore/explore.ts";
-import type { InvariantProperty } from "../../../checker/explore/system.ts";
+import type { InvariantProperty } from "../../../model/system/transition-system.ts";
 import {
   parseElectionBenchmarkBounds,
   electionBenchmarkReferenceCounts,

@@ -6,23 +6,20 @@
 import { createHash } from "node:crypto";
 
 import { memberKey } from "../../../model/cluster/member.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import type { ClusterStep } from "../../../model/cluster/path.ts";
+import type { ClusterTransitionSystem, ClusterState } from "../../../model/cluster/system.ts";
 import { defaultMemberIdentities } from "../../../model/cluster/scenarios.ts";
-import type {
-  RecordableClusterModel,
-  ModelClusterState,
-  ClusterStepWithOutputs,
-} from "../../../traces/format/record.ts";
+import type { RecordableClusterModel } from "../../../traces/format/record.ts";
 
-type Outcome = { readonly step: ClusterStepWithOutputs } | { readonly refusedBy: string };
+type Outcome = { readonly step: ClusterStep } | { readonly refusedBy: string };
 type Transition = ReturnType<ClusterTransitionSystem["transitions"]>["transitions"][number];
 
 export function adaptClusterToStateMachine(
   cluster: ClusterTransitionSystem,
 ): RecordableClusterModel {
-  const serializeState = ({ localStates, shared }: ModelClusterState): string =>
+  const serializeState = ({ localStates, shared }: ClusterState): string =>
     JSON.stringify([...localStates.map(memberKey), cluster.sharedKey(shared)]);
-  const outcomes = (state: ModelClusterState): readonly Outcome[] =>
+  const outcomes = (state: ClusterState): readonly Outcome[] =>
     state.localStates.flatMap((localState, processIndex) => {
       const { transitions, refused } = cluster.transitions(processIndex, localState);
       return [
@@ -45,7 +42,7 @@ export function adaptClusterToStateMachine(
 
 function tryTransition(
   cluster: ClusterTransitionSystem,
-  state: ModelClusterState,
+  state: ClusterState,
   processIndex: number,
   transition: Transition,
 ): Outcome {
@@ -63,7 +60,9 @@ function tryTransition(
     if (refusedBy !== null) return { refusedBy };
     for (const { localState } of outcomes) localStates[to] = localState;
   }
-  const { action, events, sent } = transition;
+  const { action, events, sent, edgeLabels } = transition;
   const shared = guardResult?.shared ?? state.shared;
-  return { step: { action, events, sent, after: { localStates, shared } } };
+  return {
+    step: { action, events, sent, edgeLabels, before: state, after: { localStates, shared } },
+  };
 }

@@ -13,7 +13,9 @@ import {
   type SearchConfig,
 } from "../../../model/cluster/config.ts";
 import type { Member } from "../../../model/cluster/member.ts";
+import type { ClusterStep } from "../../../model/cluster/path.ts";
 import { builtInScenarios, type Scenario } from "../../../model/cluster/scenarios.ts";
+import type { ClusterState } from "../../../model/cluster/system.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
@@ -26,8 +28,6 @@ import {
   readScenario,
   recordTrace,
   toTraceMessage,
-  type ClusterStepWithOutputs,
-  type ModelClusterState,
   type RecordableClusterModel,
   type TraceHeader,
 } from "../../../traces/format/record.ts";
@@ -65,7 +65,7 @@ const replay = (trace: Trace): TraceReplayResult =>
  */
 function recordWalk(setup: Setup, choices: readonly number[], deliverFirst: boolean): Trace {
   const machine = createMachine(setup);
-  const path: ClusterStepWithOutputs[] = [];
+  const path: ClusterStep[] = [];
   for (const choice of choices) {
     const enabled = machine.successors(path.at(-1)?.after ?? machine.initial);
     const deliveries = enabled.filter(({ action }) => deliverFirst && action.kind === "deliver");
@@ -94,7 +94,7 @@ const faultyNetwork: SearchConfig = overrideSearchConfig(defaultSearchConfig, {
 });
 
 /** Asserts that the messages whose IDs were sent, but not delivered or lost, are those in the inboxes. */
-function assertIdsFollowInboxes(trace: Trace, states: readonly ModelClusterState[]): void {
+function assertIdsFollowInboxes(trace: Trace, states: readonly ClusterState[]): void {
   const inFlight = new Map<number | undefined, TraceMessage>();
   const sort = (messages: TraceMessage[]) => messages.map((one) => JSON.stringify(one)).sort();
   for (const { index, action, sent, lost = [] } of trace.steps) {
@@ -128,7 +128,7 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
       assert.deepEqual(parsed.value, JSON.parse(JSON.stringify(trace)));
       const replayed = replay(parsed.value);
       assert.ok(replayed.ok, JSON.stringify(replayed));
-      assertIdsFollowInboxes(parsed.value, replayed.states);
+      assertIdsFollowInboxes(parsed.value, replayed.path.states);
       const lines = formatTraceAsLogLines(parsed.value).split("\n").length - 1;
       assert.equal(lines, trace.steps.flatMap(({ log }) => log).length);
     }),
@@ -153,7 +153,7 @@ test("the messages that a reduction drops are the lost ones, and older traces st
     );
     const replayed = replay(trace);
     assert.ok(replayed.ok);
-    assertIdsFollowInboxes(trace, replayed.states);
+    assertIdsFollowInboxes(trace, replayed.path.states);
     const link = createMessageLinker();
     const steps = trace.steps.map((step) =>
       link(omit(step, ["lost", "action.message.id"]) as TraceStep),
@@ -193,7 +193,7 @@ test("time keeps passing when only a restarted member runs, and is null without 
     const searchConfig = overrideSearchConfig(withoutPor, { delay: "async", skew });
     const setup = { variant, scenario: { ...scenario, budgets }, searchConfig };
     const machine = createMachine(setup);
-    const path: ClusterStepWithOutputs[] = [];
+    const path: ClusterStep[] = [];
     for (const step of script) {
       const enabled = machine.successors(path.at(-1)?.after ?? machine.initial);
       path.push(enabled.find(({ action }) => `${action.kind} ${action.member}` === step)!);
@@ -256,7 +256,7 @@ test("message IDs follow the inboxes through crashes, partitions and open-ended 
     const trace = recordWalk({ ...setup, scenario }, choices, false);
     const replayed = replay(trace);
     assert.ok(replayed.ok);
-    assertIdsFollowInboxes(trace, replayed.states);
+    assertIdsFollowInboxes(trace, replayed.path.states);
     for (const { action, lost } of trace.steps) if (lost !== undefined) causes.add(action.kind);
   }
   assert.deepEqual(

@@ -82,8 +82,8 @@ test("parses and replays a recorded lasso", () => {
   assert.ok(parsed.ok, JSON.stringify(parsed));
   const replayed = replayTraceSteps(parsed.value, toyMachine);
   assert.ok(replayed.ok, JSON.stringify(replayed));
-  assert.equal(replayed.states.length, toyLassoTrace.steps.length + 1);
-  assert.equal(replayed.states.length, toyLassoTrace.steps.length + 1);
+  assert.equal(replayed.path.states.length, toyLassoTrace.steps.length + 1);
+  assert.equal(replayed.path.states.length, toyLassoTrace.steps.length + 1);
 });
 
 test("parses and replays random walks", (context) => {

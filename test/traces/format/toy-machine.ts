@@ -19,12 +19,10 @@ import {
 } from "../../../model/raft/ids.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { Member } from "../../../model/cluster/member.ts";
+import type { ClusterStep } from "../../../model/cluster/path.ts";
+import type { ClusterState } from "../../../model/cluster/system.ts";
 import type { Message, MessageType } from "../../../model/raft/message.ts";
-import type {
-  RecordableClusterModel,
-  ModelClusterState,
-  ClusterStepWithOutputs,
-} from "../../../traces/format/record.ts";
+import type { RecordableClusterModel } from "../../../traces/format/record.ts";
 
 const toyMembers = [
   { node: asNodeId(1), name: "mn-0", id: "4bc7141c11bf71da" },
@@ -105,7 +103,7 @@ function createMember(id: NodeId): Member {
   return { node, ...server, inbox: [] };
 }
 
-const hasNoMessages = ({ localStates }: ModelClusterState): boolean =>
+const hasNoMessages = ({ localStates }: ClusterState): boolean =>
   localStates.every(({ inbox }) => inbox.length === 0);
 
 interface NodeResult {
@@ -118,10 +116,7 @@ interface NodeResult {
  * Returns the member's tick step, or an empty array if its clock is already ahead of another
  * member's clock.
  */
-function listTicks(
-  state: ModelClusterState,
-  processIndex: number,
-): readonly ClusterStepWithOutputs[] {
+function listTicks(state: ClusterState, processIndex: number): readonly ClusterStep[] {
   const localState = memberAt(state, processIndex);
   const clocks = state.shared.clocks.map((clock, other) =>
     other === processIndex ? clock + 1 : clock,
@@ -131,9 +126,7 @@ function listTicks(
   if (Math.max(...relative) > 1) return [];
   const shared = { ...state.shared, clocks: relative };
   const action = { kind: "tick", member: localState.node.id, fires: false, draws: "open" } as const;
-  return [
-    createStep({ ...state, shared }, processIndex, localState, tick(localState.node), action),
-  ];
+  return [createStep(state, processIndex, localState, tick(localState.node), action, shared)];
 }
 
 function tick(node: NodeState): NodeResult {
@@ -167,10 +160,7 @@ function tick(node: NodeState): NodeResult {
   return { node: next, events, sent };
 }
 
-function listDeliveries(
-  state: ModelClusterState,
-  processIndex: number,
-): readonly ClusterStepWithOutputs[] {
+function listDeliveries(state: ClusterState, processIndex: number): readonly ClusterStep[] {
   const localState = memberAt(state, processIndex);
   const [head, ...inbox] = localState.inbox;
   if (head === undefined) return [];
@@ -194,7 +184,7 @@ function listDeliveries(
   const idle = { node: localState.node, events: [], sent: [] };
   return [
     delivered,
-    createStep({ ...state, shared }, processIndex, rest, idle, { ...action, kind: "lose" }),
+    createStep(state, processIndex, rest, idle, { ...action, kind: "lose" }, shared),
   ];
 }
 
@@ -230,12 +220,13 @@ const createMessage = (type: MessageType, { id, term }: NodeState, to: NodeId): 
 });
 
 function createStep(
-  state: ModelClusterState,
+  state: ClusterState,
   processIndex: number,
   localState: Member,
   { node, events, sent }: NodeResult,
-  action: ClusterStepWithOutputs["action"],
-): ClusterStepWithOutputs {
+  action: ClusterStep["action"],
+  shared = state.shared,
+): ClusterStep {
   const localStates = state.localStates.map((other, i) => {
     const updated = i === processIndex ? { ...localState, node } : other;
     const incoming = sent.filter(({ to }) => to === i + 1);
@@ -244,10 +235,10 @@ function createStep(
       ? updated
       : { ...updated, inbox: [...updated.inbox, ...envelopes] };
   });
-  return { action, events, sent, after: { ...state, localStates } };
+  return { action, events, sent, edgeLabels: 0, before: state, after: { localStates, shared } };
 }
 
-function memberAt({ localStates }: ModelClusterState, processIndex: number): Member {
+function memberAt({ localStates }: ClusterState, processIndex: number): Member {
   const localState = localStates[processIndex];
   if (localState === undefined) throw new Error(`no member has index ${processIndex}`);
   return localState;

@@ -4,14 +4,14 @@
  */
 
 import { defaultSearchConfig } from "../../../model/cluster/config.ts";
+import type { ClusterStep } from "../../../model/cluster/path.ts";
 import type { VersionRules } from "../../../model/raft/rules.ts";
 import { builtInScenarios, type Scenario } from "../../../model/cluster/scenarios.ts";
+import type { ClusterState } from "../../../model/cluster/system.ts";
 import { etcd3_1_4RaftRules } from "../../../model/cluster/variants.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import {
   recordTrace,
-  type ModelClusterState,
-  type ClusterStepWithOutputs,
   type RecordableClusterModel,
   type TraceHeader,
 } from "../../../traces/format/record.ts";
@@ -40,9 +40,9 @@ const toyHeader: TraceHeader = {
 export function walkToyMachine(
   steps: number,
   choose: (count: number, stepIndex: number) => number,
-): readonly ClusterStepWithOutputs[] {
-  const path: ClusterStepWithOutputs[] = [];
-  let state: ModelClusterState = toyMachine.initial;
+): readonly ClusterStep[] {
+  const path: ClusterStep[] = [];
+  let state: ClusterState = toyMachine.initial;
   for (let i = 0; i < steps; i += 1) {
     const successors = toyMachine.successors(state);
     const step = successors[choose(successors.length, i)];
@@ -53,7 +53,7 @@ export function walkToyMachine(
   return path;
 }
 
-export const recordToyWalk = (path: readonly ClusterStepWithOutputs[]): Trace =>
+export const recordToyWalk = (path: readonly ClusterStep[]): Trace =>
   recordTrace(toyHeader, toyMachine, path);
 
 /**
@@ -72,7 +72,7 @@ export const toyLassoPath = walkToyMachine(3 * stepsPerTerm, () => 0);
 /** Records a path whose steps from `start` on are two iterations of a cycle. */
 export function recordToyLasso(
   machine: RecordableClusterModel,
-  path: readonly ClusterStepWithOutputs[],
+  path: readonly ClusterStep[],
   start: number,
 ): Trace {
   const cycle = { start, end: (start + path.length) / 2 };

@@ -7,8 +7,9 @@ import { test } from "vitest";
 import { resolveModelOptions } from "../../../checker/plan/options/setup.ts";
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import { ensureVariantModuleLoaded } from "../../../checker/variants/load.ts";
+import type { ClusterStep } from "../../../model/cluster/path.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
-import { recordTrace, type ClusterStepWithOutputs } from "../../../traces/format/record.ts";
+import { recordTrace } from "../../../traces/format/record.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
 import { summarizeStepRanges } from "../../../traces/render/summarize.ts";
@@ -64,7 +65,7 @@ test("a row tells each change of role, commit index or log, and who made it", (c
     ensureVariantModuleLoaded(setup.variant);
     const machine = createUnreducedStateMachine(createCluster(setup));
     for (let run = 0; run < numRuns; run += 1) {
-      const path: ClusterStepWithOutputs[] = [];
+      const path: ClusterStep[] = [];
       for (const step of generateRandomWalk(machine, seed * numRuns + run))
         if (path.push(step) === 100) break;
       const claim = { kind: "walk", property: "none" } as const;

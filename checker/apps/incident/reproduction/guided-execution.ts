@@ -18,11 +18,10 @@ import {
   type ModelMemberTransition,
 } from "../../../../model/cluster/member-transition.ts";
 import type { Scenario } from "../../../../model/cluster/scenarios.ts";
-import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
+import type { ClusterTransitionSystem, ClusterState } from "../../../../model/cluster/system.ts";
 import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
 import type { Message } from "../../../../model/raft/message.ts";
-import type { ModelClusterState } from "../../../../traces/format/record.ts";
-import { applyTransition } from "../../../explore/successors.ts";
+import { applyTransition } from "../../../../model/system/successors.ts";
 import { electionLineKinds } from "../conformance/expected-lines.ts";
 import { beginsMidElection, type LogEpisode } from "./episodes.ts";
 import { maxReplayedWrites } from "./initial-state.ts";
@@ -76,7 +75,7 @@ export class GuidedExecution {
     readonly context: GuidedExecutionContext,
     /** The scenario whose initial state the execution starts from. */
     readonly scenario: Scenario,
-    public state: ModelClusterState,
+    public state: ClusterState,
     public time: ExecutionTime,
   ) {}
 

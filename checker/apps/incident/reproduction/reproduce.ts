@@ -17,21 +17,16 @@ import type { Trace, TraceStep } from "../../../../traces/format/documents.ts";
 import { formatTimestamp } from "../history/timestamps.ts";
 import { formatValue } from "../../../../traces/render/values.ts";
 import { isJsonEqual } from "../../../../traces/util/json-diff.ts";
-import {
-  createStepRecorder,
-  recordTrace,
-  type ClusterStepWithOutputs,
-} from "../../../../traces/format/record.ts";
+import { createStepRecorder, recordTrace } from "../../../../traces/format/record.ts";
 import type { SourceLocation } from "../../../../traces/format/incident.ts";
 import {
   createUnreducedStateMachine,
   findFirstViolation,
-  listStates,
 } from "../../../methods/exhaustive/concretize.ts";
 import { resolveSetupRules, type ModelSetup } from "../../../../model/cluster/setup.ts";
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
+import { startPath, type ClusterStep, type Path } from "../../../../model/cluster/path.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
-import { applyTransition } from "../../../explore/successors.ts";
 import { findInvariant } from "../../../properties/properties.ts";
 import { Limits, LimitReachedError, type SearchStopReason } from "../../../explore/limits.ts";
 import { listEpisodeLines, findMemberRestartedInEpisode, type LogEpisode } from "./episodes.ts";
@@ -109,11 +104,7 @@ async function recordExecution(
   const reason = `the execution matches ${matchedLines} of the ${matchedLines} election lines in the logs`;
   const found =
     rounds > 1
-      ? findFirstViolation(
-          cluster,
-          findInvariant(`ElectionRounds:${rounds - 1}`)!,
-          listStates(cluster, path),
-        )
+      ? findFirstViolation(cluster, findInvariant(`ElectionRounds:${rounds - 1}`)!, path.states)
       : ({ claim: { kind: "walk", property: "MatchesLogs" }, reason } as const);
   if (found === null) throw new Error(`the model does not count ${rounds} election rounds`);
 
@@ -121,7 +112,7 @@ async function recordExecution(
   const recordStep = createStepRecorder(header, machine);
   const { stepTimesMs, clockStartMs } = context.timing.solve(time, steps);
   const recorded: TraceStep[] = [];
-  for (const [i, step] of path.entries()) {
+  for (const [i, step] of path.steps.entries()) {
     await limits.pollOrThrow(i);
     recorded.push({ ...recordStep(step, i), timeMs: stepTimesMs[i]! });
   }
@@ -178,7 +169,7 @@ async function findStrictestSetup(
   actions: readonly ClusterAction[],
   rounds: number,
   limits: Limits,
-): Promise<{ setup: ModelSetup; path: ClusterStepWithOutputs[] }> {
+): Promise<{ setup: ModelSetup; path: Path }> {
   const count = (kind: ClusterAction["kind"]): number =>
     actions.filter((action) => action.kind === kind).length;
   const faulty = actions
@@ -231,30 +222,21 @@ const stricterNetworks: readonly (readonly SearchConfigOverrides[])[] = [
 ];
 
 /**
- * Applies the actions in order from the initial state. Returns the resulting steps, or null if an
+ * Applies the actions in order from the initial state. Returns the resulting path, or null if an
  * action is not enabled.
  */
 async function takeActions(
   setup: ModelSetup,
   actions: readonly ClusterAction[],
   limits: Limits,
-): Promise<ClusterStepWithOutputs[] | null> {
+): Promise<Path | null> {
   const steps = createUncachedSteps(resolveSetupRules(setup));
-  const cluster = createUnreducedCluster(setup, { steps });
-  const path: ClusterStepWithOutputs[] = [];
+  const path = startPath(createUnreducedCluster(setup, { steps }));
   for (const action of actions) {
-    await limits.pollOrThrow(path.length);
-    const state = path.at(-1)?.after ?? cluster.initial[0];
-    const i = action.member - 1;
-    const transition = cluster
-      .transitions(i, state.localStates[i]!)
-      .transitions.find(
-        (enabled) => enabled.kind === action.kind && isJsonEqual(enabled.action, action),
-      );
-    if (transition === undefined) return null;
-    const [step] = applyTransition(cluster, state, i, transition, []);
-    if (step === undefined) return null;
-    path.push({ action, events: transition.events, sent: transition.sent, after: step.after });
+    await limits.pollOrThrow(path.steps.length);
+    const matches = (step: ClusterStep): boolean =>
+      step.action.kind === action.kind && isJsonEqual(step.action, action);
+    if (!path.take(matches, action.member)) return null;
   }
   return path;
 }

@@ -31,6 +31,7 @@ import { Simulator } from "../../../../checker/methods/simulation/simulator.ts";
 import { findInvariant } from "../../../../checker/properties/properties.ts";
 import { UsageError } from "../../../../traces/util/usage-error.ts";
 import { findModuleScript } from "../../../../checker/variants/load.ts";
+import type { ClusterStep } from "../../../../model/cluster/path.ts";
 import { scenarioNames } from "../../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import {
@@ -40,7 +41,7 @@ import {
 import { etcdVariants } from "../../../../model/cluster/variants.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
-import { recordTrace, type ClusterStepWithOutputs } from "../../../../traces/format/record.ts";
+import { recordTrace } from "../../../../traces/format/record.ts";
 import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
 
 const createDice = (context: TestContext) =>
@@ -48,7 +49,7 @@ const createDice = (context: TestContext) =>
 
 function recordWalk(setup: ModelSetup, length: number, dice: Dice) {
   const machine = createUnreducedStateMachine(createCluster(setup));
-  const path: ClusterStepWithOutputs[] = [];
+  const path: ClusterStep[] = [];
   while (path.length < length)
     path.push(dice.pick(machine.successors(path.at(-1)?.after ?? machine.initial)));
   return recordTrace(

@@ -15,7 +15,7 @@ import type {
   StateObserver,
   Transition,
   TransitionSystem,
-} from "../../../../checker/explore/system.ts";
+} from "../../../../model/system/transition-system.ts";
 
 interface LocalState {
   readonly self: number;

@@ -13,11 +13,9 @@ import { buildModelSetup } from "../../../support/model.ts";
 import { createUnreducedStateMachine } from "../../../../checker/methods/exhaustive/concretize.ts";
 import { verifyTrace } from "../../../../checker/replay/verify.ts";
 import { findInvariant } from "../../../../checker/properties/properties.ts";
-import {
-  recordTrace,
-  type ModelClusterState,
-  type ClusterStepWithOutputs,
-} from "../../../../traces/format/record.ts";
+import type { ClusterStep } from "../../../../model/cluster/path.ts";
+import type { ClusterState } from "../../../../model/cluster/system.ts";
+import { recordTrace } from "../../../../traces/format/record.ts";
 import { simulateRecovery } from "../../methods/simulation/simulate.support.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 
@@ -198,10 +196,10 @@ function forgeLasso(property: string, reason: string): Trace {
     proposals: 0,
   });
   const machine = createUnreducedStateMachine(createCluster(setup));
-  const startsNoElection = ({ events }: ClusterStepWithOutputs): boolean =>
+  const startsNoElection = ({ events }: ClusterStep): boolean =>
     !events.some(({ kind }) => kind === "startingElection");
-  const path: ClusterStepWithOutputs[] = [];
-  const state = (): ModelClusterState => path.at(-1)?.after ?? machine.initial;
+  const path: ClusterStep[] = [];
+  const state = (): ClusterState => path.at(-1)?.after ?? machine.initial;
   const keys: string[] = [];
   while (!keys.includes(machine.canonicalKey(state()))) {
     keys.push(machine.canonicalKey(state()));

@@ -1,4 +1,4 @@
-/** Defines the interface between the explorer and the systems that it explores. */
+/** The interface between a model and everything that explores it. It knows nothing of Raft. */
 
 /**
  * A system of processes, each with a local state, and one shared state. In one step, a process

@@ -1,6 +1,6 @@
 /**
- * Computes successors and canonical forms of single states, for building and replaying traces. The
- * search does the same on interned states, in successor-batch.ts.
+ * Computes successors and canonical forms of single states, which defines what a step is. The fast
+ * explorer does the same on interned states, in checker/explore/successor-batch.ts.
  */
 
 import type {
@@ -9,7 +9,7 @@ import type {
   StateRelabeling,
   Transition,
   TransitionSystem,
-} from "./system.ts";
+} from "./transition-system.ts";
 
 /** One step from a global state: a transition of one process, and the delivery of its messages. */
 interface SuccessorStep<LocalState, Shared, Step> {
