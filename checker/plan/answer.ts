@@ -2,6 +2,8 @@
 
 import { setImmediate } from "node:timers/promises";
 
+import { sortBy } from "es-toolkit";
+
 import type { Verdict } from "../../traces/format/documents.ts";
 import { LimitReachedError, type Limits } from "../explore/limits.ts";
 import {
@@ -26,6 +28,7 @@ import { listModuleStatements } from "../variants/load.ts";
 import { UnsupportedModuleError } from "../variants/step-call.ts";
 import { isSampledElsewhere, methodTitles, planRuns } from "./order.ts";
 import type { MethodRun, PlannedTask } from "./planned-task.ts";
+import { isSharedWithBase } from "./verdict.ts";
 
 /** A search that stays this narrow has a few million states at most, and takes seconds. */
 const attemptLimits = { maxFrontier: 40_000 };
@@ -58,7 +61,7 @@ export async function answerTask(
       .filter((run) =>
         run.properties.some((each) => mayChangeVerdict(run.method, each, asked, runs)),
       );
-    const isAttempt = open.every(({ name }) => task.attempted?.includes(name));
+    const isAttempt = open.every(({ name }) => task.mayGiveUp?.on?.includes(name));
     const share = limits.allot(plan.length, later.length).with(isAttempt ? attemptLimits : {});
     const gap = `the ${methodTitles[method.name]} was still running when it had to be ended`;
     let early: readonly Finding[] = [];
@@ -104,7 +107,7 @@ const describeUnfinished = (
 });
 
 /**
- * The long samples of a change stand in for a proof that has failed. But a sample of the proof's own
+ * The long samples of a custom variant stand in for a proof that has failed. But a sample of the proof's own
  * small scope confirms a suspicion far sooner.
  */
 const needsSample = (task: Task, runs: readonly MethodRun[]): boolean =>
@@ -122,12 +125,8 @@ function mayChangeVerdict(
     return best === undefined ? "unknown" : deriveVerdict(best.finding);
   };
   const best = findBest(property, runs);
-  // If part of a graph has exceeded a limit, a later search may still show by how much.
-  const { violation = null, largest, incompleteBecause = [] } = best?.finding ?? {};
-  const isLowerBound =
-    violation !== null && typeof largest === "number" && incompleteBecause.length > 0;
   const isOpen = getVerdict(property) === "unknown" && best?.run.method !== method.name;
-  if (isLowerBound ? method.kind === "proof" : !isOpen) return false;
+  if (best && isLowerBound(best.finding) ? method.kind === "proof" : !isOpen) return false;
   const liveness = getVerdict(eventuallyStableLeader);
   // A limit is examined even beside a livelock, because its own counterexample says more.
   if (submitsWrite(property)) return liveness !== "violated";
@@ -176,7 +175,14 @@ export interface AttributedFinding {
   readonly finding: Finding;
 }
 
-/** Returns the last violation of a property, or else the last finding that decides it, or any. */
+/** If part of a graph has exceeded a limit, a later search may still show by how much. */
+const isLowerBound = ({ violation, largest, incompleteBecause }: Finding): boolean =>
+  violation !== null && typeof largest === "number" && incompleteBecause.length > 0;
+
+/**
+ * Returns the finding that says most about a property: the first violation, preferably one that the
+ * base lacks; or else the last finding that decides it; or else why the last method could not.
+ */
 export function findBest(
   property: Property,
   runs: readonly MethodRun[],
@@ -184,10 +190,23 @@ export function findBest(
   const all = runs.flatMap((run) =>
     run.findings.flatMap((finding) => (finding.property === property ? [{ run, finding }] : [])),
   );
+  const violations = all.filter(({ finding }) => finding.violation !== null);
+  const exact = violations.filter(({ finding }) => !isLowerBound(finding));
+  const stopped = runs.find(({ searches }) => searches.some(({ stopReason }) => stopReason));
+  const undecided = sortBy(
+    all.filter(({ run }) => run.method === all.at(-1)!.run.method),
+    [
+      ({ finding }) => finding.suspected === true,
+      ({ run }) => run === stopped,
+      ({ finding: { notes = [] } }) => notes.length > 0,
+    ],
+  );
   return (
-    all.findLast(({ finding }) => finding.violation !== null) ??
+    exact.find(({ finding }) => !isSharedWithBase(finding)) ??
+    exact[0] ??
+    violations.at(-1) ??
     all.findLast(({ finding }) => deriveVerdict(finding) !== "unknown") ??
-    all.at(-1)
+    undecided.at(-1)
   );
 }
 

@@ -1,6 +1,6 @@
 /**
- * Asks what the base of a change does. The answer is a remark in the report, and tells the check
- * whether to go on looking for a bug of the change itself. It never affects a verdict.
+ * Asks what the base of a custom variant does. The answer is a remark in the report, and tells the check
+ * whether to go on looking for a bug of the variant itself. It never affects a verdict.
  */
 
 import type { RaftVariant } from "../../model/cluster/variants.ts";
@@ -11,7 +11,8 @@ import type { Finding } from "../methods/method.ts";
 import { presupposesStableLeader, type Property, withPremises } from "../properties/properties.ts";
 import { answerTask } from "./answer.ts";
 import { resolveModelOptions } from "./options/setup.ts";
-import { isEverydayFault, type MethodRun, type PlannedTask } from "./planned-task.ts";
+import { isEverydayFault } from "./everyday-faults.ts";
+import type { MethodRun, PlannedTask } from "./planned-task.ts";
 import { planAlone } from "./plan.ts";
 import { askAboutTrace, askInScenario, maxAddedStates } from "./tasks.ts";
 import { listResults } from "./results.ts";
@@ -55,7 +56,7 @@ async function askBase(
   const answers: PropertyResult[] = [];
   const isViolated = ({ name }: Property) =>
     answers.some(({ property, verdict }) => property === name && verdict === "violated");
-  for (const ofBase of task.isAboutChange ? listTasks(task, findings) : [])
+  for (const ofBase of task.checkKind === "customVariant" ? listTasks(task, findings) : [])
     if (!ofBase.properties.every(isViolated))
       answers.push(...listResults({ task: ofBase, runs: await answer(ofBase) }));
   return answers;

@@ -13,7 +13,7 @@ import { isLibraryVariant } from "../variants/load.ts";
 import { createOptionsValidator } from "./options/options-validator.ts";
 import { computeMemoryLimitBytes } from "./threads/worker-entry.ts";
 import type { Plan } from "./planned-task.ts";
-import { lastRound } from "./plan.ts";
+import { lastStage } from "./plan.ts";
 
 /** Returns its argument, or throws `UsageError` if a limit is malformed. */
 export const validateSearchLimits = createOptionsValidator(
@@ -36,9 +36,9 @@ export function getDefaultMaxSeconds(plan: Plan): number {
     return Infinity;
   // A step of etcd's library takes several times as long as one of the model.
   const libraryFactor = plan.some(({ setup }) => isLibraryVariant(setup.variant)) ? 3 : 1;
-  // The long samples of a change come last, so its searches must not use up their time.
-  const changeFactor = plan.some(({ round }) => round === lastRound) ? 3 : 1;
-  return libraryFactor * changeFactor * defaultMaxSeconds;
+  // The long samples of a custom variant come last, so its searches must not use up their time.
+  const sampleFactor = plan.some(({ stage }) => stage === lastStage) ? 3 : 1;
+  return libraryFactor * sampleFactor * defaultMaxSeconds;
 }
 
 /**

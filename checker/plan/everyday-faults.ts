@@ -1,4 +1,4 @@
-/** The faults under which a default check requires a change to get a stable leader, as etcd 3.6 does. */
+/** The faults under which a default check requires a custom variant to get a stable leader, as etcd 3.6 does. */
 
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type { ScenarioFile } from "../../traces/format/documents.ts";
@@ -58,3 +58,6 @@ export const everydayFaults: readonly EverydayFault[] = [
     },
   },
 ];
+
+export const isEverydayFault = (task: { readonly id: string }): boolean =>
+  everydayFaults.some(({ id }) => id === task.id);

@@ -14,7 +14,8 @@ import type { ModuleStatement } from "../variants/instrument.ts";
 import { findLibrary, listModuleStatements } from "../variants/load.ts";
 import type { Finding, Task } from "../methods/method.ts";
 import type { ModuleCoverage } from "../variants/coverage.ts";
-import { isEverydayFault, type Outcome } from "./planned-task.ts";
+import { isEverydayFault } from "./everyday-faults.ts";
+import type { Outcome } from "./planned-task.ts";
 
 /** What a check has left out. */
 export interface UncheckedCode {
@@ -32,7 +33,7 @@ export interface UncheckedCode {
  * Combines the coverage of the runs that covered their whole scope for some property, and of the
  * samples of a default check. A proof that fails does not count, nor a search that a limit stops.
  *
- * @returns null if the variant is a release, there is no such run, or a violation ended the sample.
+ * @returns null if the variant is built in, there is no such run, or a violation ended the sample.
  */
 export function findUncheckedCode(outcomes: readonly Outcome[]): UncheckedCode | null {
   const samples = outcomes.filter(({ task }) => samplesSafety(task));
@@ -50,7 +51,7 @@ export function findUncheckedCode(outcomes: readonly Outcome[]): UncheckedCode |
   const all = [...complete, ...sampled];
   const {
     setup: { variant },
-    mayActLikeBase,
+    checkKind,
   } = outcomes[0]!.task;
   if (all.length === 0) return findUncheckedRules(variant, samples);
   const [unreached, unsearched] = [listUnreached(variant, all), listUnreached(variant, complete)];
@@ -65,8 +66,9 @@ export function findUncheckedCode(outcomes: readonly Outcome[]): UncheckedCode |
   // Steps may also have differed in searches that say nothing about safety.
   const differsElsewhere = outcomes.some(({ runs }) => runs.some((run) => run.coverage?.differs));
   const where = differsElsewhere && sampled.length > 0 ? " while safety was searched" : "";
+  // A mended module often takes only the steps of its base on its old counterexample.
   const unchanged =
-    differs || isRefactoring || mayActLikeBase
+    differs || isRefactoring || checkKind === "replay"
       ? null
       : `no checked step of the module differed from the built-in one${where}`;
 

@@ -1,6 +1,6 @@
 /**
  * Lists the methods in the order in which they run. A method itself states only what it can decide.
- * README.md lists, for each method, a task that no other one decides.
+ * README.md lists, for each method, a question that no other one decides.
  */
 
 import { listUncoveredFeatures } from "../../model/cluster/features.ts";

@@ -1,55 +1,65 @@
-/** The plan of a check: which tasks it asks, and when. README.md explains the table. */
+/** The plan of a check: a list of tasks for each kind of check. README.md explains the lists. */
 
 import { range, sortBy } from "es-toolkit";
 
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { VariantFile } from "../../traces/format/documents.ts";
-import type { ModelOptions } from "../../traces/format/options.ts";
+import { pickDefined, type ModelOptions } from "../../traces/format/options.ts";
 import { isSampledScope } from "../methods/method.ts";
 import type { Property } from "../properties/properties.ts";
 import {
   parseRequest,
   rejectOptionsUnusedBySearches,
-  type CheckKind,
   type CheckRequest,
 } from "./options/request.ts";
-import type { PlannedTask } from "./planned-task.ts";
-import * as ask from "./tasks.ts";
+import type { CheckKind, Discovery, PlannedTask } from "./planned-task.ts";
+import * as tasks from "./tasks.ts";
 
-interface PlanRow {
-  /** Returns the row's tasks, or none if they concern none of the request's properties. */
-  readonly ask: (request: CheckRequest) => ask.UnplacedTask[];
-  /** The row's round in each kind of check that has it. */
-  readonly rounds: Partial<Record<CheckKind, number>>;
-  /** For a part of a sample, its fraction of the whole. */
-  readonly part?: number;
-  /** The fraction of that part in which the cluster is under load, unless it is the usual one. */
+interface PlanEntry extends Pick<PlannedTask, "stage" | "runsAside"> {
+  /** Returns the tasks, or none if they concern none of the request's properties. */
+  readonly build: (request: CheckRequest) => tasks.UnplacedTask[];
+  /** The fraction of a sample to take, if other entries take the rest. */
+  readonly fraction?: number;
+  /** The share of that fraction in which the cluster is under load, unless it is the usual one. */
   readonly loadShare?: number;
-  readonly unlessHolds?: string;
+  /** What stops the tasks, besides what stops their whole stage. */
+  readonly stoppedBy?: Discovery;
 }
 
-/** `--quick` ends after this round. The later ones take seconds each, and seldom find a violation. */
+/** `--quick` ends after this stage. The later ones take seconds each, and seldom find a violation. */
 export const lastQuickStage = 2;
-/** This round has the longest samples, and those that `--effort` adds. */
-export const lastRound = 6;
+/** This stage has the longest samples, and those that `--effort` adds. */
+export const lastStage = 6;
 
-/** The rows of one round run in this order. */
-const rows: readonly PlanRow[] = [
-  { ask: ask.proveSafety, rounds: { narrow: 0, release: 0, change: 5 } },
-  { ask: ask.proveLiveness, rounds: { release: 0, change: 5 } },
-  { ask: ask.searchScenarios, rounds: { narrow: 0, release: 0, change: 4 } },
-  { ask: ask.estimateRecoveryTime, rounds: { narrow: 0 } },
-  { ask: ask.sampleRecovery, rounds: { narrow: 0 } },
-  { ask: ask.sampleSafety, part: 0.03, rounds: { release: 1, change: 1 } },
-  { ask: ask.sampleRecovery, part: 1 / 6, rounds: { release: 1, change: 1 } },
-  { ask: ask.searchEverydayFaults, rounds: { change: 1 } },
-  { ask: ask.sampleSafety, part: 0.1, loadShare: 0, rounds: { change: lastQuickStage } },
-  { ask: ask.sampleRecovery, part: 5 / 6, rounds: { release: 3 }, unlessHolds: ask.anyStateId },
-  { ask: ask.sampleRecovery, part: 5 / 6, rounds: { change: lastQuickStage } },
-  { ask: ask.searchGeneratedStarts, rounds: { change: 3 } },
-  { ask: ask.sampleSafety, part: 0.15, loadShare: 1, rounds: { change: 4 } },
-  { ask: ask.sampleSafety, part: 0.72, loadShare: 0, rounds: { change: lastRound } },
-];
+const plans: Readonly<Record<CheckKind, readonly PlanEntry[]>> = {
+  explicit: [
+    { stage: 0, build: tasks.proveSafety },
+    { stage: 0, build: tasks.searchScenarios },
+    { stage: 0, build: tasks.estimateRecoveryTime },
+    { stage: 0, build: tasks.sampleRecovery },
+  ],
+  builtInVariant: [
+    { stage: 0, build: tasks.proveSafety },
+    { stage: 0, build: tasks.proveLiveness },
+    { stage: 0, build: tasks.searchScenarios },
+    { stage: 1, build: tasks.sampleSafety, fraction: 0.03 },
+    { stage: 1, build: tasks.sampleRecovery, fraction: 1 / 6 },
+    { stage: 3, build: tasks.sampleRecovery, fraction: 5 / 6, stoppedBy: "livenessProof" },
+  ],
+  customVariant: [
+    { stage: 1, build: tasks.sampleSafety, fraction: 0.03 },
+    { stage: 1, build: tasks.sampleRecovery, fraction: 1 / 6, runsAside: true },
+    { stage: 1, build: tasks.searchEverydayFaults },
+    { stage: 2, build: tasks.sampleSafety, fraction: 0.1, loadShare: 0 },
+    { stage: 2, build: tasks.sampleRecovery, fraction: 5 / 6, runsAside: true },
+    { stage: 3, build: tasks.searchGeneratedStarts },
+    { stage: 4, build: tasks.searchScenarios },
+    { stage: 4, build: tasks.sampleSafety, fraction: 0.15, loadShare: 1, runsAside: true },
+    { stage: 5, build: tasks.proveSafety },
+    { stage: 5, build: tasks.proveLiveness },
+    { stage: 6, build: tasks.sampleSafety, fraction: 0.72, loadShare: 0, runsAside: true },
+  ],
+};
 
 /**
  * Plans the check of one variant. The options that disable reductions never remove a task.
@@ -65,55 +75,51 @@ export function resolvePlan(
 ): PlannedTask[] {
   const options: ModelOptions = quick ? { ...others, quick } : others;
   const request = parseRequest(variant, options, properties);
-  const applicable = rows.filter(({ rounds }) => request.kind in rounds);
-  const tasks = applicable.flatMap((row, i) => {
-    const laterParts = applicable.slice(i + 1).filter((later) => later.ask === row.ask).length;
-    const { rounds, unlessHolds } = row;
-    const place = {
-      ...placeInRound(rounds[request.kind]!),
-      isAboutChange: request.kind === "change",
-      ...(unlessHolds && { unlessHolds }),
-      ...(options.quick && rounds[request.kind]! > lastQuickStage && { skipped: "quick" as const }),
-    };
-    return row.ask(request).map((task) => takePart({ ...task, ...place }, row, laterParts));
+  const entries = plans[request.kind];
+  const plan = entries.flatMap((entry, i) => {
+    const laterFractions = entries.slice(i + 1).filter(({ build }) => build === entry.build).length;
+    const isOmitted = options.quick && entry.stage > lastQuickStage;
+    return entry
+      .build(request)
+      .map((task) => takeFraction(placeTask(task, entry, request.kind), entry, laterFractions))
+      .map((task): PlannedTask => (isOmitted ? { ...task, skipped: "quick" } : task))
+      .flatMap((task) => applyEffort(task, options.effort));
   });
-  const plan = tasks.flatMap((task) => applyEffort(task, options.effort));
   rejectOptionsUnusedBySearches(options, plan);
-  return sortBy(plan, ["round"]);
+  return sortBy(plan, ["stage"]);
 }
 
-/** Round 0 has what a user came to ask, and the later rounds hunt for further bugs. */
-const placeInRound = (round: number) =>
-  round === 0
-    ? ({ round, budgetClass: "main", isCanceledBy: "unsafety" } as const)
-    : ({ round, budgetClass: "rest", isCanceledBy: "anyViolation" } as const);
+/** What a user came to ask runs whole, unless the protocol is unsafe. A hunt ends at any violation. */
+function placeTask(
+  task: tasks.UnplacedTask,
+  entry: Omit<PlanEntry, "build">,
+  checkKind: PlannedTask["checkKind"],
+): PlannedTask {
+  const { stage } = entry;
+  const stoppedBy: Discovery[] = [stage === 0 ? "unsafety" : "violation"];
+  if (entry.stoppedBy !== undefined) stoppedBy.push(entry.stoppedBy);
+  return { ...task, checkKind, stage, stoppedBy, ...pickDefined(entry, ["runsAside"]) };
+}
 
-/** Returns a task as the only task of a plan. */
-export const planAlone = (task: ask.UnplacedTask): PlannedTask => ({
-  ...task,
-  ...placeInRound(0),
-  isAboutChange: false,
-});
+/** Returns a task as the only one of a plan. */
+export const planAlone = (task: tasks.UnplacedTask): PlannedTask =>
+  placeTask(task, { stage: 0 }, "explicit");
 
-/** These separate the seeds of parts and of repetitions, so that checks with nearby seeds share none. */
-const [partStride, repetitionStride] = [100_003, 1_000_003];
+/** These separate the seeds of fractions and of repetitions, so that nearby seeds share none. */
+const [fractionStride, repetitionStride] = [100_003, 1_000_003];
 
 const shiftSeed = (seed: number, offset: number): number => (seed + offset) % 2 ** 31;
 
-/** Cuts a sample down to the part that a row asks for. The last part keeps the user's seed. */
-function takePart(
-  task: PlannedTask,
-  { part, loadShare }: PlanRow,
-  laterParts: number,
-): PlannedTask {
+/** Cuts a sample down to the fraction that an entry asks for. The last one keeps the user's seed. */
+function takeFraction(task: PlannedTask, entry: PlanEntry, laterFractions: number): PlannedTask {
   const { scope } = task;
-  if (part === undefined || scope.kind !== "sample") return task;
-  const seed = shiftSeed(scope.seed, laterParts * partStride);
-  const load = loadShare !== undefined && { loadShare };
+  if (entry.fraction === undefined || scope.kind !== "sample") return task;
+  const seed = shiftSeed(scope.seed, laterFractions * fractionStride);
+  const effort = entry.fraction * scope.effort;
   return {
     ...task,
     userSeed: scope.seed,
-    scope: { ...scope, seed, effort: part * scope.effort, ...load },
+    scope: { ...scope, seed, effort, ...pickDefined(entry, ["loadShare"]) },
   };
 }
 
@@ -126,9 +132,12 @@ function applyEffort(task: PlannedTask, effort = 1): PlannedTask[] {
   if (!("effort" in scope)) return [task];
   if (!isSampledScope(scope))
     return [{ ...task, scope: { ...scope, effort: effort * scope.effort } }];
-  return range(effort).map((i) => ({
+  const repetitions = range(1, effort).map((i): PlannedTask => ({
     ...task,
     scope: { ...scope, seed: shiftSeed(scope.seed, i * repetitionStride) },
-    ...(i > 0 && placeInRound(lastRound)),
+    stage: lastStage,
+    stoppedBy: [...task.stoppedBy, "violation"],
+    runsAside: true,
   }));
+  return [task, ...repetitions];
 }

@@ -7,41 +7,52 @@ import type {
   TaskRole,
   SkipReason,
 } from "../../traces/format/documents.ts";
+import type { BreadthFirstStopReason } from "../explore/limits.ts";
 import type { MethodOutcome, Task } from "../methods/method.ts";
 import type { ModuleCoverage } from "../variants/coverage.ts";
 
+/**
+ * A check is "explicit" if the user has named a property or a scenario. Otherwise it is the default
+ * check of a built-in variant, or of a custom one: a module, a JSON variant, a mutant or a checkout.
+ */
+export type CheckKind = "explicit" | "builtInVariant" | "customVariant";
+
+/** What an earlier task of the plan can find that makes a later one pointless. */
+export type Discovery = "violation" | "unsafety" | "livenessProof";
+
 /** A task, with its place in a check. A method sees only the `Task`. */
 export interface PlannedTask extends Task {
-  /** Identifies the task. A sample is taken in several parts, which share their ID and a result. */
+  /** Identifies the task's results. The tasks that make up one sample share an ID. */
   readonly id: string;
   /** The scope's name in reports, such as "any network" or "rejoin, sync, crashes 1". */
   readonly scopeName: string;
   readonly role: TaskRole;
-  /** Its place in the order of the plan. */
-  readonly round: number;
-  /** The "main" tasks have most of the time to themselves, and the "rest" share what is left. */
-  readonly budgetClass: "main" | "rest";
-  /** What makes the check skip it: an earlier violation of any kind, or only one of safety. */
-  readonly isCanceledBy: "anyViolation" | "unsafety";
-  /** Whether the report says what the base does, and whether the change ran at all. */
-  readonly isAboutChange: boolean;
-  /** Whether a module may pass by taking only the steps of its base, as a mended one often does. */
-  readonly mayActLikeBase?: true;
+  readonly checkKind: CheckKind | "replay";
+  /** Stage 0 has what a user came to ask, and the later stages hunt for further bugs. */
+  readonly stage: number;
+  /** What makes the check skip or end this task. */
+  readonly stoppedBy: readonly Discovery[];
+  /**
+   * A property that stays undecided makes the check UNKNOWN, unless the task may give up. It may then
+   * end without an answer or `at` one of these limits: `on` the named properties, or else on any.
+   */
+  readonly mayGiveUp?: {
+    readonly at: readonly BreadthFirstStopReason[];
+    readonly on?: readonly string[];
+  };
+  /** Whether it should run beside the other tasks of its check, on another thread. */
+  readonly runsAside?: true;
   /** The model that the options define, before any setting was derived from the variant. */
   readonly askedSetup?: ModelSetup;
-  /** The ID of an earlier task that makes this one unnecessary if it holds. */
-  readonly unlessHolds?: string;
-  /** Why the task is not put at all, if the options already imply that. */
+  /** Why the task does not run at all, if the options already imply that. */
   readonly skipped?: SkipReason;
-  /** For a part of a sample, the `--seed` from which its own is derived. */
+  /** For one of the tasks of a sample, the `--seed` from which its own is derived. */
   readonly userSeed?: number;
   /** The state limit of each search, unless the user sets one. */
   readonly maxStates?: number;
-  /** The names of the properties on which the check gives up in a large model. */
-  readonly attempted?: readonly string[];
 }
 
-/** The tasks of one variant's check, in the order of their rounds. */
+/** The tasks of one variant's check, in the order of their stages. */
 export type Plan = readonly PlannedTask[];
 
 /** The outcome of running one method on some properties of a task. */
@@ -64,6 +75,3 @@ export interface Outcome {
   /** Why the task did not run or, for a sample that has runs, why the rest of it did not. */
   readonly skipped?: SkipReason;
 }
-
-export const isEverydayFault = ({ role, scope }: Pick<PlannedTask, "role" | "scope">): boolean =>
-  role === "added" && scope.kind === "scenario";

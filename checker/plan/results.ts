@@ -25,7 +25,8 @@ import { blameScenario } from "./blame.ts";
 import { mergeSamples, sampleCounts } from "./merge-samples.ts";
 import { addUncheckedCode, findUncheckedCode, type UncheckedCode } from "./module-coverage.ts";
 import { methodTitles } from "./order.ts";
-import { isEverydayFault, type MethodRun, type Outcome, type PlannedTask } from "./planned-task.ts";
+import { isEverydayFault } from "./everyday-faults.ts";
+import type { MethodRun, Outcome, PlannedTask } from "./planned-task.ts";
 import { decideVerdict, mayStayUndecided, skipRules, sortByImportance } from "./verdict.ts";
 import { attachExpectedVerdicts, type ExpectedVerdicts } from "./expectations.ts";
 
@@ -40,9 +41,9 @@ export interface CheckResult extends Pick<
   readonly traces: Readonly<Record<string, Trace>>;
 }
 
-/** @param parts - The outcome of each task of the plan. */
-export function buildCheckResult(parts: readonly Outcome[]): CheckResult {
-  const outcomes = mergeSamples(parts);
+/** @param all - The outcome of each task of the plan. */
+export function buildCheckResult(all: readonly Outcome[]): CheckResult {
+  const outcomes = mergeSamples(all);
   const unchecked = findUncheckedCode(outcomes);
   const checks: CheckResult["checks"][number][] = [];
   const results: PropertyResult[] = [];
@@ -111,19 +112,22 @@ function reportProperty(
     return { result };
   }
 
-  const { run, finding: own } = selectFinding(property, runs);
+  const { run, finding: own } = resolveFinding(property, runs);
   const finding = addUncheckedCode(addNotes(own, task, runs), task, unchecked);
   const basis = describeBasis(property, run);
   if (skipped === "stopped" || skipped === "quick") basis.isPartial = true;
   const missesChange = deriveVerdict(finding) === "holds" && run.coverage?.differs === false;
-  if (task.isAboutChange && !isEverydayFault(task) && missesChange) basis.missesChange = true;
+  if (task.checkKind === "customVariant" && !isEverydayFault(task) && missesChange)
+    basis.missesChange = true;
+  // A sample that has not run all of a module cannot let it pass.
+  const missesCode = task.scope.kind === "sample" && unchecked?.gap != null;
   const result: PropertyResult = {
     ...subject,
     ...reportFinding(finding),
     method: run.method,
     basis,
     ...pickDefined(finding, ["base"]),
-    ...(mayStayUndecided(task, finding, run, unchecked?.gap != null) && { optional: true }),
+    ...(!missesCode && mayStayUndecided(task, finding, run) && { optional: true }),
   };
   if (basis.missesChange) return { result };
   return {
@@ -144,8 +148,8 @@ export function buildCheckReport(
   return { format: "quorate-report", version: 2, verdict, results, checks, explorations };
 }
 
-/** Returns what a property's row reports. If every method gave up, that is why the last one did. */
-function selectFinding(property: Property, runs: readonly MethodRun[]): AttributedFinding {
+/** Returns the best finding about a property, in the light of its premise. If every method gave up, that is why the last one did. */
+function resolveFinding(property: Property, runs: readonly MethodRun[]): AttributedFinding {
   const own = findBest(property, runs);
   const best = presupposesStableLeader(property)
     ? applyPremise(property, own, findBest(eventuallyStableLeader, runs))
@@ -264,7 +268,7 @@ function summarizeScope(
   results: readonly PropertyResult[],
 ): Omit<CheckConfigurationSummary, keyof Subject> {
   const { scope, setup, properties } = task;
-  const decisive = uniq(properties.map((property) => selectFinding(property, runs).run)).filter(
+  const decisive = uniq(properties.map((property) => resolveFinding(property, runs).run)).filter(
     ({ kind }) => kind !== "sample",
   );
   const searches = decisive.flatMap((run) => run.searches);

@@ -1,4 +1,4 @@
-/** Builds the tasks of each row of the plan (see plan.ts) from what the user has asked. */
+/** Builds the tasks of each entry of the plan (see plan.ts) from what the user has asked. */
 
 import { compact, once, partition } from "es-toolkit";
 
@@ -42,10 +42,13 @@ import { buildModel, resolveModelOptions, resolveScenario } from "./options/setu
 import { resolveProperties } from "./options/user-files.ts";
 import type { PlannedTask } from "./planned-task.ts";
 
-export type UnplacedTask = Omit<
-  PlannedTask,
-  "round" | "budgetClass" | "isCanceledBy" | "isAboutChange"
->;
+export type UnplacedTask = Omit<PlannedTask, "checkKind" | "stage" | "stoppedBy">;
+
+const anyLimit = ["states", "frontier", "time", "memory"] as const;
+
+/** A proof that the check adds may fail, or reach a limit. A sample must be taken in full. */
+const addedProof = { role: "added", mayGiveUp: { at: anyLimit } } as const;
+const addedSample = { role: "added", mayGiveUp: { at: [] } } as const;
 
 /**
  * The default maximum length of a Raft log on any network. Two entries are enough to expose the bug
@@ -88,22 +91,26 @@ export function proveSafety(request: CheckRequest): UnplacedTask[] {
   if (properties.length === 0) return [];
   const { members } = getSetup().scenario;
   // With unbounded delay, this is the scope that the user asked for.
-  const isAdded = kind !== "narrow" && listSearchedProperties(request).length > 0;
+  const isAdded = kind !== "explicit" && listSearchedProperties(request).length > 0;
   const isLarge = members > maxMembersForDefaultEntries;
   const { maxEntries = isAdded && isLarge ? 1 : defaultMaxEntries } = options;
   const isSmall = members <= 3 && maxEntries <= defaultMaxEntries;
   const described = describeAnyNetwork(getSetup(), { ...options, maxEntries });
   const scope = {
     ...described.scope,
-    isSampledElsewhere: kind !== "narrow",
+    isSampledElsewhere: kind !== "explicit",
     ...(isAdded && isSmall && { maxProofStates: maxAddedProofStates }),
   };
   return [
-    { ...described, id: "any-network", role: isAdded ? "added" : "asked", scope, properties },
+    {
+      ...described,
+      ...(isAdded ? addedProof : { role: "asked" }),
+      id: "any-network",
+      scope,
+      properties,
+    },
   ];
 }
-
-export const anyStateId = "any-state";
 
 /** Asks for a stable leader from any state, under the largest delay that its proof covers. */
 export function proveLiveness(request: CheckRequest): UnplacedTask[] {
@@ -114,8 +121,8 @@ export function proveLiveness(request: CheckRequest): UnplacedTask[] {
   const searchConfig = overrideSearchConfig(requested.searchConfig, { delay });
   return [
     {
-      id: anyStateId,
-      role: "added",
+      id: "any-state",
+      ...addedProof,
       scope: { kind: "anyState" },
       scopeName: `any state, delay ${delay}${members === 3 ? "" : `, ${members} members`}`,
       setup: { ...requested, searchConfig },
@@ -133,8 +140,8 @@ export function searchScenarios(request: CheckRequest): UnplacedTask[] {
   const searched = listSearchedProperties(request);
   // No option then enlarges the model, so that `maxDefaultStates` is ample.
   const hasUsualSize =
-    kind !== "narrow" && setsOnly(options, ["preVote", "seed", "effort", "quick"]);
-  const isChosenByCheck = kind !== "narrow" && setsOnly(options, clusterOptions);
+    kind !== "explicit" && setsOnly(options, ["preVote", "seed", "effort", "quick"]);
+  const isChosenByCheck = kind !== "explicit" && setsOnly(options, clusterOptions);
   const groups = groupToMap(searched, ({ setup }) => identifyModel(setup));
   return [...groups].flatMap(([id, group]) => {
     const { setup, askedSetup } = group[0]!;
@@ -150,7 +157,7 @@ export function searchScenarios(request: CheckRequest): UnplacedTask[] {
       ...pickDefined(options, ["collisions"]),
       ...(hasUsualSize && { maxStates: maxDefaultStates }),
     };
-    if (kind === "change" && isChosenByCheck) return omitUnfairProgress(task);
+    if (kind === "customVariant" && isChosenByCheck) return omitUnfairProgress(task);
     return isDefault ? limitDefaultsUnderDelay(task) : [task];
   });
 }
@@ -181,7 +188,7 @@ function listSearchedProperties(request: CheckRequest) {
   });
 }
 
-/** A release shows what such a timeout does. For a change, that would hide what the change does. */
+/** A built-in variant shows what such a timeout does. That would hide what a custom one does. */
 function omitUnfairProgress(task: UnplacedTask): UnplacedTask[] {
   const [progress, others] = partition(task.properties, ({ kind }) => kind === "progress");
   const omitted = omitIfUnfair({
@@ -199,7 +206,9 @@ function limitDefaultsUnderDelay(task: UnplacedTask): UnplacedTask[] {
   if (setup.scenario.properties !== undefined || typeof delay !== "number" || skew === "async")
     return [task];
   return [
-    { ...task, attempted: collisions === undefined ? ["ElectionRounds"] : [] },
+    collisions === undefined
+      ? { ...task, mayGiveUp: { at: anyLimit, on: ["ElectionRounds"] } }
+      : task,
     { ...task, id: `${id}-write`, properties: [eventuallyCommitted], skipped: "tooLarge" },
   ];
 }
@@ -220,7 +229,7 @@ export function askInScenario(askedSetup: ModelSetup, properties: readonly Prope
 }
 
 /**
- * Puts the task of a trace to a variant. A finite counterexample is repeated step by step. A cycle,
+ * Tests the claim of a trace on a variant. A finite counterexample is repeated step by step. A cycle,
  * a worst case or a match of logs depends on every detail of the rules that made it, so that another
  * variant's failure to repeat it would show nothing. Its scenario is searched instead.
  *
@@ -235,7 +244,7 @@ export function askAboutTrace(
   if (isRepeatable(trace))
     return {
       id: "trace",
-      role: "added",
+      ...addedSample,
       scope: { kind: "trace", trace },
       scopeName: "the actions of the trace",
       setup: { ...readSetup(trace), variant },
@@ -253,7 +262,7 @@ function dropUnfoundedFairness(setup: ModelSetup, properties: readonly Property[
   return { ...setup, searchConfig };
 }
 
-/** Asks whether a change gets a stable leader under each everyday fault. */
+/** Asks whether a custom variant gets a stable leader under each everyday fault. */
 export function searchEverydayFaults(request: CheckRequest): UnplacedTask[] {
   if (!asksLiveness(request)) return [];
   const { variant, scenario } = request.getSetup();
@@ -266,7 +275,14 @@ export function searchEverydayFaults(request: CheckRequest): UnplacedTask[] {
     const setup = buildModel(variant, { ...options, ...timing });
     const task = askInScenario(setup, resolveProperties(properties));
     const { id, name: scopeName } = fault;
-    return omitIfUnfair({ ...task, id, role: "added", scopeName, maxStates: maxAddedStates });
+    return omitIfUnfair({
+      ...task,
+      id,
+      role: "added",
+      scopeName,
+      maxStates: maxAddedStates,
+      mayGiveUp: { at: ["states"] },
+    });
   });
 }
 
@@ -278,7 +294,7 @@ function omitIfUnfair(task: UnplacedTask): UnplacedTask {
   return isFair ? task : { ...task, skipped: "unfair" };
 }
 
-/** Asks whether a change gets a stable leader from small starts of other shapes. */
+/** Asks whether a custom variant gets a stable leader from small starts of other shapes. */
 export function searchGeneratedStarts(request: CheckRequest): UnplacedTask[] {
   if (!asksLiveness(request)) return [];
   const timing = pickDefined(request.options, timingOptions);
@@ -287,7 +303,7 @@ export function searchGeneratedStarts(request: CheckRequest): UnplacedTask[] {
   return [
     omitIfUnfair({
       id: "generated-starts",
-      role: "added",
+      ...addedSample,
       scope: { kind: "starts", seed, effort },
       scopeName: "generated starts",
       setup: buildModel(request.getSetup().variant, options),
@@ -315,7 +331,7 @@ export const sampleSafety = (request: CheckRequest): UnplacedTask[] => [
   {
     ...describeSample(request),
     id: "random-search",
-    role: "added",
+    ...addedSample,
     scopeName: "random search",
     properties: [...safetyProperties, linearizableReadsInvariant],
   },
@@ -325,16 +341,19 @@ export const sampleSafety = (request: CheckRequest): UnplacedTask[] => [
 export function sampleRecovery(request: CheckRequest): UnplacedTask[] {
   const { kind, properties } = request;
   const isWanted =
-    kind === "narrow" ? properties.includes(eventuallyRecovers) : asksLiveness(request);
+    kind === "explicit" ? properties.includes(eventuallyRecovers) : asksLiveness(request);
   if (!isWanted) return [];
   return [
     {
       ...describeSample(request),
       id: "recovery",
-      role: kind === "narrow" ? "asked" : "added",
+      ...(kind === "explicit" ? { role: "asked" } : addedSample),
       scopeName: "after random faults",
-      // For a release, the proof from any state shows whether a leader lasts.
-      properties: [eventuallyRecovers, ...(kind === "change" ? [eventuallyStableLeader] : [])],
+      // For a built-in variant, the proof from any state shows whether a leader lasts.
+      properties: [
+        eventuallyRecovers,
+        ...(kind === "customVariant" ? [eventuallyStableLeader] : []),
+      ],
     },
   ];
 }

@@ -19,7 +19,7 @@ import {
   safetyProperties,
   visibleHarms,
 } from "../properties/properties.ts";
-import { isEverydayFault, type MethodRun, type PlannedTask } from "./planned-task.ts";
+import type { MethodRun, PlannedTask } from "./planned-task.ts";
 
 export const exitCodes = { pass: 0, fail: 1, unknown: 3 } as const;
 
@@ -53,35 +53,21 @@ export const skipRules: Readonly<
   }),
 };
 
-/** The scopes of proofs and exhaustive searches, which a check may attempt and give up at a limit. */
-const abandonableScopes: readonly PlannedTask["scope"]["kind"][] = [
-  "anyNetwork",
-  "anyState",
-  "scenario",
-];
-
-/**
- * Tests whether a check can pass although `run` has left a property undecided. That holds only for
- * what the check added or attempted by itself, and never beside a suspicion. A sample must be taken in
- * full and run all of a change. The search of an everyday fault may end only at its limit on states.
- */
+/** Tests whether a check can pass although `run` has left a property undecided. */
 export function mayStayUndecided(
-  task: PlannedTask,
+  { mayGiveUp }: PlannedTask,
   finding: Finding,
   run: MethodRun,
-  hasUnsampledCode: boolean,
 ): boolean {
-  if (deriveVerdict(finding) !== "unknown" || finding.suspected) return false;
-  if (task.scope.kind === "sample" && hasUnsampledCode) return false;
-  if (task.role !== "added" && !task.attempted?.includes(finding.property.name)) return false;
-  return run.searches.every(({ stopReason }) => {
-    if (stopReason === null) return true;
-    if (isEverydayFault(task)) return stopReason === "states";
-    return abandonableScopes.includes(task.scope.kind) && stopReason !== "interrupted";
-  });
+  if (mayGiveUp === undefined || deriveVerdict(finding) !== "unknown" || finding.suspected)
+    return false;
+  if (mayGiveUp.on?.includes(finding.property.name) === false) return false;
+  return run.searches.every(
+    ({ stopReason }) => stopReason === null || mayGiveUp.at.includes(stopReason),
+  );
 }
 
-/** Tests whether the base has a violation too. That orders the violations, and excuses none. */
+/** Tests whether the base has a violation too. It still fails the check, but comes after the others. */
 export const isSharedWithBase = ({ base }: Pick<PropertyResult, "base">): boolean =>
   base?.verdict === "violated";
 

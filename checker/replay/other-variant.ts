@@ -31,7 +31,7 @@ export function planForVariant(
   const property = kind === "walk" ? eventuallyStableLeader : (given ?? findProperty(name)!);
   const question = askAboutTrace(trace, variant, property);
   rejectImpossibleChanges(question.setup);
-  return { ...planAlone(question), mayActLikeBase: true };
+  return { ...planAlone(question), checkKind: "replay" };
 }
 
 /** The steps that a variant takes for the actions of a trace. They claim nothing. */

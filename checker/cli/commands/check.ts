@@ -13,13 +13,14 @@ import {
   type ModelOptions,
   type SearchLimitOptions,
 } from "../../../traces/format/options.ts";
-import { check, buildUnstartedResult, type TaskRunner } from "../../plan/check.ts";
+import { buildUnstartedResult, type TaskRunner } from "../../plan/check-state.ts";
 import { acceptExpectedViolations, parseExpectedVerdicts } from "../../plan/expectations.ts";
 import { getDefaultMaxSeconds, validateSearchLimits } from "../../plan/default-limits.ts";
 import type { Plan } from "../../plan/planned-task.ts";
 import { answerWithBase } from "../../plan/base.ts";
 import { resolvePlan } from "../../plan/plan.ts";
 import { buildCheckReport, type CheckResult } from "../../plan/results.ts";
+import { Scheduler } from "../../plan/scheduler.ts";
 import { loadProperties } from "../../plan/options/user-files.ts";
 import { WorkerPool } from "../../plan/threads/worker-pool.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
@@ -178,16 +179,21 @@ async function runCheckCommand(
   const known = checks.map(buildUnstartedResult);
   setPartialReport(() => buildReport(known));
   const limits = startSearches(getDefaultMaxSeconds(checks.flat()));
-  const outcomes = await checkVariants(checks, options, limits, async (i, share, runners) => {
-    const plan = acceptExpectedViolations(checks[i]!, expectations);
-    const result = await check(plan, share, runners, (partial) =>
-      setPartialReport(() => {
-        known[i] = files.saveWithPages(partial);
-        return buildReport(known);
-      }),
-    );
-    known[i] = await files.saveTraces(result);
-  });
+  const pool = new WorkerPool(countThreads(checks.flat(), options));
+  const outcomes = await Promise.allSettled(
+    new Scheduler(listRunners(checks, pool, limits))
+      .add(
+        checks.map((plan) => acceptExpectedViolations(plan, expectations)),
+        limits,
+        (partial, i) =>
+          setPartialReport(() => {
+            known[i] = files.saveWithPages(partial);
+            return buildReport(known);
+          }),
+      )
+      .map(async (result, i) => (known[i] = await files.saveTraces(await result))),
+  );
+  await pool.close();
   // A variant that ended in an error stays in the report as unknown, so that the answer is not PASS.
   const isFinished = outcomes.map(({ status }) => status === "fulfilled");
   const results = known.map((each, i) => (isFinished[i] ? each : buildUnstartedResult(checks[i]!)));
@@ -201,47 +207,17 @@ async function runCheckCommand(
   return report!.exitCode;
 }
 
-/**
- * Calls `checkVariant` once for each variant. The threads are divided among the variants, and those
- * of one variant among its tasks.
- */
-async function checkVariants(
-  checks: readonly Plan[],
-  options: CheckCommandOptions,
-  limits: Limits,
-  checkVariant: (i: number, share: Limits, runners: TaskRunner[]) => Promise<void>,
-): Promise<PromiseSettledResult<void>[]> {
-  const threads = countThreads(checks.flat(), options);
-  const pool = new WorkerPool(threads);
+/** Returns a runner for each thread of the pool. This thread stands in for the first, if it can. */
+function listRunners(checks: readonly Plan[], pool: WorkerPool, limits: Limits): TaskRunner[] {
+  const rules = checks.map(([first]) => first!.setup.variant.rules);
   // Searching on this thread saves the start of a worker. But a module that never returns would keep
   // this thread from receiving the results of the others.
-  const hasModule = checks.flat().some(({ setup }) => setup.variant.rules.module !== undefined);
-  const mayHang = checks.map(([first]) => hasUserModule(first!.setup.variant.rules));
+  const hasModule = rules.some(({ module }) => module !== undefined);
   // On one thread, it would also keep the later variants from starting, unless it can be ended.
-  const sharesTimeLimit = mayHang.slice(0, -1).includes(true) && limits.remainingMs < Infinity;
+  const sharesTimeLimit = rules.slice(0, -1).some(hasUserModule) && limits.remainingMs < Infinity;
   const mustBeEndable = sharesTimeLimit && !hasPropertyFile(checks.flat());
-  const usesThisThread = !hasModule || (threads === 1 && !mustBeEndable);
-  const runners = range(threads).map((i) =>
-    i === 0 && usesThisThread ? answerWithBase : pool.answer,
-  );
-  const lanes = Math.min(threads, checks.length);
-  // The variants run in batches of `lanes`, and each batch has an equal part of the time limit.
-  const batches = Math.ceil(checks.length / lanes);
-  const shares = checks.map((_, i) => limits.share(Math.ceil((i + 1) / lanes) / batches));
-  const started: Promise<void>[] = [];
-  async function checkRemaining(lane: number): Promise<void> {
-    const own = runners.filter((_, i) => i % lanes === lane);
-    while (started.length < checks.length) {
-      const i = started.length;
-      const { deadlineMs } = shares[i]!.portable;
-      const share = shares[i]!.with(mayHang[i] ? { finalDeadlineMs: deadlineMs } : {});
-      started.push(checkVariant(i, share, own));
-      await Promise.allSettled([started[i]!]);
-    }
-  }
-  await Promise.all(range(lanes).map(checkRemaining));
-  await pool.close();
-  return await Promise.allSettled(started);
+  const usesThisThread = !hasModule || (pool.size === 1 && !mustBeEndable);
+  return range(pool.size).map((i) => (i === 0 && usesThisThread ? answerWithBase : pool.answer));
 }
 
 /** A time limit, in seconds, of which the start of a worker thread would take too much. */

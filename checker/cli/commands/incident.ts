@@ -19,7 +19,7 @@ import { answerTask } from "../../plan/answer.ts";
 import { defaultMaxSeconds } from "../../plan/default-limits.ts";
 import { formatCommandHint, isRunningFromSource } from "../../../traces/util/command-hint.ts";
 import type { Limits } from "../../explore/limits.ts";
-import type { TaskRunner } from "../../plan/check.ts";
+import type { TaskRunner } from "../../plan/check-state.ts";
 import type { IncidentAnalysis, IncidentOptions } from "../../apps/incident/diagnosis/incident.ts";
 import {
   buildIncidentReport,
@@ -203,6 +203,7 @@ async function runOnTwoThreads(
   const progress = { ...limits.progress, print: () => undefined };
   const pool = new WorkerPool(1);
   const runners = availableParallelism() > 1 ? [answerTask, pool.answer] : [answerTask];
+  if (runners.length > 1) pool.prepare();
   try {
     return await analyze(runners, limits.with({ progress }));
   } finally {

@@ -1,4 +1,4 @@
-/** `quorate replay`: verifies traces against the model, or puts their questions to another variant. */
+/** `quorate replay`: verifies traces against the model, or tests their claims on another variant. */
 
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -16,7 +16,8 @@ import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { describeTraceConfiguration } from "../../../traces/render/configuration.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { quoteForShell } from "../../../traces/util/format.ts";
-import { buildUnstartedResult, check } from "../../plan/check.ts";
+import { buildUnstartedResult } from "../../plan/check-state.ts";
+import { check } from "../../plan/check.ts";
 import { defaultMaxSeconds } from "../../plan/default-limits.ts";
 import { resolveVariant, withPreVote } from "../../plan/options/setup.ts";
 import {
@@ -106,7 +107,7 @@ function listTraceFiles(path: string): string[] {
   throw new UsageError(`${path}: no trace in this folder; expected files named *.trace.json.`);
 }
 
-/** Puts the question of each trace to a variant, and returns the exit code of a check. */
+/** Tests the claim of each trace on a variant, and returns the exit code of a check. */
 async function replayOnVariant(
   paths: readonly string[],
   name: string,

@@ -27,7 +27,7 @@ import { sampleOptions } from "../../plan/options/request.ts";
 import { isSafetyResult } from "../../plan/verdict.ts";
 import { findProgressProperty, findInvariant } from "../../properties/properties.ts";
 
-/** The arguments of `quorate check`, and the questions for each of its variants. */
+/** The arguments of `quorate check`, and the plan for each of its variants. */
 interface CheckArguments extends SearchLimitOptions {
   readonly variants: readonly string[];
   readonly checks: readonly Plan[];
@@ -171,11 +171,11 @@ function suggest(culprit: ScopedResult, report: CheckReport, given: CheckArgumen
     changes: keepOnlyCluster(given),
   };
   // Neither more time nor the scenario "rejoin", in which no vote splits, is likely to find its bug.
-  const { setup, isAboutChange } = given.checks
+  const { setup, checkKind } = given.checks
     .flat()
-    .find((item) => item.setup.variant.name === culprit.variant)!;
-  const isNarrowForChange = setup.variant.base !== undefined && !isAboutChange;
-  if (isNarrowForChange && isSafetyResult(culprit) && (!hasStopped || search.stopReason === "time"))
+    .find((task) => task.setup.variant.name === culprit.variant)!;
+  const skipsDefaultCheck = setup.variant.base !== undefined && checkKind === "explicit";
+  if (skipsDefaultCheck && isSafetyResult(culprit) && (!hasStopped || search.stopReason === "time"))
     return defaultCheck;
   if (hasStopped && check?.kind === "anyNetwork" && modelOptions.maxEntries === undefined)
     return {

@@ -32,7 +32,7 @@ interface ReplayAnswer {
   readonly args: readonly string[];
   /** The arguments of `replay` with which the trace is read. */
   readonly traceArgs: readonly string[];
-  /** It has no results if the trace raises no question. */
+  /** It has no results if the trace claims no violation. */
   readonly report: CheckReport;
   readonly findTrace: (result: PropertyResult) => Trace | undefined;
 }

@@ -11,7 +11,7 @@ import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import { isSampledScope } from "../../methods/method.ts";
 import { safetyProperties } from "../../properties/properties.ts";
-import { everydayFaults } from "../../plan/everyday-faults.ts";
+import { isEverydayFault } from "../../plan/everyday-faults.ts";
 import {
   isSafetyResult,
   isSharedWithBase,
@@ -100,7 +100,7 @@ function listRows(results: readonly ScopedResult[]): SummaryRow[] {
   const singledOut = results.filter(isExpectedNotToHold).map(({ property }) => property);
   const shared = invariants.filter((name) => !singledOut.includes(name));
   function classify(result: ScopedResult): Pick<SummaryRow, "topic" | "title"> {
-    if (everydayFaults.some(({ id }) => id === result.question))
+    if (isEverydayFault({ id: result.question }))
       return { topic: "everydayFaults", title: "Everyday faults" };
     if (shared.includes(result.property) && invariants.length === safetyProperties.length)
       return {

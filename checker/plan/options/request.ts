@@ -18,15 +18,9 @@ import {
 } from "../../properties/properties.ts";
 import { eventuallyRecovers } from "../../properties/recovery.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
-import type { Plan, PlannedTask } from "../planned-task.ts";
+import type { CheckKind, Plan, PlannedTask } from "../planned-task.ts";
 import { resolveModelOptions } from "./setup.ts";
 import { resolveProperties } from "./user-files.ts";
-
-/**
- * A check is "narrow" if the user has named a property or a scenario. Otherwise it is the default
- * check of a "release", or of a "change" to one: a module, a JSON variant, a mutant or a checkout.
- */
-export type CheckKind = "narrow" | "release" | "change";
 
 export interface CheckRequest {
   readonly kind: CheckKind;
@@ -58,15 +52,15 @@ export function parseRequest(
   const provable = options.scenario === undefined ? intersection(properties, safetyProperties) : [];
   const request = { variant, options, getSetup, properties, provable, isDefault };
   rejectOptionsUnusedByProperties(request);
-  let kind: CheckKind = "narrow";
+  let kind: CheckKind = "explicit";
   if (isDefault && options.scenario === undefined)
-    kind = getSetup().variant.base === undefined ? "release" : "change";
+    kind = getSetup().variant.base === undefined ? "builtInVariant" : "customVariant";
   if (options.quick) rejectOptionsUnusedByQuickCheck(options, kind);
   return { ...request, kind };
 }
 
 function rejectOptionsUnusedByQuickCheck(options: ModelOptions, kind: CheckKind): void {
-  if (kind !== "change")
+  if (kind !== "customVariant")
     throw new UsageError(
       "--quick has no effect: it shortens the check of a module, a JSON variant or a mutant, without --scenario or --property.",
     );
@@ -96,7 +90,7 @@ export const needsFairTimeouts = (properties: readonly Property[]): boolean =>
 const hasCollisionCounts = ({ setup, properties }: PlannedTask): boolean =>
   assumesFairTimeouts(setup.searchConfig.network) && properties.some(countsCollisions);
 
-/** Throws `UsageError` if an option applies only to a task that is not asked. */
+/** Throws `UsageError` if an option applies only to a task that is not planned. */
 function rejectOptionsUnusedByProperties(request: Omit<CheckRequest, "kind">): void {
   const { options, properties } = request;
   const { maxEntries, latency, fairTimeouts } = options;

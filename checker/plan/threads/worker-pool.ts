@@ -5,7 +5,7 @@ import type { Worker } from "node:worker_threads";
 import type { Limits, PortableLimits } from "../../explore/limits.ts";
 import type { PlannedTask } from "../planned-task.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
-import type { TaskRunner } from "../check.ts";
+import type { TaskRunner } from "../check-state.ts";
 import { restoreRun, serializeTask, type SerializedTask, type SerializedRun } from "./job.ts";
 import { graceMs, startWorker, watchForOverrun } from "./worker-entry.ts";
 import { describeUnstarted } from "../answer.ts";
@@ -43,8 +43,7 @@ export class WorkerPool {
     let runs = describeUnstarted(task);
     const { isInterrupted, nowMs, finalDeadlineMs } = limits.options;
     if (isInterrupted() || nowMs() >= finalDeadlineMs + toleranceMs) return runs;
-    const worker = this.#idle.pop() ?? startWorker("plan/threads/job-worker");
-    this.#workers.add(worker);
+    const worker = this.#idle.pop() ?? this.#start();
     let hasFinished = false;
     try {
       hasFinished = await this.#ask(worker, task, limits, (received) => {
@@ -59,9 +58,20 @@ export class WorkerPool {
     }
   };
 
-  /** Terminates all threads. Questions that are still running fail. */
+  /** Starts a thread before its first task, so that it loads while this one is busy. */
+  prepare(): void {
+    this.#idle.push(this.#start());
+  }
+
+  /** Terminates all threads. Tasks that are still running fail. */
   async close(): Promise<void> {
     await Promise.all([...this.#workers].map((worker) => worker.terminate()));
+  }
+
+  #start(): Worker {
+    const worker = startWorker("plan/threads/job-worker");
+    this.#workers.add(worker);
+    return worker;
   }
 
   /** Returns whether the thread has finished its answer, rather than overrun. */

@@ -6,7 +6,8 @@ import { setImmediate } from "node:timers/promises";
 import { test } from "vitest";
 
 import { answerTask } from "../../../checker/plan/answer.ts";
-import { check, type TaskRunner } from "../../../checker/plan/check.ts";
+import type { TaskRunner } from "../../../checker/plan/check-state.ts";
+import { check } from "../../../checker/plan/check.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { Limits } from "../../../checker/explore/limits.ts";
 import { runQuorate } from "../cli/in-process.ts";
@@ -14,7 +15,7 @@ import { runQuorate } from "../cli/in-process.ts";
 test("a violation of safety stops the later tasks, and discards even their errors", async () => {
   const tasks = resolvePlan("mutant:minority-quorum", { maxEntries: 1, delay: 0 });
   const run: TaskRunner = async (task, limits) => {
-    const isAboutBase = !task.isAboutChange;
+    const isAboutBase = task.checkKind === "explicit";
     const isFirst = task.scope === tasks[0]!.scope;
     if (isFirst || isAboutBase) return await answerTask(task, limits);
     while (!limits.isReached()) await setImmediate();

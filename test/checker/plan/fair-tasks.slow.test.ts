@@ -58,7 +58,7 @@ test.for([findCase("half-fix.mjs"), resolveExampleVariantPath("backoff.variant.t
 test("one flag accepts a livelock of the base, and the report advises another base", async () => {
   const variant = findCase("safe34.mjs");
   const isAsked = (task: PlannedTask): boolean =>
-    task.id === "random-search" ? task.round === 1 : isAmong("follower-returns", "scenario")(task);
+    task.id === "random-search" ? task.stage === 1 : isAmong("follower-returns", "scenario")(task);
   expect(await report(variant, isAsked)).toMatch(
     /^FAIL safe34 can livelock.*, as etcd-3.4 can.*extends: "etcd-3.6".* add: --expect EventuallyStableLeader=violated$/,
   );
@@ -111,7 +111,7 @@ test.for([
     const seed = 10 * getTestSeed(context) + electionTick + members;
     const variant = { format: "quorate-variant", version: 2, name: "same", extends: base } as const;
     const plan = resolvePlan({ ...variant, rules: {} }, { members, electionTick, seed }).filter(
-      ({ id, round }) => round <= 3 || (id.startsWith("scenario") && members <= 3),
+      ({ id, stage }) => stage <= 3 || (id.startsWith("scenario") && members <= 3),
     );
     const { results } = await check(scaleSamples(plan, 0.3), new Limits());
     expect(results.filter(({ verdict, suspected }) => verdict === "violated" || suspected)).toEqual(

@@ -28,7 +28,7 @@ test("each network has a distinct description", () => {
 test("a scope names the size and the faults that options changed", () => {
   const nameScopes = (options: ModelOptions) =>
     resolvePlan("etcd-3.5", options)
-      .filter(({ round }) => round === 0)
+      .filter(({ stage }) => stage === 0)
       .map(({ scopeName }) => scopeName);
   assert.deepEqual(nameScopes({ members: 5, crashes: 1, broken: ["1--2"] }), [
     "any network, 5 members, 2 entries",

@@ -84,7 +84,7 @@ test.for(["kafka-15235", "learner-in-quorum", "conflict-resets-timer"])(
 
 test("an expected violation cancels no other question", async () => {
   const plan = resolvePlan(findCase("plan/stale-and-livelock.mjs"), { electionTick: 3 })
-    .filter(({ id, round }) => id === "scenario" || (id === "random-search" && round === 1))
+    .filter(({ id, stage }) => id === "scenario" || (id === "random-search" && stage === 1))
     .map((item) => ({ ...item, accepted: ["LinearizableReads"] }));
   const { results } = await check(plan, new Limits());
   const find = (name: string) => results.find(({ property }) => property === name)!;
@@ -120,7 +120,7 @@ test.for(["etcd-3.1.1", "etcd-3.6.8+lease-reads"])(
     const { seed } = createSeededFastCheckOptions(context, 1);
     const variant = overrideRules(base, { preVote: !resolveVariant(base).rules.preVote });
     const plan = resolvePlan(variant, { seed }).filter(
-      ({ id, round }) => id === "random-search" && round <= 2,
+      ({ id, stage }) => id === "random-search" && stage <= 2,
     );
     const { verdict, results } = await check(plan, new Limits());
     expect([verdict, results.at(-1)!.base?.verdict]).toEqual(["fail", "violated"]);
@@ -132,7 +132,7 @@ test("a trap of the base is reported as such, and does not end the check", async
   const { seed } = createSeededFastCheckOptions(context, 1);
   const variant = overrideRules("etcd-3.1.4+prevote", { higherTermLead: "leadersOnly" });
   const plan = resolvePlan(variant, { seed }).filter(
-    ({ id, round }) => round === 1 && ["recovery", "follower-returns"].includes(id),
+    ({ id, stage }) => stage === 1 && ["recovery", "follower-returns"].includes(id),
   );
   const { results } = await check(plan, new Limits());
   expect(results[0]).toMatchObject({ verdict: "violated", base: { verdict: "violated" } });
@@ -169,9 +169,9 @@ test("a module that does what a JSON variant does gets the same verdict", async 
     );
     const judge = async (plan: Plan) => (await check(plan, new Limits())).verdict;
     // A module also gets the requests that etcd would drop, so its executions differ, and a bug may
-    // show in a later round. The long rounds run only if the first ones disagree.
+    // show in a later stage. The long stages run only if the first ones disagree.
     let pair = await Promise.all(
-      plans.map((plan) => judge(plan.filter(({ round }) => round === 1))),
+      plans.map((plan) => judge(plan.filter(({ stage }) => stage === 1))),
     );
     if (pair[0] !== pair[1]) pair = await Promise.all(plans.map(judge));
     expect(pair[1], JSON.stringify([base, rules])).toBe(pair[0]);

@@ -8,13 +8,11 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { describeUnstarted } from "../../../checker/plan/answer.ts";
-import { check, type TaskRunner } from "../../../checker/plan/check.ts";
+import type { TaskRunner } from "../../../checker/plan/check-state.ts";
+import { check } from "../../../checker/plan/check.ts";
 import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
-import {
-  isEverydayFault,
-  type Plan,
-  type PlannedTask,
-} from "../../../checker/plan/planned-task.ts";
+import { isEverydayFault } from "../../../checker/plan/everyday-faults.ts";
+import type { Plan, PlannedTask } from "../../../checker/plan/planned-task.ts";
 import { acceptExpectedViolations } from "../../../checker/plan/expectations.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { buildCheckReport } from "../../../checker/plan/results.ts";
@@ -39,10 +37,10 @@ const mutant = "mutant:pre-vote-changes-term";
 const listTasks = (plan: Plan): string[] =>
   uniq(plan.flatMap(({ id, properties }) => properties.map(({ name }) => `${id} ${name}`)));
 
-test("every kind of change gets the same tasks in the same rounds", () => {
+test("every kind of custom variant gets the same tasks in the same stages", () => {
   const describe = (variant: string) =>
     resolvePlan(variant, { preVote: true }).map((task) => [
-      task.round,
+      task.stage,
       task.role,
       task.scope,
       listTasks([task]),
@@ -50,7 +48,7 @@ test("every kind of change gets the same tasks in the same rounds", () => {
   expect([describe(json), describe(mutant)]).toEqual([describe(module), describe(module)]);
 });
 
-test("the table in checker/README.md has the rounds of every task", () => {
+test("the table in checker/README.md has the stages of every task", () => {
   const readme = readFileSync(new URL("../../../checker/README.md", import.meta.url), "utf8");
   const rows = [...readme.matchAll(/^\| `([\w-]+)`[^|]*\|[^|]*\|([^|]*)\|([^|]*)\|([^|]*)\|$/gm)]
     .filter(([row]) => readme.indexOf(row) < readme.indexOf("## The methods"))
@@ -60,7 +58,7 @@ test("the table in checker/README.md has the rounds of every task", () => {
   const listPlanned = (plan: Plan): string[] =>
     plan
       .filter((task) => !isEverydayFault(task) || task.id === "split-votes")
-      .map(({ round, id }) => `${round} ${id}`)
+      .map(({ stage, id }) => `${stage} ${id}`)
       .sort();
   const named = resolveProperties(["safety", "RecoveryTime", "EventuallyRecovers"]);
   expect(listPlanned(resolvePlan("etcd-3.6", {}, named))).toEqual(listDocumented(0));
@@ -162,8 +160,7 @@ test("every planned task is reported, with the same outcome on any number of thr
       const found: { task: PlannedTask; property: string }[] = [];
       const watch = (task: PlannedTask, property: string): boolean => {
         const isFound = isViolated(task, property);
-        if (isFound && task.isAboutChange === plan[0]!.isAboutChange)
-          found.push({ task, property });
+        if (isFound && task.checkKind === plan[0]!.checkKind) found.push({ task, property });
         return isFound;
       };
       const result = await check(plan, new Limits(), [createRunner(watch)]);

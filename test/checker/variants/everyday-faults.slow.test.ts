@@ -12,7 +12,8 @@ import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { buildCheckReport } from "../../../checker/plan/results.ts";
 import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
 import { Limits } from "../../../checker/explore/limits.ts";
-import { isEverydayFault, type Plan } from "../../../checker/plan/planned-task.ts";
+import { isEverydayFault } from "../../../checker/plan/everyday-faults.ts";
+import type { Plan } from "../../../checker/plan/planned-task.ts";
 import { resolveExampleVariantPath } from "./support.ts";
 
 const findCase = (name: string): string =>

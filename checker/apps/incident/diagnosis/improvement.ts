@@ -21,7 +21,8 @@ import type {
 import { toCliArguments, type ModelOptions } from "../../../../traces/format/options.ts";
 import { formatChance, formatEstimatedTime } from "../../../../traces/render/estimate.ts";
 import type { Plan } from "../../../plan/planned-task.ts";
-import { buildUnstartedResult, check, type TaskRunner } from "../../../plan/check.ts";
+import { buildUnstartedResult, type TaskRunner } from "../../../plan/check-state.ts";
+import { Scheduler } from "../../../plan/scheduler.ts";
 import { defaultLatencyMs } from "../../../plan/tasks.ts";
 import { resolvePlan } from "../../../plan/plan.ts";
 import type { CheckResult } from "../../../plan/results.ts";
@@ -43,7 +44,6 @@ export interface ImprovementRequest {
   /** The variant that matches the logs, and its name for display, such as "etcd 3.1.12". */
   readonly variant: string;
   readonly release: string;
-  /** Each runner is given one check at a time. */
   readonly runners: readonly TaskRunner[];
   /** The limits of all checks together. */
   readonly limits: Limits;
@@ -139,12 +139,13 @@ const listColumns = <Content>({ asItWas, upgraded, withPreVote }: Columns<Conten
 
 /** Runs the checks, and states whether PreVote would have helped. */
 export async function checkImprovement(request: ImprovementRequest): Promise<ImprovementResult> {
-  const { scenario, variant, release: title } = request;
+  const { scenario, variant, release: title, limits } = request;
   if (resolveVariant(variant).rules.preVote)
     return omitTable(alreadyOn, [{ title, variant }], scenario);
   const headings = selectVariants({ title, variant });
   const settled = concludeFromLogs(request);
   if (settled !== null) return omitTable(settled, listColumns(headings), scenario);
+  const scheduler = new Scheduler(request.runners);
   const prevention = planPrevention(headings.withPreVote, request);
   const concludeWithoutState = (reason: string): ImprovementResult => {
     const conclusion: Conclusion = isPrevented(prevention)
@@ -153,7 +154,7 @@ export async function checkImprovement(request: ImprovementRequest): Promise<Imp
     return omitTable(conclusion, listColumns(headings), scenario);
   };
   if (!request.isStateKnown) {
-    await runChecks(compact([prevention]), 1, request);
+    await Promise.all(runChecks(compact([prevention]), scheduler, limits));
     return concludeWithoutState("the logs do not show the state at the start of the outage");
   }
 
@@ -166,18 +167,27 @@ export async function checkImprovement(request: ImprovementRequest): Promise<Imp
       : concludeWithoutState(
           "the outage lasted longer than the model allows without further faults",
         );
-  const onResult = () => request.onPartial?.(summarize());
-  const decisive = compact([...columns.map(({ progress }) => progress), prevention]);
-  await runChecks(decisive, firstShare, request, onResult);
-  if (!fitsLogs()) return summarize();
-
-  if (isFixed(comparison)) comparison.harderRows = planHarderRows(columns, scenario);
-  const further = [
-    ...columns.map(({ safety }) => safety),
-    ...comparison.harderRows.flatMap(({ checks }) => checks),
-    ...columns.map(({ recovery }) => recovery),
-  ];
-  await runChecks(difference(further, decisive), 1, request, onResult);
+  const report = async (done: Promise<unknown>) =>
+    done.then(() => request.onPartial?.(summarize()));
+  const progress = columns.map((column) => column.progress);
+  const decisive = runChecks(
+    compact([...progress, prevention]),
+    scheduler,
+    limits.share(firstShare),
+  );
+  // No row is printed before liveness is known, because that decides which rows there are.
+  async function checkFurther(): Promise<void> {
+    await Promise.all(decisive.slice(0, progress.length));
+    if (!fitsLogs()) return;
+    if (isFixed(comparison)) comparison.harderRows = planHarderRows(columns, scenario);
+    const further = [
+      ...columns.map(({ safety }) => safety),
+      ...comparison.harderRows.flatMap(({ checks }) => checks),
+      ...columns.map(({ recovery }) => recovery),
+    ];
+    await Promise.all(runChecks(difference(further, progress), scheduler, limits).map(report));
+  }
+  await Promise.all([...decisive.map(report), checkFurther()]);
   return summarize();
 }
 
@@ -258,29 +268,14 @@ const halveSamples = (tasks: Plan): Plan =>
     scope: scope.kind === "latency" ? { ...scope, effort: scope.effort / 2 } : scope,
   }));
 
-/**
- * Runs checks in order, on all runners, within `share` of the remaining time. Most checks end long
- * before their limit, so each may use half of that time, and the last on a runner all of it.
- */
-async function runChecks(
-  checks: readonly PlannedCheck[],
-  share: number,
-  { runners, limits }: ImprovementRequest,
-  onResult?: () => void,
-): Promise<void> {
-  const shared = limits.share(share);
-  let next = 0;
-  await Promise.all(
-    runners.map(async (run) => {
-      while (next < checks.length) {
-        const isLast = checks.length - next <= runners.length;
-        const planned = checks[next++]!;
-        planned.result = await check(planned.tasks, shared.share(isLast ? 1 : 1 / 2), [run]);
-        onResult?.();
-      }
-    }),
-  );
-}
+/** Runs checks that share `limits`, and stores their results. Returns a promise for each. */
+const runChecks = (checks: readonly PlannedCheck[], scheduler: Scheduler, limits: Limits) =>
+  scheduler
+    .add(
+      checks.map(({ tasks }) => tasks),
+      limits,
+    )
+    .map(async (result, i) => (checks[i]!.result = await result));
 
 /** Enlarges a cluster with copies of its most up-to-date running member, as followers. */
 function addFollowers(scenario: ScenarioFile, size: number): ScenarioFile {

@@ -21,7 +21,7 @@ import { formatCountWithNoun } from "../../../../traces/util/format.ts";
 import type { Limits } from "../../../explore/limits.ts";
 import { UsageError } from "../../../../traces/util/usage-error.ts";
 import { checkImprovement, type ImprovementResult } from "./improvement.ts";
-import type { TaskRunner } from "../../../plan/check.ts";
+import type { TaskRunner } from "../../../plan/check-state.ts";
 import { createOutageScenario } from "./outage-scenario.ts";
 import { OutageTraceFinder, type OutageReproduction } from "./outage-trace.ts";
 import { quoteWarnings } from "./warnings.ts";

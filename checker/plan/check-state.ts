@@ -1,0 +1,179 @@
+/**
+ * Collects the outcomes of one check, and skips the tasks that they make pointless.
+ *
+ * Only the tasks before a task can make the check skip it, and they discard its outcome even if
+ * that came sooner. So the result is the one that a single thread would reach.
+ */
+
+import { intersection } from "es-toolkit";
+
+import type { PropertyResult, SkipReason } from "../../traces/format/documents.ts";
+import type { Limits } from "../explore/limits.ts";
+import { withPremises, type Property } from "../properties/properties.ts";
+import { describeUnstarted, findBest, refutesSafety, type answerTask } from "./answer.ts";
+import { consultBase } from "./base.ts";
+import { markAccepted } from "./expectations.ts";
+import { lastQuickStage } from "./plan.ts";
+import type { Discovery, MethodRun, Outcome, Plan, PlannedTask } from "./planned-task.ts";
+import { buildCheckResult, listResults, type CheckResult } from "./results.ts";
+import { hasExpectedVerdict, isSharedWithBase } from "./verdict.ts";
+
+/** Answers one task at a time, on some thread. */
+export type TaskRunner = typeof answerTask;
+
+/** Returns the result of a check that has not begun, in which every property is unknown. */
+export const buildUnstartedResult = (plan: Plan): CheckResult => new CheckState(plan).buildResult();
+
+export class CheckState {
+  readonly #outcomes = new Map<PlannedTask, Outcome>();
+  readonly #started = new Set<PlannedTask>();
+  readonly #finished = new Map<PlannedTask, readonly PropertyResult[]>();
+  readonly #errors = new Map<PlannedTask, unknown>();
+  readonly #skipped = new Map<PlannedTask, SkipReason>();
+
+  /** @param onPartial - Receives the result that stands if the current methods never return. */
+  constructor(
+    readonly plan: Plan,
+    readonly onPartial?: (result: CheckResult) => void,
+  ) {
+    for (const task of plan) this.#outcomes.set(task, { task, runs: describeUnstarted(task) });
+    this.#findSkippedTasks();
+  }
+
+  /** Lists the tasks that have not begun, and are still wanted. */
+  listWaiting(): PlannedTask[] {
+    return this.plan.filter((task) => !this.#started.has(task) && !this.#skipped.has(task));
+  }
+
+  /** Tests whether a task should wait for the proof that would make it unnecessary. */
+  awaitsProof({ stoppedBy }: PlannedTask): boolean {
+    return (
+      stoppedBy.includes("livenessProof") &&
+      this.plan.some((task) => provesLiveness(task) && !this.#isOver(task))
+    );
+  }
+
+  /**
+   * Answers a task, and asks what the base does. An error is kept for {@link conclude}.
+   *
+   * @param allot - Returns the limits of the next search for this task.
+   */
+  async run(task: PlannedTask, runner: TaskRunner, allot: () => Limits): Promise<void> {
+    const answer = (asked: PlannedTask, onRuns?: (runs: MethodRun[]) => void) =>
+      runner(asked, this.#adaptLimits(allot(), task, asked.maxStates), onRuns);
+    let runs: readonly MethodRun[] = [];
+    const report = (later: readonly MethodRun[]): void => {
+      this.#outcomes.set(task, { task, runs: [...runs, ...later] });
+      this.onPartial?.(this.buildResult());
+    };
+    this.#started.add(task);
+    try {
+      for (let { properties } = task; properties.length > 0 && !this.#skipped.has(task);) {
+        const found = await answer({ ...task, properties }, report);
+        report(found);
+        if (this.#skipped.has(task)) return;
+        runs = [...runs, ...(await consultBase(task, found, answer))];
+        report([]);
+        properties = listPropertiesToResample({ task, runs }, properties);
+      }
+      this.#finished.set(task, listResultsWithAcceptance({ task, runs }));
+      this.#findSkippedTasks();
+      report([]);
+    } catch (error) {
+      this.#errors.set(task, error);
+      this.#findSkippedTasks();
+    }
+  }
+
+  /** Returns the final result, or throws the error of the first task that counts. */
+  conclude(): CheckResult {
+    const failed = this.plan.find((task) => this.#errors.has(task) && !this.#skipped.has(task));
+    if (failed !== undefined) throw this.#errors.get(failed);
+    return this.buildResult();
+  }
+
+  buildResult(): CheckResult {
+    return buildCheckResult(
+      this.plan.map((task) => {
+        const skipped = this.#skipped.get(task);
+        return skipped === undefined ? this.#outcomes.get(task)! : { task, runs: [], skipped };
+      }),
+    );
+  }
+
+  #isOver(task: PlannedTask): boolean {
+    return this.#finished.has(task) || this.#skipped.has(task);
+  }
+
+  /** Returns limits that name the task in messages, and end it as soon as it is skipped. */
+  #adaptLimits(limits: Limits, task: PlannedTask, maxStates = Infinity): Limits {
+    const { progress, options } = limits;
+    return limits.with({
+      label: `${task.setup.variant.name}, ${task.scopeName}`,
+      progress: { ...progress, note: (text) => progress.note(this.#describeStanding() + text) },
+      maxStates: options.maxStates === Infinity ? maxStates : options.maxStates,
+      isInterrupted: () => this.#skipped.has(task) || options.isInterrupted(),
+    });
+  }
+
+  /** Says what is known so far, at the start of a line of progress. */
+  #describeStanding(): string {
+    const results = [...this.#finished.values()].flat();
+    if (results.some(isFailure)) return "[fails; Ctrl-C shows how] ";
+    if (results.some(({ verdict }) => verdict === "violated")) return "[violated, as expected] ";
+    const isPastQuickStages = this.plan.every(
+      (task) =>
+        task.checkKind === "customVariant" && (task.stage > lastQuickStage || this.#isOver(task)),
+    );
+    return isPastQuickStages ? "[quick part: no violation] " : "";
+  }
+
+  #findSkippedTasks(): void {
+    const found = new Set<Discovery>();
+    const metExpectations = new Set<string>();
+    for (const task of this.plan) {
+      const { stoppedBy, properties, accepted = [], skipped } = task;
+      const stoppers = stoppedBy.filter((discovery) => found.has(discovery));
+      if (skipped !== undefined) this.#skipped.set(task, skipped);
+      else if (stoppers.includes("livenessProof")) this.#skipped.set(task, "proved");
+      else if (stoppers.length > 0) this.#skipped.set(task, "stopped");
+      else if (properties.every(({ name }) => metExpectations.has(name)))
+        this.#skipped.set(task, "violatedElsewhere");
+      if (this.#skipped.has(task)) continue;
+
+      if (this.#errors.has(task)) found.add("violation").add("unsafety");
+      const results = this.#finished.get(task);
+      if (results === undefined) continue;
+      if (provesLiveness(task) && results.every(({ verdict }) => verdict === "holds"))
+        found.add("livenessProof");
+      for (const { property, verdict } of results.filter((each) => !isSharedWithBase(each)))
+        if (verdict === "violated" && accepted.includes(property)) metExpectations.add(property);
+      if (!results.some(endsCheck)) continue;
+      found.add("violation");
+      if (refutesSafety(task, this.#outcomes.get(task)!.runs)) found.add("unsafety");
+    }
+  }
+}
+
+const provesLiveness = ({ scope }: PlannedTask): boolean => scope.kind === "anyState";
+
+const isFailure = (result: PropertyResult): boolean =>
+  result.verdict === "violated" && !hasExpectedVerdict(result);
+
+/**
+ * A check goes on after a violation that the user expects, and after one that the base has too, which
+ * must not hide a bug of the custom variant itself.
+ */
+const endsCheck = (result: PropertyResult): boolean =>
+  isFailure(result) && !isSharedWithBase(result);
+
+const listResultsWithAcceptance = (outcome: Outcome): PropertyResult[] =>
+  markAccepted(listResults(outcome), outcome.task.accepted);
+
+/** A random search ends at a violation. If the check goes on, it is taken again for the other properties. */
+function listPropertiesToResample(outcome: Outcome, sampled: readonly Property[]): Property[] {
+  const violated = sampled.filter((each) => findBest(each, outcome.runs)?.finding.violation);
+  if (outcome.task.scope.kind !== "sample" || violated.length === 0) return [];
+  if (listResultsWithAcceptance(outcome).some(endsCheck)) return [];
+  return sampled.filter((each) => intersection(withPremises([each]), violated).length === 0);
+}

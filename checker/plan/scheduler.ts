@@ -1,0 +1,135 @@
+/**
+ * Divides the threads and the time among the checks of a command, and among their tasks. Neither
+ * affects a result, unless a time limit is reached.
+ *
+ * One rule, `Limits.allot`, divides the time at each level: among the checks, among the tasks of a
+ * check and, on the task's own thread, among its methods.
+ */
+
+import { sortBy } from "es-toolkit";
+
+import type { Limits } from "../explore/limits.ts";
+import { isSampledScope } from "../methods/method.ts";
+import { hasUserModule } from "../variants/mutants.ts";
+import { CheckState, type TaskRunner } from "./check-state.ts";
+import { lastQuickStage } from "./plan.ts";
+import type { Plan, PlannedTask } from "./planned-task.ts";
+import type { CheckResult } from "./results.ts";
+
+/** Stage 0 may use this much of a check's time. The rest is kept for the samples that follow it. */
+const firstStageShare = 0.9;
+
+interface ScheduledCheck {
+  readonly state: CheckState;
+  /** The checks that were added with this one, and the limits that they share. */
+  readonly group: { readonly checks: ScheduledCheck[]; readonly limits: Limits };
+  /** The threads that are running its tasks. */
+  readonly threads: Set<number>;
+  readonly onEnd: () => void;
+  /** The thread that took its first task, and the limits that it got then. */
+  start?: { readonly thread: number; readonly limits: Limits; readonly firstStage: Limits };
+}
+
+export class Scheduler {
+  #checks: ScheduledCheck[] = [];
+
+  /** @param runners - One for each thread. */
+  constructor(readonly runners: readonly TaskRunner[]) {}
+
+  /**
+   * Runs checks that share `limits`. They begin in order, after those that were added before.
+   *
+   * @param onPartial - Receives the result that stands if the current methods never return.
+   * @returns The result of each check, as for `check`.
+   */
+  add(
+    plans: readonly Plan[],
+    limits: Limits,
+    onPartial?: (result: CheckResult, index: number) => void,
+  ): Promise<CheckResult>[] {
+    const group: ScheduledCheck["group"] = { checks: [], limits };
+    const results = plans.map(async (plan, i) => {
+      const state = new CheckState(plan, onPartial && ((result) => onPartial(result, i)));
+      await new Promise<void>((onEnd) => {
+        group.checks.push({ state, group, threads: new Set(), onEnd });
+      });
+      return state.conclude();
+    });
+    this.#checks.push(...group.checks);
+    this.#dispatch();
+    return results;
+  }
+
+  /** Ends the checks that have nothing left to do, and gives a task to each idle thread. */
+  #dispatch(): void {
+    const isOver = ({ state, threads }: ScheduledCheck): boolean =>
+      threads.size === 0 && state.listWaiting().length === 0;
+    for (const check of this.#checks.filter(isOver)) check.onEnd();
+    this.#checks = this.#checks.filter((check) => !isOver(check));
+    for (const thread of this.runners.keys()) {
+      if (this.#checks.some(({ threads }) => threads.has(thread))) continue;
+      // A thread stays with its check, whose transitions it has computed. It joins another one only
+      // if no check is left to begin.
+      const [check] = sortBy(
+        this.#checks.filter(({ state }) => listReadyTasks(state).length > 0),
+        [({ threads }) => threads.size, ({ start }) => start === undefined],
+      );
+      if (check !== undefined) void this.#runNextTask(check, thread);
+    }
+  }
+
+  async #runNextTask(check: ScheduledCheck, thread: number): Promise<void> {
+    check.start ??= { thread, ...this.#allotToCheck(check) };
+    const task = selectTask(check, thread);
+    check.threads.add(thread);
+    await check.state.run(task, this.runners[thread]!, () => this.#allotToTask(check, task));
+    check.threads.delete(thread);
+    this.#dispatch();
+  }
+
+  #allotToCheck(check: ScheduledCheck): { limits: Limits; firstStage: Limits } {
+    const { group, state } = check;
+    const later = group.checks.filter((other) => other !== check && other.start === undefined);
+    let limits = allotInBatches(group.limits, group.checks, later, this.runners.length);
+    // A user's module may never return. Its thread is then ended in time for the later checks.
+    if (state.plan.some(({ setup }) => hasUserModule(setup.variant.rules)))
+      limits = limits.with({ finalDeadlineMs: limits.options.deadlineMs });
+    const hasLaterStage = state.plan.some(({ stage }) => stage > 0);
+    return { limits, firstStage: limits.share(hasLaterStage ? firstStageShare : 1) };
+  }
+
+  #allotToTask({ state, start }: ScheduledCheck, task: PlannedTask): Limits {
+    const isRival = ({ stage }: PlannedTask): boolean => (stage === 0) === (task.stage === 0);
+    // A sample is bounded by its steps, so it cannot starve a later task.
+    const later = isSampledScope(task.scope) ? [] : state.listWaiting().filter(isRival);
+    const threads = Math.max(1, Math.floor(this.runners.length / this.#checks.length));
+    const shared = task.stage === 0 ? start!.firstStage : start!.limits;
+    return allotInBatches(shared, state.plan.filter(isRival), later, threads);
+  }
+}
+
+/** Divides the time as if the work ran in batches, with one piece for each thread. */
+const allotInBatches = (
+  limits: Limits,
+  all: readonly unknown[],
+  later: readonly unknown[],
+  threads: number,
+): Limits => limits.allot(Math.ceil(all.length / threads), Math.floor(later.length / threads));
+
+/** Lists the tasks that may begin. The quick stages come first, because they find most bugs. */
+function listReadyTasks(state: CheckState): PlannedTask[] {
+  const ready = state.listWaiting().filter((task) => !state.awaitsProof(task));
+  const quick = ready.filter(({ stage }) => stage <= lastQuickStage);
+  return quick.length > 0 ? quick : ready;
+}
+
+/**
+ * Each thread must compile the methods that it runs. So while threads share a check, the one that
+ * began it leaves to the others the tasks that the plan sets aside, as long as it has a choice.
+ */
+function selectTask({ state, threads, start }: ScheduledCheck, thread: number): PlannedTask {
+  const ready = listReadyTasks(state);
+  const isHelper = thread !== start!.thread;
+  const suitable = ready.filter(({ runsAside = false }) => runsAside === isHelper);
+  return (threads.size > 0 ? suitable[0] : undefined) ?? ready[0]!;
+}
