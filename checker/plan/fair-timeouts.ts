@@ -89,9 +89,11 @@ function measureTimeouts(
   let waiting = start;
   for (let tick = 1; tick <= maxTicks; tick += 1) {
     const outcomes = waiting.flatMap((node) =>
-      [false, true].flatMap((fires) => steps.outcomes(node, { kind: "tick", fires })),
+      [false, true]
+        .flatMap((fires) => steps.outcomes(node, { kind: "tick", fires }))
+        .map(({ step }) => ({ step, hasExpired: startsElection(node, { step }) })),
     );
-    const [expired, others] = partition(outcomes, startsElection);
+    const [expired, others] = partition(outcomes, ({ hasExpired }) => hasExpired);
     if (expired.length > 0) expiredByTick.set(tick, uniq(expired.map(({ step }) => step.node)));
     waiting = uniq(others.map(({ step }) => step.node));
   }

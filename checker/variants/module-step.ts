@@ -5,7 +5,6 @@
 
 import { pick } from "es-toolkit";
 
-import type { RaftEvent } from "../../model/raft/events.ts";
 import { withTimeoutDraws, type RaftStepResult } from "../../model/raft/inputs.ts";
 import { mergeEntryRuns } from "../../model/raft/log.ts";
 import type { NodeState, VariantModuleState } from "../../model/raft/node.ts";
@@ -82,35 +81,6 @@ export function watchDraws(input: InputWithChosenTimeouts) {
 
   const countedInput = Object.freeze(withTimeoutDraws(input, draws));
   return { countedInput, countDrawn: () => drawn };
-}
-
-/**
- * Adds or removes events so that they match the state change. Searches count campaigns, elections
- * and step-downs from events, and these counts must not depend on what a module logs.
- */
-export function reconcileEvents(
-  before: NodeState,
-  input: InputWithChosenTimeouts,
-  result: RaftStepResult,
-): RaftStepResult {
-  const { id, role, term } = result.node;
-  const hasEnteredRole = role !== before.role || term !== before.term;
-  const isElected = role === "leader" && hasEnteredRole;
-  const hasCampaigned =
-    (role === "candidate" && hasEnteredRole) || (isElected && term > before.term);
-
-  let events: readonly RaftEvent[] = result.events;
-  for (const [kind, hasHappened] of [
-    ["becameCandidate", hasCampaigned],
-    ["becameLeader", isElected],
-  ] as const) {
-    const isLogged = events.some((event) => event.kind === kind);
-    if (hasHappened && !isLogged) events = [...events, { kind, node: id, term }];
-    if (!hasHappened && isLogged) events = events.filter((event) => event.kind !== kind);
-  }
-  if (input.kind !== "tick" && events.some(({ kind }) => kind === "quorumNotActive"))
-    events = events.filter(({ kind }) => kind !== "quorumNotActive");
-  return events === result.events ? result : copyWith(result, { events });
 }
 
 /**

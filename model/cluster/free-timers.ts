@@ -145,7 +145,7 @@ export function withAllTimerValues(
     ).filter(
       ({ step }) =>
         input.kind !== "tick" ||
-        input.fires === (step.node.role !== node.role || startsElection({ step })),
+        input.fires === (step.node.role !== node.role || startsElection(node, { step })),
     );
   };
   const cache: Record<string, StepOutcomeWithProbability[]> = {};

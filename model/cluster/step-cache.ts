@@ -74,13 +74,14 @@ export function createStepCache(
     }
     const branches = module.branches(node, input, rulesOf(node), options);
     return input.kind === "tick"
-      ? filterTickOutcomesByTimeoutExpiry(branches, input.fires)
+      ? filterTickOutcomesByTimeoutExpiry(node, branches, input.fires)
       : branches;
   }
   return {
     expiryProbability: (node) => {
       if (module === null) return null;
       return (expiryByNode[nodes.idOf(node)] ??= computeElectionStartProbability(
+        node,
         module.branches(node, { kind: "tick", fires: false }, rulesOf(node), options),
       ));
     },
@@ -95,7 +96,11 @@ export function createStepCache(
           node: nodes.share(branch.step.node),
           sent: branch.step.sent.map(messages.share),
         };
-        return { ...branch, step, result: extractRaftStepEffects(node, step, module !== null) };
+        return {
+          ...branch,
+          step,
+          result: extractRaftStepEffects(node, input, step, rulesOf(node)),
+        };
       });
       outcomesByInput.set(key, computed);
       return computed;
@@ -127,7 +132,8 @@ const inputKey = (input: InputWithoutTimeoutDraws): string =>
 export const createUncachedSteps = (rules: RaftRules): StepCache => ({
   outcomes: (node, input) => {
     const step = stepNodeUnfrozen(node, withTimeoutDraws(input, "open"), rules);
-    return [{ draws: "open", step, result: extractRaftStepEffects(node, step), probability: 1 }];
+    const result = extractRaftStepEffects(node, input, step, rules);
+    return [{ draws: "open", step, result, probability: 1 }];
   },
   expiryProbability: () => null,
 });

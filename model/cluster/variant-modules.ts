@@ -71,21 +71,26 @@ export function getVariantModuleTransitions(rules: VersionRules): VariantModuleT
  * Tests whether a tick starts an election. Asking for votes or pre-votes is not enough, because a
  * module may repeat its requests while the election timer keeps running.
  */
-export function startsElection({ step }: Pick<TimeoutDrawOutcome, "step">): boolean {
-  if (!step.sent.some(({ type }) => isVoteRequestType(type))) return false;
-  return (
-    step.node.electionElapsed === 0 ||
-    step.events.some(({ kind }) => kind === "becameCandidate" || kind === "becamePreCandidate")
-  );
+export function startsElection(
+  before: NodeState,
+  { step: { node, sent } }: Pick<TimeoutDrawOutcome, "step">,
+): boolean {
+  if (!sent.some(({ type }) => isVoteRequestType(type))) return false;
+  const isTimerReset = node.electionElapsed === 0 || node.electionElapsed < before.electionElapsed;
+  return isTimerReset || node.role !== before.role || node.term !== before.term;
 }
 
 /**
  * Returns the probability that a tick starts an election. Returns 0 if every outcome starts one,
  * because the search then has no choice to explore.
  */
-export function computeElectionStartProbability(branches: readonly TimeoutDrawOutcome[]): number {
-  if (branches.every(startsElection)) return 0;
-  return branches.filter(startsElection).reduce((sum, { probability }) => sum + probability, 0);
+export function computeElectionStartProbability(
+  node: NodeState,
+  branches: readonly TimeoutDrawOutcome[],
+): number {
+  const starting = branches.filter((branch) => startsElection(node, branch));
+  if (starting.length === branches.length) return 0;
+  return starting.reduce((sum, { probability }) => sum + probability, 0);
 }
 
 /**
@@ -95,13 +100,14 @@ export function computeElectionStartProbability(branches: readonly TimeoutDrawOu
  * possible.
  */
 export function filterTickOutcomesByTimeoutExpiry(
+  node: NodeState,
   branches: readonly TimeoutDrawOutcome[],
   fires: boolean,
 ): readonly TimeoutDrawOutcome[] {
-  const expiry = computeElectionStartProbability(branches);
+  const expiry = computeElectionStartProbability(node, branches);
   if (expiry === 0) return branches;
   const total = fires ? expiry : 1 - expiry;
   return branches
-    .filter((branch) => startsElection(branch) === fires)
+    .filter((branch) => startsElection(node, branch) === fires)
     .map((branch) => ({ ...branch, probability: branch.probability / total }));
 }

@@ -14,7 +14,6 @@ import {
   createBaseStep,
   createOwnStateCodec,
   extendBase,
-  reconcileEvents,
   stepWithBoundedTimer,
   watchDraws,
 } from "../../variants/module-step.ts";
@@ -82,7 +81,7 @@ function createStep(variant: VariantModule<unknown>): ConcreteTimeoutStepFunctio
       panic === null
         ? { ...result, node: canonicalize(result.node), panic }
         : { node: before, sent: [], events, panic: toPlainLine(panic) };
-    return reconcileEvents(before, input, { ...effect, drawn: countDrawn(), error });
+    return { ...effect, drawn: countDrawn(), error };
   };
 }
 

@@ -190,12 +190,8 @@ function buildTimedCluster(
         ...stepWithoutOutput(target ?? { ...node, term: incrementTerm(node.term) }),
         sent,
       };
-      return {
-        draws: "open",
-        probability: 1,
-        step,
-        result: { ...extractRaftStepEffects(node, step), node: step.node },
-      };
+      const effects = extractRaftStepEffects(node, input, step, exact.memberRules[node.id - 1]!);
+      return { draws: "open", probability: 1, step, result: { ...effects, node: step.node } };
     });
   const faultless = { ...scenario, budgets: zeroFaultBudgets, targets: [] };
   // Any value strictly between 0 and 1 enables both the expiring and the non-expiring tick.

@@ -30,7 +30,6 @@ import type { RaftRules } from "../../../../model/raft/rules.ts";
 import { copyNode, copyWith } from "../../../../model/raft/update.ts";
 import type { MemberPermutation } from "../../../../model/reductions/relabel.ts";
 import { listOrderings } from "../../../../model/reductions/symmetry.ts";
-import { reconcileEvents } from "../../../variants/module-step.ts";
 import { loadStepFunction } from "../../../variants/load.ts";
 import { isSameStepResult } from "../../../variants/step-call.ts";
 import { ProofFailure } from "../../method.ts";
@@ -64,7 +63,7 @@ export function adaptModule(
       input.kind === "tick" ? { kind: "tick", fires: false } : input,
       draws,
     );
-    return reconcileEvents(node, chosen, moduleStep(node, chosen, rules));
+    return moduleStep(node, chosen, rules);
   };
 
   return {

@@ -349,12 +349,9 @@ export class UntimedSteps {
   #run(before: NodeState, input: InputWithoutTimeoutDraws): UntimedStep {
     const rules = this.#rulesOf(before);
     const result = this.rules.step(before, input, rules);
-    const effects = extractRaftStepEffects(before, result, this.isModule);
+    const effects = extractRaftStepEffects(before, input, result, rules);
     const { node: after, campaigns, isElected, isDeposed } = effects;
-    if (after === null || campaigns > 1)
-      throw new ProofFailure(
-        "it cannot rule out that a member panics, or campaigns twice in one step",
-      );
+    if (after === null) throw new ProofFailure("it cannot rule out that a member panics");
     const elapsed = result.node.electionElapsed;
     const isCounted = elapsed === before.electionElapsed + (input.kind === "tick" ? 1 : 0);
     const isTimerRegular = elapsed === 0 || isCounted || input.kind === "restart";

@@ -1,0 +1,35 @@
+/** Rounds and step-downs are counted from states and messages, whatever a module logs. */
+
+import assert from "node:assert/strict";
+import { join } from "node:path";
+
+import { test } from "vitest";
+
+import { writeModule } from "../variants/modules.support.ts";
+import { runCheckAndParseReport } from "../variants/support.ts";
+
+const inCases = (name: string): string => join(import.meta.dirname, "cases", name);
+
+async function decide(variant: string, scenario: string, property: string): Promise<string> {
+  const options = `--property ${property} --scenario`;
+  const { result } = await runCheckAndParseReport(variant, options, inCases(scenario));
+  return result(property).verdict;
+}
+
+test("a round counts if its winner resigns in the same step", async () => {
+  const variant = inCases("resign-once.mjs");
+  assert.equal(await decide(variant, "sole-voter.json", "ElectionRounds:1"), "violated");
+  assert.equal(await decide(variant, "sole-voter.json", "ElectionRounds:2"), "holds");
+});
+
+test("a failed quorum check is no step-down, even if it is not logged", async () => {
+  // No execution violates it. It is vacuous, because no step of this module differs from its base.
+  const verdict = await decide(inCases("silent.mjs"), "leader-cut-off.json", "StepDowns:0");
+  assert.equal(verdict, "vacuous");
+});
+
+test("a leader that resigns early steps down, even if it logs a failed quorum check", async () => {
+  const variant = writeModule(`if (input.kind === "tick" && node.role === "leader" && node.id === 1)
+    return base({ ...node, electionElapsed: 9, progress: [] }, input, rules)`);
+  assert.equal(await decide(variant, "leader-cut-off.json", "StepDowns:0"), "violated");
+});
