@@ -22,9 +22,9 @@ import { withFullStateObservation } from "../properties/user-property.ts";
 import {
   createClusterForTrace,
   createUnreducedStateMachine,
-  findFirstViolation,
   readSetup,
 } from "./exhaustive/concretize.ts";
+import { findViolations } from "../judge/invariants.ts";
 import type { Finding, Method } from "./method.ts";
 import { describeTrap, searchWayOut, withStopOfFaults } from "./recovery/trap.ts";
 
@@ -60,7 +60,7 @@ function repeatCounterexample(original: Trace, variant: RaftVariant, property: P
   const open = { property, violation: null, incompleteBecause, vacuity: null };
   let found: Pick<Trace, "claim" | "reason"> | null = null;
   if ("checkState" in property) {
-    found = findFirstViolation(system, property, path.states);
+    found = findViolations(system, path, [property])[0] ?? null;
   } else if (goal !== undefined) {
     const step = path.steps.findIndex(({ action }) => action.kind === "stopFaults");
     const members = path.steps[step]?.after.localStates;

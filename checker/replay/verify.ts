@@ -11,7 +11,8 @@ import {
   replayTraceSteps,
   type TraceReplayResult,
 } from "../../traces/format/replay.ts";
-import { findFirstViolation, readSetup } from "../methods/exhaustive/concretize.ts";
+import { findViolations } from "../judge/invariants.ts";
+import { readSetup } from "../methods/exhaustive/concretize.ts";
 import { deriveTrapClaim } from "../methods/recovery/trap.ts";
 import { createReplayModel } from "../methods/repetition.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
@@ -67,7 +68,7 @@ export function verifyTrace(
 function deriveClaim(
   trace: Trace,
   { system: cluster, goal }: ReturnType<typeof createReplayModel>,
-  { states, steps }: Path,
+  { initial, states, steps }: Path,
   property: Property | null,
 ): Demonstration | string {
   const { kind, property: name } = trace.claim;
@@ -90,8 +91,9 @@ function deriveClaim(
     return { claim: { kind, property: name, step }, isViolation: true, ...unloaded };
   }
   if (property !== null && "checkState" in property) {
-    const found = findFirstViolation(cluster, property, states);
-    return found === null ? `none violates ${name}` : { ...found, isViolation: true };
+    const [found] = findViolations(cluster, { initial, steps }, [property]);
+    if (found === undefined) return `none violates ${name}`;
+    return { claim: found.claim, reason: found.reason, isViolation: true };
   }
   const flaw = findFlawOfModel(trace);
   if (flaw !== null) return `there is no ${kind}: ${flaw}`;

@@ -14,7 +14,8 @@ import { computeMaxElectionTimeout } from "../../../model/raft/election.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { diffStates, recordsAction } from "../../../traces/format/record.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
-import { findFirstViolation, readSetup } from "../../methods/exhaustive/concrete-steps.ts";
+import { findViolations } from "../../judge/invariants.ts";
+import { readSetup } from "../../methods/exhaustive/concrete-steps.ts";
 import { linearizableReadsInvariant } from "../../properties/invariants.ts";
 import { safetyProperties } from "../../properties/properties.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
@@ -224,8 +225,7 @@ export function switchVariant(
 /** Returns the first violation of each safety invariant, earliest first. */
 export function listViolations({ stages, steps }: Branch): Pick<Trace, "claim" | "reason">[] {
   const { cluster, start } = stages[0]!;
-  const states = [start, ...steps.map(({ after }) => after)];
-  return [...safetyProperties, linearizableReadsInvariant]
-    .flatMap((invariant) => findFirstViolation(cluster, invariant, states) ?? [])
-    .sort((a, b) => (a.claim.step ?? -1) - (b.claim.step ?? -1));
+  const invariants = [...safetyProperties, linearizableReadsInvariant];
+  const violations = findViolations(cluster, { initial: start, steps }, invariants);
+  return violations.map(({ claim, reason }) => ({ claim, reason }));
 }

@@ -31,35 +31,6 @@ export function describeStepViolation(
   return null;
 }
 
-/**
- * Finds the first violation of an invariant in an execution.
- *
- * @param states - The initial state and the state after each step.
- * @returns The claim of a trace and its wording, or null if there is no violation.
- */
-export function findFirstViolation(
-  cluster: ClusterTransitionSystem,
-  property: ClusterInvariant,
-  states: readonly ClusterState[],
-): Pick<Trace, "claim" | "reason"> | null {
-  for (const [i, after] of states.entries()) {
-    const text = describeStepViolation(cluster, property, states[i - 1] ?? after, after);
-    if (text === null) continue;
-    const step = i === 0 ? null : i - 1;
-    const claim = { kind: "counterexample", property: property.name, step } as const;
-    if (property.kind === "user") return { claim, reason: text };
-    // Built-in invariants know no names, so they write "member 2" for the second member.
-    const members = new Set<string>();
-    const reason = text.replaceAll(/\bmember (\d)\b/g, (_, number: string) => {
-      const { name } = cluster.members[Number(number) - 1]!;
-      members.add(name);
-      return name;
-    });
-    return { claim: { ...claim, members: [...members].sort() }, reason };
-  }
-  return null;
-}
-
 /** Returns the model in which a trace was recorded. */
 export function readSetup(trace: Trace): ModelSetup {
   const { variant, rules, network, bounds, reductions } = trace;

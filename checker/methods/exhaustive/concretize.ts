@@ -24,7 +24,7 @@ import {
 } from "../../../model/system/successors.ts";
 import { hashDigits, readSetup } from "./concrete-steps.ts";
 
-export { describeStepViolation, findFirstViolation, readSetup } from "./concrete-steps.ts";
+export { describeStepViolation, readSetup } from "./concrete-steps.ts";
 
 /**
  * Creates a state machine that offers every enabled step of the cluster, for recording and

@@ -16,13 +16,13 @@ import { recordTrace } from "../../../traces/format/record.ts";
 import { explainIncompleteSearch, withinCampaignBound } from "./incompleteness.ts";
 import { exploreStateSpace, type InvariantViolation } from "../../explore/explore.ts";
 import type { Limits } from "../../explore/limits.ts";
+import { findViolations } from "../../judge/invariants.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { isUserProperty, withFullStateObservation } from "../../properties/user-property.ts";
 import {
   concretizePath,
   createUnreducedStateMachine,
   describeStepViolation,
-  findFirstViolation,
 } from "./concretize.ts";
 import { orderDeliveries } from "./delivery-order.ts";
 import { markDifferencesOnPath } from "../../variants/differences.ts";
@@ -287,13 +287,13 @@ function recordCounterexample(
     if (mayBeSpurious) return null;
     throw new Error(`${cluster.name}: cannot concretize the path that violates ${property.name}`);
   }
-  const found = findFirstViolation(cluster, property, path.states);
-  if (found === null) throw new Error(`the concrete path does not violate ${property.name}`);
+  const [found] = findViolations(cluster, path, [property]);
+  if (found === undefined) throw new Error(`the concrete path does not violate ${property.name}`);
   const claim = isUserProperty(property)
     ? { ...found.claim, propertyFile: basename(property.origin) }
     : found.claim;
   const trace = recordTrace(
-    { ...setup, ...found, claim },
+    { ...setup, claim, reason: found.reason },
     createUnreducedStateMachine(cluster),
     path.steps,
   );

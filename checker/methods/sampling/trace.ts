@@ -16,7 +16,8 @@ import { stepNode } from "../../../model/raft/step.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { recordTrace, type RecordableClusterModel } from "../../../traces/format/record.ts";
-import { createUnreducedStateMachine, findFirstViolation } from "../exhaustive/concretize.ts";
+import { createUnreducedStateMachine } from "../exhaustive/concretize.ts";
+import { findViolations } from "../../judge/invariants.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import type {
   ConcreteTimeoutStepFunction,
@@ -52,12 +53,10 @@ export function recordCounterexamples(
   const machine = createUnreducedStateMachine(cluster);
   const path = followSteps(cluster, steps);
   const traces = new Map<ClusterInvariant, Trace>();
-  for (const property of properties) {
-    const found = findFirstViolation(cluster, property, path.states);
-    if (found === null) continue;
+  for (const { invariant, ...found } of findViolations(cluster, path, properties)) {
     const prefix = path.steps.slice(0, (found.claim.step ?? -1) + 1);
     traces.set(
-      property,
+      invariant,
       markDifferences(recordTrace({ ...setup, ...found }, machine, prefix), steps, base, checked),
     );
   }

@@ -19,10 +19,8 @@ import { formatValue } from "../../../../traces/render/values.ts";
 import { isJsonEqual } from "../../../../traces/util/json-diff.ts";
 import { createStepRecorder, recordTrace } from "../../../../traces/format/record.ts";
 import type { SourceLocation } from "../../../../traces/format/incident.ts";
-import {
-  createUnreducedStateMachine,
-  findFirstViolation,
-} from "../../../methods/exhaustive/concretize.ts";
+import { createUnreducedStateMachine } from "../../../methods/exhaustive/concretize.ts";
+import { findViolations } from "../../../judge/invariants.ts";
 import { resolveSetupRules, type ModelSetup } from "../../../../model/cluster/setup.ts";
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
 import { startPath, type ClusterStep, type Path } from "../../../../model/cluster/path.ts";
@@ -104,9 +102,9 @@ async function recordExecution(
   const reason = `the execution matches ${matchedLines} of the ${matchedLines} election lines in the logs`;
   const found =
     rounds > 1
-      ? findFirstViolation(cluster, findInvariant(`ElectionRounds:${rounds - 1}`)!, path.states)
+      ? findViolations(cluster, path, [findInvariant(`ElectionRounds:${rounds - 1}`)!])[0]
       : ({ claim: { kind: "walk", property: "MatchesLogs" }, reason } as const);
-  if (found === null) throw new Error(`the model does not count ${rounds} election rounds`);
+  if (found === undefined) throw new Error(`the model does not count ${rounds} election rounds`);
 
   const header = recordTrace({ ...setup, ...found }, machine, []);
   const recordStep = createStepRecorder(header, machine);

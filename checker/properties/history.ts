@@ -1,0 +1,83 @@
+/**
+ * The past of an execution, as far as invariants need it. Raft's safety properties speak of what has
+ * ever happened, and a state does not show that: leaders step down, entries are overwritten, and a
+ * restart may forget the commit index.
+ */
+
+import type { ObservableMemberState } from "../../model/cluster/member.ts";
+import type { Message } from "../../model/raft/message.ts";
+
+/** One member's step, as an invariant sees it. */
+export interface ObservedStep {
+  /** Null if `after` is the member's initial state. */
+  readonly before: ObservableMemberState | null;
+  readonly after: ObservableMemberState;
+  /** The messages that the member sent, whether or not they arrive. */
+  readonly sent: readonly Message[];
+}
+
+/** What an invariant remembers of an execution, and when that is a violation. */
+export interface HistoryRule<Fact = unknown> {
+  /** Lists the facts that a step establishes. */
+  note(step: ObservedStep, past: readonly Fact[]): readonly Fact[];
+  /** Describes how two facts violate the invariant, or returns null. */
+  conflict(earlier: Fact, later: Fact): string | null;
+  /** Tests whether a new fact makes an earlier one obsolete, which is then forgotten. */
+  supersedes(later: Fact, earlier: Fact): boolean;
+}
+
+const noViolations: ReadonlyMap<HistoryRule, string> = new Map();
+
+/** The facts that some rules have noted. It is immutable, so executions share their common past. */
+export class History {
+  private constructor(
+    private readonly rules: readonly HistoryRule[],
+    /** The facts of each rule, oldest first. */
+    readonly facts: readonly (readonly unknown[])[],
+    /** Describes how the last step, or else the initial state, violates each rule that it does. */
+    readonly violations = noViolations,
+  ) {}
+
+  /** Returns the past that an initial state shows. Nothing else is assumed to have happened. */
+  static begin(
+    invariants: readonly { readonly history?: HistoryRule }[],
+    members: readonly ObservableMemberState[],
+  ): History {
+    const rules = invariants.flatMap(({ history }) => history ?? []);
+    const empty = new History(
+      rules,
+      rules.map(() => []),
+    );
+    // Whatever a member in a lower term knows, it may have known first.
+    const ordered = members.toSorted((a, b) => a.term - b.term);
+    return empty.extend(ordered.map((after) => ({ before: null, after, sent: [] })));
+  }
+
+  /** Returns the history after some members have each taken a step. */
+  extend(steps: readonly ObservedStep[]): History {
+    const { rules } = this;
+    let { facts } = this;
+    let violations = noViolations;
+    for (const step of steps) {
+      for (let i = 0; i < rules.length; i += 1) {
+        const rule = rules[i]!;
+        for (const fact of rule.note(step, facts[i]!)) {
+          const kept: unknown[] = [];
+          for (const earlier of facts[i]!) {
+            const reason = rule.conflict(earlier, fact);
+            if (reason !== null) violations = new Map([[rule, reason], ...violations]);
+            if (!rule.supersedes(fact, earlier)) kept.push(earlier);
+          }
+          kept.push(fact);
+          facts = facts.with(i, kept);
+        }
+      }
+    }
+    const isSame = facts === this.facts && violations === this.violations;
+    return isSame ? this : new History(rules, facts, violations);
+  }
+}
+
+/** Tests whether a message casts its sender's vote: it grants one, or asks for the votes of others. */
+export const castsVote = ({ type, reject }: Message): boolean =>
+  type === "MsgVote" || (type === "MsgVoteResp" && !reject);
