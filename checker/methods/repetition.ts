@@ -7,8 +7,11 @@
 import { maxBy, sum } from "es-toolkit";
 
 import { Path, type ClusterStep } from "../../model/cluster/path.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { Message } from "../../model/raft/message.ts";
+import { stepNode } from "../../model/raft/step.ts";
+import { createCluster } from "../../model/reductions/compose.ts";
 import type { Trace, TraceStep } from "../../traces/format/documents.ts";
 import { pickDefined } from "../../traces/format/options.ts";
 import {
@@ -19,8 +22,8 @@ import {
 import type { Property } from "../properties/properties.ts";
 import { isGoalApplicable, recoveryGoals } from "../properties/recovery.ts";
 import { withFullStateObservation } from "../properties/user-property.ts";
+import { ensureVariantModuleLoaded } from "../variants/load.ts";
 import {
-  createClusterForTrace,
   createUnreducedStateMachine,
   readSetup,
 } from "./exhaustive/concretize.ts";
@@ -78,6 +81,13 @@ function repeatCounterexample(original: Trace, variant: RaftVariant, property: P
   const claim = { ...pickDefined(original.claim, ["propertyFile"]), ...found.claim };
   const length = goal === undefined ? (claim.step ?? -1) + 1 : path.steps.length;
   return { ...open, violation: found.reason, trace: record({ ...found, claim }, length) };
+}
+
+/** Creates the transition system in which a trace was recorded. */
+export function createClusterForTrace(trace: Trace): ClusterTransitionSystem {
+  const setup = readSetup(trace);
+  ensureVariantModuleLoaded(setup.variant);
+  return createCluster(setup, stepNode);
 }
 
 /** Creates the model in which the steps of a trace are taken. Only a trap has a `goal`. */

@@ -32,13 +32,13 @@ import {
   timeDeadlockViolationText,
 } from "../methods/exhaustive/progress-analysis.ts";
 import { findCollisionLabels } from "../methods/exhaustive/progress-search.ts";
-import { repeatSteps } from "../methods/exhaustive/progress-trace.ts";
 import { unionOfEdgeLabels } from "../methods/exhaustive/scc.ts";
 import {
   explainBoundsHit,
   type ClusterSearchResult,
   type ExploredGraph,
 } from "../methods/exhaustive/incompleteness.ts";
+import { repeatSteps } from "../methods/exhaustive/progress-path.ts";
 import { repeatCycle } from "../properties/growing-cycle.ts";
 import type { ProgressProperty } from "../properties/progress-properties.ts";
 import {

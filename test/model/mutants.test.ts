@@ -20,7 +20,7 @@ import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import { etcdVariants } from "../../model/cluster/variants.ts";
 import { createCluster } from "../../model/reductions/compose.ts";
-import { computeReducedSuccessors } from "../checker/explore/naive-search.ts";
+import { computeReducedSuccessors } from "../../checker/explore/plain-search.ts";
 import { exploreWithTestDefaults } from "../checker/explore/search-helpers.ts";
 import { check } from "../support/api.ts";
 import { buildModelSetup } from "../support/model.ts";
@@ -49,7 +49,7 @@ const resolveMutantSetup = ({ name, scenario }: (typeof mutantVariants)[number])
 const limitStates = (maxStates: number) => ({ maxStates });
 
 /**
- * Returns the steps of the reference search (naive-search.ts) that lead from one state to another.
+ * Returns the steps of the reference search (plain-search.ts) that lead from one state to another.
  */
 const stepsBetween = (system: ClusterTransitionSystem, from: State, to: State) =>
   computeReducedSuccessors(system, from).steps.filter(

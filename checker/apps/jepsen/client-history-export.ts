@@ -15,9 +15,9 @@ import type { ClusterState } from "../../../model/cluster/system.ts";
 import { lastIndex } from "../../../model/raft/log.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { recordsAction } from "../../../traces/format/record.ts";
-import { createClusterForTrace } from "../../methods/exhaustive/concretize.ts";
 import { computeSuccessors } from "../../../model/system/successors.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
+import { createClusterForTrace } from "../../methods/repetition.ts";
 
 type EventValue = number | string | null | (number | null)[];
 

@@ -12,17 +12,13 @@ import {
   type Path,
 } from "../../../model/cluster/path.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
-import { createCluster } from "../../../model/reductions/compose.ts";
-import { stepNode } from "../../../model/raft/step.ts";
-import { ensureVariantModuleLoaded } from "../../variants/load.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
 import type { RecordableClusterModel } from "../../../traces/format/record.ts";
 import {
   canonicalizeState,
   computeSuccessors,
   applyRelabeling,
 } from "../../../model/system/successors.ts";
-import { hashDigits, readSetup } from "./concrete-steps.ts";
+import { hashDigits } from "./concrete-steps.ts";
 
 export { describeStepViolation, readSetup } from "./concrete-steps.ts";
 
@@ -166,11 +162,4 @@ function sortedSignatures(
     (localState, processIndex) => canonical?.signature(processIndex, localState) ?? "",
   );
   return JSON.stringify(signatures.sort());
-}
-
-/** Creates the transition system in which a trace was recorded. */
-export function createClusterForTrace(trace: Trace): ClusterTransitionSystem {
-  const setup = readSetup(trace);
-  ensureVariantModuleLoaded(setup.variant);
-  return createCluster(setup, stepNode);
 }

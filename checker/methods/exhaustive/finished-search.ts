@@ -9,7 +9,6 @@ import { withZeroCounts } from "../../explore/counters.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
 import type { Limits } from "../../explore/limits.ts";
 import { canonicalizeState } from "../../../model/system/successors.ts";
-import type { MethodSearch } from "../method.ts";
 
 /** The outcome of a search, together with the model that was explored. */
 export interface FinishedSearch {
@@ -53,7 +52,8 @@ export function findInitialStateIndex(
   return initial.findIndex((start) => clusterStateKey(canonicalizeState(cluster, start)) === key);
 }
 
-export function toMethodSearch({ setup, cluster, explored }: FinishedSearch): MethodSearch {
+/** Returns the statistics of a search, as a method reports them. */
+export function toMethodSearch({ setup, cluster, explored }: FinishedSearch) {
   const { states, transitions, depth, frontier, stopReason } = explored;
   return {
     states,

@@ -15,8 +15,8 @@ import {
   type FinishedSearch,
 } from "./finished-search.ts";
 import { findLassos } from "./lasso-search.ts";
+import { concretizePathTo } from "./progress-path.ts";
 import type { Finding } from "../method.ts";
-import { concretizePathTo } from "./progress-trace.ts";
 
 /**
  * @param firstState - The lowest number of a state to continue from.

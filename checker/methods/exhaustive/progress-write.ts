@@ -26,8 +26,9 @@ import {
   toMethodSearch,
   type FinishedSearch,
 } from "./finished-search.ts";
+import { concretizePathTo } from "./progress-path.ts";
 import type { Finding, MethodOutcome } from "../method.ts";
-import { concretizePathTo, recordProgressTrace } from "./progress-trace.ts";
+import { recordProgressTrace } from "./progress-trace.ts";
 import { explainStoppedTime } from "./time-limits.ts";
 
 /**

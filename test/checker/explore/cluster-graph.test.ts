@@ -21,7 +21,7 @@ import { createCluster } from "../../../model/reductions/compose.ts";
 import { buildModelSetup, type ModelSetupOptions } from "../../support/model.ts";
 import { assertForRandomSetups } from "../../support/random-config.ts";
 import { selectBySuite } from "../../support/suite.ts";
-import { computeReducedSuccessors, runNaiveSearch } from "./naive-search.ts";
+import { computeReducedSuccessors, runPlainSearch } from "../../../checker/explore/plain-search.ts";
 import { exploreWithTestDefaults, listOutgoingEdges, pickSearchCounts } from "./search-helpers.ts";
 
 type ClusterResult = SearchResult<Member, ClusterEnvironment>;
@@ -48,7 +48,7 @@ async function assertExplorerMatchesNaiveSearch(
   const first = await exploreWithGraph(setup, maxStates);
   const isComplete = first.stopReason === null;
   if (isComplete) {
-    const naive = runNaiveSearch(system);
+    const naive = runPlainSearch(system);
     assert.deepEqual(pickSearchCounts(first), pickSearchCounts(naive));
     // The naive search does not count the bounds that canonicalization hits.
     assert.deepEqual(omit(first.boundHits, ["largeGap"]), naive.refused);

@@ -1,5 +1,5 @@
 /**
- * Compares the explorer with a simple reference implementation (naive-search.ts) on randomly
+ * Compares the explorer with a simple reference implementation (plain-search.ts) on randomly
  * generated transition systems.
  */
 
@@ -15,10 +15,10 @@ import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { selectBySuite } from "../../support/suite.ts";
 import {
   globalStateKey,
-  runNaiveSearch,
+  runPlainSearch,
   computeReducedSuccessors,
-  type NaiveSearchResult,
-} from "./naive-search.ts";
+  type PlainSearchResult,
+} from "../../../checker/explore/plain-search.ts";
 import { pickSearchCounts, listOutgoingEdges, exploreWithTestDefaults } from "./search-helpers.ts";
 import {
   createSystemFromTables,
@@ -99,7 +99,7 @@ function findMinViolationDepth(
   { checkState, checkTransition }: RandomProperty,
   system: RandomTransitionSystem,
   successors: ReadonlyMap<State, readonly { readonly after: State }[]>,
-  { depths }: NaiveSearchResult,
+  { depths }: PlainSearchResult,
 ): number | null {
   const locationsOf = ({
     localStates,
@@ -138,7 +138,7 @@ test("the explorer and the naive search report the same statistics", async (cont
   await forRandomTables(context, 40, async (tables, isReduced) => {
     const system = createSystemFromTables(tables, isReduced);
     const explored = await exploreWithTestDefaults(system);
-    const naive = runNaiveSearch(system);
+    const naive = runPlainSearch(system);
     assert.deepEqual(pickSearchCounts(explored), pickSearchCounts(naive));
     assert.deepEqual(explored.boundHits, naive.refused);
     assert.equal(explored.frontier, 0);
@@ -150,8 +150,8 @@ test("the explorer and the naive search agree when a state has two canonical for
   await forRandomTables(context, 15, async (tables) => {
     const system = withAmbiguousCanonicalForm(createSystemFromTables(tables, true));
     const actual = pickSearchCounts(await exploreWithTestDefaults(system));
-    assert.deepEqual(actual, pickSearchCounts(runNaiveSearch(system)));
-    if (actual.transitions > runNaiveSearch(createSystemFromTables(tables, true)).transitions)
+    assert.deepEqual(actual, pickSearchCounts(runPlainSearch(system)));
+    if (actual.transitions > runPlainSearch(createSystemFromTables(tables, true)).transitions)
       affectedSystems += 1;
   });
   void context.annotate(
@@ -172,7 +172,7 @@ test("the explorer finds every state exactly once, in order of depth", async (co
   await forRandomTables(context, 15, async (tables, isReduced) => {
     const system = createSystemFromTables(tables, isReduced);
     const explored = await exploreWithTestDefaults(system);
-    const { depths } = runNaiveSearch(system);
+    const { depths } = runPlainSearch(system);
     const keys = listStates(explored).map((state) => globalStateKey(system, state));
     assert.equal(keys.length, depths.size);
     assert.deepEqual(new Set(keys), new Set(depths.keys()));
@@ -214,7 +214,7 @@ test("canonicalization merges exactly the states that are equal up to the toy sy
     const merged = new Set(
       states.map((state) => globalStateKey(reduced, canonicalizeState(reduced, state))),
     );
-    assert.deepEqual(new Set(runNaiveSearch(reduced).depths.keys()), merged);
+    assert.deepEqual(new Set(runPlainSearch(reduced).depths.keys()), merged);
   });
 });
 
@@ -222,7 +222,7 @@ test("reports exactly the violated properties, each at its minimum depth", async
   await forRandomTables(context, 20, async (tables, isReduced) => {
     const system = limitStepsToOneUpdatePerProcess(createSystemFromTables(tables, isReduced));
     const explored = await exploreWithTestDefaults(system, { properties });
-    const naive = runNaiveSearch(system);
+    const naive = runPlainSearch(system);
     const states = listStates(explored);
     const byKey = new Map(states.map((state) => [globalStateKey(system, state), state]));
     const steps = new Map(

@@ -12,7 +12,7 @@ import { canonicalizeState, applyRelabeling } from "../../../model/system/succes
 import type { InvariantProperty } from "../../../model/system/transition-system.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { selectBySuite } from "../../support/suite.ts";
-import { runNaiveSearch, globalStateKey } from "./naive-search.ts";
+import { runPlainSearch, globalStateKey } from "../../../checker/explore/plain-search.ts";
 import { exploreWithTestDefaults, pickSearchCounts } from "./search-helpers.ts";
 import {
   createSymmetricSystem,
@@ -72,7 +72,7 @@ const runs = selectBySuite({ fast: 12, slow: 80 });
 test("the explorer and the naive search permute processes identically", async (context) => {
   await forRandomTables(context, runs, async (tables) => {
     const system = createSymmetricSystem(tables, true);
-    const [explored, naive] = [await exploreWithTestDefaults(system), runNaiveSearch(system)];
+    const [explored, naive] = [await exploreWithTestDefaults(system), runPlainSearch(system)];
     assert.deepEqual(pickSearchCounts(explored), pickSearchCounts(naive));
     assert.deepEqual(explored.boundHits, naive.refused);
     const keys = Array.from({ length: explored.states }, (_, id) =>

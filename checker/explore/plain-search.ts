@@ -1,5 +1,7 @@
 /**
- * A reference implementation of the search, without interning or caching, for testing the explorer.
+ * The definition of the search: a breadth-first loop over whole states. bfs.ts finds the same states
+ * much faster, by interning and caching, and the tests compare the two on random systems. This one
+ * checks no invariant, and ignores a system's `StepSelection`.
  */
 
 import {
@@ -7,12 +9,12 @@ import {
   computeSuccessors,
   applyTransition,
   type StateSuccessors,
-} from "../../../model/system/successors.ts";
+} from "../../model/system/successors.ts";
 import type {
   GlobalState,
   Transition,
   TransitionSystem,
-} from "../../../model/system/transition-system.ts";
+} from "../../model/system/transition-system.ts";
 
 /**
  * Computes the successors of a state under partial-order reduction. Uses the ample transition of
@@ -36,7 +38,7 @@ export function computeReducedSuccessors<LocalState, Shared, Step extends Transi
   return computeSuccessors(system, state);
 }
 
-export interface NaiveSearchResult {
+export interface PlainSearchResult {
   readonly states: number;
   readonly transitions: number;
   readonly depth: number;
@@ -47,39 +49,33 @@ export interface NaiveSearchResult {
 }
 
 /** Runs a breadth-first search to completion. It is only fast enough for small systems. */
-export function runNaiveSearch<LocalState, Shared>(
+export function runPlainSearch<LocalState, Shared>(
   system: TransitionSystem<LocalState, Shared>,
-): NaiveSearchResult {
+): PlainSearchResult {
   const depths = new Map<string, number>();
   const refused: Record<string, number> = {};
-  type States = GlobalState<LocalState, Shared>[];
-  let level: States = [];
+  let discovered: GlobalState<LocalState, Shared>[] = [];
   let transitions = 0;
-  const visit = (
-    state: GlobalState<LocalState, Shared>,
-    depth: number,
-    nextLevel: States,
-  ): void => {
+  function visit(state: GlobalState<LocalState, Shared>, depth: number): void {
     for (const form of listCanonicalForms(system, state)) {
-      transitions += 1;
+      if (depth > 0) transitions += 1;
       const key = globalStateKey(system, form);
       if (depths.has(key)) continue;
       depths.set(key, depth);
-      nextLevel.push(form);
+      discovered.push(form);
     }
-  };
-  for (const state of system.initial) visit(state, 0, level);
-  transitions = 0;
+  }
+  for (const state of system.initial) visit(state, 0);
   let depth = 0;
-  while (level.length > 0) {
-    const next: GlobalState<LocalState, Shared>[] = [];
+  while (discovered.length > 0) {
+    const level = discovered;
+    discovered = [];
     for (const state of level) {
       const successors = computeReducedSuccessors(system, state);
       for (const name of successors.refused) refused[name] = (refused[name] ?? 0) + 1;
-      for (const { after } of successors.steps) visit(after, depth + 1, next);
+      for (const { after } of successors.steps) visit(after, depth + 1);
     }
-    if (next.length > 0) depth += 1;
-    level = next;
+    if (discovered.length > 0) depth += 1;
   }
   return { states: depths.size, transitions, depth, refused, depths };
 }

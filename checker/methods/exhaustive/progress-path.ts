@@ -1,0 +1,137 @@
+/** Turns a path or a lasso of a state graph into an execution of the unreduced model. */
+
+import { memberKey } from "../../../model/cluster/member.ts";
+import { startPath, type ClusterStep, type Path } from "../../../model/cluster/path.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
+import { memoizeByObject } from "../../../model/memoize.ts";
+import { createCluster } from "../../../model/reductions/compose.ts";
+import { stepNode } from "../../../model/raft/step.ts";
+import type { Trace, TraceClaim } from "../../../traces/format/documents.ts";
+import { recordTrace } from "../../../traces/format/record.ts";
+import {
+  concretizeGraphPath,
+  createUnreducedStateMachine,
+  type StatePathEdge,
+} from "./concretize.ts";
+import { findShortestPath, type GraphPath } from "./paths.ts";
+import type { WorstCasePathOrLasso } from "./progress-analysis.ts";
+import type { FinishedSearch } from "./finished-search.ts";
+import { withoutAbstraction } from "./reductions.ts";
+
+const noConcretePath = "cannot concretize the path";
+const maxWarmUpIterations = 8;
+
+/** Returns the concrete steps along consecutive paths of a search's graph, or null if there are none. */
+function concretizeSearchPath(
+  { cluster, explored }: FinishedSearch,
+  paths: readonly GraphPath[],
+): readonly ClusterStep[] | null {
+  const edgesOf = memoizeByObject(({ edges, states }: GraphPath): readonly StatePathEdge[] =>
+    edges.map((edge, i) => ({
+      to: explored.stateAt(states[i + 1]!),
+      edgeLabels: explored.graph!.edgeLabels[edge]!,
+    })),
+  );
+  return concretizeGraphPath(cluster, paths.flatMap(edgesOf));
+}
+
+/** Returns the concrete steps of a shortest path to a state, or null if there are none. */
+export const concretizePathTo = (
+  search: FinishedSearch,
+  target: number,
+): readonly ClusterStep[] | null =>
+  concretizeSearchPath(search, [
+    findShortestPath(search.explored.graph!, (state) => state === target)!,
+  ]);
+
+/** A path of the model without abstraction, in which traces are replayed. */
+export interface ConcreteExecution {
+  readonly setup: ModelSetup;
+  readonly cluster: ClusterTransitionSystem;
+  readonly path: Path;
+  /** For a lasso, the first of the two iterations of its cycle that end the path. */
+  readonly cycle?: NonNullable<TraceClaim["cycle"]>;
+}
+
+/**
+ * Returns the execution that follows a path or a lasso, or null if term normalization made that spurious.
+ *
+ * @param prefix - If the search did not start in the scenario's initial state, the steps that lead
+ *   from there to a state with the same members as the search's initial state.
+ */
+export function concretizeExecution(
+  search: FinishedSearch,
+  execution: WorstCasePathOrLasso,
+  prefix: readonly ClusterStep[] = [],
+): ConcreteExecution | null {
+  const setup = { ...search.setup, searchConfig: withoutAbstraction(search.setup.searchConfig) };
+  const cluster = createCluster(setup, stepNode);
+  const handleSpuriousPath = (problem: string): null => {
+    if ((search.explored.boundHits["largeGap"] ?? 0) > 0) return null;
+    throw new Error(`${cluster.name}: ${problem}`);
+  };
+  const concretize = (paths: readonly GraphPath[]): Path | null => {
+    const steps = concretizeSearchPath(search, paths);
+    if (steps === null) return null;
+    const repeated = repeatSteps(cluster, [...prefix, ...steps]);
+    if (repeated === null) throw new Error(`${cluster.name}: cannot repeat a step`);
+    return repeated;
+  };
+  if (execution.kind === "witness") {
+    const path = concretize([execution.path]);
+    return path === null ? handleSpuriousPath(noConcretePath) : { setup, cluster, path };
+  }
+  const { canonicalKey } = createUnreducedStateMachine(cluster);
+  const { stem, cycle } = execution.lasso;
+  // Values that the abstraction hides may still change during the first iterations of the cycle.
+  // Add warm-up iterations until an iteration starts and ends in the same concrete state.
+  for (let warmUp = 0; warmUp < maxWarmUpIterations; warmUp += 1) {
+    const path = concretize([stem, ...Array.from({ length: warmUp + 2 }, () => cycle)]);
+    if (path === null) return handleSpuriousPath(noConcretePath);
+    const { steps, states } = path;
+    const start = steps.length - 2 * cycle.edges.length;
+    const end = steps.length - cycle.edges.length;
+    if (canonicalKey(states[start]!) === canonicalKey(states[end]!))
+      return { setup, cluster, path, cycle: { start, end } };
+  }
+  return handleSpuriousPath(`the cycle does not close in ${maxWarmUpIterations} iterations`);
+}
+
+/**
+ * Records an execution as a trace.
+ *
+ * @param subject - The property and, for a path to a worst case, its count. A path without a count
+ *   or a cycle ends in a deadlock.
+ */
+export function recordExecution(
+  { setup, cluster, path, cycle }: ConcreteExecution,
+  subject: Omit<TraceClaim, "kind" | "cycle">,
+  reason: string,
+): Trace {
+  const claim: TraceClaim =
+    cycle === undefined
+      ? { kind: subject.count === undefined ? "deadlock" : "witness", ...subject }
+      : { kind: "lasso", ...subject, cycle };
+  return recordTrace({ ...setup, reason, claim }, createUnreducedStateMachine(cluster), path.steps);
+}
+
+/**
+ * Takes the same steps in another model, whose shared state may differ, as in its budgets. Returns
+ * null if that model lacks one of them.
+ */
+export function repeatSteps(
+  cluster: ClusterTransitionSystem,
+  steps: readonly ClusterStep[],
+): Path | null {
+  const describe = ({ action, after }: ClusterStep): string =>
+    JSON.stringify([action, after.localStates.map(memberKey)]);
+  const path = startPath(cluster);
+  for (const original of steps) {
+    const { kind, member } = original.action;
+    const wanted = describe(original);
+    if (!path.take((step) => step.action.kind === kind && describe(step) === wanted, member))
+      return null;
+  }
+  return path;
+}
