@@ -29,6 +29,7 @@ import { UnsupportedModuleError } from "../variants/step-call.ts";
 import { isSampledElsewhere, methodTitles, planRuns } from "./order.ts";
 import type { MethodRun, PlannedTask } from "./planned-task.ts";
 import { isSharedWithBase } from "./verdict.ts";
+import { confirmFinding } from "../methods/confirm.ts";
 
 /** A search that stays this narrow has a few million states at most, and takes seconds. */
 const attemptLimits = { maxFrontier: 40_000 };
@@ -66,7 +67,7 @@ export async function answerTask(
     const gap = `the ${methodTitles[method.name]} was still running when it had to be ended`;
     let early: readonly Finding[] = [];
     const announce: Announce = (findings) => {
-      early = [...early, ...findings];
+      early = [...early, ...findings.map(confirmFinding)];
       onPartial?.([...runs, describeUnfinished(method, asked, gap, early)]);
     };
     announce([]);
@@ -153,7 +154,8 @@ async function runMethod(
       ? describeFailure(new LimitReachedError("interrupted"))
       : await method.run(task, limits, announce).catch(describeFailure);
   const [running, coverage] = isModule ? recordCoverage(run) : [run(), null];
-  const outcome = await running;
+  const proposed = await running;
+  const outcome = { ...proposed, findings: proposed.findings.map(confirmFinding) };
   limits.progress.done();
   const examined = task.properties.map(({ name }) => name);
   return { method: method.name, kind: method.kind, examined, ...outcome, coverage };

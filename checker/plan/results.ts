@@ -1,6 +1,6 @@
 /** Turns the outcomes of a plan into its report, with a result for every planned property. */
 
-import { pick, sumBy, uniq, uniqBy } from "es-toolkit";
+import { partition, pick, sumBy, uniq, uniqBy } from "es-toolkit";
 
 import type {
   CheckConfigurationSummary,
@@ -18,7 +18,12 @@ import {
 import type { Finding, Task } from "../methods/method.ts";
 import { deriveVerdict } from "../properties/evidence.ts";
 import { eventuallyStableLeader } from "../properties/progress-properties.ts";
-import { presupposesStableLeader, submitsWrite, type Property } from "../properties/properties.ts";
+import {
+  presupposesStableLeader,
+  submitsWrite,
+  type Property,
+  findInvariant,
+} from "../properties/properties.ts";
 import { findBest, type AttributedFinding } from "./answer.ts";
 import { describeAssumptions, describeUnspentBudgets } from "./assumptions.ts";
 import { blameScenario } from "./blame.ts";
@@ -29,6 +34,7 @@ import { isEverydayFault } from "./everyday-faults.ts";
 import type { MethodRun, Outcome, PlannedTask } from "./planned-task.ts";
 import { decideVerdict, mayStayUndecided, skipRules, sortByImportance } from "./verdict.ts";
 import { attachExpectedVerdicts, type ExpectedVerdicts } from "./expectations.ts";
+import { formatList } from "../../traces/util/format.ts";
 
 /** The verdicts of a check, with their bounds and traces. */
 export interface CheckResult extends Pick<
@@ -49,10 +55,11 @@ export function buildCheckResult(all: readonly Outcome[]): CheckResult {
   const results: PropertyResult[] = [];
   const explorations: CheckResult["explorations"][number][] = [];
   const found = new Map<PropertyResult, Trace>();
+  const asked = new Set(all.flatMap(({ task }) => task.properties.map(({ name }) => name)));
   for (const outcome of outcomes) {
     const { task, runs } = outcome;
-    const own = task.properties.map((property) => {
-      const { result, trace } = reportProperty(outcome, property, unchecked);
+    const reported = task.properties.map((each) => reportProperty(outcome, each, unchecked));
+    const own = addOtherViolations(reported, asked).map(({ result, trace }) => {
       if (trace !== undefined) found.set(result, trace);
       return result;
     });
@@ -79,6 +86,43 @@ export function buildCheckResult(all: readonly Outcome[]): CheckResult {
   };
 }
 
+/** A result, with its trace if that is worth showing, and what else the judge has found in that. */
+interface Reported {
+  readonly result: PropertyResult;
+  readonly trace?: Trace | undefined;
+  readonly alsoViolates?: Finding["alsoViolates"];
+}
+
+/**
+ * A trace for one property may violate others, which may matter more. Each of those gets a result if
+ * the check asks about it anywhere, and a note otherwise.
+ */
+function addOtherViolations(reported: readonly Reported[], asked: ReadonlySet<string>): Reported[] {
+  const all = new Map(reported.map((each) => [each.result.property, each]));
+  for (const { result, trace, alsoViolates = [] } of reported) {
+    const [wanted, unasked] = partition(alsoViolates, ({ claim }) => asked.has(claim.property));
+    const isShown = result.verdict === "violated" && findInvariant(result.property) !== null;
+    if (unasked.length > 0 && !isShown && all.get(result.property)!.result === result) {
+      const names = formatList(unasked.map(({ claim }) => claim.property));
+      const notes = [
+        ...(result.notes ?? []),
+        `the trace of ${result.property} also violates ${names}`,
+      ];
+      all.set(result.property, { result: { ...result, notes }, trace });
+    }
+    for (const { claim, reason } of wanted) {
+      const { property, step } = claim;
+      if (all.get(property)?.result.verdict === "violated") continue;
+      const origin = pick(result, ["variant", "question", "scope", "role", "method", "basis"]);
+      all.set(property, {
+        result: { ...origin, property, verdict: "violated", reason },
+        trace: { ...trace!, claim, reason, steps: trace!.steps.slice(0, (step ?? -1) + 1) },
+      });
+    }
+  }
+  return [...all.values()];
+}
+
 /** Returns the results of one task, as far as they do not depend on the others. */
 export const listResults = (outcome: Outcome): PropertyResult[] =>
   outcome.task.properties.map((property) => reportProperty(outcome, property, null).result);
@@ -100,7 +144,7 @@ function reportProperty(
   outcome: Outcome,
   property: Property,
   unchecked: UncheckedCode | null,
-): { result: PropertyResult; trace?: Trace | undefined } {
+): Reported {
   const { task, runs, skipped } = outcome;
   const subject = { ...identify(task), role: task.role, property: property.name };
   const notChecked = runs.length === 0 ? skipped : runs.at(-1)!.skipsRest;
@@ -132,6 +176,7 @@ function reportProperty(
   if (basis.missesChange) return { result };
   return {
     result,
+    alsoViolates: finding.alsoViolates,
     trace: (task.askedSetup ? noteAskedSettings(finding, task.askedSetup) : finding).trace,
   };
 }
@@ -203,7 +248,7 @@ function addNotes(finding: Finding, task: Task, runs: readonly MethodRun[]): Fin
       examined.includes(finding.property.name) &&
       findings.every(({ property }) => property !== finding.property),
   );
-  if (finding.trace?.claim.property === eventuallyStableLeader.name)
+  if (finding.violation !== null && finding.trace?.claim.property === eventuallyStableLeader.name)
     return blameScenario({ ...finding, cause: "livelock" }, task);
   if (deriveVerdict(finding) !== "unknown") return blameScenario(finding, task);
   const added = failedProofs

@@ -166,3 +166,6 @@ export const progressProperties: readonly ProgressProperty[] = [
   },
   eventuallyCommitted,
 ];
+
+/** Describes a state after which time cannot pass. It leaves liveness undecided. */
+export const timeDeadlockText = "time cannot pass, because no member can tick within the bounds";

@@ -1,138 +1,75 @@
-/**
- * Replays a trace in the model, and verifies that it demonstrates the violation or worst case that
- * it reports.
- */
+/** Replays a saved trace, and verifies that it shows the violation or worst case that it reports. */
 
 import type { Path } from "../../model/cluster/path.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/format/documents.ts";
-import {
-  describeDifference,
-  replayTraceSteps,
-  type TraceReplayResult,
-} from "../../traces/format/replay.ts";
-import { findViolations } from "../judge/invariants.ts";
-import { readSetup } from "../methods/exhaustive/concretize.ts";
-import { deriveTrapClaim } from "../methods/recovery/trap.ts";
-import { createReplayModel } from "../methods/repetition.ts";
-import type { ClusterInvariant } from "../properties/invariants.ts";
-import { findProperty, type Property } from "../properties/properties.ts";
-import type { UserLivenessProperty } from "../properties/user-property.ts";
+import type { TraceReplayResult } from "../../traces/format/replay.ts";
 import { UsageError } from "../../traces/util/usage-error.ts";
+import type { Violation } from "../judge/invariants.ts";
+import { judgeTrace } from "../methods/confirm.ts";
+import type { ClusterInvariant } from "../properties/invariants.ts";
+import { findProperty } from "../properties/properties.ts";
+import type { UserLivenessProperty } from "../properties/user-property.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
-import {
-  deriveEventuallyClaim,
-  deriveProgressClaim,
-  type Demonstration,
-} from "./progress-claims.ts";
+import { searchPremise } from "./premises.ts";
 import { findMisusedName, nameVariant } from "./trace-names.ts";
 
-/** The result of a replay. `reason` and `variant` say what was verified, whatever the file says. */
-type Verification =
-  | (Extract<TraceReplayResult, { ok: true }> &
-      Omit<Demonstration, "claim"> &
-      Pick<Trace, "variant">)
-  | Extract<TraceReplayResult, { ok: false }>;
+/** What a replay has verified. `reason` and `variant` are derived anew, whatever the file says. */
+interface VerifiedTrace extends Pick<Trace, "reason" | "variant"> {
+  readonly ok: true;
+  readonly path: Path;
+  readonly isViolation: boolean;
+  /** Why the claim is neither shown nor refuted, if that is so. */
+  readonly unverified?: string;
+  /** Whether the claim also rests on a search of what can follow the trace (see `Premise`). */
+  readonly restsOnSearch?: true;
+  /** The built-in invariants that the trace violates besides its claim, the most harmful first. */
+  readonly others: readonly Violation[];
+}
 
 /**
- * Verifies that a trace's rules and steps match the model, and that the steps lead to the result
- * that the trace reports.
+ * Verifies that a trace's rules and steps match the model, and asks the judge for its claim.
  *
  * @param given - The trace's property, if that is a user's. Without it, the violation is `unverified`.
  */
 export function verifyTrace(
   trace: Trace,
   given: ClusterInvariant | UserLivenessProperty | null = null,
-): Verification {
+): VerifiedTrace | Extract<TraceReplayResult, { ok: false }> {
   ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
   const misuse = findMisusedName(trace);
   if (misuse !== null) return { ok: false, step: -1, error: misuse };
   const property = given ?? findProperty(trace.claim.property);
-  const model = createReplayModel(trace, property);
-  const replayed = replayTraceSteps(trace, model.machine);
-  if (!replayed.ok) return replayed;
-  const found = deriveClaim(trace, model, replayed.path, property);
-  if (typeof found === "string")
-    return { ok: false, step: -1, error: `all steps are valid, but ${found}.` };
-  const { propertyFile, ...stated } = trace.claim;
-  const { claim, ...shown } = found;
-  const difference = describeDifference(stated, claim);
-  if (difference !== null) return { ok: false, step: -1, error: `claim${difference}` };
-  return { ...replayed, ...shown, variant: nameVariant(trace) };
+  const judged = judgeTrace(trace, property);
+  if (!judged.ok) return judged;
+  const { execution, others } = judged;
+  const reject = (objection: string) =>
+    ({ ok: false, step: -1, error: `all steps are valid, but ${objection}.` }) as const;
+  if (mergesStates(trace))
+    return reject(`there is no ${trace.claim.kind}: its reductions merge states that differ`);
+  const ruling =
+    judged.ruling.outcome === "confirmed" ? searchPremise(execution, judged.ruling) : judged.ruling;
+  const verified = { ok: true, path: execution.path, variant: nameVariant(trace), others } as const;
+  const leaveOpen = (unverified: string) => ({
+    ...verified,
+    reason: trace.reason,
+    isViolation: true,
+    unverified,
+  });
+  if (ruling.outcome !== "confirmed")
+    return ruling.outcome === "refuted" ? reject(ruling.objection) : leaveOpen(ruling.objection);
+  if (property === null && trace.claim.kind !== "walk")
+    return leaveOpen("the property is user-defined");
+  const { reason, isViolation, premise } = ruling;
+  return { ...verified, reason, isViolation, ...(premise && { restsOnSearch: true }) };
 }
 
-/**
- * Derives the claim of a trace anew, from its steps and from the kind and property that it states.
- * Returns a string if the steps cannot show such a claim, which says why.
- */
-function deriveClaim(
-  trace: Trace,
-  { system: cluster, goal }: ReturnType<typeof createReplayModel>,
-  { initial, states, steps }: Path,
-  property: Property | null,
-): Demonstration | string {
-  const { kind, property: name } = trace.claim;
-  if (goal !== undefined) {
-    const step = trace.steps.findIndex(({ action }) => action.kind === "stopFaults");
-    if (step === -1) return "faults never stop";
-    const found = deriveTrapClaim(readSetup(trace), states[step + 1]!, goal, step);
-    if (found !== null) return { ...found, isViolation: true };
-    return `the state in which faults stop is not shown to be a trap for "${goal.name}"`;
-  }
-  if (kind === "walk") {
-    const reason = "the execution claims no result";
-    return { claim: { kind, property: name }, reason, isViolation: false };
-  }
-  const mismatch = findKindMismatch(trace, property);
-  if (mismatch !== null) return mismatch;
-  const unloaded = { reason: trace.reason, unverified: "the property is user-defined" };
-  if (kind === "counterexample" && property === null) {
-    const step = trace.steps.length === 0 ? null : trace.steps.length - 1;
-    return { claim: { kind, property: name, step }, isViolation: true, ...unloaded };
-  }
-  if (property !== null && "checkState" in property) {
-    const [found] = findViolations(cluster, { initial, steps }, [property]);
-    if (found === undefined) return `none violates ${name}`;
-    return { claim: found.claim, reason: found.reason, isViolation: true };
-  }
-  const flaw = findFlawOfModel(trace);
-  if (flaw !== null) return `there is no ${kind}: ${flaw}`;
-
-  const replayed = { trace, cluster, steps };
-  const found =
-    property?.kind === "progress"
-      ? deriveProgressClaim(replayed, property)
-      : deriveEventuallyClaim(replayed, property?.kind === "eventually" ? property : null);
-  if (found !== null) return property === null ? { ...found, ...unloaded } : found;
-  const network = { ...trace.network, fairTimeouts: false } as const;
-  const unfair = { ...replayed, trace: { ...trace, network } };
-  if (property?.kind === "progress" && deriveProgressClaim(unfair, property) !== null)
-    return "the cycle needs endless collisions of timeouts, which the trace assumes to stop";
-  return kind === "deadlock"
-    ? "there is no deadlock: only the trace's bounds can keep time from passing"
-    : `the ${kind === "lasso" ? "cycle" : "execution"} does not violate ${name}`;
-}
-
-/** Says why no trace of its kind can concern the property that a trace names, or returns null. */
-export function findKindMismatch({ claim }: Trace, property: Property | null): string | null {
-  const { kind, property: name, propertyFile, goal } = claim;
-  if (kind === "walk") return null;
-  if (property === null && propertyFile === undefined)
-    return `"${name}" is not a property; "quorate list properties" shows them`;
-  let isFitting = kind !== "trap" && goal === undefined;
-  if (property?.kind === "trap") isFitting = kind === "trap" && goal !== undefined;
-  else if (property?.kind === "recovery") isFitting = false;
-  else if (property !== null)
-    isFitting &&= "checkState" in property === (kind === "counterexample");
-  return isFitting ? null : `a ${kind} cannot violate ${name}`;
-}
-
-/** Says why no check would record a trace about progress in this model, or returns null. */
-function findFlawOfModel({ network: { skew, timers }, reductions }: Trace): string | null {
-  if (skew === "async" || skew === 0 || timers === "free") return "its clocks cannot measure time";
-  const { abstraction = "none", symmetry = false } = reductions;
-  return abstraction === "none" && !symmetry ? null : "its reductions merge states that differ";
-}
+/** A trace about progress is recorded without the reductions that alter the steps of a model. */
+const mergesStates = ({
+  claim,
+  reductions: { abstraction = "none", symmetry = false },
+}: Trace): boolean =>
+  ["lasso", "deadlock", "witness"].includes(claim.kind) && (abstraction !== "none" || symmetry);
 
 /** Throws `UsageError` unless `variant` is the module with which the trace was recorded. */
 export function assertTraceUsesVariantModule(trace: Trace, { name, rules }: RaftVariant): void {

@@ -10,6 +10,8 @@ export interface ModelSetup {
   readonly variant: RaftVariant;
   readonly scenario: Scenario;
   readonly searchConfig: SearchConfig;
+  /** Term normalization keeps the length of each gap that is shorter than this. By default, only tiny ones. */
+  readonly minLargeGap?: number;
 }
 
 /** Combines the variant's rules with the scenario's settings, before any overrides for a member. */

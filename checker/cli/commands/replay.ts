@@ -30,11 +30,7 @@ import { exitCodes } from "../../plan/verdict.ts";
 import { findProperty, type Property } from "../../properties/properties.ts";
 import { compareSteps, planForVariant } from "../../replay/other-variant.ts";
 import { findMisusedName } from "../../replay/trace-names.ts";
-import {
-  assertTraceUsesVariantModule,
-  findKindMismatch,
-  verifyTrace,
-} from "../../replay/verify.ts";
+import { assertTraceUsesVariantModule, verifyTrace } from "../../replay/verify.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
 import { hasUserModule } from "../../variants/mutants.ts";
 import { formatFields } from "../output/bounds.ts";
@@ -47,6 +43,7 @@ import {
   parseDurationSeconds,
   type CommandContext,
 } from "./options.ts";
+import { findKindMismatch } from "../../judge/judge.ts";
 
 export const variantHelp = "the variant module, or etcd-library, with which the trace was recorded";
 
@@ -265,6 +262,12 @@ export function runReplayCommand(
   } else if (kind !== "walk") {
     out(`${name}: ${found.reason}`);
   }
+  if (found.restsOnSearch && found.unverified === undefined)
+    out("That also rests on a search of all that can follow these steps, with renumbered terms.");
+  for (const other of found.others)
+    out(
+      `It also violates ${other.claim.property} at step ${(other.claim.step ?? -1) + 1}: ${other.reason}`,
+    );
   if (steps.some(({ differs }) => differs !== undefined))
     out("The differences from the base (*) are those in the file, and were not checked.");
   const fields = describeTraceConfiguration({ ...trace, variant: found.variant });
@@ -275,7 +278,7 @@ export function runReplayCommand(
 
 /** Describes what keeps a trace from being repeated, as far as that shows without its module. */
 function findUnusablePart(trace: Trace, given: Property | null): string | null {
-  const mismatch = findKindMismatch(trace, given ?? findProperty(trace.claim.property));
+  const mismatch = findKindMismatch(trace.claim, given ?? findProperty(trace.claim.property));
   if (mismatch !== null) return `claim: ${mismatch}.`;
   try {
     formatCounterexample(trace);

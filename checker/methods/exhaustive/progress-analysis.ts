@@ -35,7 +35,7 @@ import {
 import { findSccs, unionOfEdgeLabels, unionOfLabelsByComponent } from "./scc.ts";
 import { emptyGraphPath, findShortestPath, type Lasso, type GraphPath } from "./paths.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
-import type { ProgressProperty } from "../../properties/progress-properties.ts";
+import { type ProgressProperty, timeDeadlockText } from "../../properties/progress-properties.ts";
 import { completeEvidence, type Evidence } from "../../properties/evidence.ts";
 import { explainBoundsHit, explainIncompleteSearch, type ExploredGraph } from "./incompleteness.ts";
 
@@ -63,10 +63,6 @@ export interface ProgressFinding extends Evidence {
 
 /** The part of a finding that does not depend on the extent of the search. */
 type GraphFinding = Partial<ProgressFinding>;
-
-/** The message for a state from which time cannot advance. */
-export const timeDeadlockViolationText =
-  "time cannot pass, because no member can tick within the bounds";
 
 /**
  * Returns one finding for each property, in order. The graph may be partial.
@@ -318,7 +314,7 @@ function toLivenessFinding(
   if (path !== null) return { violation, execution: { kind: "witness", path } };
   if (result.kind === "holds") return {};
   return {
-    incompleteBecause: [timeDeadlockViolationText],
+    incompleteBecause: [timeDeadlockText],
     execution: { kind: "witness", path: result.path },
   };
 }

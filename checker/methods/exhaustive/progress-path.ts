@@ -18,6 +18,7 @@ import { findShortestPath, type GraphPath } from "./paths.ts";
 import type { WorstCasePathOrLasso } from "./progress-analysis.ts";
 import type { FinishedSearch } from "./finished-search.ts";
 import { withoutAbstraction } from "./reductions.ts";
+import { repeatForever } from "../../judge/cycle.ts";
 
 const noConcretePath = "cannot concretize the path";
 const maxWarmUpIterations = 8;
@@ -67,8 +68,9 @@ export function concretizeExecution(
 ): ConcreteExecution | null {
   const setup = { ...search.setup, searchConfig: withoutAbstraction(search.setup.searchConfig) };
   const cluster = createCluster(setup, stepNode);
+  const mayBeSpurious = (search.explored.boundHits["largeGap"] ?? 0) > 0;
   const handleSpuriousPath = (problem: string): null => {
-    if ((search.explored.boundHits["largeGap"] ?? 0) > 0) return null;
+    if (mayBeSpurious) return null;
     throw new Error(`${cluster.name}: ${problem}`);
   };
   const concretize = (paths: readonly GraphPath[]): Path | null => {
@@ -92,8 +94,11 @@ export function concretizeExecution(
     const { steps, states } = path;
     const start = steps.length - 2 * cycle.edges.length;
     const end = steps.length - cycle.edges.length;
-    if (canonicalKey(states[start]!) === canonicalKey(states[end]!))
-      return { setup, cluster, path, cycle: { start, end } };
+    if (canonicalKey(states[start]!) !== canonicalKey(states[end]!)) continue;
+    // The judge will ask this too. But a search that learns it now can go on with exact gaps.
+    const iterations = [steps.slice(start, end), steps.slice(end)] as const;
+    if (mayBeSpurious && repeatForever(setup, iterations).outcome !== "endless") return null;
+    return { setup, cluster, path, cycle: { start, end } };
   }
   return handleSpuriousPath(`the cycle does not close in ${maxWarmUpIterations} iterations`);
 }

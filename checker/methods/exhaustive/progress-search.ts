@@ -64,10 +64,39 @@ export const progressSearch: Method<ProgressProperty> = {
   run({ setup, properties, collisions }, limits, announce) {
     const searchConfig = withProgressReductions(setup.searchConfig);
     return searchWithModuleSafeguards({ ...setup, searchConfig }, (model) =>
-      searchProgress(model, properties, limits, collisions, announce),
+      searchWithExactGaps(model, properties, (refined, open) =>
+        searchProgress(refined, open, limits, collisions, announce),
+      ),
     );
   },
 };
+
+/** The lengths below which gaps stay exact, in successive searches. Each may have four times the states. */
+const exactGapLengths = [16, 64, 256, 1024, 4096];
+
+/**
+ * Term normalization forgets the length of a large gap between terms or indexes, so a gap that shrinks
+ * step by step looks like a cycle. If no execution follows such a path, this searches again for the
+ * undecided properties, and keeps longer gaps exact.
+ */
+async function searchWithExactGaps(
+  setup: ModelSetup,
+  properties: readonly ProgressProperty[],
+  search: (setup: ModelSetup, properties: readonly ProgressProperty[]) => Promise<MethodOutcome>,
+): Promise<MethodOutcome> {
+  let outcome = await search(setup, properties);
+  for (const minLargeGap of exactGapLengths) {
+    const { findings, searches } = outcome;
+    const names = listRefuted(findings);
+    const [refuted, open] = partition(findings, ({ property }) => names.includes(property.name));
+    const isStopped = searches.some(({ stopReason }) => stopReason !== null);
+    if (isStopped || !open.some(({ isSpurious }) => isSpurious)) break;
+    const undecided = properties.filter(({ name }) => !names.includes(name));
+    const exact = await search({ ...setup, minLargeGap }, undecided);
+    outcome = { ...exact, findings: [...refuted, ...exact.findings] };
+  }
+  return outcome;
+}
 
 /**
  * Looks for lassos on stricter networks, which have far fewer states. Every fair execution on such
@@ -368,9 +397,7 @@ function toFinding(
     summary,
     execution,
   );
-  // A path without a concrete execution shows nothing. It can exist only if term normalization
-  // merged distinct states, which the search reports as a gap.
-  return trace === null
-    ? { property, violation: null, incompleteBecause, vacuity }
-    : { ...finding, trace };
+  if (trace !== null) return { ...finding, trace };
+  const reasons = ["the search found a path that no real execution follows", ...incompleteBecause];
+  return { property, violation: null, incompleteBecause: reasons, vacuity, isSpurious: true };
 }

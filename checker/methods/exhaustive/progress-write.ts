@@ -74,7 +74,7 @@ export async function searchClientWrite(
   if (trace !== null)
     return { findings: [{ ...finding, violation: trace.reason, trace }], searches };
   incompleteBecause.push("a write may never be committed, but no concrete execution was found");
-  return { findings: [{ ...finding, incompleteBecause }], searches };
+  return { findings: [{ ...finding, incompleteBecause, isSpurious: true }], searches };
 }
 
 /**

@@ -120,7 +120,7 @@ const staysTrapped = (goal: RecoveryGoal): InvariantProperty<Member, unknown> =>
  * @param step - The index of the step "stopFaults".
  * @returns The claim of a trace and its wording, or null unless the state is a trap.
  */
-export function deriveTrapClaim(
+function deriveTrapClaim(
   setup: Pick<ModelSetup, "variant" | "scenario">,
   { localStates }: ClusterState,
   goal: RecoveryGoal,

@@ -1,6 +1,6 @@
 /** Renumbers the terms or log indexes in nodes, inputs, messages and events. */
 
-import { copyWith } from "../../model/raft/update.ts";
+import { copyWith } from "../raft/update.ts";
 
 /** The fields that hold log indexes. */
 export const logIndexFieldNames: ReadonlySet<string> = new Set([

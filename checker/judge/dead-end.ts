@@ -1,0 +1,53 @@
+/**
+ * Looks for a way out of a state that a search took for a dead end. A state can seem to be one only
+ * because a bound of the model, such as the capacity of a channel, disables the step that leads on.
+ */
+
+import { clusterStateKey } from "../../model/cluster/cluster.ts";
+import { listEnabledSteps, type ClusterStep } from "../../model/cluster/path.ts";
+import type { ClusterState, ClusterTransitionSystem } from "../../model/cluster/system.ts";
+import { computeSuccessors } from "../../model/system/successors.ts";
+
+/** The bounds that disable steps which a real cluster would take, with their names for users. */
+const artificialBounds: Readonly<Record<string, string>> = {
+  capacity: "--capacity",
+  campaigns: "--max-campaigns",
+  soloCampaigns: "soloCampaigns",
+};
+
+export type DeadEndResult =
+  /** "closed": every state that can follow was visited. "open": there are more than `maxStates`. */
+  | { readonly outcome: "closed" | "open" | "wayOut" }
+  | { readonly outcome: "bounded"; readonly bound: string };
+
+interface DeadEndOptions {
+  /** The labels of the steps to leave out. */
+  readonly excludedLabels: number;
+  readonly isWayOut: (step: ClusterStep) => boolean;
+  readonly maxStates: number;
+}
+
+/** Visits the states that can follow `start`. It goes depth first, since bounds are reached late. */
+export function exploreDeadEnd(
+  cluster: ClusterTransitionSystem,
+  start: ClusterState,
+  { excludedLabels, isWayOut, maxStates }: DeadEndOptions,
+): DeadEndResult {
+  const seen = new Set([clusterStateKey(start)]);
+  const pending = [start];
+  for (let state; (state = pending.pop()) !== undefined;) {
+    if (seen.size > maxStates) return { outcome: "open" };
+    const bound = computeSuccessors(cluster, state).refused.find(
+      (name) => name in artificialBounds,
+    );
+    if (bound !== undefined) return { outcome: "bounded", bound: artificialBounds[bound]! };
+    for (const step of listEnabledSteps(cluster, state)) {
+      if ((step.edgeLabels & excludedLabels) !== 0) continue;
+      if (isWayOut(step)) return { outcome: "wayOut" };
+      const key = clusterStateKey(step.after);
+      if (!seen.has(key)) pending.push(step.after);
+      seen.add(key);
+    }
+  }
+  return { outcome: "closed" };
+}

@@ -1,0 +1,98 @@
+/**
+ * The judge decides whether one concrete execution shows what is claimed of it. Searches and proofs
+ * renumber, merge and abstract states, so they only propose. Every counterexample comes here before it
+ * is reported, and so does every saved trace that is replayed or exported.
+ *
+ * The judge uses the model's steps and the definitions of the properties, and nothing else. An import
+ * rule keeps it from the reductions and the methods, so that it cannot repeat their mistakes.
+ */
+
+import { sortBy } from "es-toolkit";
+
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import type { TraceClaim } from "../../traces/format/documents.ts";
+import {
+  isWorstCase,
+  type Property,
+  rankByHarm,
+  safetyProperties,
+} from "../properties/properties.ts";
+import { recoveryGoals } from "../properties/recovery.ts";
+import { judgeDeadlock, judgeLasso, judgeTrap, judgeWitness } from "./progress.ts";
+import { findViolations, type Violation } from "./invariants.ts";
+import { refute, type Execution, type Ruling, createConcreteCluster } from "./ruling.ts";
+import { linearizableReadsInvariant } from "../properties/invariants.ts";
+
+/**
+ * Derives a claim anew from an execution. It reads only the kind, property, goal and cycle of `claim`.
+ *
+ * @param property - The property that the claim names, or null if it is a user's and its file was not
+ *   given. Only what does not depend on its definition is judged then.
+ */
+export function judge(execution: Execution, claim: TraceClaim, property: Property | null): Ruling {
+  const { kind, property: name } = claim;
+  if (kind === "walk") {
+    const reason = "the execution claims no result";
+    return { outcome: "confirmed", claim: { kind, property: name }, reason, isViolation: false };
+  }
+  const mismatch = findKindMismatch(claim, property);
+  if (mismatch !== null) return refute(mismatch);
+  if (property?.kind === "trap" || property?.kind === "recovery")
+    return judgeTrap(
+      execution,
+      name,
+      recoveryGoals.find((goal) => goal.name === claim.goal)!,
+    );
+  if (property !== null && "checkState" in property) {
+    const [found] = findViolations(execution.cluster, execution.path, [property]);
+    if (found === undefined) return refute(`none violates ${name}`);
+    return { outcome: "confirmed", ...restate(found, claim, execution), isViolation: true };
+  }
+  if (kind === "counterexample") {
+    const { length } = execution.path.steps;
+    const last = { kind, property: name, step: length === 0 ? null : length - 1 };
+    return { outcome: "confirmed", claim: last, reason: "", isViolation: true };
+  }
+  if (!measuresTime(execution.setup))
+    return refute(`there is no ${kind}: its clocks cannot measure time`);
+  if (kind === "lasso") return judgeLasso(execution, claim, property);
+  if (kind === "deadlock") return judgeDeadlock(execution, claim, property);
+  return property !== null && isWorstCase(property)
+    ? judgeWitness(execution, property)
+    : refute(`the execution does not violate ${name}`);
+}
+
+/** Lists the built-in invariants that an execution violates besides its claim, the most harmful first. */
+export function findOtherViolations(execution: Execution, claim: TraceClaim): Violation[] {
+  const invariants = [...safetyProperties, linearizableReadsInvariant];
+  const others = invariants.filter(({ name }) => name !== claim.property);
+  const found = findViolations(createConcreteCluster(execution.setup), execution.path, others);
+  return sortBy(found, [({ invariant }) => rankByHarm(invariant)]).map((violation) => ({
+    ...violation,
+    ...restate(violation, claim, execution),
+  }));
+}
+
+/** The model after the stop of faults depends on the goal, so a violation in there must name it too. */
+function restate({ claim, reason }: Violation, { goal }: TraceClaim, { path }: Execution) {
+  const steps = path.steps.slice(0, (claim.step ?? -1) + 1);
+  const isAfterFaults = goal && steps.some(({ action }) => action.kind === "stopFaults");
+  return { claim: isAfterFaults ? { ...claim, goal } : claim, reason };
+}
+
+const measuresTime = ({ searchConfig: { network } }: ModelSetup): boolean =>
+  network.skew !== "async" && network.skew !== 0 && network.timers !== "free";
+
+/** Says why no trace of its kind can concern the property that a trace names, or returns null. */
+export function findKindMismatch(claim: TraceClaim, property: Property | null): string | null {
+  const { kind, property: name, propertyFile, goal } = claim;
+  if (kind === "walk") return null;
+  if (property === null && propertyFile === undefined)
+    return `"${name}" is not a property; "quorate list properties" shows them`;
+  let isFitting = kind === "counterexample" || (kind !== "trap" && goal === undefined);
+  if (property?.kind === "trap") isFitting = kind === "trap" && goal !== undefined;
+  else if (property?.kind === "recovery") isFitting = false;
+  else if (property !== null)
+    isFitting &&= "checkState" in property === (kind === "counterexample");
+  return isFitting ? null : `a ${kind} cannot violate ${name}`;
+}

@@ -1,0 +1,240 @@
+/**
+ * Judges claims about progress. An infinite execution is a *lasso*: a path and then a cycle. It is
+ * *fair* if time passes on the cycle, and no fault occurs there. A finite execution violates liveness
+ * only if every member is down at its end, because no member has to restart.
+ */
+
+import { assumesFairTimeouts, awaitsElectionMessage } from "../../model/cluster/collisions.ts";
+import {
+  edgeLabelFlags as labels,
+  faultOrRepairLabels,
+  leaderChangeLabels,
+} from "../../model/cluster/edge-labels.ts";
+import type { ClusterStep } from "../../model/cluster/path.ts";
+import { withoutFaults } from "../../model/cluster/stop-faults.ts";
+import type { ClusterState } from "../../model/cluster/system.ts";
+import type { TraceClaim } from "../../traces/format/documents.ts";
+import { formatCountWithNoun } from "../../traces/util/format.ts";
+import { repeatCycle } from "../properties/growing-cycle.ts";
+import { hasLeaderWithQuorum } from "../properties/invariants.ts";
+import {
+  type ProgressProperty,
+  type WorstCaseProperty,
+  timeDeadlockText,
+} from "../properties/progress-properties.ts";
+import { dependsOnFairTimeouts, describeExcess, submitsWrite } from "../properties/properties.ts";
+import { isGoalApplicable, mustRecover, type RecoveryGoal } from "../properties/recovery.ts";
+import {
+  userLivenessViolationText,
+  type UserLivenessProperty,
+} from "../properties/user-property.ts";
+import { repeatForever, type Iteration } from "./cycle.ts";
+import { exploreDeadEnd, type DeadEndResult } from "./dead-end.ts";
+import {
+  doubt,
+  refute,
+  type Execution,
+  type Premise,
+  type Ruling,
+  createConcreteCluster,
+} from "./ruling.ts";
+
+/** A property of infinite executions. It is null if it is a user's, whose file was not given. */
+export type LivenessProperty = ProgressProperty | UserLivenessProperty | null;
+
+/** The number of states that are visited after a dead end in which time stops, and in which it passes. */
+const [maxStoppedStates, maxTrappedStates] = [200_000, 500];
+
+const has = (bits: number) => (step: ClusterStep) => (step.edgeLabels & bits) !== 0;
+
+const isCollision = (step: ClusterStep): boolean =>
+  has(labels.timeout)(step) && step.before.localStates.some(awaitsElectionMessage);
+
+const hasLeader = ({ localStates }: ClusterState): boolean => hasLeaderWithQuorum(localStates);
+
+function confirm(claim: TraceClaim, property: LivenessProperty, premise?: Premise): Ruling {
+  const reason = property?.kind === "progress" ? property.violation : userLivenessViolationText;
+  return { outcome: "confirmed", claim, reason, isViolation: true, ...(premise && { premise }) };
+}
+
+/** Judges an execution that ends with two iterations of a cycle. */
+export function judgeLasso(
+  execution: Execution,
+  { kind, property: name, cycle }: TraceClaim,
+  property: LivenessProperty,
+): Ruling {
+  const { setup, path } = execution;
+  const { start, end } = cycle!;
+  const shown = [path.steps.slice(start, end), path.steps.slice(end)] as const;
+  const premise = findViolation(execution, shown[1], property);
+  if (premise === false) return refute(`the cycle does not violate ${name}`);
+  const repetition = repeatForever(setup, shown);
+  if (repetition.outcome !== "endless") {
+    const times = `${repetition.iterations.toLocaleString("en")} times`;
+    return repetition.outcome === "ends"
+      ? refute(`the cycle cannot be repeated more than ${times}`)
+      : doubt(`the cycle was repeated ${times}, which does not show that it is endless`);
+  }
+  if (findViolation(execution, repetition.steady, property) !== premise)
+    return refute(`later iterations of the cycle do not violate ${name}`);
+  const stopsColliding =
+    assumesFairTimeouts(setup.searchConfig.network) &&
+    (!property || dependsOnFairTimeouts(property));
+  if (stopsColliding && [...shown[1], ...repetition.steady].some(isCollision))
+    return refute(
+      "the cycle needs endless collisions of timeouts, which the trace assumes to stop",
+    );
+  const claim = { kind, property: name, cycle: { start, end } };
+  if (premise === "leaderIsUnreachable") return judgeLostLeader(execution, claim, property);
+  return confirm(claim, property, premise === true ? undefined : premise);
+}
+
+/** Tests whether repeating `steps` forever violates a property, or returns the premise that this needs. */
+function findViolation(
+  { cluster: { members }, path }: Execution,
+  steps: Iteration,
+  property: LivenessProperty,
+): boolean | Premise {
+  if (property?.kind === "progress" && property.expectation === "boundedCount")
+    return steps.some(has(property.label));
+  if (!steps.some(has(labels.time)) || steps.some(has(faultOrRepairLabels))) return false;
+  if (property === null) return true;
+  const states = steps.map(({ after }) => after);
+  if (property.kind === "eventually") {
+    const shown = path.states.slice(-2 * steps.length - 1);
+    if (states.some(property.createGoal(members))) return false;
+    return repeatCycle(property, shown, members) !== "unconfirmed";
+  }
+  const changesLeader = steps.some(has(leaderChangeLabels));
+  switch (property.expectation) {
+    case "eventuallyAlways":
+      return changesLeader || states.some(({ localStates }) => !property.goal(localStates));
+    case "alwaysEventually":
+      if (states.every(({ localStates }) => !property.goal(localStates))) return true;
+      return submitsWrite(property) && "writeIsPending";
+    case "boundedTime":
+      return changesLeader || !states.every(hasLeader) || "leaderIsUnstable";
+    case "alwaysReachable":
+      return "leaderIsUnreachable";
+  }
+}
+
+/** Judges an execution after which time cannot pass. That alone is no violation. */
+export function judgeDeadlock(
+  execution: Execution,
+  { kind, property: name }: TraceClaim,
+  property: LivenessProperty,
+): Ruling {
+  const { setup, path } = execution;
+  const claim = { kind, property: name };
+  if (property?.kind === "progress" && property.expectation === "alwaysReachable")
+    return judgeLostLeader(execution, claim, property);
+  const isHalted = path.state.localStates.every(({ up }) => !up);
+  if (isHalted && failsWhenHalted(execution, property)) return confirm(claim, property);
+  const found = exploreDeadEnd(createConcreteCluster(setup), path.state, {
+    excludedLabels: labels.fault,
+    isWayOut: has(labels.time),
+    maxStates: maxStoppedStates,
+  });
+  if (found.outcome === "wayOut") return refute("time can pass, so there is no deadlock");
+  if (found.outcome === "bounded")
+    return refute(`only the limit ${found.bound} keeps time from passing, so there is no deadlock`);
+  if (found.outcome === "open") return doubtLargeDeadEnd();
+  return { outcome: "confirmed", claim, reason: timeDeadlockText, isViolation: false };
+}
+
+function failsWhenHalted({ cluster, path }: Execution, property: LivenessProperty): boolean {
+  if (property === null) return true;
+  if (property.kind === "eventually") return !property.createGoal(cluster.members)(path.state);
+  return "goal" in property && !property.goal(path.state.localStates);
+}
+
+const doubtLargeDeadEnd = (): Ruling =>
+  doubt(`more than ${maxStoppedStates.toLocaleString("en")} states can follow its steps`);
+
+/** Judges the claim that no stable leader can be reached from the end of an execution. */
+function judgeLostLeader(
+  { setup, path }: Execution,
+  claim: TraceClaim,
+  property: LivenessProperty,
+): Ruling {
+  let meetsLeader = hasLeader(path.state);
+  const found = exploreDeadEnd(createConcreteCluster(setup), path.state, {
+    excludedLabels: labels.fault,
+    isWayOut: ({ after }) => ((meetsLeader ||= hasLeader(after)), false),
+    maxStates: claim.kind === "lasso" ? maxTrappedStates : maxStoppedStates,
+  });
+  if (found.outcome === "open" && claim.kind !== "lasso") return doubtLargeDeadEnd();
+  const isShown = found.outcome === "closed" && !meetsLeader;
+  return (
+    refuteBound(found, claim.kind) ??
+    confirm(claim, property, isShown ? undefined : "leaderIsUnreachable")
+  );
+}
+
+const refuteBound = (found: DeadEndResult, kind: TraceClaim["kind"]): Ruling | null =>
+  found.outcome === "bounded"
+    ? refute(
+        `the limit ${found.bound} disables the steps that follow, so there is no ${kind === "deadlock" ? kind : "trap"}`,
+      )
+    : null;
+
+/** Judges the claim that a goal cannot be reached once faults have stopped. */
+export function judgeTrap({ setup, path }: Execution, name: string, goal: RecoveryGoal): Ruling {
+  const step = path.steps.findIndex(({ action }) => action.kind === "stopFaults");
+  if (step === -1) return refute("faults never stop");
+  const { after: start } = path.steps[step]!;
+  const isFree = ({ localStates }: ClusterState): boolean =>
+    goal.isMet?.(localStates) === true || !mustRecover(localStates);
+  const isServed = ({ before, after }: ClusterStep): boolean =>
+    after.localStates.some((member, i) => goal.isServed?.(before.localStates[i]!, member));
+  const noTrap = refute(
+    `the state in which faults stop is not shown to be a trap for "${goal.name}"`,
+  );
+  if (!isGoalApplicable(goal, start.localStates) || isFree(start)) return noTrap;
+  const cluster = createConcreteCluster(withoutFaults(setup, goal.budgets ?? {}));
+  const found = exploreDeadEnd(cluster, start, {
+    excludedLabels: labels.repair,
+    isWayOut: (each) => isFree(each.after) || isServed(each),
+    maxStates: maxTrappedStates,
+  });
+  if (found.outcome === "wayOut") return noTrap;
+  return (
+    refuteBound(found, "trap") ?? {
+      outcome: "confirmed",
+      claim: { kind: "trap", property: name, step, goal: goal.name },
+      reason: `after faults stop with a majority connected, the cluster can never ${goal.task}`,
+      isViolation: true,
+      ...(found.outcome === "open" && { premise: "goalIsUnreachable" }),
+    }
+  );
+}
+
+/** Measures an execution that is offered as a worst case. It is a violation if it exceeds a limit. */
+export function judgeWitness({ setup, path }: Execution, property: WorstCaseProperty): Ruling {
+  const { name, unit } = property;
+  const count =
+    property.expectation === "boundedCount"
+      ? path.steps.filter(has(property.label)).length
+      : countTicksToLastElection(path.steps);
+  const excess = describeExcess(property, count, setup.scenario.tickMs);
+  return {
+    outcome: "confirmed",
+    claim: { kind: "witness", property: name, count, unit },
+    reason: excess ?? `the execution takes ${formatCountWithNoun(count, unit)}`,
+    isViolation: excess !== null,
+  };
+}
+
+/**
+ * Counts from the last fault or repair. A tick that only some members have taken counts too, unless
+ * there was a fault: that may have come just before the first tick, which is then the partial one.
+ */
+function countTicksToLastElection(steps: readonly ClusterStep[]): number {
+  const end = steps.findLastIndex(has(labels.election)) + 1;
+  const start = steps.slice(0, end).findLastIndex(has(faultOrRepairLabels)) + 1;
+  const election = steps[end - 1];
+  if (election === undefined) return 0;
+  const isMidTick = !has(labels.time)(election) && election.before.shared.clocks.some((n) => n > 0);
+  return steps.slice(start, end).filter(has(labels.time)).length + Number(start === 0 && isMidTick);
+}

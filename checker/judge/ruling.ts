@@ -1,0 +1,57 @@
+/** Defines what the judge is given, and what it answers. */
+
+import type { Path } from "../../model/cluster/path.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import type { Trace } from "../../traces/format/documents.ts";
+import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
+import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
+import { overrideSearchConfig } from "../../model/cluster/config.ts";
+
+/** A path from the initial state of a model. */
+export interface Execution {
+  readonly setup: ModelSetup;
+  /** Says what the invariants can observe of each state. */
+  readonly cluster: ClusterTransitionSystem;
+  readonly path: Path;
+}
+
+/** Creates the model in which the judge continues an execution. */
+export const createConcreteCluster = (setup: ModelSetup) =>
+  createUnreducedCluster({
+    ...setup,
+    searchConfig: overrideSearchConfig(setup.searchConfig, { termNormalization: false }),
+  });
+
+export type Ruling = Confirmation | Rejection;
+
+/** What an execution shows. `claim` and `reason` are derived from its steps. */
+export interface Confirmation extends Pick<Trace, "claim" | "reason"> {
+  readonly outcome: "confirmed";
+  /** False for an execution that only attains a worst case, or in which time stops. */
+  readonly isViolation: boolean;
+  readonly premise?: Premise;
+}
+
+/**
+ * A statement about all that can follow an execution, which its claim needs too. If terms grow, there
+ * are infinitely many such states. So only a search with reductions can show it, and must be trusted.
+ */
+export type Premise =
+  /** No execution reaches the goal of a trap. */
+  | "goalIsUnreachable"
+  /** No execution reaches a stable leader. */
+  | "leaderIsUnreachable"
+  /** The leader of the cycle can always be deposed. */
+  | "leaderIsUnstable"
+  /** The client's write came after the cluster had settled, and stays pending. */
+  | "writeIsPending";
+
+export interface Rejection {
+  /** "refuted": the execution does not show the claim. "undecided": it may. */
+  readonly outcome: "refuted" | "undecided";
+  /** A clause that can follow "but", such as "the cycle cannot be repeated more than 3 times". */
+  readonly objection: string;
+}
+
+export const refute = (objection: string): Rejection => ({ outcome: "refuted", objection });
+export const doubt = (objection: string): Rejection => ({ outcome: "undecided", objection });

@@ -1,0 +1,73 @@
+/** Takes the findings of every method to the judge. No violation is reported unless it agrees. */
+
+import { omit } from "es-toolkit";
+
+import { memoizeByObject } from "../../model/memoize.ts";
+import type { Trace } from "../../traces/format/documents.ts";
+import { describeDifference, replayTraceSteps } from "../../traces/format/replay.ts";
+import type { Violation } from "../judge/invariants.ts";
+import { findOtherViolations, judge } from "../judge/judge.ts";
+import type { Execution, Ruling } from "../judge/ruling.ts";
+import { findProperty, type Property } from "../properties/properties.ts";
+import { readSetup } from "./exhaustive/concrete-steps.ts";
+import type { Finding } from "./method.ts";
+import { createReplayModel } from "./repetition.ts";
+
+/** A trace whose steps are those of the model, and what the judge makes of them. */
+interface JudgedTrace {
+  readonly ok: true;
+  readonly execution: Execution;
+  readonly ruling: Ruling;
+  /** The built-in invariants that it violates besides its claim, the most harmful first. */
+  readonly others: readonly Violation[];
+}
+
+/** Takes the steps of a trace in its model, and judges them. Returns the first mismatch, if any. */
+export function judgeTrace(
+  trace: Trace,
+  property: Property | null,
+): JudgedTrace | { readonly ok: false; readonly step: number; readonly error: string } {
+  const { system, machine } = createReplayModel(trace, property);
+  const replayed = replayTraceSteps(trace, machine);
+  if (!replayed.ok) return replayed;
+  const execution = { setup: readSetup(trace), cluster: system, path: replayed.path };
+  const ruling = judge(execution, trace.claim, property);
+  const stated = omit(trace.claim, ["propertyFile"]);
+  const difference = ruling.outcome === "confirmed" && describeDifference(stated, ruling.claim);
+  if (difference) return { ok: false, step: -1, error: `claim${difference}` };
+  return { ok: true, execution, ruling, others: findOtherViolations(execution, trace.claim) };
+}
+
+/**
+ * Returns a finding if the judge confirms its trace, and otherwise an undecided one that says why. The
+ * trace is read as `replay` would read it, so every saved trace replays.
+ */
+export const confirmFinding = memoizeByObject((finding: Finding): Finding => {
+  const { property, violation, trace } = finding;
+  if (trace === undefined)
+    return violation === null ? finding : withdraw(finding, "it has no trace");
+  const isOwn = trace.claim.property === property.name;
+  const judged = judgeTrace(trace, isOwn ? property : findProperty(trace.claim.property));
+  if (!judged.ok) return withdraw(finding, `its trace does not replay: ${judged.error}`);
+  const { ruling, others } = judged;
+  if (ruling.outcome !== "confirmed") return withdraw(finding, ruling.objection);
+  if (violation !== null && !ruling.isViolation) return withdraw(finding, ruling.reason);
+  return { ...finding, alsoViolates: others.map(({ claim, reason }) => ({ claim, reason })) };
+});
+
+/** Unless a bound explains it, a search and the judge disagree, and a check must not pass. */
+function withdraw(finding: Finding, objection: string): Finding {
+  const { property, violation, trace, vacuity, notes = [] } = finding;
+  const reason = violation === null ? objection : `a search proposed a violation, but ${objection}`;
+  return {
+    property,
+    violation: null,
+    incompleteBecause: [
+      reason,
+      ...finding.incompleteBecause.filter((old) => old !== trace?.reason),
+    ],
+    vacuity,
+    notes,
+    ...(trace?.claim.kind !== "deadlock" && { suspected: true }),
+  };
+}

@@ -1,0 +1,169 @@
+/**
+ * Shows the premises that the judge cannot: statements about all that can follow a trace. In a check,
+ * the search that found the trace has shown them. A replay searches again, with the same reductions.
+ */
+
+import { range } from "es-toolkit";
+
+import { assumesFairTimeouts } from "../../model/cluster/collisions.ts";
+import { overrideSearchConfig } from "../../model/cluster/config.ts";
+import { edgeLabelFlags, faultOrRepairLabels } from "../../model/cluster/edge-labels.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import type { ClusterState } from "../../model/cluster/system.ts";
+import { createCluster } from "../../model/reductions/compose.ts";
+import type { TraceClaim } from "../../traces/format/documents.ts";
+import { searchBreadthFirst } from "../explore/bfs.ts";
+import { summarizeSearch } from "../explore/explore.ts";
+import { Search } from "../explore/search.ts";
+import {
+  doubt,
+  refute,
+  type Confirmation,
+  type Execution,
+  type Premise,
+  type Ruling,
+} from "../judge/ruling.ts";
+import {
+  flagSettledStates,
+  isNoWritePending,
+  ordinaryActionKinds,
+  prepareForWrite,
+  withClientWrite,
+} from "../methods/exhaustive/client-write.ts";
+import type { ClusterSearchResult } from "../methods/exhaustive/incompleteness.ts";
+import { analyzeProgressProperties } from "../methods/exhaustive/progress-analysis.ts";
+import { findCollisionLabels } from "../methods/exhaustive/progress-search.ts";
+import { repeatSteps } from "../methods/exhaustive/progress-path.ts";
+import { searchWayOut } from "../methods/recovery/trap.ts";
+import { dependsOnFairTimeouts, findProgressProperty } from "../properties/properties.ts";
+import { recoveryGoals } from "../properties/recovery.ts";
+import { TermNormalizationError } from "../variants/normalization-audit.ts";
+
+/** Whether something is shown, or null if the search for that was too large. */
+type Answer = boolean | null;
+
+/** Returns a confirmation if it has no premise or a search shows it, and otherwise the objection. */
+export function searchPremise(execution: Execution, confirmation: Confirmation): Ruling {
+  const { claim, premise } = confirmation;
+  const isShown = premise === undefined || searches[premise](execution, claim);
+  if (isShown === null) return doubt("too many states can follow its steps");
+  if (isShown) return confirmation;
+  return claim.kind === "trap"
+    ? refute(`the state in which faults stop is not shown to be a trap for "${claim.goal}"`)
+    : refute(
+        `the ${claim.kind === "lasso" ? "cycle" : "execution"} does not violate ${claim.property}`,
+      );
+}
+
+const searches: Record<Premise, (execution: Execution, claim: TraceClaim) => Answer> = {
+  goalIsUnreachable({ setup, path }, claim) {
+    const goal = recoveryGoals.find(({ name }) => name === claim.goal)!;
+    const { outcome } = searchWayOut(setup, path.steps[claim.step!]!.after.localStates, goal);
+    return outcome === "undecided" ? null : outcome === "trap";
+  },
+
+  leaderIsUnreachable: ({ setup, path }, claim) =>
+    searchFrom(setup, [path.state], edgeLabelFlags.fault, (explored) => {
+      if (analyze(explored, setup, claim).startsTrapped) return true;
+      return flagSettledStates(explored).includes(1) ? false : null;
+    }),
+
+  leaderIsUnstable({ setup, path }, claim) {
+    const collisions = stopsColliding(setup, claim) ? edgeLabelFlags.collision : 0;
+    return searchFrom(setup, [path.state], faultOrRepairLabels | collisions, (explored) =>
+      analyze(explored, setup, claim).violation === null ? null : true,
+    );
+  },
+
+  writeIsPending: neverCommitsWrite,
+};
+
+const stopsColliding = ({ searchConfig }: ModelSetup, { property }: TraceClaim): boolean =>
+  assumesFairTimeouts(searchConfig.network) &&
+  dependsOnFairTimeouts(findProgressProperty(property)!);
+
+const analyze = (explored: ClusterSearchResult, setup: ModelSetup, claim: TraceClaim) =>
+  analyzeProgressProperties(
+    explored,
+    [findProgressProperty(claim.property)!],
+    stopsColliding(setup, claim),
+  )[0]!;
+
+/** Tests whether the last write was submitted once the cluster had settled, and stays pending. */
+function neverCommitsWrite({ setup, cluster, path }: Execution, { cycle }: TraceClaim): Answer {
+  const { states, steps } = path;
+  const kinds = steps.map(({ action }) => action.kind);
+  const write = kinds.lastIndexOf("propose");
+  if (cycle === undefined || write === -1 || write >= cycle.start) return false;
+
+  const initial = [prepareForWrite(states[write]!)] as const;
+  const extended = { ...withClientWrite(cluster, false), initial };
+  const later = repeatSteps(extended, steps.slice(write));
+  if (later?.states.slice(cycle.start - write).some(isNoWritePending) !== false) return false;
+
+  // The write may come at any time after a settled state, and is no part of the scenario's budget.
+  const first =
+    1 + kinds.slice(0, write).findLastIndex((each) => !ordinaryActionKinds.includes(each));
+  const candidates = range(first, write + 1).map((i) => {
+    const { localStates, shared } = states[i]!;
+    const remainingBudget = { ...shared.remainingBudget };
+    remainingBudget.proposals -= 1;
+    return { localStates, shared: { ...shared, remainingBudget } };
+  });
+  return searchFrom(setup, candidates, faultOrRepairLabels, (explored) =>
+    flagSettledStates(explored).some(
+      (isSettled, state) => isSettled && explored.pathTo(state).length === 1,
+    )
+      ? true
+      : null,
+  );
+}
+
+/** A search from the states of a trace gives up at this size, after some seconds. */
+const maxStates = 1_000_000;
+
+/**
+ * Searches from some states, with the reductions that a check of progress uses.
+ *
+ * @param excludedLabels - The labels of the steps to leave out.
+ * @param decide - Is asked as the graph grows, and returns null while that shows nothing. If even the
+ *   whole graph does not, the answer is false.
+ */
+function searchFrom(
+  setup: ModelSetup,
+  initial: readonly ClusterState[],
+  excludedLabels: number,
+  decide: (explored: ClusterSearchResult) => Answer,
+): Answer {
+  const searchConfig = overrideSearchConfig(setup.searchConfig, {
+    symmetry: false,
+    abstraction: "progress",
+  });
+  const cluster = createCluster({ ...setup, searchConfig });
+  const system = {
+    ...cluster,
+    initial,
+    findExcludedLabels: (state: ClusterState) =>
+      excludedLabels | (excludedLabels & edgeLabelFlags.collision ? findCollisionLabels(state) : 0),
+    guard(...request: Parameters<typeof cluster.guard>) {
+      const result = cluster.guard(...request);
+      const isExcluded = result.shared !== null && (result.edgeLabels & excludedLabels) !== 0;
+      return isExcluded ? { shared: null, refusedBy: "faults" } : result;
+    },
+  };
+  const search = new Search(system, { properties: [], keepsGraph: true });
+  let checkpoint = 1000;
+  try {
+    for (const isNewLevel of searchBreadthFirst(search)) {
+      if (!isNewLevel || search.states < checkpoint) continue;
+      const answer = decide(summarizeSearch(search, "states"));
+      if (answer !== null || search.states >= maxStates) return answer;
+      checkpoint = Math.min(2 * search.states, maxStates);
+    }
+  } catch (error) {
+    // A check would have recorded such a trace without term normalization.
+    if (error instanceof TermNormalizationError) return false;
+    throw error;
+  }
+  return decide(summarizeSearch(search, null)) ?? false;
+}
