@@ -20,6 +20,7 @@ import { tmpdir } from "node:os";
 import { extname, join } from "node:path";
 import process from "node:process";
 import { fileURLToPath, pathToFileURL } from "node:url";
+import { setEnvironmentData } from "node:worker_threads";
 
 const root = fileURLToPath(new URL("../..", import.meta.url));
 /** Bundles are kept inside node_modules, where they can resolve the packages that they omit. */
@@ -32,7 +33,7 @@ const retentionMs = 24 * 3_600_000;
 function hashSources() {
   const sources = ["model", "checker", "traces"].flatMap((directory) =>
     readdirSync(join(root, directory), { recursive: true, encoding: "utf8" })
-      .filter((name) => /\.(tsx?|m?js|json)$/.test(name))
+      .filter((name) => /\.(tsx?|m?js|json|css)$/.test(name))
       .map((name) => join(directory, name)),
   );
   const settings = ["package.json", "tsconfig.json", "node_modules/.package-lock.json"];
@@ -97,7 +98,10 @@ function createBuildDirectory() {
 }
 
 try {
-  await import(pathToFileURL(join(await provideBundle(), "cli.js")).href);
+  const bundle = await provideBundle();
+  // The scripts of pages are built on first use, and kept there too (see html/page.tsx).
+  setEnvironmentData("quorate bundle", bundle);
+  await import(pathToFileURL(join(bundle, "cli.js")).href);
 } catch (error) {
   const isUninstalled = /^Cannot find package|Could not resolve "[^.]/.test(error.message);
   const problem = isUninstalled

@@ -52,6 +52,8 @@ test("runs without a usable cache, and asks for npm ci in one line", (t) => {
   const cache = join(root, "node_modules/.cache/quorate");
   const [bundle = ""] = readdirSync(cache).map((name) => join(cache, name));
   assert.equal(statSync(bundle).mode, statSync(cache).mode, "other users can read the bundle");
+  const page = launch("export", "--to", "html").stdout;
+  assert.ok(page.includes(readFileSync(join(bundle, "trace.txt"), "utf8")), "its script is kept");
 
   // Permissions do not bind root, so these stand in for an unreadable bundle and a read-only cache.
   rmSync(join(bundle, "cli.js"));
