@@ -23,7 +23,7 @@ import {
   isWorstCase,
   type Property,
 } from "../properties/properties.ts";
-import { recordCoverage } from "../variants/coverage.ts";
+import { countAuditedSteps, recordCoverage } from "../variants/coverage.ts";
 import { listModuleStatements } from "../variants/load.ts";
 import { UnsupportedModuleError } from "../variants/step-call.ts";
 import { isSampledElsewhere, methodTitles, planRuns } from "./order.ts";
@@ -153,7 +153,8 @@ async function runMethod(
     method.kind === "proof" && limits.options.isInterrupted()
       ? describeFailure(new LimitReachedError("interrupted"))
       : await method.run(task, limits, announce).catch(describeFailure);
-  const [running, coverage] = isModule ? recordCoverage(run) : [run(), null];
+  const audit = task.setup.variant.rules.module === undefined ? run : () => countAuditedSteps(run);
+  const [running, coverage] = isModule ? recordCoverage(audit) : [audit(), null];
   const proposed = await running;
   const outcome = { ...proposed, findings: proposed.findings.map(confirmFinding) };
   limits.progress.done();

@@ -3,7 +3,7 @@
  * It only words them: allowed-events.ts and fair-timeouts.ts work out what they are.
  */
 
-import { partition } from "es-toolkit";
+import { compact, partition, uniq } from "es-toolkit";
 
 import {
   listScenarioMembers,
@@ -17,7 +17,7 @@ import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { nameMembers } from "../../traces/format/member-names.ts";
 import { formatChange } from "../../traces/render/values.ts";
 import type { CheckAssumptions } from "../../traces/format/documents.ts";
-import { formatDuration, formatCountWithNoun } from "../../traces/util/format.ts";
+import { formatDuration, formatCountWithNoun, formatList } from "../../traces/util/format.ts";
 import { countsStepDowns, submitsWrite } from "../properties/properties.ts";
 import { eventuallyRecovers } from "../properties/recovery.ts";
 import { computeLatencyRange, stableTimeouts } from "../methods/simulation/simulator.ts";
@@ -29,7 +29,7 @@ import {
   listUnspentEvents,
 } from "./allowed-events.ts";
 import { explainUnfairTimeouts, listFairness } from "./fair-timeouts.ts";
-import { isSampledScope, type MethodSearch, type Task } from "../methods/method.ts";
+import { isSampledScope, type MethodSearch, type Sampling, type Task } from "../methods/method.ts";
 import { budgetDefinitions, zeroFaultBudgets } from "../../model/cluster/budgets.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { toFlagName } from "../../traces/format/options.ts";
@@ -111,7 +111,10 @@ export function describeAssumptions(task: Task): CheckAssumptions {
     case "anyState":
       return { model, ...describeAnyState(task) };
     case "anyNetwork":
-      return { model, ...describeAnyNetwork(setup.scenario.members, scope.maxEntries) };
+      return {
+        model,
+        ...describeAnyNetwork(setup.scenario.members, scope.maxEntries, nameTimeouts(setup, scope)),
+      };
     case "starts":
       return { model, ...describeStarts(task) };
     case "trace":
@@ -119,7 +122,7 @@ export function describeAssumptions(task: Task): CheckAssumptions {
     case "sample":
       return {
         model,
-        ...describeSample(scope.sizes),
+        ...describeSample(scope.sizes, nameTimeouts(setup, scope)),
         ...(task.properties.includes(eventuallyRecovers) && recoveryAssumptions),
       };
   }
@@ -203,14 +206,26 @@ function summarizeTiming({ scenario, searchConfig: { network } }: ModelSetup): s
   return parts.join("; ");
 }
 
+/** Names the election timeouts with which a module runs. Built-in rules act alike with any. */
+function nameTimeouts({ variant }: ModelSetup, { electionTicks }: Sampling): string | null {
+  if (variant.rules.module === undefined) return null;
+  const ticks = uniq(electionTicks).map(String);
+  return `${ticks.length === 1 ? "a timeout" : "timeouts"} of ${formatList(ticks)} ticks`;
+}
+
 const describeAnyNetwork = (
   members: number,
   maxEntries: number,
+  timeouts: string | null,
 ): Omit<CheckAssumptions, "model"> => ({
-  summary: `${members} members; no reconfiguration, snapshot, transfer or read`,
+  summary: compact([
+    `${members} members`,
+    timeouts,
+    "no reconfiguration, snapshot, transfer or read",
+  ]).join("; "),
   scenario: "bootstrap: empty logs",
   network: "asynchronous: any delay, loss, duplication and reordering",
-  clocks: "any timer may expire at any time",
+  clocks: `any timer may expire at any time${timeouts === null ? "" : `; the module runs with ${timeouts}`}`,
   bounds: [
     `${maxEntries} ${maxEntries === 1 ? "entry" : "entries"} per log (--max-entries)`,
     "any number of terms",
@@ -256,12 +271,15 @@ const knownBugs = [
   "up to etcd 3.4, a transfer to a member with an unapplied membership change",
 ];
 
-function describeSample(sizes: readonly number[]): Omit<CheckAssumptions, "model"> {
+function describeSample(
+  sizes: readonly number[],
+  timeouts: string | null,
+): Omit<CheckAssumptions, "model"> {
   const members = `${[...new Set([Math.min(...sizes), Math.max(...sizes)])].join(" to ")} members`;
   const faults =
     "network faults, restarts, leader transfers, reads, compaction, snapshots, learners and membership changes";
   return {
-    ...describeAnyNetwork(sizes[0]!, 1),
+    ...describeAnyNetwork(sizes[0]!, 1, timeouts),
     summary: `${members}; avoids known bugs of etcd, and can miss others`,
     scenario: `${members} with short or long logs; a removed member keeps running`,
     bounds: ["a random sample, which can only find violations"],

@@ -36,7 +36,8 @@ export class CheckState {
     readonly plan: Plan,
     readonly onPartial?: (result: CheckResult) => void,
   ) {
-    for (const task of plan) this.#outcomes.set(task, { task, runs: describeUnstarted(task) });
+    for (const task of plan.filter(({ skipped }) => skipped === undefined))
+      this.#outcomes.set(task, { task, runs: describeUnstarted(task) });
     this.#findSkippedTasks();
   }
 

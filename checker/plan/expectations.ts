@@ -33,18 +33,19 @@ export const markAccepted = (
 ): PropertyResult[] =>
   attachExpectedVerdicts(results, new Map(accepted.map((name) => [name, "violated"])));
 
-/** Tests whether a property is violated in any case, because no leader becomes stable in its scope. */
+/** Tests whether a violation shows nothing more than that no leader becomes stable in its scope. */
 export function followsFromLivelock(
   { variant, question, property: name, verdict, cause, start }: PropertyResult,
   results: readonly PropertyResult[],
 ): boolean {
   const property = findProperty(name);
   if (verdict !== "violated" || !property || !presupposesStableLeader(property)) return false;
-  // An execution that exceeds a limit, or that has a start of its own, does without the livelock.
-  if (property.kind === "counter" || start !== undefined) return cause !== undefined;
+  if (cause !== undefined) return true;
+  // A counterexample of its own counts only if it cannot occur under a lasting leader.
+  const needsElections = property.kind === "progress" && property.followsFromUnchangedLeader;
   const isSameScope = (other: PropertyResult) =>
     other.variant === variant && other.question === question;
-  return cause !== undefined || results.some((other) => other.cause && isSameScope(other));
+  return needsElections && !start && results.some((other) => other.cause && isSameScope(other));
 }
 
 /** Returns the name under which a property may have an expectation. Its own comes first. */
@@ -99,22 +100,25 @@ export function attachExpectedVerdicts<T extends PropertyResult>(
     const expectsLivelock = expectations.get(eventuallyStableLeader.name) === "violated";
     if (expected === undefined && expectsLivelock && followsFromLivelock(result, results))
       return { ...result, expected: "violated" };
-    const required = results.filter(
-      ({ variant, property, optional }) =>
-        variant === result.variant && listNamed(name).includes(property) && !optional,
+    if (expected === undefined) return result;
+    const related = results.filter(
+      ({ variant, property }) => variant === result.variant && listNamed(name).includes(property),
     );
-    // A quick check may omit the very task that would meet it, and then leaves it undecided.
-    const isUnmet =
-      expected === "violated" && !required.some(({ verdict }) => verdict === expected);
-    if (isUnmet && result.notChecked === "quick") return { ...result, expected };
-    if (expected === undefined || (result.optional && required.length > 0)) return result;
-    const mayBeOmitted = results.some(
-      (other) => other.variant === result.variant && other.notChecked === "quick",
-    );
-    const isMetElsewhere =
-      result.verdict !== expected &&
-      ((mayBeOmitted && expected === "violated") ||
-        required.some(({ verdict }) => verdict === expected));
-    return isMetElsewhere ? result : { ...result, expected };
+    return mustMeetExpectation(result, expected, related) ? { ...result, expected } : result;
   });
+}
+
+/** @param related - The results of the same variant that could meet the expectation. */
+function mustMeetExpectation(
+  result: PropertyResult,
+  expected: Verdict,
+  related: readonly PropertyResult[],
+): boolean {
+  const required = related.filter(({ optional }) => !optional);
+  if (required.some(({ verdict }) => verdict === expected))
+    return required.includes(result) && result.verdict === expected;
+  // A quick check may omit the very task that would find the violation, which leaves it undecided.
+  const omitted = related.filter(({ notChecked }) => notChecked === "quick");
+  if (expected === "violated" && omitted.length > 0) return omitted.includes(result);
+  return required.length === 0 || required.includes(result);
 }

@@ -33,11 +33,11 @@ export interface UncheckedCode {
  * Combines the coverage of the runs that covered their whole scope for some property, and of the
  * samples of a default check. A proof that fails does not count, nor a search that a limit stops.
  *
- * @returns null if the variant is built in, there is no such run, or a violation ended the sample.
+ * @returns null if the variant is built in, there is no such run, or the sample ended early.
  */
 export function findUncheckedCode(outcomes: readonly Outcome[]): UncheckedCode | null {
   const samples = outcomes.filter(({ task }) => samplesSafety(task));
-  if (samples.some((each) => each.skipped === "stopped" || endsAtViolation(each))) return null;
+  if (samples.some(endsEarly)) return null;
   const complete = outcomes
     .filter(({ task }) => !isEverydayFault(task))
     .flatMap(({ runs }) => runs)
@@ -124,10 +124,16 @@ function describeMissedCode(statements: readonly ModuleStatement[]): string | nu
 const samplesSafety = ({ scope, properties }: Task): boolean =>
   scope.kind === "sample" && properties.some(({ kind }) => kind === "safety");
 
-const endsAtViolation = ({ task, runs }: Outcome): boolean =>
-  runs
-    .flatMap(({ findings }) => findings)
-    .some(({ property, violation }) => violation && !task.accepted?.includes(property.name));
+/** A sample that a violation or a limit has ended fails to pass for that reason, whatever it ran. */
+const endsEarly = ({ task, runs, skipped }: Outcome): boolean =>
+  skipped === "stopped" ||
+  runs.some(
+    ({ findings, searches }) =>
+      searches.some(({ stopReason }) => stopReason !== null) ||
+      findings.some(
+        ({ property, violation }) => violation && !task.accepted?.includes(property.name),
+      ),
+  );
 
 /** Lists the statements of a module that none of the records contains. */
 function listUnreached(variant: RaftVariant, records: readonly ModuleCoverage[]) {

@@ -35,6 +35,7 @@ const plans: Readonly<Record<CheckKind, readonly PlanEntry[]>> = {
   explicit: [
     { stage: 0, build: tasks.proveSafety },
     { stage: 0, build: tasks.searchScenarios },
+    { stage: 0, build: tasks.omitUntimedProgress },
     { stage: 0, build: tasks.estimateRecoveryTime },
     { stage: 0, build: tasks.sampleRecovery },
   ],
@@ -42,6 +43,7 @@ const plans: Readonly<Record<CheckKind, readonly PlanEntry[]>> = {
     { stage: 0, build: tasks.proveSafety },
     { stage: 0, build: tasks.proveLiveness },
     { stage: 0, build: tasks.searchScenarios },
+    { stage: 0, build: tasks.omitUntimedProgress },
     { stage: 1, build: tasks.sampleSafety, fraction: 0.03 },
     { stage: 1, build: tasks.sampleRecovery, fraction: 1 / 6 },
     { stage: 3, build: tasks.sampleRecovery, fraction: 5 / 6, stoppedBy: "livenessProof" },
@@ -55,6 +57,7 @@ const plans: Readonly<Record<CheckKind, readonly PlanEntry[]>> = {
     { stage: 3, build: tasks.searchGeneratedStarts },
     { stage: 4, build: tasks.searchScenarios },
     { stage: 4, build: tasks.sampleSafety, fraction: 0.15, loadShare: 1, runsAside: true },
+    { stage: 4, build: tasks.omitUntimedProgress },
     { stage: 5, build: tasks.proveSafety },
     { stage: 5, build: tasks.proveLiveness },
     { stage: 6, build: tasks.sampleSafety, fraction: 0.72, loadShare: 0, runsAside: true },

@@ -32,6 +32,7 @@ import { addUncheckedCode, findUncheckedCode, type UncheckedCode } from "./modul
 import { methodTitles } from "./order.ts";
 import { isEverydayFault } from "./everyday-faults.ts";
 import type { MethodRun, Outcome, PlannedTask } from "./planned-task.ts";
+import { findTestedAssumption } from "./tested-assumptions.ts";
 import { decideVerdict, mayStayUndecided, skipRules, sortByImportance } from "./verdict.ts";
 import { attachExpectedVerdicts, type ExpectedVerdicts } from "./expectations.ts";
 import { formatList } from "../../traces/util/format.ts";
@@ -165,9 +166,12 @@ function reportProperty(
     basis.missesChange = true;
   // A sample that has not run all of a module cannot let it pass.
   const missesCode = task.scope.kind === "sample" && unchecked?.gap != null;
+  const assumes =
+    deriveVerdict(finding) === "holds" && !basis.missesChange && findTestedAssumption(run);
   const result: PropertyResult = {
     ...subject,
     ...reportFinding(finding),
+    ...(assumes && { assumes }),
     method: run.method,
     basis,
     ...pickDefined(finding, ["base"]),

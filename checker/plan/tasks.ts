@@ -199,6 +199,16 @@ function omitUnfairProgress(task: UnplacedTask): UnplacedTask[] {
   return omitted.skipped ? [{ ...task, properties: others }, omitted] : [task];
 }
 
+/** Says that a default check leaves out progress, if the network has no notion of time. */
+export function omitUntimedProgress({ isDefault, getSetup }: CheckRequest): UnplacedTask[] {
+  if (!isDefault) return [];
+  const setup = getSetup();
+  const { delay, skew } = setup.searchConfig.network;
+  if (setup.scenario.properties !== undefined || (delay !== "async" && skew !== "async")) return [];
+  const task = askInScenario(setup, [eventuallyStableLeader]);
+  return [{ ...task, id: "progress", role: "added", skipped: "untimed" }];
+}
+
 /** Two default properties need the exact search, which rarely finishes if messages take time. */
 function limitDefaultsUnderDelay(task: UnplacedTask): UnplacedTask[] {
   const { id, setup, collisions } = task;

@@ -41,6 +41,10 @@ export const skipRules: Readonly<
   proved: () => ({ reason: "a proof has made it unnecessary", mayPass: true }),
   quick: () => ({ reason: "the check was quick", mayPass: true }),
   tooLarge: () => ({ reason: "with a delay, it needs --property", mayPass: true }),
+  untimed: () => ({
+    reason: "it needs a bound on the delay and on the clock skew",
+    mayPass: true,
+  }),
   unfair: ({ scopeName, setup: { scenario, searchConfig } }) => ({
     reason:
       `a timeout of ${scenario.electionTick} ticks is too short for etcd itself` +

@@ -35,3 +35,16 @@ export function addCoverage(statements: bigint, differs = false): void {
   current.statements |= statements;
   current.differs ||= differs;
 }
+
+const auditedSteps = new AsyncLocalStorage<Set<number>>();
+
+/** Adds to the result of `run` the number of distinct audited steps that it took, cached or not. */
+export async function countAuditedSteps<T>(
+  run: () => Promise<T>,
+): Promise<T & { auditedSteps: number }> {
+  const hashes = new Set<number>();
+  return { ...(await auditedSteps.run(hashes, run)), auditedSteps: hashes.size };
+}
+
+/** Counts an audited step, which `hash` identifies. */
+export const addAuditedStep = (hash: number): void => void auditedSteps.getStore()?.add(hash);

@@ -31,7 +31,7 @@ import { formatCsvTable, formatSplitTable, type TextTable } from "../output/tabl
 import { exitCodes, decideVerdict } from "../../plan/verdict.ts";
 import { summarizeCheck, type ScopedResult } from "../output/summary.ts";
 import { describeRow } from "../output/check-report.ts";
-import { describeResult, listQualifications } from "../output/result-text.ts";
+import { describeResult, formatAssumptions, listQualifications } from "../output/result-text.ts";
 
 interface SweepCommandOptions {
   readonly jobs?: number;
@@ -120,6 +120,7 @@ async function runSweepCommand(
       [
         ...formatSplitTable(buildSweepTable(report, false), listVariedParameters(report).length),
         "",
+        ...formatAssumptions(report.cells.flatMap(({ result }) => result?.results ?? [])),
         ...formatSweepBounds(report),
         ...formatFooter(report),
       ].join("\n"),
@@ -288,7 +289,8 @@ function listMeasurements(cells: readonly SweepCell[], isCsv: boolean): [string,
 /** Returns the title and text of each column of a result. In CSV, a value without conditions stands alone. */
 function listResultCells(result: ScopedResult, isCsv: boolean): [string, string][] {
   const { property, verdict, worst, recovery } = result;
-  const isPlain = listQualifications(result).length === 0 && !result.basis?.missesChange;
+  const isPlain =
+    listQualifications(result).length === 0 && !result.basis?.missesChange && !result.assumes;
   if (isCsv && isPlain && verdict === "holds" && worst !== undefined)
     return [[property, String(worst)]];
   if (recovery !== undefined && recovery.unrecovered.value > 0)

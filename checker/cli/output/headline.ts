@@ -129,7 +129,7 @@ function explainPass({ name, rows, results }: VariantSummary): string {
   if (accepted !== null) return `${name} ${accepted}`;
   if (shown[0]?.recovery && isOnlyEstimated(rows))
     return `${name} recovers in a simulation: ${summarizeRecoveryTime(shown[0].recovery)}`;
-  const finding = shown.every(({ verdict }) => verdict === "holds")
+  const finding = shown.every(({ verdict, assumes }) => verdict === "holds" && !assumes)
     ? "no violation exists within the bounds"
     : "no violation found";
   const fixed = findCuredLivelock(results);

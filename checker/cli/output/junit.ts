@@ -2,7 +2,7 @@
 
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { formatScopeBounds } from "./bounds.ts";
-import { describeResult } from "./result-text.ts";
+import { describeResult, formatAssumptions } from "./result-text.ts";
 import { summarizeCheck, type ScopedResult } from "./summary.ts";
 import { listUnexpectedResults } from "../../plan/verdict.ts";
 
@@ -26,7 +26,11 @@ function formatTestCase(result: ScopedResult, isExpected: boolean): readonly str
   const { variant, scope, property, verdict, reason } = result;
   const start = `    <testcase classname="${escapeXml(`${variant}.${scope}`)}" name="${escapeXml(property)}"`;
   const isDecided = verdict === "holds" ? !result.basis?.missesChange : verdict === result.expected;
-  if (isExpected && isDecided) return [`${start}/>`];
+  if (isExpected && isDecided) {
+    if (result.assumes === undefined) return [`${start}/>`];
+    const text = escapeXml([describeResult(result), ...formatAssumptions([result])].join("\n"));
+    return [`${start}>`, `      <system-out>${text}</system-out>`, "    </testcase>"];
+  }
   const message = escapeXml(describeResult(result) + (reason === undefined ? "" : `: ${reason}`));
   const element = isExpected ? "skipped" : "failure";
   return [`${start}>`, `      <${element} message="${message}"/>`, "    </testcase>"];

@@ -1,6 +1,7 @@
 /** Tests that every form of a check's answer agrees with its summary. */
 
 import assert from "node:assert/strict";
+import { join } from "node:path";
 
 import { test } from "vitest";
 
@@ -83,4 +84,17 @@ test("a wide table is split, and each part repeats the keys", () => {
   const lines = formatSplitTable({ head: ["key", a, b, c], rows: [["k", "1", "2", "3"]] }, 1);
   const cells = lines.map((line) => line.split(/ +/));
   assert.deepEqual(cells, [["key", a, b], ["k", "1", "2"], [""], ["key", c], ["k", "3"]]);
+});
+
+test("only an invariant of safety may be vacuous beside a property that holds", async () => {
+  const run = async (names: string) =>
+    (
+      await runQuorate(
+        ...`check etcd-3.6 --scenario rejoin --election-tick 2 --quiet`.split(" "),
+        "--property",
+        names,
+      )
+    ).code;
+  const file = join(import.meta.dirname, "../plan/cases/verdicts/never-relevant.mjs");
+  assert.deepEqual([await run("safety"), await run(`${file},ElectionSafety`)], [0, 3]);
 });

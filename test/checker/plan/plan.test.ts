@@ -246,13 +246,30 @@ test("a quick check is the start of a full one, which says when that much has pa
   );
 });
 
-test("a quick check that does not meet an expected violation is undecided", async () => {
+test.for(["safety", ...names])(
+  "a quick check that does not meet an expected violation of %s is undecided",
+  async (name) => {
+    const { result } = await checkAndListNotes(
+      resolvePlan(json, { quick: true }),
+      createRunner(() => false),
+    );
+    const expectations = new Map([[name, "violated" as const]]);
+    expect(buildCheckReport([result], expectations).verdict).toBe("unknown");
+  },
+);
+
+test.for<[string, ModelOptions]>([
+  ["etcd-3.6", { network: "async" }],
+  ["etcd-3.6", { scenario: "rejoin", skew: "async" }],
+  [json, { network: "async" }],
+])("without time, %s with %j lists progress as omitted", async ([variant, options]) => {
   const { result } = await checkAndListNotes(
-    resolvePlan(json, { quick: true }),
+    resolvePlan(variant, options),
     createRunner(() => false),
   );
-  const expectations = new Map([["EventuallyStableLeader", "violated" as const]]);
-  expect(buildCheckReport([result], expectations).verdict).toBe("unknown");
+  const screen = formatCheckReport(buildCheckReport([result]), () => undefined, false);
+  expect(result.verdict).toBe("pass");
+  expect(screen).toContain("Omitted progress: it needs a bound on the delay and on the clock skew");
 });
 
 test.for<[string, ModelOptions]>([

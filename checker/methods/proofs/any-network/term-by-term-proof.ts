@@ -4,7 +4,6 @@
  */
 
 import { featureGroups } from "../../../../model/cluster/features.ts";
-import { formatWithThousandsSeparators } from "../../../../traces/util/format.ts";
 import { explainIncompleteSearch } from "../../exhaustive/incompleteness.ts";
 import { describeBrokenAssumption } from "./assumptions.ts";
 import { checkAsyncSafety, type AsyncSafetyOutcome } from "./async-safety.ts";
@@ -40,8 +39,6 @@ export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
         `it needs more than ${limit} states; ask for it with --property safety`,
       );
     const { states, transitions, depth, frontier, stopReason, testedSteps } = outcome;
-    const steps = formatWithThousandsSeparators(testedSteps);
-    const note = `the proof's assumptions were tested on ${steps} steps, not proved`;
     const findings = properties.map((property): Finding => {
       const trace = outcome.counterexamples.get(property);
       const incompleteBecause = explainIncompleteProof(property, outcome);
@@ -54,8 +51,6 @@ export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
         vacuity: outcome.vacuous.includes(property)
           ? "no execution on any network exercises the property"
           : null,
-        notes:
-          incompleteBecause.length === 0 && setup.variant.rules.module !== undefined ? [note] : [],
         ...(isSuspected && { suspected: true }),
         ...(trace && { trace }),
       };

@@ -1,0 +1,6 @@
+export const property = {
+  name: "Vac",
+  description: "x",
+  checkState: () => null,
+  relevant: () => false,
+};

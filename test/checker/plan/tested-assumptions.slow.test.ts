@@ -1,0 +1,47 @@
+/** Tests that a verdict says so if it rests on an assumption about a module that was only tested. */
+
+import { join } from "node:path";
+
+import { expect, test } from "vitest";
+
+import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
+import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
+import { formatJunitReport } from "../../../checker/cli/output/junit.ts";
+import type { CheckReport } from "../../../traces/format/documents.ts";
+import { runCheckAndParseReport } from "../variants/support.ts";
+
+const findCase = (name: string): string => join(import.meta.dirname, "cases/verdicts", name);
+const formatScreen = (report: CheckReport, isVerbose = false): string =>
+  formatCheckReport(report, () => undefined, isVerbose).join("\n");
+const footnote = /\* if the module only compares terms and indexes; tested on [1-9][\d,]* steps/;
+const inRejoin = "--scenario rejoin --election-tick 3 --property ElectionSafety";
+
+test.for(["rotating.mjs", "long-timeout.mjs"])("the proof for %s is marked", async (name) => {
+  const options = "--network async --property safety --max-entries 1";
+  const screen = formatScreen((await runCheckAndParseReport(findCase(name), options)).report);
+  expect(screen).toMatch(/invariants\) +holds\* +on any network/);
+  expect(screen).toMatch(footnote);
+  expect(screen).toContain("timeouts of 2, 3, 4, 5 and 10 ticks");
+});
+
+test("a search that renumbers terms is marked in every format", async () => {
+  const { report } = await runCheckAndParseReport(findCase("two-values.mjs"), inRejoin);
+  expect(formatScreen(report)).toMatch(/^PASS {2}two-values: no violation found/);
+  for (const text of [
+    formatScreen(report),
+    formatScreen(report, true),
+    formatJunitReport(report),
+    formatGithubAnnotations(report),
+  ]) {
+    expect(text).toContain("holds*");
+    expect(text).toMatch(footnote);
+  }
+  const cached = await runCheckAndParseReport(findCase("two-values.mjs"), inRejoin);
+  expect(cached.report.results).toEqual(report.results);
+});
+
+test("built-in rules are not marked", async () => {
+  const { result } = await runCheckAndParseReport("etcd-3.6", inRejoin);
+  expect(result("ElectionSafety").verdict).toBe("holds");
+  expect(result("ElectionSafety").assumes).toBeUndefined();
+});
