@@ -1,12 +1,22 @@
 /** Records the trace of a finding about progress. */
 
+import { memoize } from "es-toolkit";
+
 import type { ClusterStep } from "../../../model/cluster/path.ts";
+import { memoizeByObject } from "../../../model/memoize.ts";
 import type { Trace, TraceClaim } from "../../../traces/format/documents.ts";
 import type { WorstCasePathOrLasso } from "./progress-analysis.ts";
 import { markDifferencesOnPath } from "../../variants/differences.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
 import type { FinishedSearch } from "./finished-search.ts";
 import { concretizeExecution, recordExecution } from "./progress-path.ts";
+
+/** The properties of one search often share a lasso. */
+const concretizeOnce = memoizeByObject((search: FinishedSearch) =>
+  memoize((execution: WorstCasePathOrLasso) => concretizeExecution(search, execution), {
+    getCacheKey: (execution) => JSON.stringify(execution),
+  }),
+);
 
 /**
  * Records a path or a lasso, and marks the steps in which a module differs from its base. The
@@ -19,7 +29,10 @@ export function recordProgressTrace(
   execution: WorstCasePathOrLasso,
   prefix: readonly ClusterStep[] = [],
 ): Trace | null {
-  const concrete = concretizeExecution(search, execution, prefix);
+  const concrete =
+    prefix.length === 0
+      ? concretizeOnce(search)(execution)
+      : concretizeExecution(search, execution, prefix);
   if (concrete === null) return null;
   const { setup, cluster, path } = concrete;
   const trace = recordExecution(concrete, subject, reason);
