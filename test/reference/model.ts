@@ -1,0 +1,135 @@
+/** The model's concrete steps. This is all that the reference checker shares with `check`. */
+
+import type { ClusterAction } from "../../model/cluster/actions.ts";
+import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
+import { overrideSearchConfig } from "../../model/cluster/config.ts";
+import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
+import type { ModelMemberTransition } from "../../model/cluster/member-transition.ts";
+import type { Member } from "../../model/cluster/member.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import type { ReadIndexResult } from "../../model/raft/inputs.ts";
+import type { Message } from "../../model/raft/message.ts";
+import type { NodeState, RaftLog } from "../../model/raft/node.ts";
+
+export type { ClusterAction, Member, ModelSetup, NodeState, RaftLog };
+
+export interface Cluster {
+  /** Member `n` has position `n - 1`. */
+  readonly members: readonly Member[];
+  readonly shared: ClusterEnvironment;
+}
+
+/** What one member did. It has no log events and no labels, because those are the model's opinion. */
+export interface Step {
+  readonly action: ClusterAction;
+  readonly before: Member;
+  readonly after: Member;
+  readonly sent: readonly Message[];
+  readonly readStates: readonly ReadIndexResult[];
+}
+
+export interface Successors<State> {
+  readonly next: readonly { readonly step: Step; readonly state: State }[];
+  /** Whether a bound has cut off a step that a real cluster could take. */
+  readonly isOpen: boolean;
+}
+
+export interface Model {
+  readonly initial: Cluster;
+  readonly keyOf: (cluster: Cluster) => string;
+  readonly listSuccessors: (cluster: Cluster) => Successors<Cluster>;
+}
+
+/** What a transition, or the arrival of a message, does to a member and to the environment. */
+type Change = Pick<ModelMemberTransition, "localState" | "sharedEffect">;
+
+/** The bounds that keep a search finite. The others define the network and the faults. */
+const cuttingBounds = ["capacity", "campaigns", "soloCampaigns"];
+
+/** Creates the model of a setup, with no reduction other than drawing timeouts lazily. */
+export function createModel(setup: ModelSetup): Model {
+  const searchConfig = overrideSearchConfig(setup.searchConfig, {
+    termNormalization: false,
+    por: false,
+    symmetry: false,
+    abstraction: "none",
+  });
+  const system = createUnreducedCluster({ ...setup, searchConfig });
+  const numberMember = createNumbering(system.localStateKey);
+  const numberShared = createNumbering(system.sharedKey);
+  const stepsByMember: (readonly [Step, ModelMemberTransition])[][] = [];
+
+  function listSteps(before: Member) {
+    return (stepsByMember[numberMember(before)] ??= system
+      .transitions(before.node.id - 1, before)
+      .transitions.map((transition) => {
+        const { action, localState: after, sent, readStates = [] } = transition;
+        return [{ action, before, after, sent, readStates }, transition] as const;
+      }));
+  }
+
+  /** Takes a transition and puts its messages in flight, or returns the bound that forbids it. */
+  function take(cluster: Cluster, transition: ModelMemberTransition): Cluster | string {
+    const members = [...cluster.members];
+    let { shared } = cluster;
+    let change: Change | undefined = transition;
+    for (let sent = 0; change !== undefined; sent += 1) {
+      members[change.localState.node.id - 1] = change.localState;
+      if (change.sharedEffect !== null) {
+        const result = system.guard(shared, change.sharedEffect);
+        if (result.shared === null) return result.refusedBy;
+        shared = result.shared;
+      }
+      const next = transition.messages[sent];
+      const arrival = next && system.receive(next.to, members[next.to]!, next.message);
+      if (arrival?.refusedBy) return arrival.refusedBy;
+      change = arrival?.outcomes[0];
+    }
+    return { members, shared };
+  }
+
+  const [{ localStates, shared }] = system.initial;
+  return {
+    initial: { members: localStates, shared },
+    keyOf: ({ members, shared }) => `${members.map(numberMember).join()} ${numberShared(shared)}`,
+    listSuccessors(cluster) {
+      const next = [];
+      let isOpen = false;
+      for (const member of cluster.members) {
+        for (const [step, transition] of listSteps(member)) {
+          const state = take(cluster, transition);
+          if (typeof state === "string") isOpen ||= cuttingBounds.includes(state);
+          else next.push({ step, state });
+        }
+      }
+      return { next, isOpen };
+    },
+  };
+}
+
+/** Creates a model in which a client may write, and a function that grants a cluster one write. */
+export function createModelWithWrite(setup: ModelSetup) {
+  const budgets = { ...setup.scenario.budgets, proposals: 1 };
+  return {
+    ...createModel({ ...setup, scenario: { ...setup.scenario, budgets } }),
+    grantWrite: ({ members, shared }: Cluster): Cluster => ({
+      members,
+      shared: { ...shared, remainingBudget: { ...shared.remainingBudget, proposals: 1 } },
+    }),
+  };
+}
+
+/** Returns a function that gives values with equal keys the same number. */
+function createNumbering<Value extends object>(keyOf: (value: Value) => string) {
+  const byKey = new Map<string, number>();
+  const byObject = new Map<Value, number>();
+  return (value: Value): number => {
+    let number = byObject.get(value);
+    if (number !== undefined) return number;
+    const key = keyOf(value);
+    number = byKey.get(key) ?? byKey.size;
+    byKey.set(key, number);
+    byObject.set(value, number);
+    return number;
+  };
+}

@@ -1,0 +1,351 @@
+/**
+ * The properties of progress, as the guide states them: faults and repairs stop, clocks keep
+ * ticking, and messages arrive. A violation is a cycle of concrete states, so the reference cannot
+ * find a livelock in which terms grow. It then only knows that the rounds exceed some number.
+ */
+
+import {
+  countOnLongestPath,
+  explore,
+  findAncestors,
+  listCycles,
+  type Edge,
+  type Graph,
+} from "./graph.ts";
+import { leads } from "./invariants.ts";
+import {
+  committedLogOf,
+  computeMembership,
+  isQuorum,
+  lacks,
+  lastIndexOf,
+  termOf,
+  wholeLogOf,
+} from "./logs.ts";
+import {
+  createModelWithWrite,
+  type Cluster,
+  type ClusterAction,
+  type Member,
+  type ModelSetup,
+  type NodeState,
+  type Step,
+} from "./model.ts";
+
+/** What the reference is sure of. The verdict is null if it abstains. */
+export interface Answer {
+  readonly verdict: "holds" | "violated" | null;
+  /** The range in which the worst case of a count lies. */
+  readonly worst?: { readonly atLeast: number; readonly atMost: number };
+}
+
+export function toVerdict(isViolated: boolean, holds: boolean): Answer["verdict"] {
+  if (isViolated) return "violated";
+  return holds ? "holds" : null;
+}
+
+/** Whether each action can still happen once faults and repairs have stopped. */
+const isCalmAction: Readonly<Record<ClusterAction["kind"], boolean>> = {
+  tick: true,
+  advance: true,
+  deliver: true,
+  peersConnect: true,
+  reportSnapshot: true,
+  resumeApply: true,
+  propose: true,
+  read: true,
+  retryRead: true,
+  duplicate: false,
+  lose: false,
+  transfer: false,
+  change: false,
+  compact: false,
+  pauseApply: false,
+  crash: false,
+  restart: false,
+  isolate: false,
+  cut: false,
+  heal: false,
+  pause: false,
+  resume: false,
+  stopFaults: false,
+};
+
+const isTick = ({ step }: Pick<Edge, "step">): boolean => step.action.kind === "tick";
+
+/** A member that has stopped applying entries catches up in the end, so it cannot tick forever. */
+const isCalm = ({ step }: Pick<Edge, "step">): boolean =>
+  isCalmAction[step.action.kind] && !(isTick({ step }) && step.before.node.isApplyPaused);
+
+/** With delays, liveness assumes that timeouts stop colliding with elections. */
+const excusesCollisions = ({ searchConfig: { network } }: ModelSetup): boolean =>
+  network.delay !== "sync" && network.fairTimeouts !== false;
+
+/**
+ * Decides that no fair execution has a bad ending. An ending is a set of states that it visits
+ * forever, or a state in which every member is down.
+ *
+ * @param isBad - It must accept every superset of an ending that it accepts.
+ * @param isWithin - Selects the states that a bad ending may have.
+ */
+function ruleOutEndings<State extends Cluster>(
+  setup: ModelSetup,
+  { states, edges, open }: Graph<State>,
+  isBad: (ending: readonly State[]) => boolean,
+  isWithin: (state: State, number: number) => boolean = () => true,
+): Answer["verdict"] {
+  const flags = states.map(isWithin);
+  const isHalted = ({ members }: State): boolean => members.every(({ up }) => !up);
+  const calm = edges.filter(isCalm);
+  const inside = calm.filter(({ from }) => flags[from]);
+  const hasBadCycle = (edges: readonly Edge[]): boolean =>
+    listCycles(edges, isTick).some((cycle) => isBad(cycle.map((state) => states[state]!)));
+  const mayCollide = ({ from, step }: Edge): boolean =>
+    step.action.kind !== "deliver" &&
+    step.sent.some(({ type }) => type === "MsgVote" || type === "MsgPreVote") &&
+    states[from]!.members.some(({ inbox }) => inbox.length > 0);
+
+  if (states.some((state, i) => flags[i] && isHalted(state) && isBad([state]))) return "violated";
+  if (hasBadCycle(inside)) {
+    const isFair = !excusesCollisions(setup) || hasBadCycle(inside.filter((e) => !mayCollide(e)));
+    return isFair ? "violated" : null;
+  }
+  if (open.length > 0) return null;
+  // The guide does not say what it means if time stops, in a dead end or in endless messages.
+  const moving = new Set(calm.map(({ from }) => from));
+  const hasDeadEnd = states.some((state, i) => !moving.has(i) && !isHalted(state));
+  const timeless = calm.filter((edge) => !isTick(edge));
+  return hasDeadEnd || listCycles(timeless, () => true).length > 0 ? null : "holds";
+}
+
+/** Decides that no fair execution stays among some states forever. */
+const ruleOutStaying = <State extends Cluster>(
+  setup: ModelSetup,
+  graph: Graph<State>,
+  isWithin: (state: State, number: number) => boolean,
+): Answer["verdict"] => ruleOutEndings(setup, graph, () => true, isWithin);
+
+const areConnected = (a: Member, b: Member): boolean =>
+  a.up && b.up && (a === b || !(a.isolated || b.isolated));
+
+const leadersByState = new WeakMap<readonly Member[], Member[]>();
+
+/** Lists the leaders that are connected to a quorum. */
+function listLeaders({ members }: Cluster): Member[] {
+  const hasQuorum = (leader: Member): boolean =>
+    isQuorum(leader.node, members.length, (id) => areConnected(leader, members[id - 1]!));
+  if (!leadersByState.has(members))
+    leadersByState.set(members, members.filter(leads).filter(hasQuorum));
+  return leadersByState.get(members)!;
+}
+
+const isLedBy = (id: number, cluster: Cluster): boolean =>
+  listLeaders(cluster).some(({ node }) => node.id === id);
+
+/** Lists a leader and the members that it must serve: those connected to it, unless it removes them. */
+function listAudience(leader: Member, { members }: Cluster): Member[] {
+  const latest = computeMembership(wholeLogOf(leader.node), members.length);
+  return members.filter(
+    (member) =>
+      member === leader ||
+      (areConnected(leader, member) && latest.members.includes(member.node.id)),
+  );
+}
+
+/** Tests whether one member leads, with a quorum, in every state of an ending. */
+const keepsLeader = (ending: readonly Cluster[]): boolean =>
+  listLeaders(ending[0]!).some(({ node }) => ending.every((state) => isLedBy(node.id, state)));
+
+/**
+ * Returns the states with a leader that only a fault or a repair can depose.
+ *
+ * @param suspects - States that count as deposing every leader.
+ */
+function findStableStates({ states, edges }: Graph<Cluster>, suspects: readonly number[]) {
+  const numbers = [...states.keys()];
+  const calm = edges.filter(isCalm);
+  return new Set(
+    states[0]!.members.flatMap(({ node: { id } }) => {
+      const unled = numbers.filter((state) => !isLedBy(id, states[state]!));
+      const unstable = findAncestors(calm, [...unled, ...suspects]);
+      return numbers.filter((state) => !unstable.has(state));
+    }),
+  );
+}
+
+/** A client's write, from when it is submitted. Its `entry` is null until a leader appends it. */
+interface Write {
+  readonly audience: readonly number[];
+  readonly mustBeAccepted: boolean;
+  readonly entry: { readonly index: number; readonly term: number } | null;
+}
+
+type ClusterWithWrite = Cluster & { readonly write: Write | null };
+
+function followWrite(from: ClusterWithWrite, { action, before, after }: Step): Write | null {
+  let { write } = from;
+  if (action.kind === "propose") {
+    const member = from.members[action.member - 1]!;
+    const leader = listLeaders(from).find((each) => listAudience(each, from).includes(member));
+    if (leader === undefined) return null;
+    const audience = listAudience(leader, from).map(({ node }) => node.id);
+    const mustBeAccepted = member === leader && leader.node.leadTransferee === 0;
+    write = { audience, mustBeAccepted, entry: null };
+  }
+  const isOffered =
+    action.kind === "propose" || (action.kind === "deliver" && action.message.type === "MsgProp");
+  const index = lastIndexOf(before.node.log) + 1;
+  const term = termOf(after.node.log, index);
+  if (write === null || write.entry !== null || !isOffered || term === undefined) return write;
+  return { ...write, entry: { index, term } };
+}
+
+function isWritePending({ members, write }: ClusterWithWrite): boolean {
+  if (write === null) return false;
+  const { audience, mustBeAccepted, entry } = write;
+  if (entry === null) return mustBeAccepted;
+  const running = members.filter(({ up, node }) => up && audience.includes(node.id));
+  const hasCommitted = ({ node }: Member): boolean =>
+    committedLogOf(node).last >= entry.index &&
+    (termOf(node.log, entry.index) ?? entry.term) === entry.term;
+  return running.length === 0 || !running.every(hasCommitted);
+}
+
+/** Decides that a write that is submitted in one of the states, with no further fault, commits. */
+function decideWrite(setup: ModelSetup, starts: readonly Cluster[], maxStates: number) {
+  const model = createModelWithWrite(setup);
+  const hasOtherWrite = ({ members }: Cluster): boolean =>
+    members.some(({ inbox }) => inbox.some(({ message }) => message.type === "MsgProp"));
+  const graph = explore<ClusterWithWrite>(
+    starts
+      .filter((start) => !hasOtherWrite(start))
+      .map((start) => ({ ...model.grantWrite(start), write: null })),
+    (state) => `${model.keyOf(state)} ${JSON.stringify(state.write)}`,
+    (from) => {
+      const { next, isOpen } = model.listSuccessors(from);
+      const followed = next.filter(isCalm).map(({ step, state: { members, shared } }) => ({
+        step,
+        state: { members, shared, write: followWrite(from, step) },
+      }));
+      return { next: followed, isOpen };
+    },
+    starts.length + maxStates,
+  );
+  return ruleOutStaying(setup, graph, isWritePending);
+}
+
+type Goal = (node: NodeState, leader: NodeState) => boolean;
+
+const hasLogOf: Goal = (node, other) => !lacks(wholeLogOf(node), wholeLogOf(other));
+
+const campaigns = ({ before: { node: before }, after: { node }, sent }: Step): boolean =>
+  node.term > before.term && (node.vote === node.id || sent.some(({ type }) => type === "MsgVote"));
+
+const stepsDown = ({ before, after }: Step): boolean => leads(before) && after.up && !leads(after);
+
+const isDeposedByMessage = (step: Step): boolean =>
+  stepsDown(step) && "message" in step.action && step.action.message.term > step.before.node.term;
+
+function resignsWithoutQuorum(step: Step, size: number): boolean {
+  const { node } = step.before;
+  const isActive = (id: number): boolean =>
+    id === node.id || node.progress.some((peer) => peer.id === id && peer.recentActive);
+  return isTick({ step }) && !isQuorum(node, size, isActive);
+}
+
+/** Answers each property of progress. It answers none if time, or the end of faults, is undefined. */
+export function decideProgress(
+  setup: ModelSetup,
+  graph: Graph<Cluster>,
+  maxStates: number,
+): Record<string, Answer> {
+  const { states, edges, open } = graph;
+  const { unlimitedFaults, pauseTicks, broken, flappingLinks, members: size } = setup.scenario;
+  const { delay, skew } = setup.searchConfig.network;
+  if (delay === "async" || skew === "async") return {};
+  if (unlimitedFaults || pauseTicks || broken || flappingLinks) return {};
+
+  const stability = ruleOutEndings(setup, graph, (ending) => !keepsLeader(ending));
+  const stable = findStableStates(graph, open);
+  const settles = ruleOutStaying(setup, graph, (_, i) => !stable.has(i)) === "holds";
+
+  /** Decides a property that asks for a stable leader, and for something more. */
+  const afterStability = (verdict: Answer["verdict"]): Answer["verdict"] =>
+    toVerdict(
+      stability === "violated" || verdict === "violated",
+      stability === "holds" && verdict === "holds",
+    );
+
+  function decideReachability(): Answer {
+    const mayRecover = findAncestors(edges, [...findStableStates(graph, []), ...open]);
+    const recovers = findAncestors(edges.filter(isCalm), stable);
+    const isSure = open.length === 0 && recovers.size === states.length;
+    return { verdict: toVerdict(mayRecover.size < states.length, isSure) };
+  }
+
+  /** Decides that in the end, the leader's whole audience meets a goal, which has two readings. */
+  function decideGoal(lenient: Goal, strict: Goal): Answer {
+    const misses = (goal: Goal, state: Cluster): boolean =>
+      listLeaders(state).some((leader) =>
+        listAudience(leader, state).some(({ node }) => !goal(node, leader.node)),
+      );
+    const neverMet = ruleOutStaying(
+      setup,
+      graph,
+      (state, i) => stable.has(i) && misses(lenient, state),
+    );
+    const staysMet = ruleOutEndings(setup, graph, (ending) =>
+      ending.some((state) => misses(strict, state)),
+    );
+    return { verdict: toVerdict(neverMet === "violated", afterStability(staysMet) === "holds") };
+  }
+
+  function decideCommitment(): Answer {
+    if (stability !== "violated") {
+      const write = decideWrite(
+        setup,
+        states.filter((_, i) => stable.has(i)),
+        maxStates,
+      );
+      return { verdict: afterStability(write === "holds" && !settles ? null : write) };
+    }
+    // With other quorums than majorities, a leader that is not stable by the guide may still commit.
+    const hasNoLastingLeader = (ending: readonly Cluster[]): boolean =>
+      ending[0]!.members.every((_, i) => ending.some(({ members }) => !leads(members[i]!)));
+    return {
+      verdict: toVerdict(ruleOutEndings(setup, graph, hasNoLastingLeader) === "violated", false),
+    };
+  }
+
+  function decideCount(counts: (step: Step) => boolean, mayCount = counts): Answer {
+    if (excusesCollisions(setup)) return { verdict: afterStability(null) };
+    const atLeast = countOnLongestPath(edges, counts);
+    const atMost = open.length === 0 ? countOnLongestPath(edges, mayCount) : Infinity;
+    const verdict = afterStability(atMost < Infinity ? "holds" : null);
+    return { verdict, worst: { atLeast, atMost } };
+  }
+
+  return {
+    EventuallyStableLeader: { verdict: stability },
+    StableLeaderReachable: decideReachability(),
+    TimeToStableLeader: { verdict: afterStability(settles ? "holds" : null) },
+    EventuallyCommitted: decideCommitment(),
+    EventuallyFollowed: decideGoal(
+      (node, leader) => node.lead === leader.id,
+      (node, leader) =>
+        node.lead === leader.id &&
+        node.term === leader.term &&
+        node.role !== "candidate" &&
+        node.role !== "preCandidate",
+    ),
+    EventuallyCaughtUp: decideGoal(
+      hasLogOf,
+      (node, leader) => hasLogOf(node, leader) && hasLogOf(leader, node),
+    ),
+    ElectionRounds: decideCount(campaigns),
+    StepDowns: decideCount(
+      isDeposedByMessage,
+      (step) => stepsDown(step) && !resignsWithoutQuorum(step, size),
+    ),
+  };
+}
