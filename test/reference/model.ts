@@ -4,6 +4,7 @@ import type { ClusterAction } from "../../model/cluster/actions.ts";
 import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
+import { createTimerValueCanonicalizer } from "../../model/cluster/free-timers.ts";
 import type { ModelMemberTransition } from "../../model/cluster/member-transition.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
@@ -57,14 +58,24 @@ export function createModel(setup: ModelSetup): Model {
   const system = createUnreducedCluster({ ...setup, searchConfig });
   const numberMember = createNumbering(system.localStateKey);
   const numberShared = createNumbering(system.sharedKey);
+  // With `--expiries`, the model counts no ticks, and its steps expect timers with fixed values.
+  const normalizeTimers = createTimerValueCanonicalizer(system.memberRules);
+  const normalize = (member: Member): Member =>
+    searchConfig.network.timers === "free" && member.up
+      ? { ...member, node: normalizeTimers(member.node) }
+      : member;
   const stepsByMember: (readonly [Step, ModelMemberTransition])[][] = [];
 
   function listSteps(before: Member) {
     return (stepsByMember[numberMember(before)] ??= system
       .transitions(before.node.id - 1, before)
       .transitions.map((transition) => {
-        const { action, localState: after, sent, readStates = [] } = transition;
-        return [{ action, before, after, sent, readStates }, transition] as const;
+        const { action, sent, readStates = [] } = transition;
+        const after = normalize(transition.localState);
+        return [
+          { action, before, after, sent, readStates },
+          { ...transition, localState: after },
+        ] as const;
       }));
   }
 
@@ -90,7 +101,7 @@ export function createModel(setup: ModelSetup): Model {
 
   const [{ localStates, shared }] = system.initial;
   return {
-    initial: { members: localStates, shared },
+    initial: { members: localStates.map(normalize), shared },
     keyOf: ({ members, shared }) => `${members.map(numberMember).join()} ${numberShared(shared)}`,
     listSuccessors(cluster) {
       const next = [];
