@@ -74,7 +74,8 @@ function findInitialMembership(scenario: Scenario, rules: RaftRules): Membership
   if (startsWithNewMember(scenario)) return { voters: members.slice(0, -1), learners: [] };
   if (scenario.voters === undefined && !scenarioHasMembershipChanges(scenario)) return undefined;
   const { voters = members, learners = members.filter((id) => !voters.includes(id)) } = scenario;
-  return { voters, learners };
+  const sort = (ids: readonly NodeId[]): NodeId[] => members.filter((id) => ids.includes(id));
+  return { voters: sort(voters), learners: sort(learners) };
 }
 
 /**

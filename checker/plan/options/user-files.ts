@@ -277,7 +277,8 @@ function parseChange(
   });
   if (change.kind === "leaveJoint") return change;
   if (change.kind !== "enterJoint") return parseSingle(change);
-  const changes = change.changes.map(parseSingle);
+  // Otherwise, two logs that list the members in different orders would have different entries.
+  const changes = change.changes.map(parseSingle).sort((a, b) => a.member - b.member);
   rejectDuplicate(
     changes.map(({ member }) => names[member - 1] ?? String(member)),
     `${where}:`,
