@@ -32,7 +32,7 @@ export function formatValidationReport(validation: LogValidationReport): string 
     conforming: `The logs conform to ${variant}${lines.missing === 0 ? "" : ` ${condition}`}`,
     nonconforming: `The logs do not conform to ${variant}`,
     unknown: `It is unknown whether the logs conform to ${variant}`,
-    unsupported: `The logs use a feature that the model does not support`,
+    unsupported: `The logs use a feature that validate does not support`,
   };
   const violated = formatList([...new Set(violations.map(({ invariant }) => invariant))]);
   const output = [

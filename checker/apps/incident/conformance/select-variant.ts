@@ -86,7 +86,12 @@ export async function validateLogsAgainstVariants(
     found = fitting ?? maxBy([found, ...(await validateEach(withoutLease))], scoreValidation);
     likely = [...likely, ...withoutLease];
   }
-  if (found.verdict === "nonconforming" && (variant === "auto" || fitting === undefined)) {
+  // The matcher skips the lines of an unsupported feature, so it may only seem that others are missing.
+  const unsupported = findUnsupportedLine(history);
+  if (unsupported !== null) others = others.filter(({ lines }) => lines.missing === 0);
+  if (unsupported !== null && (found.verdict === "nonconforming" || found.lines.missing > 0)) {
+    found = markUnsupported(found, unsupported);
+  } else if (found.verdict === "nonconforming" && (variant === "auto" || fitting === undefined)) {
     // A filter may have removed every sign of PreVote.
     const names = variant === "auto" ? [...likely, ...rankLikelyVariants(history, true)] : likely;
     const withGaps = await validateEach([...new Set(names)], true);
@@ -127,7 +132,7 @@ export const hasLinesToValidate = (history: LogHistory): boolean =>
 const minLinesOfLossyLog = 5;
 
 /**
- * Revises the verdict on a line that the model cannot produce, if missing lines or a feature outside
+ * Revises the verdict on a line that the model cannot produce, if missing lines or a release outside
  * the model may be the reason.
  *
  * @param withGaps - The result if any number of lines may be missing.
@@ -138,11 +143,8 @@ function excuseMismatch(
   history: LogHistory,
 ): VariantValidation {
   const undecided = { firstImpossibleLine: null, nearMisses: [] };
-  const feature = findUnsupportedFeature(history);
-  if (feature !== null) {
-    const notes = [`${feature}. The logs violate none of the invariants that need no model`];
-    return { ...strict, ...undecided, verdict: "unsupported", notes };
-  }
+  const origin = findUnsupportedOrigin(history);
+  if (origin !== null) return markUnsupported(strict, origin);
   const { verdict, lines, firstImpossibleLine: line } = withGaps;
   if (verdict === "conforming") return withGaps;
   if (line === null) {
@@ -157,6 +159,14 @@ function excuseMismatch(
   return { ...withGaps, ...undecided, verdict: "unknown", notes: [note] };
 }
 
+const markUnsupported = (result: VariantValidation, sign: string): VariantValidation => ({
+  ...result,
+  verdict: "unsupported",
+  firstImpossibleLine: null,
+  nearMisses: [],
+  notes: [`${sign}. The logs violate none of the invariants that need no model`],
+});
+
 /** The features of etcd's Raft library that the validation lacks, by the kind of line that shows them. */
 const unsupportedFeatures: Readonly<Record<string, string>> = {
   otherConfiguration: "joint consensus",
@@ -166,12 +176,17 @@ const unsupportedFeatures: Readonly<Record<string, string>> = {
   ignoredAppends: "asynchronous storage writes",
 };
 
-/** Describes the first sign that the logs are outside the model, or returns null. */
-function findUnsupportedFeature({ members, sources }: LogHistory): string | null {
+/** Describes the first line that shows a feature which the validation lacks, or returns null. */
+function findUnsupportedLine({ members }: LogHistory): string | null {
   for (const { parsed, location } of members.flatMap(({ raft }) => raft)) {
     const feature = unsupportedFeatures[parsed.kind];
     if (feature !== undefined) return `${location.file}:${location.line} shows ${feature}`;
   }
+  return null;
+}
+
+/** Describes the first sign that no single release in the model wrote the logs, or returns null. */
+function findUnsupportedOrigin({ members, sources }: LogHistory): string | null {
   const old = members.find(({ version }) => (toComparableVersion(version) ?? Infinity) < 301);
   if (old !== undefined) return `${old.name} runs etcd ${old.version}, which is older than 3.1`;
   const versions = members

@@ -117,6 +117,17 @@ b2 became candidate at term 3`;
   assert.match(report.notes?.[0] ?? "", /raft\.log:27 shows joint consensus/);
 });
 
+test.for(["auto", "etcd-3.6+joint"])(
+  "with the variant %s, an election in joint consensus is unsupported, and lacks no line",
+  async (variant) => {
+    const log = pathOf("joint-election.log");
+    const { code, out } = await runQuorate("validate", log, "--variant", variant);
+    assert.equal(code, 3);
+    assert.match(out, /joint-election\.log:4\s+shows\s+joint\s+consensus/);
+    assert.doesNotMatch(out, /logs conform|missing/);
+  },
+);
+
 test("validate prints a violated invariant with its lines, and exits with 1", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.onTestFinished(() => rmSync(directory, { recursive: true }));
