@@ -3,7 +3,11 @@
 import { attempt } from "es-toolkit";
 
 import type { RaftVariant } from "../../model/cluster/variants.ts";
+import { allowsJointChanges } from "../../model/raft/rules.ts";
 import type { Trace } from "../../traces/format/documents.ts";
+import { buildTraceTimeline } from "../../traces/render/from-trace.ts";
+import { computeMembership } from "../../traces/render/step-events.ts";
+import { UsageError } from "../../traces/util/usage-error.ts";
 import { rejectImpossibleChanges } from "../plan/options/ineffective-options.ts";
 import type { PlannedTask } from "../plan/planned-task.ts";
 import { planAlone } from "../plan/plan.ts";
@@ -19,7 +23,7 @@ import { UnsupportedModuleError } from "../variants/step-call.ts";
  *
  * @param given - The trace's property, if that is a user's.
  * @throws UsageError if the property cannot be decided on the trace's network, or the variant cannot
- *   make the scenario's membership changes.
+ *   make the membership changes of the scenario or of the trace.
  */
 export function planForVariant(
   trace: Trace,
@@ -31,7 +35,32 @@ export function planForVariant(
   const property = kind === "walk" ? eventuallyStableLeader : (given ?? findProperty(name)!);
   const question = askAboutTrace(trace, variant, property);
   rejectImpossibleChanges(question.setup);
+  rejectUnofferedChanges(trace, variant);
   return { ...planAlone(question), checkKind: "replay" };
+}
+
+/**
+ * Rejects a trace with a change that only `+joint` offers. Another variant would skip that step, and
+ * so pass without having met the bug.
+ */
+function rejectUnofferedChanges(trace: Trace, { name, rules }: RaftVariant): void {
+  if (allowsJointChanges(rules) || !allowsJointChanges(trace.rules)) return;
+  const { steps } = buildTraceTimeline({
+    ...trace,
+    claim: { kind: "walk", property: trace.claim.property },
+  });
+  const isPlanned = trace.scenarioSettings.steps !== undefined;
+  for (const [i, { member, before, traceStep }] of steps.entries()) {
+    const { action } = traceStep!;
+    if (action.kind !== "change") continue;
+    const { change } = action;
+    const voters = computeMembership(before.get(member)!)!.voters;
+    const isDemotion = change.kind === "addLearner" && voters.includes(change.member) && !isPlanned;
+    if (isDemotion || !("member" in change))
+      throw new UsageError(
+        `--on: step ${i + 1} of the trace ${isDemotion ? "demotes a voter" : "uses joint consensus"}, but ${name} does not; expected a variant such as etcd-3.6+joint.`,
+      );
+  }
 }
 
 /** The steps that a variant takes for the actions of a trace. They claim nothing. */

@@ -2,6 +2,7 @@
 
 import { groupBy, omit, partition, pick, uniq } from "es-toolkit";
 
+import { selectLiveValues } from "../../../model/cluster/member-transition.ts";
 import type { CheckReport, PropertyResult, Trace } from "../../../traces/format/documents.ts";
 import { readScenario } from "../../../traces/format/record.ts";
 import { describeTraceConfiguration } from "../../../traces/render/configuration.ts";
@@ -219,6 +220,8 @@ function listResults({ member, after, traceStep }: TimelineStep): Record<string,
       sent.map(([name, messages]) => [name, messages.map(formatMessageFields)]),
     ),
     ...omit(state, ["own", "inbox", "timeoutOpen", "progress"]),
+    // Built-in rules clear the values that no step reads again, and modules do not.
+    ...selectLiveValues(state as Parameters<typeof selectLiveValues>[0]),
     membership: computeMembership(state),
     ...Object.fromEntries(progress),
   };

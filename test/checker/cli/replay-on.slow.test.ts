@@ -311,3 +311,32 @@ test("a trace that misquotes its log is invalid input", async () => {
   assert.equal(code, 2);
   assert.match(err, /history.lines\[1\].text/);
 });
+
+test.for([
+  ["enterJoint", "uses joint consensus"],
+  ["addLearner", "demotes a voter"],
+])("only a variant with +joint repeats a trace with %s", async ([kind, problem]) => {
+  const variant = save(
+    `panics-after-${kind}.mjs`,
+    `import { ignore } from "quorate";
+    export const variant = {
+      extends: "etcd-3.6+joint",
+      step(node, input, rules, base) {
+        const isApplied = node.log.runs.some(({ change, last }) => change?.kind === "${kind}" && last <= node.applied);
+        return isApplied ? { ...ignore(node), panic: "a bug" } : base(node, input, rules);
+      },
+    };`,
+  );
+  const scenario = "test/checker/plan/verdicts/cases/voters-out-of-order.json";
+  const trace = (await check({ variant, scenario }, { properties: ["NoPanic"] })).traces[
+    "NoPanic"
+  ]!;
+  const path = save(`${kind}.json`, trace);
+  const unable = await runQuorate("replay", path, "--on", "etcd-3.6");
+  assert.equal(unable.code, 2);
+  assert.match(unable.err, new RegExp(`step 1 of the trace ${problem}, but etcd-3.6 does not`));
+  // Before the panic, only `pendingConfIndex` differs, which the built-in rules clear.
+  const { code, out } = await runQuorate("replay", path, "--on", "etcd-3.6+joint");
+  assert.equal(code, 0);
+  assert.match(out, new RegExp(`first\\s+differs\\s+at\\s+step\\s+${trace.steps.length}\\.`));
+});
