@@ -130,6 +130,14 @@ const isEntryCreatedTwice = someTwoFacts(
   (log, { index, term }) => termOf(log, index) === term,
 );
 
+const isTermLowered = someStep(({ before, after }) => after.node.term < before.node.term);
+
+/** Unless terms are lowered, what a member knows to be committed was committed in its term, or before. */
+const isEntryMissedByLeader = either(
+  someTwoFacts(commits, leaders, (a, b) => a.term < b.term && lacks(b.log, a.log)),
+  someTwoFacts(leaders, commits, (b, a) => a.term < b.term && lacks(b.log, a.log)),
+);
+
 const isCommitLowered = ({ before, after }: Step): boolean =>
   after.node.commit < before.node.commit;
 
@@ -179,13 +187,10 @@ export const invariants: Readonly<Record<string, Invariant>> = {
     ),
   },
   LeaderCompleteness: {
-    // An entry that a member knows to be committed was committed in its term, or before.
-    isViolated: either(
-      someTwoFacts(commits, leaders, (a, b) => a.term < b.term && lacks(b.log, a.log)),
-      someTwoFacts(leaders, commits, (b, a) => a.term < b.term && lacks(b.log, a.log)),
-    ),
+    isViolated: (graph) => !isTermLowered(graph) && isEntryMissedByLeader(graph),
     isDoubtful: either(
       isEntryCreatedTwice,
+      isTermLowered,
       someTwoFacts(commits, leaders, (a, b) => a.term === b.term && lacks(b.log, a.log)),
     ),
   },
@@ -207,7 +212,7 @@ export const invariants: Readonly<Record<string, Invariant>> = {
     ),
   },
   TermMonotonic: {
-    isViolated: someStep(({ before, after }) => after.node.term < before.node.term),
+    isViolated: isTermLowered,
   },
   CommitMonotonic: {
     isViolated: someStep((step) => step.action.kind !== "restart" && isCommitLowered(step)),

@@ -139,8 +139,19 @@ function listLeaders({ members }: Cluster): Member[] {
   return leadersByState.get(members)!;
 }
 
-const isLedBy = (id: number, cluster: Cluster): boolean =>
+type LeaderTest = (id: number, cluster: Cluster) => boolean;
+
+const isLedBy: LeaderTest = (id, cluster) =>
   listLeaders(cluster).some(({ node }) => node.id === id);
+
+/** The stricter reading of "with a quorum": that quorum is also in the leader's term. */
+const isSurelyLedBy: LeaderTest = (id, cluster) => {
+  const { members } = cluster;
+  const leader = members[id - 1]!;
+  const counts = (voter: number): boolean =>
+    areConnected(leader, members[voter - 1]!) && members[voter - 1]!.node.term === leader.node.term;
+  return isLedBy(id, cluster) && isQuorum(leader.node, members.length, counts);
+};
 
 /** Lists a leader and the members that it must serve: those connected to it, unless it removes them. */
 function listAudience(leader: Member, { members }: Cluster): Member[] {
@@ -152,21 +163,27 @@ function listAudience(leader: Member, { members }: Cluster): Member[] {
   );
 }
 
-/** Tests whether one member leads, with a quorum, in every state of an ending. */
-const keepsLeader = (ending: readonly Cluster[]): boolean =>
-  listLeaders(ending[0]!).some(({ node }) => ending.every((state) => isLedBy(node.id, state)));
+/** Decides that in every fair execution, one member eventually passes a test forever. */
+const decideLastingLeader = (setup: ModelSetup, graph: Graph<Cluster>, isLeader: LeaderTest) =>
+  ruleOutEndings(setup, graph, (ending) =>
+    ending[0]!.members.every(({ node }) => ending.some((state) => !isLeader(node.id, state))),
+  );
 
 /**
  * Returns the states with a leader that only a fault or a repair can depose.
  *
  * @param suspects - States that count as deposing every leader.
  */
-function findStableStates({ states, edges }: Graph<Cluster>, suspects: readonly number[]) {
+function findStableStates(
+  { states, edges }: Graph<Cluster>,
+  isLeader: LeaderTest,
+  suspects: readonly number[],
+) {
   const numbers = [...states.keys()];
   const calm = edges.filter(isCalm);
   return new Set(
     states[0]!.members.flatMap(({ node: { id } }) => {
-      const unled = numbers.filter((state) => !isLedBy(id, states[state]!));
+      const unled = numbers.filter((state) => !isLeader(id, states[state]!));
       const unstable = findAncestors(calm, [...unled, ...suspects]);
       return numbers.filter((state) => !unstable.has(state));
     }),
@@ -229,7 +246,7 @@ function decideWrite(setup: ModelSetup, starts: readonly Cluster[], maxStates: n
       }));
       return { next: followed, isOpen };
     },
-    starts.length + maxStates,
+    starts.length + 2 * maxStates,
   );
   return ruleOutStaying(setup, graph, isWritePending);
 }
@@ -237,6 +254,12 @@ function decideWrite(setup: ModelSetup, starts: readonly Cluster[], maxStates: n
 type Goal = (node: NodeState, leader: NodeState) => boolean;
 
 const hasLogOf: Goal = (node, other) => !lacks(wholeLogOf(node), wholeLogOf(other));
+
+/** It differs from `hasLogOf` only where LogMatching is violated. */
+const hasLastEntryOf: Goal = ({ log }, other) => {
+  const index = lastIndexOf(other.log);
+  return index < log.base.last || termOf(log, index) === termOf(other.log, index);
+};
 
 const campaigns = ({ before: { node: before }, after: { node }, sent }: Step): boolean =>
   node.term > before.term && (node.vote === node.id || sent.some(({ type }) => type === "MsgVote"));
@@ -265,8 +288,11 @@ export function decideProgress(
   if (delay === "async" || skew === "async") return {};
   if (unlimitedFaults || pauseTicks || broken || flappingLinks) return {};
 
-  const stability = ruleOutEndings(setup, graph, (ending) => !keepsLeader(ending));
-  const stable = findStableStates(graph, open);
+  const stability = toVerdict(
+    decideLastingLeader(setup, graph, isLedBy) === "violated",
+    decideLastingLeader(setup, graph, isSurelyLedBy) === "holds",
+  );
+  const stable = findStableStates(graph, isSurelyLedBy, open);
   const settles = ruleOutStaying(setup, graph, (_, i) => !stable.has(i)) === "holds";
 
   /** Decides a property that asks for a stable leader, and for something more. */
@@ -277,7 +303,7 @@ export function decideProgress(
     );
 
   function decideReachability(): Answer {
-    const mayRecover = findAncestors(edges, [...findStableStates(graph, []), ...open]);
+    const mayRecover = findAncestors(edges, [...findStableStates(graph, isLedBy, []), ...open]);
     const recovers = findAncestors(edges.filter(isCalm), stable);
     const isSure = open.length === 0 && recovers.size === states.length;
     return { verdict: toVerdict(mayRecover.size < states.length, isSure) };
@@ -310,19 +336,25 @@ export function decideProgress(
       return { verdict: afterStability(write === "holds" && !settles ? null : write) };
     }
     // With other quorums than majorities, a leader that is not stable by the guide may still commit.
-    const hasNoLastingLeader = (ending: readonly Cluster[]): boolean =>
-      ending[0]!.members.every((_, i) => ending.some(({ members }) => !leads(members[i]!)));
-    return {
-      verdict: toVerdict(ruleOutEndings(setup, graph, hasNoLastingLeader) === "violated", false),
-    };
+    const lasts = decideLastingLeader(setup, graph, (id, { members }) => leads(members[id - 1]!));
+    return { verdict: toVerdict(lasts === "violated", false) };
   }
 
-  function decideCount(counts: (step: Step) => boolean, mayCount = counts): Answer {
-    if (excusesCollisions(setup)) return { verdict: afterStability(null) };
+  /** Decides that a count is bounded, and the two limits that are nearest to its worst case. */
+  function decideCount(
+    name: string,
+    counts: (step: Step) => boolean,
+    mayCount = counts,
+  ): Record<string, Answer> {
+    if (excusesCollisions(setup)) return { [name]: { verdict: afterStability(null) } };
     const atLeast = countOnLongestPath(edges, counts);
     const atMost = open.length === 0 ? countOnLongestPath(edges, mayCount) : Infinity;
     const verdict = afterStability(atMost < Infinity ? "holds" : null);
-    return { verdict, worst: { atLeast, atMost } };
+    const answers: Record<string, Answer> = { [name]: { verdict, worst: { atLeast, atMost } } };
+    if (atLeast > 0 && atLeast < Infinity)
+      answers[`${name}:${atLeast - 1}`] = { verdict: "violated" };
+    if (verdict === "holds") answers[`${name}:${atMost}`] = { verdict };
+    return answers;
   }
 
   return {
@@ -339,11 +371,12 @@ export function decideProgress(
         node.role !== "preCandidate",
     ),
     EventuallyCaughtUp: decideGoal(
-      hasLogOf,
+      hasLastEntryOf,
       (node, leader) => hasLogOf(node, leader) && hasLogOf(leader, node),
     ),
-    ElectionRounds: decideCount(campaigns),
-    StepDowns: decideCount(
+    ...decideCount("ElectionRounds", campaigns),
+    ...decideCount(
+      "StepDowns",
       isDeposedByMessage,
       (step) => stepsDown(step) && !resignsWithoutQuorum(step, size),
     ),

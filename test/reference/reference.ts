@@ -9,7 +9,7 @@ import { invariants } from "./invariants.ts";
 import { createModel, type ModelSetup } from "./model.ts";
 import { decideProgress, toVerdict, type Answer } from "./progress.ts";
 
-/** Answers each property that applies to a setup, from at most about `maxStates` states. */
+/** Answers each property that applies. It expands `maxStates` states, and twice as many for a write. */
 export function decide(setup: ModelSetup, maxStates: number): Record<string, Answer> {
   const { initial, keyOf, listSuccessors } = createModel(setup);
   const graph = explore([initial], keyOf, listSuccessors, maxStates);
