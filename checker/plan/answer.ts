@@ -6,6 +6,7 @@ import { sortBy } from "es-toolkit";
 
 import type { Verdict } from "../../traces/format/documents.ts";
 import { LimitReachedError, type Limits } from "../explore/limits.ts";
+import { confirmFinding } from "../methods/confirm.ts";
 import {
   ProofFailure,
   type Finding,
@@ -26,10 +27,10 @@ import {
 import { countAuditedSteps, recordCoverage } from "../variants/coverage.ts";
 import { listModuleStatements } from "../variants/load.ts";
 import { UnsupportedModuleError } from "../variants/step-call.ts";
+import { getVariantTraits } from "../variants/traits.ts";
 import { isSampledElsewhere, methodTitles, planRuns } from "./order.ts";
 import type { MethodRun, PlannedTask } from "./planned-task.ts";
 import { isSharedWithBase } from "./verdict.ts";
-import { confirmFinding } from "../methods/confirm.ts";
 
 /** A search that stays this narrow has a few million states at most, and takes seconds. */
 const attemptLimits = { maxFrontier: 40_000 };
@@ -146,20 +147,27 @@ async function runMethod(
   limits: Limits,
   announce: Announce,
 ): Promise<MethodRun> {
-  const isModule = listModuleStatements(task.setup.variant) !== null;
+  const { variant } = task.setup;
   // An abort arrives through the event loop, and a proof may compute for long before it first polls.
   await setImmediate();
   const run = async (): Promise<MethodOutcome> =>
     method.kind === "proof" && limits.options.isInterrupted()
       ? describeFailure(new LimitReachedError("interrupted"))
       : await method.run(task, limits, announce).catch(describeFailure);
-  const audit = task.setup.variant.rules.module === undefined ? run : () => countAuditedSteps(run);
-  const [running, coverage] = isModule ? recordCoverage(audit) : [audit(), null];
+  const audit = getVariantTraits(variant).isAudited ? () => countAuditedSteps(run) : run;
+  const [running, coverage] = listModuleStatements(variant)
+    ? recordCoverage(audit)
+    : [audit(), null];
   const proposed = await running;
-  const outcome = { ...proposed, findings: proposed.findings.map(confirmFinding) };
+  const findings: Finding[] = [];
+  for (const finding of proposed.findings) {
+    // Other threads may be waiting for this one to hand them a task.
+    await limits.yieldIfDue();
+    findings.push(confirmFinding(finding));
+  }
   limits.progress.done();
   const examined = task.properties.map(({ name }) => name);
-  return { method: method.name, kind: method.kind, examined, ...outcome, coverage };
+  return { method: method.name, kind: method.kind, examined, ...proposed, findings, coverage };
 }
 
 /** Returns the outcome of a method that gave up, so that the report can say why. */

@@ -9,7 +9,7 @@ import {
   type SearchLimitOptions,
 } from "../../traces/format/options.ts";
 import { Limits, type PortableLimits, type MemoryLimit } from "../explore/limits.ts";
-import { isLibraryVariant } from "../variants/load.ts";
+import { getVariantTraits } from "../variants/traits.ts";
 import { createOptionsValidator } from "./options/options-validator.ts";
 import { computeMemoryLimitBytes } from "./threads/worker-entry.ts";
 import type { Plan } from "./planned-task.ts";
@@ -34,11 +34,12 @@ export function getDefaultMaxSeconds(plan: Plan): number {
   const searches = plan.filter(({ scope }) => scope.kind === "scenario");
   if (searches.length > 0 && searches.every(({ maxStates }) => maxStates !== undefined))
     return Infinity;
-  // A step of etcd's library takes several times as long as one of the model.
-  const libraryFactor = plan.some(({ setup }) => isLibraryVariant(setup.variant)) ? 3 : 1;
+  const variantFactor = Math.max(
+    ...plan.map(({ setup }) => getVariantTraits(setup.variant).timeFactor),
+  );
   // The long samples of a custom variant come last, so its searches must not use up their time.
   const sampleFactor = plan.some(({ stage }) => stage === lastStage) ? 3 : 1;
-  return libraryFactor * sampleFactor * defaultMaxSeconds;
+  return variantFactor * sampleFactor * defaultMaxSeconds;
 }
 
 /**

@@ -23,7 +23,7 @@ import { linearizableReadsInvariant } from "../properties/invariants.ts";
 import { eventuallyCommitted, eventuallyStableLeader } from "../properties/progress-properties.ts";
 import { safetyProperties, type Property } from "../properties/properties.ts";
 import { eventuallyRecovers } from "../properties/recovery.ts";
-import { isLibraryVariant } from "../variants/load.ts";
+import { getVariantTraits } from "../variants/traits.ts";
 import { nameScope } from "./assumptions.ts";
 import { everydayFaults } from "./everyday-faults.ts";
 import { explainUnfairTimeouts } from "./fair-timeouts.ts";
@@ -372,8 +372,7 @@ function describeSample({ getSetup, options }: CheckRequest) {
   const { setup, scope } = describeAnyNetwork(getSetup(), options);
   const { seed, electionTicks } = scope;
   const sizes = options.members === undefined ? defaultSizes : [options.members];
-  // Even in batches, a step of the library takes about four times as long as a step of a module.
-  const effort = isLibraryVariant(setup.variant) ? 0.5 : 1;
+  const effort = getVariantTraits(setup.variant).sampleSize.batched;
   return { setup, scope: { kind: "sample", sizes, seed, electionTicks, effort } } as const;
 }
 
@@ -400,8 +399,7 @@ function describeAnyNetwork(
       maxEntries,
       electionTicks: hasTiming ? [electionTick] : defaultElectionTicks,
       seed: options.seed ?? 1,
-      // A single step of the library takes more than ten times as long as a step of a module.
-      effort: isLibraryVariant(variant) ? 0.1 : 1,
+      effort: getVariantTraits(variant).sampleSize.single,
     },
   };
 }

@@ -25,7 +25,7 @@ import { loadProperties } from "../../plan/options/user-files.ts";
 import { WorkerPool } from "../../plan/threads/worker-pool.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
 import { assertDistinctVariantNames } from "../../variants/load.ts";
-import { hasUserModule } from "../../variants/mutants.ts";
+import { getVariantTraits } from "../../variants/traits.ts";
 import {
   addCheckOptions,
   addQuietOption,
@@ -209,12 +209,13 @@ async function runCheckCommand(
 
 /** Returns a runner for each thread of the pool. This thread stands in for the first, if it can. */
 function listRunners(checks: readonly Plan[], pool: WorkerPool, limits: Limits): TaskRunner[] {
-  const rules = checks.map(([first]) => first!.setup.variant.rules);
+  const traits = checks.map(([first]) => getVariantTraits(first!.setup.variant));
   // Searching on this thread saves the start of a worker. But a module that never returns would keep
   // this thread from receiving the results of the others.
-  const hasModule = rules.some(({ module }) => module !== undefined);
+  const hasModule = traits.some(({ isAudited }) => isAudited);
   // On one thread, it would also keep the later variants from starting, unless it can be ended.
-  const sharesTimeLimit = rules.slice(0, -1).some(hasUserModule) && limits.remainingMs < Infinity;
+  const sharesTimeLimit =
+    traits.slice(0, -1).some(({ mayHang }) => mayHang) && limits.remainingMs < Infinity;
   const mustBeEndable = sharesTimeLimit && !hasPropertyFile(checks.flat());
   const usesThisThread = !hasModule || (pool.size === 1 && !mustBeEndable);
   return range(pool.size).map((i) => (i === 0 && usesThisThread ? answerWithBase : pool.answer));
