@@ -63,7 +63,8 @@ export async function answerTask(
       .filter((run) =>
         run.properties.some((each) => mayChangeVerdict(run.method, each, asked, runs)),
       );
-    const isAttempt = open.every(({ name }) => task.mayGiveUp?.on?.includes(name));
+    const { at = [], on = [] } = task.mayGiveUp ?? {};
+    const isAttempt = at.includes("frontier") && open.every(({ name }) => on.includes(name));
     const share = limits.allot(plan.length, later.length).with(isAttempt ? attemptLimits : {});
     const gap = `the ${methodTitles[method.name]} was still running when it had to be ended`;
     let early: readonly Finding[] = [];

@@ -291,6 +291,7 @@ function reportFinding(finding: Finding): Omit<PropertyResult, keyof Subject | "
     verdict,
     ...pickDefined(finding, [
       "suspected",
+      "obstacle",
       "cause",
       "start",
       "upperBound",

@@ -1,6 +1,6 @@
 /** Builds the tasks of each entry of the plan (see plan.ts) from what the user has asked. */
 
-import { compact, once, partition } from "es-toolkit";
+import { compact, intersection, once, partition } from "es-toolkit";
 
 import { getMaxMessageDelayTicks, overrideSearchConfig } from "../../model/cluster/config.ts";
 import type { Scenario } from "../../model/cluster/scenarios.ts";
@@ -44,7 +44,7 @@ import type { PlannedTask } from "./planned-task.ts";
 
 export type UnplacedTask = Omit<PlannedTask, "checkKind" | "stage" | "stoppedBy">;
 
-const anyLimit = ["states", "frontier", "time", "memory"] as const;
+const anyLimit = ["states", "time", "memory"] as const;
 
 /** A proof that the check adds may fail, or reach a limit. A sample must be taken in full. */
 const addedProof = { role: "added", mayGiveUp: { at: anyLimit } } as const;
@@ -158,8 +158,20 @@ export function searchScenarios(request: CheckRequest): UnplacedTask[] {
       ...(hasUsualSize && { maxStates: maxDefaultStates }),
     };
     if (kind === "customVariant" && isChosenByCheck) return omitUnfairProgress(task);
-    return isDefault ? limitDefaultsUnderDelay(task) : [task];
+    return isDefault ? limitDefaultsUnderDelay(task) : [deferToProof(task, request)];
   });
+}
+
+/**
+ * Whoever asks for safety, and sets nothing about a scenario, has the answer once it is proved. The
+ * scenario is searched too, because its logs are longer, but only a violation in it counts.
+ */
+function deferToProof(task: UnplacedTask, { options, provable }: CheckRequest): UnplacedTask {
+  const proved = intersection(task.properties, provable).map(({ name }) => name);
+  if (proved.length === 0 || !setsOnly(options, [...clusterOptions, "network", "delay"]))
+    return task;
+  const role = proved.length === task.properties.length ? "default" : task.role;
+  return { ...task, role, mayGiveUp: { at: anyLimit, on: proved } };
 }
 
 /** Returns an ID from all the ways in which the models of `listSearchedProperties` can differ. */
@@ -217,7 +229,7 @@ function limitDefaultsUnderDelay(task: UnplacedTask): UnplacedTask[] {
     return [task];
   return [
     collisions === undefined
-      ? { ...task, mayGiveUp: { at: anyLimit, on: ["ElectionRounds"] } }
+      ? { ...task, mayGiveUp: { at: [...anyLimit, "frontier"], on: ["ElectionRounds"] } }
       : task,
     { ...task, id: `${id}-write`, properties: [eventuallyCommitted], skipped: "tooLarge" },
   ];

@@ -65,6 +65,21 @@ export function describeBrokenAssumption({ name, step }: BrokenAssumption): stri
   return `${text} (when a ${role} in term ${node.term} receives ${type} of term ${term})`;
 }
 
+/** Says in a few words what the module did. */
+export function summarizeBrokenAssumption({ name, step }: BrokenAssumption): string {
+  if (step === undefined) return "a member has too many states within a term";
+  const { node, input } = step;
+  const member = `a ${node.role === "preCandidate" ? "pre-candidate" : node.role}`;
+  const message = input.kind === "deliver" ? input.message : null;
+  const trigger = message === null ? `"${input.kind}"` : message.type;
+  if (name === "termOrder") return `${member} sets a wrong term on ${trigger}`;
+  if (name === "oneLeader") return `${member} breaks a rule of voting on ${trigger}`;
+  const isStale = message !== null && message.term > 0 && message.term < node.term;
+  return isStale
+    ? `${member} obeys a ${trigger} of an older term`
+    : `${member} takes an unforeseen step on ${trigger}`;
+}
+
 /** A step in the terms of the abstraction. */
 interface AbstractStep {
   readonly source: NodeState;

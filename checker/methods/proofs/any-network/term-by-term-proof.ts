@@ -5,7 +5,7 @@
 
 import { featureGroups } from "../../../../model/cluster/features.ts";
 import { explainIncompleteSearch } from "../../exhaustive/incompleteness.ts";
-import { describeBrokenAssumption } from "./assumptions.ts";
+import { describeBrokenAssumption, summarizeBrokenAssumption } from "./assumptions.ts";
 import { checkAsyncSafety, type AsyncSafetyOutcome } from "./async-safety.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { loadStepFunction } from "../../../variants/load.ts";
@@ -39,6 +39,10 @@ export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
         `it needs more than ${limit} states; ask for it with --property safety`,
       );
     const { states, transitions, depth, frontier, stopReason, testedSteps } = outcome;
+    const { brokenAssumption, suspected, counterexamples } = outcome;
+    const isOnlyObstacle =
+      brokenAssumption !== null && suspected.length + counterexamples.size === 0;
+    const obstacle = isOnlyObstacle && summarizeBrokenAssumption(brokenAssumption);
     const findings = properties.map((property): Finding => {
       const trace = outcome.counterexamples.get(property);
       const incompleteBecause = explainIncompleteProof(property, outcome);
@@ -51,6 +55,7 @@ export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
         vacuity: outcome.vacuous.includes(property)
           ? "no execution on any network exercises the property"
           : null,
+        ...(obstacle && { obstacle }),
         ...(isSuspected && { suspected: true }),
         ...(trace && { trace }),
       };
