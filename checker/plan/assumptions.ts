@@ -29,8 +29,19 @@ import {
   listUnspentEvents,
 } from "./allowed-events.ts";
 import { explainUnfairTimeouts, listFairness } from "./fair-timeouts.ts";
-import { isSampledScope, type MethodSearch, type Sampling, type Task } from "../methods/method.ts";
-import { budgetDefinitions, zeroFaultBudgets } from "../../model/cluster/budgets.ts";
+import {
+  isSampledScope,
+  type MethodSearch,
+  type Sampling,
+  type Scope,
+  type Task,
+} from "../methods/method.ts";
+import {
+  budgetDefinitions,
+  getBudgetDefinition,
+  zeroFaultBudgets,
+  type BudgetName,
+} from "../../model/cluster/budgets.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { toFlagName } from "../../traces/format/options.ts";
 
@@ -116,16 +127,32 @@ export function describeAssumptions(task: Task): CheckAssumptions {
         ...describeAnyNetwork(setup.scenario.members, scope.maxEntries, nameTimeouts(setup, scope)),
       };
     case "starts":
-      return { model, ...describeStarts(task) };
+      return noteExclusions({ model, ...describeStarts(task) }, scope);
     case "trace":
       return { model, ...describeScenario(task, names), summary: "one execution" };
     case "sample":
-      return {
-        model,
-        ...describeSample(scope.sizes, nameTimeouts(setup, scope)),
-        ...(task.properties.includes(eventuallyRecovers) && recoveryAssumptions),
-      };
+      return noteExclusions(
+        {
+          model,
+          ...describeSample(scope, nameTimeouts(setup, scope)),
+          ...(task.properties.includes(eventuallyRecovers) && recoveryAssumptions),
+        },
+        scope,
+      );
   }
+}
+
+/** Adds the events that a budget of 0 keeps out of a sample. */
+function noteExclusions(
+  assumptions: CheckAssumptions,
+  { excluded = [] }: Pick<Sampling, "excluded">,
+): CheckAssumptions {
+  const events = excluded.map((name) => getBudgetDefinition(name).nouns[1]);
+  return {
+    ...assumptions,
+    summary: [assumptions.summary, ...events.map((event) => `no ${event}`)].join("; "),
+    excludedFaults: [...events, ...assumptions.excludedFaults],
+  };
 }
 
 const countedStepDowns =
@@ -272,18 +299,25 @@ const knownBugs = [
 ];
 
 function describeSample(
-  sizes: readonly number[],
+  { sizes, excluded = [] }: Scope & { kind: "sample" },
   timeouts: string | null,
 ): Omit<CheckAssumptions, "model"> {
   const members = `${[...new Set([Math.min(...sizes), Math.max(...sizes)])].join(" to ")} members`;
-  const faults =
-    "network faults, restarts, leader transfers, reads, compaction, snapshots, learners and membership changes";
+  const unless = (name: BudgetName, event: string) => (excluded.includes(name) ? [] : [event]);
+  const faults = [
+    "network faults, restarts",
+    ...unless("transfers", "leader transfers"),
+    ...unless("reads", "reads"),
+    ...unless("compactions", "compaction"),
+    "snapshots",
+    ...unless("reconfigurations", "learners and membership changes"),
+  ].join(", ");
   return {
     ...describeAnyNetwork(sizes[0]!, 1, timeouts),
     summary: `${members}; avoids known bugs of etcd, and can miss others`,
     scenario: `${members} with short or long logs; a removed member keeps running`,
     bounds: ["a random sample, which can only find violations"],
-    faults: [faults, lateApplication],
+    faults: [faults, ...unless("reconfigurations", lateApplication)],
     excludedFaults: knownBugs,
   };
 }

@@ -33,6 +33,7 @@ import {
 } from "./options/ineffective-options.ts";
 import {
   findOtherOption,
+  listExcludedBudgets,
   needsFairTimeouts,
   sampleOptions,
   timingOptions,
@@ -321,12 +322,12 @@ export function searchGeneratedStarts(request: CheckRequest): UnplacedTask[] {
   if (!asksLiveness(request)) return [];
   const timing = pickDefined(request.options, timingOptions);
   const options = setsOnly(timing, []) ? { electionTick: minStableElectionTick } : timing;
-  const { seed, effort } = describeSample(request).scope;
+  const { seed, effort, excluded } = describeSample(request).scope;
   return [
     omitIfUnfair({
       id: "generated-starts",
       ...addedSample,
-      scope: { kind: "starts", seed, effort },
+      scope: { kind: "starts", seed, effort, excluded },
       scopeName: "generated starts",
       setup: buildModel(request.getSetup().variant, options),
       properties: [eventuallyStableLeader, eventuallyCommitted],
@@ -355,7 +356,10 @@ export const sampleSafety = (request: CheckRequest): UnplacedTask[] => [
     id: "random-search",
     ...addedSample,
     scopeName: "random search",
-    properties: [...safetyProperties, linearizableReadsInvariant],
+    properties: [
+      ...safetyProperties,
+      ...(request.options.reads === 0 ? [] : [linearizableReadsInvariant]),
+    ],
   },
 ];
 
@@ -385,7 +389,11 @@ function describeSample({ getSetup, options }: CheckRequest) {
   const { seed, electionTicks } = scope;
   const sizes = options.members === undefined ? defaultSizes : [options.members];
   const effort = getVariantTraits(setup.variant).sampleSize.batched;
-  return { setup, scope: { kind: "sample", sizes, seed, electionTicks, effort } } as const;
+  const excluded = listExcludedBudgets(options);
+  return {
+    setup,
+    scope: { kind: "sample", sizes, seed, electionTicks, effort, excluded },
+  } as const;
 }
 
 /** Describes the scope of every execution that starts with empty logs, under any message delay. */

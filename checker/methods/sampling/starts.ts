@@ -1,5 +1,7 @@
 /** Draws the initial state of a random execution: its timers, terms, size, logs and membership. */
 
+import { difference } from "es-toolkit";
+
 import {
   defaultMemberIdentities,
   type InitialMemberSpec,
@@ -49,7 +51,7 @@ export function drawStart(
   dice: Dice,
   isUnderLoad = false,
 ): ScheduleStart {
-  const { setup, electionTicks, sizes, meetsKnownBugs = false } = options;
+  const { setup, electionTicks, sizes, excluded = [], meetsKnownBugs = false } = options;
   // Start just below notable numbers too, so that the execution crosses them.
   const drawNumber = (): number =>
     dice.pick([0, dice.roll(200), dice.pick(listNotableTerms(setup)) - dice.roll(5)]);
@@ -60,15 +62,30 @@ export function drawStart(
     oneEntryPerAppend: dice.happens(sometimes),
   };
   if (sizes !== undefined) {
-    const budgets = { ...scenario.budgets, reads: 1, transfers: 1, compactions: 1 };
-    if (isUnderLoad) scenario = { ...scenario, maxInflight: 1 + dice.roll(2), appliesLate: true };
-    scenario = drawCluster({ ...scenario, budgets, members: dice.pick(sizes) }, drawNumber(), dice);
+    const allowed = difference(["reads", "transfers", "compactions"], excluded);
+    const budgets = {
+      ...scenario.budgets,
+      ...Object.fromEntries(allowed.map((name) => [name, 1])),
+    };
+    const mayChange = !excluded.includes("reconfigurations");
+    if (isUnderLoad)
+      scenario = {
+        ...scenario,
+        maxInflight: 1 + dice.roll(2),
+        ...(mayChange && { appliesLate: true }),
+      };
+    scenario = drawCluster(
+      { ...scenario, budgets, members: dice.pick(sizes) },
+      drawNumber(),
+      mayChange,
+      dice,
+    );
   }
-  return { setup: { ...setup, scenario }, draw: dice.roll(2 ** 30), meetsKnownBugs };
+  return { setup: { ...setup, scenario }, draw: dice.roll(2 ** 30), meetsKnownBugs, excluded };
 }
 
 /** Gives the members logs that end at index `last`, and sometimes a membership that can change. */
-function drawCluster(empty: Scenario, last: number, dice: Dice): Scenario {
+function drawCluster(empty: Scenario, last: number, mayChange: boolean, dice: Dice): Scenario {
   const { members, term, budgets, oneEntryPerAppend } = empty;
   const identities = defaultMemberIdentities(members);
   const maxLag = dice.pick([0, 3, oneEntryPerAppend ? maxSlowLag : 2 * maxInitialEntries]);
@@ -89,7 +106,7 @@ function drawCluster(empty: Scenario, last: number, dice: Dice): Scenario {
     ...(last > 0 && { cluster }),
   };
   // Only a cluster whose membership can change tracks what it has applied.
-  if (!empty.appliesLate && dice.happens(sometimes)) return fixed;
+  if (!mayChange || (!empty.appliesLate && dice.happens(sometimes))) return fixed;
   const voters = ids.slice(0, Math.max(2, members - dice.pick([0, 1, 2, 2])));
   return {
     ...fixed,

@@ -2,6 +2,7 @@
 
 import { intersection, once } from "es-toolkit";
 
+import type { BudgetName } from "../../../model/cluster/budgets.ts";
 import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
@@ -69,10 +70,17 @@ function rejectOptionsUnusedByQuickCheck(options: ModelOptions, kind: CheckKind)
     throw new UsageError(`${unused} has no effect: --quick omits the searches that use it.`);
 }
 
-/** Returns the flag of the first option that is set, and not among `names`. */
+/** The budgets that every search honors if they are 0. Only the samples add these events by themselves. */
+const excludableBudgets = ["reconfigurations", "transfers", "compactions", "reads"] as const;
+
+export const listExcludedBudgets = (options: ModelOptions): BudgetName[] =>
+  excludableBudgets.filter((name) => options[name] === 0);
+
+/** Returns the flag of the first option that is set, is not among `names`, and excludes no event. */
 export function findOtherOption(options: ModelOptions, names: readonly string[]) {
+  const known = [...names, ...listExcludedBudgets(options)];
   const [name] =
-    Object.entries(options).find(([name, value]) => value !== undefined && !names.includes(name)) ??
+    Object.entries(options).find(([name, value]) => value !== undefined && !known.includes(name)) ??
     [];
   return name && `--${toFlagName(name)}`;
 }

@@ -280,3 +280,22 @@ test.for<[string, ModelOptions]>([
 ])("--quick is an error for %s with %j", ([variant, options]) => {
   expect(() => resolvePlan(variant, { ...options, quick: true })).toThrow(/no effect/);
 });
+
+test.for<[ModelOptions, string]>([
+  [{ members: 5 }, "pass"],
+  [{ delay: 1 }, "pass"],
+  [{ crashes: 1 }, "unknown"],
+])(
+  "with %j, safety that is proved beside too large a scenario gives %s",
+  async ([options, verdict]) => {
+    const prove = createRunner(() => false);
+    const runner: TaskRunner = async (task, limits) =>
+      task.scope.kind === "scenario"
+        ? [{ ...describeUnstarted(task)[0]!, searches: [{ states: 1, stopReason: "states" }] }]
+        : await prove(task, limits);
+    const plan = resolvePlan("etcd-3.6", options, resolveProperties(["safety"]));
+    expect((await check(plan, new Limits(), [runner])).verdict).toBe(verdict);
+    const failing = createRunner(({ scope }) => scope.kind === "scenario");
+    expect((await check(plan, new Limits(), [failing])).verdict).toBe("fail");
+  },
+);

@@ -7,6 +7,10 @@ import { expect, test } from "vitest";
 import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
 import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
 import { formatJunitReport } from "../../../checker/cli/output/junit.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
+import { check } from "../../../checker/plan/check.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { buildCheckReport } from "../../../checker/plan/results.ts";
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { runCheckAndParseReport } from "../variants/support.ts";
 
@@ -44,4 +48,13 @@ test("built-in rules are not marked", async () => {
   const { result } = await runCheckAndParseReport("etcd-3.6", inRejoin);
   expect(result("ElectionSafety").verdict).toBe("holds");
   expect(result("ElectionSafety").assumes).toBeUndefined();
+});
+
+test("a proof whose assumption fails says why in its row", async () => {
+  const plan = resolvePlan(findCase("obeys-old-notice.mjs"), {});
+  const proof = plan.filter(({ id }) => id === "any-network");
+  const screen = formatScreen(buildCheckReport([await check(proof, new Limits())]));
+  expect(screen.replaceAll(/\s+/g, " ")).toMatch(
+    /not proved a \S+ obeys a MsgHeartbeat of an older term/,
+  );
 });
