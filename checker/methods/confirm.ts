@@ -27,8 +27,7 @@ export function judgeTrace(
   trace: Trace,
   property: Property | null,
 ): JudgedTrace | { readonly ok: false; readonly step: number; readonly error: string } {
-  const { system, machine } = createReplayModel(trace, property);
-  const replayed = replayTraceSteps(trace, machine);
+  const { system, replayed } = replayOnce(trace, property);
   if (!replayed.ok) return replayed;
   const execution = { setup: readSetup(trace), cluster: system, path: replayed.path };
   const ruling = judge(execution, trace.claim, property);
@@ -36,6 +35,21 @@ export function judgeTrace(
   const difference = ruling.outcome === "confirmed" && describeDifference(stated, ruling.claim);
   if (difference) return { ok: false, step: -1, error: `claim${difference}` };
   return { ok: true, execution, ruling, others: findOtherViolations(execution, trace.claim) };
+}
+
+function replay(trace: Trace, property: Property | null) {
+  const { system, machine } = createReplayModel(trace, property);
+  return { system, replayed: replayTraceSteps(trace, machine) };
+}
+
+let latest: { readonly key: string; readonly result: ReturnType<typeof replay> } | undefined;
+
+/** Several properties often share a lasso, and their traces follow each other. */
+function replayOnce(trace: Trace, property: Property | null): ReturnType<typeof replay> {
+  if (trace.claim.kind !== "lasso") return replay(trace, property);
+  const key = JSON.stringify({ ...trace, claim: trace.claim.cycle, reason: "" });
+  if (latest?.key !== key) latest = { key, result: replay(trace, property) };
+  return latest.result;
 }
 
 /**

@@ -1,6 +1,6 @@
 /** Decides liveness properties and worst cases by analyzing the state graph of a scenario. */
 
-import { difference, partition, uniqWith } from "es-toolkit";
+import { difference, partition, uniqBy, uniqWith } from "es-toolkit";
 
 import { assumesFairTimeouts, awaitsElectionMessage } from "../../../model/cluster/collisions.ts";
 import { overrideSearchConfig, type SearchConfig } from "../../../model/cluster/config.ts";
@@ -18,6 +18,7 @@ import {
   LimitReachedError,
   type Limits,
   type BreadthFirstStopReason,
+  type PortableLimits,
 } from "../../explore/limits.ts";
 import type { StepSelection } from "../../../model/system/transition-system.ts";
 import {
@@ -53,6 +54,11 @@ import { recordProgressTrace } from "./progress-trace.ts";
 import { searchClientWrite } from "./progress-write.ts";
 import { withProgressReductions } from "./reductions.ts";
 import { explainStoppedTime } from "./time-limits.ts";
+import {
+  listDistinctNumbersInFields,
+  logIndexFieldNames,
+  termFieldNames,
+} from "../../../model/cluster/numbered-fields.ts";
 
 export const progressSearch: Method<ProgressProperty> = {
   name: "exact-progress",
@@ -64,15 +70,15 @@ export const progressSearch: Method<ProgressProperty> = {
   run({ setup, properties, collisions }, limits, announce) {
     const searchConfig = withProgressReductions(setup.searchConfig);
     return searchWithModuleSafeguards({ ...setup, searchConfig }, (model) =>
-      searchWithExactGaps(model, properties, (refined, open) =>
+      searchWithExactGaps(model, properties, limits.portable, (refined, open) =>
         searchProgress(refined, open, limits, collisions, announce),
       ),
     );
   },
 };
 
-/** The lengths below which gaps stay exact, in successive searches. Each may have four times the states. */
-const exactGapLengths = [16, 64, 256, 1024, 4096];
+/** A search keeps a gap exact together with some room for the entries and terms that it adds. */
+const [spareLength, maxExactLength] = [16, 4096];
 
 /**
  * Term normalization forgets the length of a large gap between terms or indexes, so a gap that shrinks
@@ -82,20 +88,42 @@ const exactGapLengths = [16, 64, 256, 1024, 4096];
 async function searchWithExactGaps(
   setup: ModelSetup,
   properties: readonly ProgressProperty[],
+  { maxStates }: PortableLimits,
   search: (setup: ModelSetup, properties: readonly ProgressProperty[]) => Promise<MethodOutcome>,
 ): Promise<MethodOutcome> {
   let outcome = await search(setup, properties);
-  for (const minLargeGap of exactGapLengths) {
+  if (!outcome.findings.some(({ isSpurious }) => isSpurious)) return outcome;
+  const usualStates = outcome.searches[0]!.states;
+  let statesPerLength = 0;
+  for (const minLargeGap of listExactLengths(setup)) {
     const { findings, searches } = outcome;
     const names = listRefuted(findings);
     const [refuted, open] = partition(findings, ({ property }) => names.includes(property.name));
     const isStopped = searches.some(({ stopReason }) => stopReason !== null);
     if (isStopped || !open.some(({ isSpurious }) => isSpurious)) break;
+    // A search that cannot finish would only delay the methods that follow.
+    if (statesPerLength * minLargeGap > maxStates)
+      return { findings, searches: searches.map((each) => ({ ...each, stopReason: "states" })) };
     const undecided = properties.filter(({ name }) => !names.includes(name));
     const exact = await search({ ...setup, minLargeGap }, undecided);
+    statesPerLength = (exact.searches[0]!.states - usualStates) / minLargeGap;
     outcome = { ...exact, findings: [...refuted, ...exact.findings] };
   }
   return outcome;
+}
+
+/** Lists thresholds that keep ever more gaps of the initial state exact, at most one per doubling. */
+function listExactLengths(setup: ModelSetup): number[] {
+  const { initial } = createCluster(setup);
+  const gaps = [termFieldNames, logIndexFieldNames].flatMap((fields) => {
+    const numbers = listDistinctNumbersInFields(initial, fields);
+    return numbers.slice(1).map((number, i) => number - numbers[i]!);
+  });
+  const lengths = [0, ...gaps].filter((gap) => gap <= maxExactLength).sort((a, b) => b - a);
+  return uniqBy(
+    lengths.map((gap) => gap + spareLength),
+    (length) => Math.floor(Math.log2(length)),
+  ).reverse();
 }
 
 /**
