@@ -33,7 +33,12 @@ function resolveSample(path: string, effort = 1): SampleTask {
 const unsafe = readdirSync(findCase("default-check")).map((name) => `default-check/${name}`);
 
 /** One module for each kind of guidance. `npm run bench` checks the whole folder. */
-const rare = ["commit-only-in-heartbeats", "ignored-snapshot-acks-log", "read-acks-counted"];
+const rare = [
+  "commit-only-in-heartbeats",
+  "ignored-snapshot-acks-log",
+  "read-acks-counted",
+  "votes-new-only",
+];
 
 for (const path of [...unsafe, ...rare.map((name) => `rare/${name}.variant.mjs`)]) {
   test(`${path} has a short counterexample that replays, and marks where it differs (seed ${testSeed})`, async () => {
