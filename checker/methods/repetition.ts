@@ -4,7 +4,7 @@
  * actions are matched loosely. Every step taken is one of the model, so a violation is real.
  */
 
-import { maxBy, sum } from "es-toolkit";
+import { maxBy, sum, union } from "es-toolkit";
 
 import { Path, type ClusterStep } from "../../model/cluster/path.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
@@ -17,16 +17,15 @@ import { pickDefined } from "../../traces/format/options.ts";
 import {
   recordsAction,
   recordTrace,
+  diffStates,
   type RecordableClusterModel,
 } from "../../traces/format/record.ts";
+import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import type { Property } from "../properties/properties.ts";
 import { isGoalApplicable, recoveryGoals } from "../properties/recovery.ts";
 import { withFullStateObservation } from "../properties/user-property.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
-import {
-  createUnreducedStateMachine,
-  readSetup,
-} from "./exhaustive/concretize.ts";
+import { createUnreducedStateMachine, readSetup } from "./exhaustive/concretize.ts";
 import { findViolations } from "../judge/invariants.ts";
 import type { Finding, Method } from "./method.ts";
 import { describeTrap, searchWayOut, withStopOfFaults } from "./recovery/trap.ts";
@@ -137,6 +136,21 @@ export function followTrace(
   return { setup, system, goal, path, positions, record };
 }
 
+/** Lists each field of a member that two steps change in different ways. */
+function listDifferingFields(
+  { before, after }: ClusterStep,
+  recorded: TraceStep,
+  members: Trace["members"],
+): string[] {
+  const [own, other] = [diffStates(before, after, members), recorded.changes];
+  return members.flatMap(({ name }) => {
+    const [a = {}, b = {}] = [own.members[name], other.members[name]];
+    return union(Object.keys(a), Object.keys(b)).filter(
+      (field) => !isJsonEqual(Reflect.get(a, field), Reflect.get(b, field)),
+    );
+  });
+}
+
 /** Messages can circulate without end, so only this many are delivered to unblock one action. */
 const maxAddedDeliveries = 50;
 
@@ -161,14 +175,19 @@ function followAction(
     const hasTarget = "to" in action || "change" in action || "link" in action || "link" in wanted;
     return !hasTarget || recordsAction(recorded, action, members);
   }
-  // The same state counts most, then whether a timer expires, then the same action and role.
-  const rate = ({ action, sent, after }: ClusterStep): number =>
-    sum([
-      machine.hashOf(after) === recorded.hash ? 8 : 0,
+  // The same changes count most, then whether a timer expires, then the same action and role.
+  function rate(step: ClusterStep): number {
+    const { action, sent, after } = step;
+    const differing = listDifferingFields(step, recorded, members);
+    return sum([
+      // Another module's own state is not comparable, and only breaks a tie.
+      differing.every((field) => field === "own") ? 8 : 0,
       "fires" in action && sent.length > 0 === recorded.sent.length > 0 ? 4 : 0,
       recordsAction(recorded, action, members) ? 2 : 0,
       after.localStates[id - 1]!.node.role === recorded.members[recorded.member]!.role ? 1 : 0,
+      1 / (2 + differing.length),
     ]);
+  }
   const added: ClusterStep[] = [];
   while (added.length <= maxAddedDeliveries) {
     const enabled = machine.successors(added.at(-1)?.after ?? from);

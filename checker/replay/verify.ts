@@ -1,16 +1,22 @@
 /** Replays a saved trace, and verifies that it shows the violation or worst case that it reports. */
 
 import type { Path } from "../../model/cluster/path.ts";
-import type { RaftVariant } from "../../model/cluster/variants.ts";
+import {
+  leaseReadsSuffix,
+  withLeaseReads,
+  type RaftVariant,
+} from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/format/documents.ts";
-import type { TraceReplayResult } from "../../traces/format/replay.ts";
+import { describeDifference, type TraceReplayResult } from "../../traces/format/replay.ts";
 import { UsageError } from "../../traces/util/usage-error.ts";
 import type { Violation } from "../judge/invariants.ts";
 import { judgeTrace } from "../methods/confirm.ts";
+import { withPreVote } from "../plan/options/setup.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { findProperty } from "../properties/properties.ts";
 import type { UserLivenessProperty } from "../properties/user-property.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
+import { findUnfoundedSetting } from "./asked-settings.ts";
 import { searchPremise } from "./premises.ts";
 import { findMisusedName, nameVariant } from "./trace-names.ts";
 
@@ -37,7 +43,7 @@ export function verifyTrace(
   given: ClusterInvariant | UserLivenessProperty | null = null,
 ): VerifiedTrace | Extract<TraceReplayResult, { ok: false }> {
   ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
-  const misuse = findMisusedName(trace);
+  const misuse = findMisusedName(trace) ?? findUnfoundedSetting(trace, true);
   if (misuse !== null) return { ok: false, step: -1, error: misuse };
   const property = given ?? findProperty(trace.claim.property);
   const judged = judgeTrace(trace, property);
@@ -71,17 +77,30 @@ const mergesStates = ({
 }: Trace): boolean =>
   ["lasso", "deadlock", "witness"].includes(claim.kind) && (abstraction !== "none" || symmetry);
 
-/** Throws `UsageError` unless `variant` is the module with which the trace was recorded. */
-export function assertTraceUsesVariantModule(trace: Trace, { name, rules }: RaftVariant): void {
+/** Throws `UsageError` unless `variant` is the module with which the trace was recorded, with its rules. */
+export function assertTraceUsesVariantModule(trace: Trace, variant: RaftVariant): void {
+  const { name, rules } = variant;
   const expected = trace.rules.module;
   if (expected === undefined) {
     throw new UsageError(
       `--variant ${name}: the trace contains its rules and does not need a module. Remove --variant.`,
     );
   }
-  if (rules.module === expected) return;
+  if (rules.module === expected) return assertSameRules(trace, variant);
   const actual = rules.module === undefined ? "is not a module" : `has hash ${rules.module}`;
   throw new UsageError(
     `--variant: ${name} ${actual}. Specify the module that recorded the trace (${trace.variant}, hash ${expected}).`,
   );
+}
+
+/** A module fixes its rules. Only an option can change them, and the variant's name then says so. */
+function assertSameRules(trace: Trace, given: RaftVariant): void {
+  const hasOption = /\+(no-)?prevote\b/.test(trace.variant);
+  const variant = hasOption ? withPreVote(given, trace.rules.preVote) : given;
+  const { rules } = trace.variant.includes(leaseReadsSuffix) ? withLeaseReads(variant) : variant;
+  const difference = describeDifference(trace.rules, rules);
+  if (difference !== null)
+    throw new UsageError(
+      `--variant: the trace has other rules than ${given.name}: rules${difference}`,
+    );
 }

@@ -32,6 +32,7 @@ import { compareSteps, planForVariant } from "../../replay/other-variant.ts";
 import { findMisusedName } from "../../replay/trace-names.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "../../replay/verify.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
+import { findUnfoundedSetting } from "../../replay/asked-settings.ts";
 import { hasUserModule } from "../../variants/mutants.ts";
 import { formatFields } from "../output/bounds.ts";
 import { formatReplayAnswer, formatReplayTable } from "../output/replay-report.ts";
@@ -285,7 +286,7 @@ function findUnusablePart(trace: Trace, given: Property | null): string | null {
   } catch {
     return "the steps are malformed; expected a trace that quorate has written.";
   }
-  return findMisusedName(trace);
+  return findMisusedName(trace) ?? findUnfoundedSetting(trace, false);
 }
 
 /** A file takes no suffix, so it keeps a `--pre-vote` or `--no-pre-vote` that the trace's file had. */

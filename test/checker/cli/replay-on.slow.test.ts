@@ -1,9 +1,10 @@
 /** Tests `quorate replay --on`. */
 
 import assert from "node:assert/strict";
-import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync, readFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { gunzipSync } from "node:zlib";
 
 import { afterAll, test } from "vitest";
 
@@ -63,6 +64,18 @@ test.for([
     if (mended !== null) assert.equal((await runQuorate("replay", path, "--on", mended)).code, 0);
   },
 );
+
+test("a module's own state does not hide a counterexample of its base", async () => {
+  const trace = gunzipSync(readFileSync(`${cases}/stale-read.trace.json.gz`)).toString();
+  const path = save("stale-read.json", trace);
+  const { code, out } = await runQuorate(
+    "replay",
+    path,
+    "--on",
+    `${cases}/stale-read-plus-flag.mjs`,
+  );
+  assert.equal(code, 1, out);
+});
 
 test("a trap remains although a follower can still learn of an older commit", async () => {
   const variant = "test/checker/variants/cases/stuck/cockroach-12323.variant.mjs";

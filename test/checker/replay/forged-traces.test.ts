@@ -1,15 +1,16 @@
 /** Tests traces whose steps are valid, but whose names or bounds make them pose as something else. */
 
 import assert from "node:assert/strict";
+import { omit } from "es-toolkit";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gunzipSync } from "node:zlib";
 
 import { test } from "vitest";
 
-import { buildModel } from "../../../checker/plan/options/setup.ts";
+import { buildModel, resolveVariant } from "../../../checker/plan/options/setup.ts";
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
-import { verifyTrace } from "../../../checker/replay/verify.ts";
+import { verifyTrace, assertTraceUsesVariantModule } from "../../../checker/replay/verify.ts";
 import { nameVariant } from "../../../checker/replay/trace-names.ts";
 import { verifyAndExportTrace } from "../../../checker/apps/export-trace.ts";
 import type { ClusterStep } from "../../../model/cluster/path.ts";
@@ -96,4 +97,32 @@ test("replay quotes a property's file, and states the overrides", async (context
   assert.match(out, /Overrides +mn-0 has preVote=false/);
   const claim = { ...trace.claim, property: "EventuallyRecovers" };
   assertRejected({ ...trace, claim }, /is a built-in property/);
+});
+
+test("the asked settings cannot exclude the trace's own execution", async (context) => {
+  const trace = readForged("asked");
+  const path = join(createTempDirectory(context), "asked.trace.json");
+  writeFileSync(path, JSON.stringify(trace));
+  const { code, err } = await runQuorate("replay", path, "--on", "etcd-3.6");
+  assert.equal(code, 2);
+  assert.match(err, /asked: its "delay" excludes/);
+  const asked = { network: trace.network, bounds: trace.bounds, proposals: 0 };
+  assert.ok(verifyTrace({ ...trace, asked }).ok);
+  // The timeouts of etcd are random, so no check has dropped the assumption that they are fair.
+  const network = omit(trace.network, ["fairTimeouts"]);
+  assertRejected({ ...trace, asked: { ...asked, network } }, /"fairTimeouts" excludes/);
+  const bounds = { ...trace.bounds, maxCampaigns: 1 };
+  assertRejected({ ...trace, asked: { ...asked, bounds } }, /"maxCampaigns" excludes/);
+});
+
+test("the rules of a trace must be those of the module that --variant names", () => {
+  const variant = resolveVariant("test/checker/replay/cases/once.mjs");
+  const forge = (name: string, rules: Partial<Trace["rules"]>) => () =>
+    assertTraceUsesVariantModule(
+      { ...readForged("asked"), variant: name, rules: { ...variant.rules, ...rules } },
+      variant,
+    );
+  assert.throws(forge("once", { checkQuorum: false }), /other rules.*rules\.checkQuorum/);
+  assert.throws(forge("once", { preVote: false }), /other rules.*rules\.preVote/);
+  assert.doesNotThrow(forge("once+no-prevote", { preVote: false }));
 });

@@ -1,0 +1,45 @@
+/** `replay --on` searches with a trace's `asked` settings, so they must not exclude the trace itself. */
+
+import { findKey, mapValues } from "es-toolkit";
+
+import { getMaxMessageDelayTicks, type NetworkModel } from "../../model/cluster/config.ts";
+import type { Trace } from "../../traces/format/documents.ts";
+import { readAskedSetup } from "../methods/exhaustive/asked-settings.ts";
+import { isRepeatable } from "../methods/repetition.ts";
+import { explainUnfairTimeouts } from "../plan/fair-timeouts.ts";
+import { eventuallyCommitted } from "../properties/progress-properties.ts";
+
+/** Measures a network, so that no field is smaller for one that has more executions. */
+const measure = (network: NetworkModel) => ({
+  delay: network.delay === "sync" ? -1 : (getMaxMessageDelayTicks(network) ?? Infinity),
+  skew: network.skew === "async" ? Infinity : network.skew,
+  order: Number(network.order !== "fifo"),
+  loss: network.loss,
+  dup: network.dup,
+  timers: Number(network.timers === "free"),
+});
+
+/**
+ * Describes an `asked` setting from which no search derives those of the trace, or returns null.
+ *
+ * @param hasRules - Whether the trace's variant can be run. Only then can its timeouts be measured.
+ */
+export function findUnfoundedSetting(trace: Trace, hasRules: boolean): string | null {
+  const { asked, network, bounds, scenarioSettings, claim } = trace;
+  if (asked === undefined || isRepeatable(trace)) return null;
+  const [allowed, used] = [measure(asked.network), measure(network)];
+  const writes = asked.proposals + Number(claim.property === eventuallyCommitted.name);
+  const dropsFairness = network.fairTimeouts === false && asked.network.fairTimeouts !== false;
+  const exclusions = {
+    ...mapValues(used, (value, field) => value > allowed[field]),
+    capacity: bounds.capacity > asked.bounds.capacity,
+    maxCampaigns: (bounds.maxCampaigns ?? Infinity) > (asked.bounds.maxCampaigns ?? Infinity),
+    proposals: scenarioSettings.budgets.proposals > writes,
+    fairTimeouts:
+      dropsFairness && hasRules && explainUnfairTimeouts(readAskedSetup(trace)) === null,
+  };
+  const setting = findKey(exclusions, Boolean);
+  return setting === undefined
+    ? null
+    : `asked: its "${setting}" excludes the trace's own execution; expected the settings with which the trace was found.`;
+}
