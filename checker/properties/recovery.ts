@@ -46,7 +46,12 @@ export const recoveryGoals: readonly RecoveryGoal[] = [
   {
     name: "catchUp",
     task: "commit a leader's whole log on all running members",
-    isMet: isCaughtUp,
+    isMet: (members) => holdsForSomeLeader(members, hasCommittedLog),
+  },
+  {
+    name: "follow",
+    task: "make its leader known to all running members",
+    isMet: (members) => holdsForSomeLeader(members, follows),
   },
   {
     name: "commit",
@@ -88,15 +93,26 @@ export const isGoalApplicable = ({ request }: RecoveryGoal, members: readonly Me
   request !== "change" || (members.length > 2 && members[0]!.node.applied !== undefined);
 
 /** Tests whether the leader's members all follow it, and have committed its entire log. */
-export function isCaughtUp(members: readonly Member[]): boolean {
+export const isCaughtUp = (members: readonly Member[]): boolean =>
+  holdsForSomeLeader(members, (...pair) => follows(...pair) && hasCommittedLog(...pair));
+
+/** Tests whether there is a leader with a quorum, for which a condition holds on all of its members. */
+function holdsForSomeLeader(
+  members: readonly Member[],
+  holds: (member: Member, leader: Member) => boolean,
+): boolean {
   const linked = listMembersLinkedToLeader(members);
   return linked.some(
-    (leader) =>
-      leader.node.role === "leader" &&
-      linked.every(
-        ({ node }) => node.lead === leader.node.id && node.commit >= lastEntryOf(leader).last,
-      ),
+    (leader) => leader.node.role === "leader" && linked.every((member) => holds(member, leader)),
   );
+}
+
+function follows({ node }: Member, leader: Member): boolean {
+  return node.lead === leader.node.id;
+}
+
+function hasCommittedLog({ node }: Member, leader: Member): boolean {
+  return node.commit >= lastEntryOf(leader).last;
 }
 
 function endsRead(before: Member, after: Member): boolean {

@@ -17,6 +17,7 @@ const unreachableGoals = {
   [`${stuck}/refuses-demotion.variant.mjs`]: "catchUp",
   [`${stuck}/sole-voter-keeps-answer.variant.mjs`]: "followerRead",
   [`${stuck}/no-resume.variant.mjs`]: "catchUp",
+  [`${stuck}/scylladb-10379.variant.mjs`]: "follow",
   [`${stuck}/one-read.variant.mjs`]: "read",
   [`${stuck}/patient.variant.ts`]: "elect",
   [`${stuck}/stale-change-flag.variant.mjs`]: "change",
