@@ -30,6 +30,12 @@ export interface VariantSteps {
   readonly unchecked: ConcreteTimeoutStepFunction;
   /** The step of the variant's base, or null if there is none with which to compare it. */
   readonly base: ConcreteTimeoutStepFunction | null;
+  /**
+   * Repeats the calls of a trace on a newly loaded copy of a module, which is what `replay` will run.
+   *
+   * @throws VariantModuleContractError if a result differs.
+   */
+  readonly assertPure?: (calls: readonly StepFunctionCall[]) => void;
   /** Returns faster steps for one search, if there are any. */
   readonly speculate?: () => Speculation;
 }

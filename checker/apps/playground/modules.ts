@@ -99,5 +99,5 @@ export function markModuleSteps(trace: Trace, { stages, steps }: Branch): Trace 
     }
     return callsByStep.get(step)!;
   });
-  return markDifferences(trace, calls, stepWithBoundedTimer);
+  return markDifferences(trace, calls, { base: stepWithBoundedTimer });
 }

@@ -226,10 +226,5 @@ export function recordTrap(
   const rules = resolveSetupRules(setup);
   const memberRules = trap.localStates.map(() => rules);
   const laterCalls = listStepCalls(trap, rest.steps, memberRules, variantSteps.unchecked);
-  return markDifferences(
-    trace,
-    [...calls, ...laterCalls],
-    variantSteps.base,
-    variantSteps.unchecked,
-  );
+  return markDifferences(trace, [...calls, ...laterCalls], variantSteps, variantSteps.unchecked);
 }

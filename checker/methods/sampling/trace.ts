@@ -45,8 +45,9 @@ interface ModelStep {
 export function recordCounterexamples(
   counterexample: Failure,
   properties: readonly ClusterInvariant[],
-  { checked, base }: VariantSteps,
+  variantSteps: VariantSteps,
 ): Map<ClusterInvariant, Trace> {
+  const { checked } = variantSteps;
   const steps = listModelSteps(counterexample, checked);
   const setup = allowFaults(counterexample.runner.start.setup, steps);
   const cluster = createCluster(setup, stepNode);
@@ -57,7 +58,12 @@ export function recordCounterexamples(
     const prefix = path.steps.slice(0, (found.claim.step ?? -1) + 1);
     traces.set(
       invariant,
-      markDifferences(recordTrace({ ...setup, ...found }, machine, prefix), steps, base, checked),
+      markDifferences(
+        recordTrace({ ...setup, ...found }, machine, prefix),
+        steps,
+        variantSteps,
+        checked,
+      ),
     );
   }
   return traces;
@@ -189,15 +195,23 @@ function followSteps(cluster: ClusterTransitionSystem, steps: readonly ModelStep
 
 /**
  * Tests whether a member of the model, whose election timeout may still be a range, stands for the
- * result of a call. The model clears `pendingConfIndex` when it is no longer needed.
+ * result of a call. The model clears `pendingConfIndex` when it is no longer needed, and stops the
+ * timer of a member that cannot campaign, at some point after the shortest timeout.
  */
 function representsResult(member: Member, { result, rules }: StepFunctionCall): boolean {
   if (member.panic !== null || result.panic !== null) return member.panic === result.panic;
   const { maxTimeout = computeMaxElectionTimeout(rules), ...node } = member.node;
-  const { timeout, pendingConfIndex } = result.node;
+  const { timeout, pendingConfIndex, electionElapsed: elapsed } = result.node;
+  const wasStopped = rules.module === undefined && node.electionElapsed >= rules.electionTick;
+  const electionElapsed = wasStopped
+    ? Math.max(elapsed, node.electionElapsed)
+    : node.electionElapsed;
   return (
     timeout >= node.timeout &&
     timeout <= (node.timeoutOpen ? maxTimeout : node.timeout) &&
-    isPlainDataEqual({ ...node, timeout, timeoutOpen: false, pendingConfIndex }, result.node)
+    isPlainDataEqual(
+      { ...node, timeout, timeoutOpen: false, pendingConfIndex, electionElapsed },
+      result.node,
+    )
   );
 }

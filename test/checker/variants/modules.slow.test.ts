@@ -11,6 +11,7 @@ import { Limits } from "../../../checker/explore/limits.ts";
 import { WorkerPool } from "../../../checker/plan/threads/worker-pool.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
+import { runQuorate } from "../cli/in-process.ts";
 import { unchanged, writeLoadDetectingModule, writeModule } from "./modules.support.ts";
 
 test("a worker thread rejects a job whose module has not already been loaded", async (context) => {
@@ -112,4 +113,11 @@ test("the scenario reads checks a module, and finds a stale read that depends on
     return { node, sent: [], events: [], readStates: [{ context: input.context, index: node.log.runs.at(-1).last }] }`);
   const { traces } = await check({ variant, ...config }, options);
   assert.ok(replay(traces["LinearizableReads"]!).ok);
+});
+
+test("a violation that needs a module's hidden state is reported as impurity", async () => {
+  const file = "test/checker/variants/cases/hidden-counter.variant.mjs";
+  const { code, err } = await runQuorate("check", file, "--quick", "--quiet");
+  assert.match(err, /step\(\) is impure.*node\.vote/);
+  assert.equal(code, 2);
 });
