@@ -35,10 +35,11 @@ export class CachedCanonicalizer<LocalState, Shared> {
     const internSignature = (id: number): number =>
       signatures.idOf(
         components.isShared(id)
-          ? ""
+          ? (canonical.sharedSignature?.(components.sharedOf(id)) ?? "")
           : canonical.signature(components.positionOf(id), components.localStateOf(id)),
       );
-    this.#choices = new ProjectionCache(components.processCount, internSignature, (ids) => {
+    const width = canonical.sharedSignature ? components.width : components.processCount;
+    this.#choices = new ProjectionCache(width, internSignature, (ids) => {
       const relabeling = canonical.relabeling(ids.map((id) => signatures.valueOf(id)));
       return relabeling === null ? noRelabeling : this.#intern(relabeling).id;
     });

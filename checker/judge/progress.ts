@@ -10,11 +10,19 @@ import {
   faultOrRepairLabels,
   leaderChangeLabels,
 } from "../../model/cluster/edge-labels.ts";
-import type { ClusterStep } from "../../model/cluster/path.ts";
+import type { ClusterStep, Path } from "../../model/cluster/path.ts";
 import { withoutFaults } from "../../model/cluster/stop-faults.ts";
 import type { ClusterState } from "../../model/cluster/system.ts";
 import type { TraceClaim } from "../../traces/format/documents.ts";
 import { formatCountWithNoun } from "../../traces/util/format.ts";
+import {
+  followWrite,
+  isOrdinaryAction,
+  listUnsubmittedWrites,
+  isWritePending,
+  pendingWriteText,
+  recordWriteStep,
+} from "../properties/client-write.ts";
 import { repeatCycle } from "../properties/growing-cycle.ts";
 import { hasLeaderWithQuorum } from "../properties/invariants.ts";
 import {
@@ -54,7 +62,9 @@ const hasLeader = ({ localStates }: ClusterState): boolean => hasLeaderWithQuoru
 
 function confirm(claim: TraceClaim, property: LivenessProperty, premise?: Premise): Ruling {
   const reason = property?.kind === "progress" ? property.violation : userLivenessViolationText;
-  return { outcome: "confirmed", claim, reason, isViolation: true, ...(premise && { premise }) };
+  const ruling = { outcome: "confirmed", claim, reason, isViolation: true } as const;
+  if (premise === "clusterHadSettled") return { ...ruling, reason: pendingWriteText, premise };
+  return { ...ruling, ...(premise && { premise }) };
 }
 
 /** Judges an execution that ends with two iterations of a cycle. */
@@ -111,12 +121,34 @@ function findViolation(
       return changesLeader || states.some(({ localStates }) => !property.goal(localStates));
     case "alwaysEventually":
       if (states.every(({ localStates }) => !property.goal(localStates))) return true;
-      return submitsWrite(property) && "writeIsPending";
+      return submitsWrite(property) && leavesWritePending(path, steps) && "clusterHadSettled";
     case "boundedTime":
       return changesLeader || !states.every(hasLeader) || "leaderIsUnstable";
     case "alwaysReachable":
       return "leaderIsUnreachable";
   }
+}
+
+/**
+ * Tests whether the last write of a path stays pending, with no fault or request after it.
+ *
+ * @param ending - The steps that then repeat forever, or the last one if every member is down.
+ */
+function leavesWritePending({ steps }: Path, ending: Iteration): boolean {
+  const start = steps.findLastIndex(({ action }) => action.kind === "propose");
+  if (start === -1) return false;
+  const observed = [...steps.slice(start), ...ending].map(({ action, before, after }) => ({
+    isSubmission: action.kind === "propose",
+    isOrdinary: isOrdinaryAction(action, before.localStates[action.member - 1]!),
+    before: before.localStates[action.member - 1]!.node,
+    after: after.localStates[action.member - 1]!.node,
+  }));
+  if (!observed.slice(1, steps.length - start).every(({ isOrdinary }) => isOrdinary)) return false;
+  const { before, action } = steps[start]!;
+  return listUnsubmittedWrites(before.localStates)
+    .filter(({ connected }) => connected.includes(action.member))
+    .map((write) => observed.reduce(recordWriteStep, write))
+    .some((write) => ending.every(({ after }) => isWritePending(write, after.localStates)));
 }
 
 /** Judges an execution after which time cannot pass. That alone is no violation. */
@@ -131,6 +163,13 @@ export function judgeDeadlock(
     return judgeLostLeader(execution, claim, property);
   const isHalted = path.state.localStates.every(({ up }) => !up);
   if (isHalted && failsWhenHalted(execution, property)) return confirm(claim, property);
+  if (
+    isHalted &&
+    property &&
+    submitsWrite(property) &&
+    leavesWritePending(path, path.steps.slice(-1))
+  )
+    return confirm(claim, property, "clusterHadSettled");
   const found = exploreDeadEnd(createConcreteCluster(setup), path.state, {
     excludedLabels: labels.fault,
     isWayOut: has(labels.time),
@@ -184,8 +223,8 @@ export function judgeTrap({ setup, path }: Execution, name: string, goal: Recove
   const step = path.steps.findIndex(({ action }) => action.kind === "stopFaults");
   if (step === -1) return refute("faults never stop");
   const { after: start } = path.steps[step]!;
-  const isFree = ({ localStates }: ClusterState): boolean =>
-    goal.isMet?.(localStates) === true || !mustRecover(localStates);
+  const isFree = ({ localStates, shared }: ClusterState): boolean =>
+    goal.isMet?.(localStates, shared.write) === true || !mustRecover(localStates);
   const isServed = ({ before, after }: ClusterStep): boolean =>
     after.localStates.some((member, i) => goal.isServed?.(before.localStates[i]!, member));
   const noTrap = refute(
@@ -193,7 +232,7 @@ export function judgeTrap({ setup, path }: Execution, name: string, goal: Recove
   );
   if (!isGoalApplicable(goal, start.localStates) || isFree(start)) return noTrap;
   const cluster = createConcreteCluster(withoutFaults(setup, goal.budgets ?? {}));
-  const found = exploreDeadEnd(cluster, start, {
+  const found = exploreDeadEnd(goal.request === "propose" ? followWrite(cluster) : cluster, start, {
     excludedLabels: labels.repair,
     isWayOut: (each) => isFree(each.after) || isServed(each),
     maxStates: maxTrappedStates,

@@ -43,8 +43,8 @@ export type Premise =
   | "leaderIsUnreachable"
   /** The leader of the cycle can always be deposed. */
   | "leaderIsUnstable"
-  /** The client's write came after the cluster had settled, and stays pending. */
-  | "writeIsPending";
+  /** The cluster had settled when the client submitted its write. */
+  | "clusterHadSettled";
 
 export interface Rejection {
   /** "refuted": the execution does not show the claim. "undecided": it may. */

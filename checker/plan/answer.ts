@@ -22,6 +22,7 @@ import {
   submitsWrite,
   withPremises,
   isWorstCase,
+  keepsLeader,
   type Property,
 } from "../properties/properties.ts";
 import { countAuditedSteps, recordCoverage } from "../variants/coverage.ts";
@@ -132,7 +133,10 @@ function mayChangeVerdict(
   if (best && isLowerBound(best.finding) ? method.kind === "proof" : !isOpen) return false;
   const liveness = getVerdict(eventuallyStableLeader);
   // A limit is examined even beside a livelock, because its own counterexample says more.
-  if (submitsWrite(property)) return liveness !== "violated";
+  if (submitsWrite(property))
+    return (
+      liveness !== "violated" || keepsLeader(findBest(eventuallyStableLeader, runs)!.finding.trace)
+    );
   // A sample refutes a worst case with a livelock.
   if (method.kind === "sample" && isWorstCase(property) && liveness === "holds") return false;
   // A premise that was not requested matters only while a property depends on it.

@@ -25,6 +25,14 @@ export function blameScenario(finding: Finding, { scope, setup: { scenario } }: 
   const isLivelock = finding.cause === "livelock" && trace.claim.kind === "lasso";
   const loss = isLivelock && !scenario.unlimitedFaults ? describeLostQuorum(trace) : null;
   if (loss === null) return finding;
+  const panicked = Object.keys(trace.initial.members).filter((name) =>
+    readLast(trace, name, "panic"),
+  );
+  if (panicked.length > 0)
+    return {
+      ...finding,
+      violation: `after a panic of ${panicked.join(" and ")}, no leader can have a majority`,
+    };
   const advice = "restarts and heals need not happen, so allow faults on only a minority";
   const hasFaults = trace.steps.some(({ action }) => ["crash", "isolate"].includes(action.kind));
   return {
@@ -52,19 +60,28 @@ function describeUnsafeCommit({ cluster = [] }: Scenario): string | null {
     : null;
 }
 
-/** Says why no member can be elected at the end of a trace, or returns null if one can. */
-function describeLostQuorum({ initial, steps }: Trace): string | null {
-  const read = <Field extends "up" | "isolated" | "broken">(name: string, field: Field) => {
-    const change = steps.findLast(({ changes }) => changes.members[name]?.[field] !== undefined);
-    const value = change ? change.changes.members[name]![field]![1] : initial.members[name]![field];
-    return value as TraceMemberState[Field] | null;
-  };
-  const names = Object.keys(initial.members);
-  const present = names.filter((name) => read(name, "up") && !read(name, "isolated"));
+/** Returns the value of a member's field at the end of a trace. */
+function readLast<Field extends "up" | "isolated" | "broken" | "panic">(
+  { initial, steps }: Trace,
+  name: string,
+  field: Field,
+) {
+  const change = steps.findLast(({ changes }) => changes.members[name]?.[field] !== undefined);
+  const value = change ? change.changes.members[name]![field]![1] : initial.members[name]![field];
+  return value as TraceMemberState[Field] | null;
+}
+
+/** Says why no member can have a majority at the end of a trace, or returns null if one can. */
+function describeLostQuorum(trace: Trace): string | null {
+  const names = Object.keys(trace.initial.members);
+  const present = names.filter(
+    (name) => readLast(trace, name, "up") && !readLast(trace, name, "isolated"),
+  );
   const quorum = quorumSize(names.length);
   if (present.length < quorum)
-    return `${names.length - present.length} of ${names.length} members stay down or isolated, so no protocol could elect a leader`;
-  const isCut = (from: string, peer: string) => read(from, "broken")?.some(({ to }) => to === peer);
+    return `${names.length - present.length} of ${names.length} members stay down or isolated, so no leader can have the majority that this property asks for`;
+  const isCut = (from: string, peer: string) =>
+    readLast(trace, from, "broken")?.some(({ to }) => to === peer);
   const countLinked = (name: string): number =>
     present.filter((peer) => !isCut(name, peer) && !isCut(peer, name)).length;
   return present.some((name) => countLinked(name) >= quorum)

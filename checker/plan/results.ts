@@ -21,8 +21,9 @@ import { eventuallyStableLeader } from "../properties/progress-properties.ts";
 import {
   presupposesStableLeader,
   submitsWrite,
-  type Property,
   findInvariant,
+  keepsLeader,
+  type Property,
 } from "../properties/properties.ts";
 import { findBest, type AttributedFinding } from "./answer.ts";
 import { describeAssumptions, describeUnspentBudgets } from "./assumptions.ts";
@@ -217,9 +218,16 @@ function applyPremise(
   own: AttributedFinding | undefined,
   premise: AttributedFinding | undefined,
 ): AttributedFinding | undefined {
-  if (own !== undefined && own.finding.violation !== null) return own;
+  if (own !== undefined && (own.finding.violation !== null || own.finding.includesPremise))
+    return own;
   const isComplete = own?.finding.incompleteBecause.length === 0;
   if (premise !== undefined && premise.finding.violation !== null) {
+    if (own !== undefined && submitsWrite(property) && keepsLeader(premise.finding.trace)) {
+      const incompleteBecause = [
+        "no write was followed under a leader that lasts without a majority",
+      ];
+      return isComplete ? { ...own, finding: { ...own.finding, incompleteBecause } } : own;
+    }
     const count =
       isComplete && !own.finding.largestWithCollisions && pickDefined(own.finding, ["largest"]);
     return {

@@ -82,14 +82,15 @@ export const timeToStableLeader: ProgressProperty = {
   followsFromUnchangedLeader: true,
 };
 
+/** `goal` and `violation` concern the entries before the write. client-write.ts defines the rest. */
 export const eventuallyCommitted: ProgressProperty = {
   kind: "progress",
   name: "EventuallyCommitted",
   description:
-    "A leader becomes stable, and a client's write is then committed on every running member that is connected to it.",
+    "A leader becomes stable, and its log is committed on every running member that is connected to it. So is a client's write that then follows, even if the leader changes.",
   expectation: "alwaysEventually",
   goal: isLogCommittedOnAll,
-  violation: "under a stable leader, a write is never committed on every member",
+  violation: "an entry in a stable leader's log is never committed on every member",
   hasLassoSearch: false,
   followsFromUnchangedLeader: false,
 };

@@ -3,6 +3,7 @@
 import { isEqual, maxBy } from "es-toolkit";
 
 import type { FaultBudgets } from "../../model/cluster/budgets.ts";
+import type { WriteHistory } from "../../model/cluster/environment.ts";
 import { toObservableMemberState, type Member } from "../../model/cluster/member.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RecoveryGoalName } from "../../traces/format/documents.ts";
@@ -30,7 +31,8 @@ export interface RecoveryGoal {
   readonly name: RecoveryGoalName;
   /** Completes the sentence "The cluster can never ...". */
   readonly task: string;
-  readonly isMet?: (members: readonly Member[]) => boolean;
+  /** `write` is the history of the request "propose", once that has been made. */
+  readonly isMet?: (members: readonly Member[], write?: WriteHistory) => boolean;
   /** The kind of action that makes the request, and the budget that allows it once. */
   readonly request?: "propose" | "read" | "change";
   readonly budgets?: Partial<FaultBudgets>;
@@ -58,10 +60,7 @@ export const recoveryGoals: readonly RecoveryGoal[] = [
     task: "commit a write",
     request: "propose",
     budgets: { proposals: 1 },
-    // A follower's commit index also rises when it learns of older entries.
-    isServed: (before, after) =>
-      [before, after].some(({ node }) => node.role === "leader") &&
-      after.node.commit > before.node.commit,
+    isMet: (_members, write) => write !== undefined && write.committedBy.length > 0,
   },
   {
     name: "read",

@@ -8,6 +8,7 @@ import { range } from "es-toolkit";
 import { assumesFairTimeouts } from "../../model/cluster/collisions.ts";
 import { overrideSearchConfig } from "../../model/cluster/config.ts";
 import { edgeLabelFlags, faultOrRepairLabels } from "../../model/cluster/edge-labels.ts";
+import type { ClusterStep } from "../../model/cluster/path.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { ClusterState } from "../../model/cluster/system.ts";
 import { createCluster } from "../../model/reductions/compose.ts";
@@ -23,18 +24,12 @@ import {
   type Premise,
   type Ruling,
 } from "../judge/ruling.ts";
-import {
-  flagSettledStates,
-  isNoWritePending,
-  ordinaryActionKinds,
-  prepareForWrite,
-  withClientWrite,
-} from "../methods/exhaustive/client-write.ts";
+import { flagSettledStates, flagStatesWithAnyLeader } from "../methods/exhaustive/client-write.ts";
 import type { ClusterSearchResult } from "../methods/exhaustive/incompleteness.ts";
 import { analyzeProgressProperties } from "../methods/exhaustive/progress-analysis.ts";
 import { findCollisionLabels } from "../methods/exhaustive/progress-search.ts";
-import { repeatSteps } from "../methods/exhaustive/progress-path.ts";
 import { searchWayOut } from "../methods/recovery/trap.ts";
+import { isOrdinaryAction } from "../properties/client-write.ts";
 import { dependsOnFairTimeouts, findProgressProperty } from "../properties/properties.ts";
 import { recoveryGoals } from "../properties/recovery.ts";
 import { TermNormalizationError } from "../variants/normalization-audit.ts";
@@ -75,7 +70,7 @@ const searches: Record<Premise, (execution: Execution, claim: TraceClaim) => Ans
     );
   },
 
-  writeIsPending: neverCommitsWrite,
+  clusterHadSettled: hadSettledBeforeWrite,
 };
 
 const stopsColliding = ({ searchConfig }: ModelSetup, { property }: TraceClaim): boolean =>
@@ -89,21 +84,12 @@ const analyze = (explored: ClusterSearchResult, setup: ModelSetup, claim: TraceC
     stopsColliding(setup, claim),
   )[0]!;
 
-/** Tests whether the last write was submitted once the cluster had settled, and stays pending. */
-function neverCommitsWrite({ setup, cluster, path }: Execution, { cycle }: TraceClaim): Answer {
-  const { states, steps } = path;
-  const kinds = steps.map(({ action }) => action.kind);
-  const write = kinds.lastIndexOf("propose");
-  if (cycle === undefined || write === -1 || write >= cycle.start) return false;
-
-  const initial = [prepareForWrite(states[write]!)] as const;
-  const extended = { ...withClientWrite(cluster, false), initial };
-  const later = repeatSteps(extended, steps.slice(write));
-  if (later?.states.slice(cycle.start - write).some(isNoWritePending) !== false) return false;
-
+function hadSettledBeforeWrite({ setup, path: { states, steps } }: Execution): Answer {
+  const write = steps.findLastIndex(({ action }) => action.kind === "propose");
+  const isFaultOrRequest = ({ action, before }: ClusterStep): boolean =>
+    !isOrdinaryAction(action, before.localStates[action.member - 1]!);
   // The write may come at any time after a settled state, and is no part of the scenario's budget.
-  const first =
-    1 + kinds.slice(0, write).findLastIndex((each) => !ordinaryActionKinds.includes(each));
+  const first = 1 + steps.slice(0, write).findLastIndex(isFaultOrRequest);
   const candidates = range(first, write + 1).map((i) => {
     const { localStates, shared } = states[i]!;
     const remainingBudget = { ...shared.remainingBudget };
@@ -111,7 +97,7 @@ function neverCommitsWrite({ setup, cluster, path }: Execution, { cycle }: Trace
     return { localStates, shared: { ...shared, remainingBudget } };
   });
   return searchFrom(setup, candidates, faultOrRepairLabels, (explored) =>
-    flagSettledStates(explored).some(
+    flagSettledStates(explored, flagStatesWithAnyLeader(explored)).some(
       (isSettled, state) => isSettled && explored.pathTo(state).length === 1,
     )
       ? true

@@ -116,6 +116,7 @@ export function listCanonicalForms<LocalState, Shared>(
   const signatures = state.localStates.map((localState, processIndex) =>
     canonical.signature(processIndex, localState),
   );
+  if (canonical.sharedSignature) signatures.push(canonical.sharedSignature(state.shared));
   const relabeling = canonical.relabeling(signatures);
   if (relabeling === null) return [state];
   const relabelings = [relabeling];

@@ -87,6 +87,8 @@ type GuardResult<Shared> =
 export interface StateCanonicalizer<LocalState, Shared> {
   /** Serializes everything in a local state that the relabeling depends on. */
   readonly signature: (processIndex: number, localState: LocalState) => string;
+  /** If the relabeling also depends on the shared state, this yields the last of the signatures. */
+  readonly sharedSignature?: (shared: Shared) => string;
   /** Returns the relabeling to the canonical form, or null if the state is canonical. */
   readonly relabeling: (
     signatures: readonly string[],

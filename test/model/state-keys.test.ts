@@ -10,6 +10,7 @@ import {
   type FixtureOverrides,
 } from "../support/builders.ts";
 import { buildModel } from "../../checker/plan/options/setup.ts";
+import { anyWrite } from "../../checker/properties/client-write.ts";
 import {
   environmentKey,
   createInitialEnvironment,
@@ -46,6 +47,7 @@ import type {
 } from "../../model/raft/node.ts";
 import { defaultSearchConfig } from "../../model/cluster/config.ts";
 import { zeroFaultBudgets, budgetDefinitions } from "../../model/cluster/budgets.ts";
+import { asNodeId } from "../../model/raft/ids.ts";
 
 /** Returns a value, and copies that differ from it in one field. Every field must be varied. */
 function vary<Value extends object>(
@@ -212,6 +214,7 @@ const [environment, ...otherEnvironments] = vary<ClusterEnvironment>(
     campaigns: [1],
     stepDowns: [1],
     inFlight: [1],
+    write: [anyWrite, { ...anyWrite, receiver: asNodeId(1) }],
     requestedChanges: [1, 7],
     clients: [undefined, ...otherClients],
   },

@@ -223,7 +223,7 @@ export function toTraceMemberState(
 }
 
 function toEnvironmentFields(
-  { remainingBudget, clocks, clients, ...counts }: ClusterEnvironment,
+  { remainingBudget, clocks, clients, write, ...counts }: ClusterEnvironment,
   members: Members,
 ): TraceEnvironmentState {
   const fields = { clocks: keyByName(clocks, members), ...counts, ...remainingBudget };

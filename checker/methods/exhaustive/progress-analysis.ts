@@ -149,12 +149,30 @@ export function analyzeGoal(
 }
 
 /**
- * Returns a state on a cycle that advances time and avoids the `good` states, or null. Unlike a
- * search for a lasso, this works on a graph with several initial states. Faults are not excluded.
+ * Returns a state in which a fair execution can stay away from the `good` states: one on a cycle, or
+ * one in which every member is down. Unlike {@link analyzeGoal}, this allows several initial states.
  */
-export function findStateOnFairCycle(graph: StateGraph, good: Uint8Array): number | null {
-  const components = findSccs(graph, { excludedLabels: 0, excludedStates: good });
-  const labelsWithin = unionOfLabelsByComponent(graph, components, 0);
+export function findStateAvoiding(
+  explored: ExploredGraph,
+  good: Uint8Array,
+  network: NetworkModel,
+): number | null {
+  const halted = explored
+    .flagStates((_processIndex, { up }) => up)
+    .findIndex((isRunning, state) => isRunning === 0 && good[state] === 0);
+  if (halted !== -1) return halted;
+  const graph = getLabeledGraph(explored, assumesFairTimeouts(network));
+  return findStateOnFairCycle(graph, good, fairness.faults);
+}
+
+/** Returns a state on a cycle that advances time and avoids the `good` states, or null. */
+export function findStateOnFairCycle(
+  graph: StateGraph,
+  good: Uint8Array,
+  excludedLabels = 0,
+): number | null {
+  const components = findSccs(graph, { excludedLabels, excludedStates: good });
+  const labelsWithin = unionOfLabelsByComponent(graph, components, excludedLabels);
   const isOnFairCycle = (state: number): boolean =>
     (labelsWithin[components.componentOf[state]!]! & edgeLabelFlags.time) !== 0;
   return components.order.find(isOnFairCycle) ?? null;

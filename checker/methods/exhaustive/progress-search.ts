@@ -27,6 +27,7 @@ import {
   describeExcess,
   submitsWrite,
   isWorstCase,
+  keepsLeader,
 } from "../../properties/properties.ts";
 import {
   eventuallyCommitted,
@@ -358,7 +359,9 @@ function listRefuted(findings: readonly Finding[] = []): string[] {
   const refuted = findings.filter(
     ({ violation, largest }) => violation !== null && typeof largest !== "number",
   );
-  const hasLivelock = refuted.some(({ property }) => property === eventuallyStableLeader);
+  const hasLivelock = refuted.some(
+    ({ property, trace }) => property === eventuallyStableLeader && !keepsLeader(trace),
+  );
   return findings
     .filter(
       (finding) => refuted.includes(finding) || (hasLivelock && submitsWrite(finding.property)),

@@ -3,23 +3,32 @@
  * finished search (see methods/exhaustive/client-write.ts).
  */
 
-import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
+import type { Member } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem, ClusterState } from "../../../model/cluster/system.ts";
 import { isReductionApplicable } from "../../../model/reductions/applicability.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
+import { listSettledStates, prepareForWrite, withClientWrite } from "./client-write.ts";
 import {
-  isNoWritePending,
-  listSettledStates,
-  prepareForWrite,
-  withClientWrite,
-} from "./client-write.ts";
-import { checkAlwaysEventually } from "./liveness.ts";
-import { findStateOnFairCycle, flagStatesWhere } from "./progress-analysis.ts";
+  flagStatesWhere,
+  analyzeGoal,
+  analyzeProgressProperties,
+  findStateAvoiding,
+} from "./progress-analysis.ts";
 import { explainIncompleteSearch } from "./incompleteness.ts";
 import type { Limits } from "../../explore/limits.ts";
-import { eventuallyCommitted } from "../../properties/progress-properties.ts";
+import {
+  isRunningLeader,
+  isWritePending,
+  pendingWriteText,
+} from "../../properties/client-write.ts";
+import { deriveVerdict } from "../../properties/evidence.ts";
+import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
+import {
+  eventuallyCommitted,
+  eventuallyStableLeader,
+} from "../../properties/progress-properties.ts";
 import {
   exploreStateGraph,
   findInitialStateIndex,
@@ -40,10 +49,14 @@ export async function searchClientWrite(
   finding: Finding,
   limits: Limits,
 ): Promise<MethodOutcome> {
-  const settled = listSettledStates(search.explored);
-  const [first, ...others] = settled.map((state) =>
-    prepareForWrite(search.explored.stateAt(state)),
+  const settled = listSettledStates(search.explored).flatMap((state) =>
+    prepareForWrite(search.explored.stateAt(state)).map((start, position) => ({
+      state,
+      start,
+      position,
+    })),
   );
+  const [first, ...others] = settled.map(({ start }) => start);
   if (first === undefined)
     return { findings: [{ ...finding, vacuity: "no leader ever becomes stable" }], searches: [] };
 
@@ -61,13 +74,15 @@ export async function searchClientWrite(
     { ...size, reductions: ordersDeliveries ? [...reductions, "stable leader"] : reductions },
   ];
   const incompleteBecause = [...finding.incompleteBecause, ...explainIncompleteSearch(explored)];
-  const pending = findStateOnFairCycle(
-    explored.graph!,
-    flagStatesWhere(explored, isNoWritePending),
-  );
+  const isServed = flagStatesWhere(explored, isNoWritePending);
+  const pending = findStateAvoiding(explored, isServed, setup.searchConfig.network);
   if (incompleteBecause.length === 0)
     incompleteBecause.push(...explainStoppedTime({ setup, cluster, explored }));
-  if (pending === null) return { findings: [{ ...finding, incompleteBecause }], searches };
+  if (pending === null) {
+    const lacksMajority = initial.some(({ localStates }) => !hasLeaderWithQuorum(localStates));
+    const includesPremise = lacksMajority && alwaysKeepsSomeLeader(search);
+    return { findings: [{ ...finding, incompleteBecause, includesPremise }], searches };
+  }
 
   const start = findInitialStateIndex(cluster, initial, explored, pending);
   const trace = await recordWrite(search, settled[start]!, { setup, cluster }, limits);
@@ -77,35 +92,38 @@ export async function searchClientWrite(
   return { findings: [{ ...finding, incompleteBecause, isSpurious: true }], searches };
 }
 
+const isNoWritePending = ({ localStates, shared }: ClusterState): boolean =>
+  !isWritePending(shared.write!, localStates);
+
+/** Tests whether every fair execution ends with a lasting leader, if that needs no majority. */
+function alwaysKeepsSomeLeader({ explored }: FinishedSearch): boolean {
+  const goal = (members: readonly Member[]): boolean => members.some(isRunningLeader);
+  const property = { ...eventuallyStableLeader, expectation: "eventuallyAlways", goal } as const;
+  return deriveVerdict(analyzeProgressProperties(explored, [property])[0]!) === "holds";
+}
+
 /**
  * Repeats the search from the concrete state that a settled state represents, and records the whole
  * execution. Returns null if that search finds no violation.
  */
 async function recordWrite(
   search: FinishedSearch,
-  settledState: number,
+  { state, position }: { state: number; position: number },
   { setup, cluster: base }: { setup: ModelSetup; cluster: ClusterTransitionSystem },
   limits: Limits,
 ): Promise<Trace | null> {
-  const prefix = concretizePathTo(search, settledState);
+  const prefix = concretizePathTo(search, state);
   if (prefix === null) return null;
   const start: ClusterState = prefix.at(-1)?.after ?? search.cluster.initial[0];
-  const cluster = { ...base, initial: [prepareForWrite(start)] as const };
+  const cluster = { ...base, initial: [prepareForWrite(start)[position]!] as const };
   const explored = await exploreStateGraph(cluster, limits);
-  const result = checkAlwaysEventually(
-    explored.graph!,
-    flagStatesWhere(explored, isNoWritePending),
-    {
-      time: edgeLabelFlags.time,
-      faults: 0,
-    },
-  );
-  if (result.kind !== "violated") return null;
+  const { counterexample } = analyzeGoal(explored, isNoWritePending, setup.searchConfig.network);
+  if (counterexample === null) return null;
   return recordProgressTrace(
     { setup, cluster, explored },
     { property: eventuallyCommitted.name },
-    eventuallyCommitted.violation,
-    { kind: "lasso", lasso: result.lasso },
+    pendingWriteText,
+    counterexample,
     prefix,
   );
 }

@@ -1,11 +1,13 @@
 /** Runs one random attempt to recover from a state. A failure is only a suspicion; see trap.ts. */
 
+import type { WriteHistory } from "../../../model/cluster/environment.ts";
 import { createMember, type Member } from "../../../model/cluster/member.ts";
 import { listArbitraryChanges } from "../../../model/cluster/membership-changes.ts";
 import type { NodeId } from "../../../model/raft/ids.ts";
 import { listSingleChanges } from "../../../model/raft/membership.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState, SingleChange } from "../../../model/raft/node.ts";
+import { recordWriteStep, anyWrite } from "../../properties/client-write.ts";
 import {
   isGoalApplicable,
   isRemovedLeader,
@@ -42,6 +44,8 @@ export const listMembers = (
 /** Continues an execution. The members in `down` take no step, and get no message. */
 export class RecoveryAttempt {
   readonly #pending: Message[] = [];
+  /** The client's tries to write, or only the first that was committed. */
+  #writes: readonly WriteHistory[] = [];
 
   constructor(
     readonly runner: ScheduleRunner,
@@ -93,6 +97,7 @@ export class RecoveryAttempt {
         .filter(({ request }) => request !== "read" || this.execution.reads !== null)
         .filter((goal) => isGoalApplicable(goal, members)),
     );
+    this.#writes = [];
     for (let ticks = 0; ; ticks += 1) {
       this.down = this.down.concat(
         this.listRunning()
@@ -100,7 +105,7 @@ export class RecoveryAttempt {
           .map(({ id }) => id),
       );
       const before = listMembers(this.execution, this.down);
-      const goal = [...goals].find(({ isMet }) => !isMet?.(before));
+      const goal = [...goals].find(({ isMet }) => !isMet?.(before, this.#writes[0]));
       if (goal === undefined) return null;
       if (ticks === maxTimeouts * rules.electionTick) return mustRecover(before) ? goal : null;
       if (goal.request !== undefined) this.#request(goal.request, goal.askedRole);
@@ -183,8 +188,21 @@ export class RecoveryAttempt {
   #apply(action: ScheduleAction): void {
     const next = this.runner.extend(this.execution, action);
     if (next === null) return;
+    this.#recordWrites(action, next);
     this.execution = next;
     this.#pending.push(...next.lastSent);
+  }
+
+  #recordWrites({ kind, member }: ScheduleAction, next: Execution): void {
+    const isCommitted = ({ committedBy }: WriteHistory): boolean => committedBy.length > 0;
+    const isSubmission = kind === "propose";
+    if (this.#writes.length === 0 ? !isSubmission : isCommitted(this.#writes[0]!)) return;
+    const [before, after] = [this.execution.nodes[member - 1]!, next.nodes[member - 1]!];
+    const writes = [...this.#writes, ...(isSubmission ? [anyWrite] : [])].map((write) =>
+      recordWriteStep(write, { isSubmission, before, after }),
+    );
+    const committed = writes.find(isCommitted);
+    this.#writes = committed === undefined ? writes : [committed];
   }
 
   listRunning(): NodeState[] {

@@ -11,18 +11,20 @@ import { omit } from "es-toolkit";
 
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
+import type { WriteHistory, ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import { Path, type ClusterStep, type StepLister } from "../../../model/cluster/path.ts";
 import { resolveSetupRules, type ModelSetup } from "../../../model/cluster/setup.ts";
 import { drawOpenTimeout, stopFaults, withoutFaults } from "../../../model/cluster/stop-faults.ts";
 import type { ClusterState } from "../../../model/cluster/system.ts";
-import { createCanonicalizer } from "../../../model/reductions/canonical.ts";
+import { createCanonicalizer, withWriteRenumbered } from "../../../model/reductions/canonical.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { recordTrace, type RecordableClusterModel } from "../../../traces/format/record.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { searchBreadthFirst } from "../../explore/bfs.ts";
 import { Search } from "../../explore/search.ts";
 import type { InvariantProperty } from "../../../model/system/transition-system.ts";
+import { followWrite, anyWrite } from "../../properties/client-write.ts";
 import {
   eventuallyRecovers,
   isGoalApplicable,
@@ -66,19 +68,23 @@ export function searchWayOut(
     member.up ? member : { ...member, node: omit(member.node, ["applied"]) },
   );
   const initial = stopFaults(started, setup);
+  const cluster = createUnreducedCluster({ ...setup, searchConfig });
+  const canonical = createCanonicalizer(members.length, {
+    normalizesTerms: termNormalization,
+    classes: [],
+    searchConfig,
+    abstracted: "nothing",
+    termsMayDiverge: true,
+    areCrashesPermanent: true,
+    hasClients: initial.shared.clients !== undefined,
+  });
+  const writes = goal.request === "propose";
   const system = {
-    ...createUnreducedCluster({ ...setup, searchConfig }),
+    ...(writes ? followWrite(cluster) : cluster),
     initial: [initial],
-    canonical: createCanonicalizer(members.length, {
-      normalizesTerms: termNormalization,
-      classes: [],
-      searchConfig,
-      abstracted: "nothing",
-      termsMayDiverge: true,
-      areCrashesPermanent: true,
-      hasClients: initial.shared.clients !== undefined,
-    }),
+    canonical: writes ? withWriteRenumbered(canonical) : canonical,
     observe: (_: number, member: Member) => withoutTimersAndInbox(member),
+    observeShared: ({ write = anyWrite }: ClusterEnvironment) => write,
   };
   try {
     const search = new Search(system, { properties: [staysTrapped(goal)], keepsGraph: false });
@@ -105,11 +111,11 @@ const withoutTimersAndInbox = (member: Member): Member => ({
 });
 
 /** Returns the invariant that a way out violates. */
-const staysTrapped = (goal: RecoveryGoal): InvariantProperty<Member, unknown> => ({
+const staysTrapped = (goal: RecoveryGoal): InvariantProperty<Member, WriteHistory> => ({
   ...eventuallyRecovers,
   source: goal.name,
-  checkState: ({ localStates }) =>
-    goal.isMet?.(localStates) === true || !mustRecover(localStates) ? goal.task : null,
+  checkState: ({ localStates, shared }) =>
+    goal.isMet?.(localStates, shared) === true || !mustRecover(localStates) ? goal.task : null,
   checkTransition: (before, after) => (goal.isServed?.(before, after) ? goal.task : null),
   relevant: () => true,
 });

@@ -4,13 +4,25 @@
  * follows it. Every settled state of the real model has a counterpart on a fair untimed cycle.
  * Terms are not normalized here: there is no campaign, and the numbering of a
  * canonical state already covers the index of one more entry.
+ *
+ * The proof keeps no history. It asks for more instead: nobody campaigns, and in the end every connected
+ * member has committed an entry of the leader's term at the index after the settled log. Only the
+ * write can be that entry.
  */
 
 import { groupBy } from "es-toolkit";
 
 import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
+import { incrementIndex } from "../../../../model/raft/ids.ts";
+import { lastIndex } from "../../../../model/raft/log.ts";
+import type { LogEntryRun } from "../../../../model/raft/node.ts";
 import { LimitReachedError, type Limits } from "../../../explore/limits.ts";
-import { hasLeaderWithQuorum, isLogCommittedOnAll } from "../../../properties/invariants.ts";
+import { hasCommitted } from "../../../properties/client-write.ts";
+import {
+  hasLeaderWithQuorum,
+  isLogCommittedOnAll,
+  isLeaderWithQuorum,
+} from "../../../properties/invariants.ts";
 import { ProofFailure } from "../../method.ts";
 import { exploreUntimedModel, findFairRecurrence } from "./graph.ts";
 import { toModelMembers, type UntimedModel, type UntimedState } from "./model.ts";
@@ -27,16 +39,17 @@ export async function proveWriteCommits(
   limits: Limits,
 ): Promise<number | null> {
   const led = recurrent.filter((state) => hasLeaderWithQuorum(toModelMembers(state)));
-  if (led.length === 0 || led.some((state) => findCommittedEnd(state) === null)) return null;
-  const statesByEnd = groupBy(led, (state) => findCommittedEnd(state)!);
+  if (led.length === 0 || !led.every((state) => isLogCommittedOnAll(toModelMembers(state))))
+    return null;
+  const statesByEntry = groupBy(led, (state) => JSON.stringify(listNextEntries(state)));
   let states = 0;
   try {
-    for (const [end, settled] of Object.entries(statesByEnd)) {
+    for (const settled of Object.values(statesByEntry)) {
+      const entries = listNextEntries(settled[0]!);
       const initial = settled.map(prepareForWrite);
       const graph = await exploreUntimedModel(model, initial, assertNoCampaign, limits);
-      // Without an election, only the write can extend the leader's log.
       const isSettled = findFairRecurrence(graph).states.every(
-        (state) => state.budget.proposals > 0 || (findCommittedEnd(state) ?? 0) > Number(end),
+        (state) => state.budget.proposals > 0 || isCommittedOnAll(state, entries),
       );
       if (!isSettled) return null;
       states += graph.states;
@@ -60,13 +73,13 @@ function assertNoCampaign({ members }: UntimedState): void {
     throw new ProofFailure("it cannot rule out a campaign while a write is replicated");
 }
 
-/**
- * Returns the last index of the leader's log, or null unless a leader has a quorum and all
- * connected members have committed that index.
- */
-function findCommittedEnd(state: UntimedState): number | null {
-  const members = toModelMembers(state);
-  if (!hasLeaderWithQuorum(members) || !isLogCommittedOnAll(members)) return null;
-  const connected = members.filter(({ up, isolated }) => up && !isolated);
-  return Math.min(...connected.map(({ node }) => node.commit));
-}
+/** Returns the entry that each leader with a quorum would append next. */
+const listNextEntries = (state: UntimedState): LogEntryRun[] =>
+  toModelMembers(state)
+    .filter(isLeaderWithQuorum)
+    .map(({ node: { term, log } }) => ({ term, last: incrementIndex(lastIndex(log)) }));
+
+const isCommittedOnAll = (state: UntimedState, entries: readonly LogEntryRun[]): boolean =>
+  toModelMembers(state).every(
+    ({ up, node }) => !up || entries.every((entry) => hasCommitted(node, entry)),
+  );
