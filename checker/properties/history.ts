@@ -8,16 +8,16 @@ import type { ObservableMemberState } from "../../model/cluster/member.ts";
 import type { Message } from "../../model/raft/message.ts";
 
 /** One member's step, as an invariant sees it. */
-export interface ObservedStep {
+export interface ObservedStep<State = ObservableMemberState> {
   /** Null if `after` is the member's initial state. */
-  readonly before: ObservableMemberState | null;
-  readonly after: ObservableMemberState;
+  readonly before: State | null;
+  readonly after: State;
   /** The messages that the member sent, whether or not they arrive. */
   readonly sent: readonly Message[];
 }
 
 /** What an invariant remembers of an execution, and when that is a violation. */
-export interface HistoryRule<Fact = unknown> {
+export interface HistoryRule<Fact extends object = object> {
   /** Lists the facts that a step establishes. */
   note(step: ObservedStep, past: readonly Fact[]): readonly Fact[];
   /** Describes how two facts violate the invariant, or returns null. */
@@ -33,7 +33,7 @@ export class History {
   private constructor(
     private readonly rules: readonly HistoryRule[],
     /** The facts of each rule, oldest first. */
-    readonly facts: readonly (readonly unknown[])[],
+    readonly facts: readonly (readonly object[])[],
     /** Describes how the last step, or else the initial state, violates each rule that it does. */
     readonly violations = noViolations,
   ) {}
@@ -62,7 +62,7 @@ export class History {
       for (let i = 0; i < rules.length; i += 1) {
         const rule = rules[i]!;
         for (const fact of rule.note(step, facts[i]!)) {
-          const kept: unknown[] = [];
+          const kept: object[] = [];
           for (const earlier of facts[i]!) {
             const reason = rule.conflict(earlier, fact);
             if (reason !== null) violations = new Map([[rule, reason], ...violations]);

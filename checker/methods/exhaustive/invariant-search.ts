@@ -13,10 +13,16 @@ import { createCluster } from "../../../model/reductions/compose.ts";
 import { stepNode } from "../../../model/raft/step.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
-import { explainIncompleteSearch, withinCampaignBound } from "./incompleteness.ts";
+import { createPastMonitor, withHistory } from "./history-search.ts";
+import {
+  explainIncompleteSearch,
+  withinCampaignBound,
+  type ClusterSearchResult,
+} from "./incompleteness.ts";
 import { exploreStateSpace, type InvariantViolation } from "../../explore/explore.ts";
 import type { Limits } from "../../explore/limits.ts";
 import { findViolations } from "../../judge/invariants.ts";
+import { deriveVerdict } from "../../properties/evidence.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { isUserProperty, withFullStateObservation } from "../../properties/user-property.ts";
 import {
@@ -40,6 +46,7 @@ import {
   withInvariantReductions,
   withoutAbstraction,
   withoutPartialOrder,
+  withoutRelabeling,
   withoutTermNormalization,
 } from "./reductions.ts";
 
@@ -106,19 +113,130 @@ async function searchWithGrowingBound(
   return { findings: [...violated, ...findings], searches: (larger ?? outcome).searches };
 }
 
-/** Checks invariants in one search, with the reductions that `setup` enables. */
+/** The size at which a search that cannot prove an invariant first lets a search of histories try. */
+const statesBeforeHistories = 20_000;
+
+/** A search of histories is often infinite, so it gets at least this many states, but not all. */
+const minHistoryStates = 100_000;
+
+/**
+ * Checks invariants with the reductions that `setup` enables. If the states of that search do not
+ * imply an invariant for their histories, a second search decides it (see history-search.ts).
+ */
 export async function searchInvariants(
   setup: ModelSetup,
   properties: readonly ClusterInvariant[],
   limits: Limits,
   announce?: Announce,
 ): Promise<MethodOutcome> {
-  const cluster = createClusterForProperties(setup, properties);
+  const request = { setup, properties, keepsHistory: false, limits, announce };
+  const { cluster } = prepareSearch(request);
+  const past = createPastMonitor(cluster, setup.scenario, properties);
+  let early: MethodOutcome | undefined;
+  let nextTry = statesBeforeHistories;
+
+  async function isRefutedEarly(explored: ClusterSearchResult): Promise<boolean> {
+    if (early !== undefined || explored.states < nextTry) return false;
+    nextTry = 4 * explored.states;
+    const open = properties.filter((_, i) => explored.violations[i] === null);
+    const doubtful = open.filter((property) => past.explainDoubt(property, explored) !== null);
+    if (doubtful.length === 0) return false;
+    const maxStates = Math.min(minHistoryStates, limits.portable.maxStates);
+    early = await searchHistories(request, doubtful, maxStates);
+    return early.findings.filter(({ violation }) => violation !== null).length === open.length;
+  }
+
+  const search = await explore(request, past.cluster, properties, isRefutedEarly);
+  const { explored } = search;
+  const outcome = await describeSearch(request, search);
+  if (outcome === null) {
+    const searchConfig = withoutAbstraction(withoutTermNormalization(setup.searchConfig));
+    return await searchInvariants({ ...setup, searchConfig }, properties, limits, announce);
+  }
+  const doubts = outcome.findings.map(({ violation }, i) => {
+    if (violation !== null) return null;
+    const isUnconfirmed = explored.violations[i] !== null;
+    return isUnconfirmed
+      ? "a state seems to violate it"
+      : past.explainDoubt(properties[i]!, explored);
+  });
+  const doubtful = properties.filter((_, i) => doubts[i] !== null);
+  if (doubtful.length === 0) return outcome;
+
+  // Once the check has failed, or cannot end, a first try at the histories is enough.
+  const isLost = explored.frontier > 0 || explored.violations.some((found) => found !== null);
+  const usual = Math.max(minHistoryStates, isLost ? 0 : unreducedStateFactor * explored.states);
+  const { maxStates } = limits.portable;
+  const limit = isLost || maxStates === Infinity ? Math.min(usual, maxStates) : maxStates;
+  const histories = (isLost && early) || (await searchHistories(request, doubtful, limit));
+  const findings = outcome.findings.map((first, i): Finding => {
+    if (doubts[i] === null) return first;
+    const second = histories.findings.find(({ property }) => property === first.property);
+    if (second !== undefined && deriveVerdict(second) !== "unknown") return second;
+    const reason = `it needs a search of histories, because ${doubts[i]}`;
+    return { ...first, incompleteBecause: [reason, ...(second ?? first).incompleteBecause] };
+  });
+  return { findings, searches: [...outcome.searches, ...histories.searches] };
+}
+
+/** One search for violations of invariants. */
+interface InvariantRequest {
+  readonly setup: ModelSetup;
+  readonly properties: readonly ClusterInvariant[];
+  /** Whether the states include the history of the properties. */
+  readonly keepsHistory: boolean;
+  readonly limits: Limits;
+  readonly announce: Announce | undefined;
+}
+
+/** Runs the whole definitions of invariants, on states with their real terms and members. */
+async function searchHistories(
+  { setup, limits, announce }: InvariantRequest,
+  properties: readonly ClusterInvariant[],
+  maxStates: number,
+): Promise<MethodOutcome> {
+  const request = {
+    setup: { ...setup, searchConfig: withoutRelabeling(setup.searchConfig) },
+    properties,
+    keepsHistory: true,
+    limits: limits.with({ maxStates }),
+    announce,
+  };
+  const { cluster, tests } = prepareSearch(request);
+  return (await describeSearch(request, await explore(request, cluster, tests)))!;
+}
+
+/** Returns the cluster to search, and the form in which the explorer tests each property. */
+function prepareSearch(
+  { setup, properties, keepsHistory }: Omit<InvariantRequest, "limits" | "announce">,
+  step?: typeof stepNode,
+): { cluster: ClusterTransitionSystem; tests: readonly ClusterInvariant[] } {
+  const cluster = createCluster(setup, step);
+  if (keepsHistory) return withHistory(cluster, properties);
+  const hasUserProperty = properties.some(isUserProperty);
+  return {
+    cluster: hasUserProperty ? withFullStateObservation(cluster) : cluster,
+    tests: properties,
+  };
+}
+
+/** Explores a cluster, and announces each violation at once. */
+async function explore(
+  request: InvariantRequest,
+  cluster: ClusterTransitionSystem,
+  tests: readonly ClusterInvariant[],
+  isDecided?: (explored: ClusterSearchResult) => Promise<boolean>,
+): Promise<FinishedSearch> {
+  const { setup, properties, limits, announce } = request;
   const unannounced: number[] = [];
-  function announceViolation(i: number, explored: FinishedSearch["explored"]): void {
-    const [property, violation] = [properties[i]!, explored.violations[i]!];
-    const trace = recordCounterexample({ setup, explored, violation }, property);
-    if (trace === null) return;
+  function announceViolation(i: number, explored: ClusterSearchResult): void {
+    const property = properties[i]!;
+    const trace = recordCounterexample(
+      request,
+      { setup, explored, violation: explored.violations[i]! },
+      property,
+    );
+    if (typeof trace === "string") return;
     announce?.([
       { property, violation: trace.reason, incompleteBecause: [], vacuity: null, trace },
     ]);
@@ -129,51 +247,45 @@ export async function searchInvariants(
   const explored = await exploreStateSpace(
     { ...cluster, ...orderDeliveries(setup, cluster) },
     {
-      properties,
+      properties: tests,
       keepsGraph: false,
       exploresAll: false,
       limits,
       onViolation: (i) => unannounced.push(i),
       isDecided: (_states, snapshot) => {
         for (const i of unannounced.splice(0)) announceViolation(i, snapshot());
-        return false;
+        return isDecided?.(snapshot()) ?? false;
       },
     },
   );
-  const search = { setup, cluster, explored };
-  const counterexamples = await findShortestViolations(search, properties, limits);
+  return { setup, cluster, explored };
+}
+
+/** Returns a finding for each property, or null if a violation was an artifact of a reduction. */
+async function describeSearch(
+  request: InvariantRequest,
+  search: FinishedSearch,
+): Promise<MethodOutcome | null> {
+  const counterexamples = await findShortestViolations(request, search);
   const findings: Finding[] = [];
-  for (const [i, property] of properties.entries()) {
+  for (const [i, property] of request.properties.entries()) {
     const counterexample = counterexamples[i] ?? null;
-    if (counterexample === null) {
-      findings.push(describeAbsenceOfViolation(search, property, explored.relevant[i]!));
+    const trace = counterexample && recordCounterexample(request, counterexample, property);
+    if (trace === "noExecution") return null;
+    if (trace === null || trace === "noViolation") {
+      findings.push(describeAbsenceOfViolation(search, property, search.explored.relevant[i]!));
       continue;
     }
-    const trace = recordCounterexample(counterexample, property);
-    if (trace === null) {
-      const searchConfig = withoutAbstraction(withoutTermNormalization(setup.searchConfig));
-      return await searchInvariants({ ...setup, searchConfig }, properties, limits, announce);
-    }
-    const notes = counterexample.isShortest ? [] : [notShortestNote];
     findings.push({
       property,
       violation: trace.reason,
       incompleteBecause: [],
       vacuity: null,
       trace,
-      notes,
+      notes: counterexample!.isShortest ? [] : [notShortestNote],
     });
   }
   return { findings, searches: [toMethodSearch(search)] };
-}
-
-function createClusterForProperties(
-  setup: ModelSetup,
-  properties: readonly ClusterInvariant[],
-  step?: typeof stepNode,
-): ClusterTransitionSystem {
-  const cluster = createCluster(setup, step);
-  return properties.some(isUserProperty) ? withFullStateObservation(cluster) : cluster;
 }
 
 /**
@@ -232,9 +344,8 @@ const minUnreducedStates = 50_000;
  * looks for shorter violations, with that reduction disabled and with a state limit.
  */
 async function findShortestViolations(
+  { properties, keepsHistory, limits }: InvariantRequest,
   search: FinishedSearch,
-  properties: readonly ClusterInvariant[],
-  limits: Limits,
 ): Promise<readonly (Counterexample | null)[]> {
   const { setup, explored } = search;
   const isUnreduced = !setup.searchConfig.reductions.por;
@@ -249,9 +360,13 @@ async function findShortestViolations(
     ...setup,
     searchConfig: withoutPartialOrder(setup.searchConfig),
   };
-  const cluster = createClusterForProperties(unreducedSetup, properties);
-  const unreduced = await exploreStateSpace(cluster, {
+  const { cluster, tests } = prepareSearch({
+    setup: unreducedSetup,
     properties: shortenable,
+    keepsHistory,
+  });
+  const unreduced = await exploreStateSpace(cluster, {
+    properties: tests,
     keepsGraph: false,
     exploresAll: false,
     limits: limits.with({
@@ -267,35 +382,45 @@ async function findShortestViolations(
 }
 
 /**
- * Records the trace of a violation. Returns null if the path exists only because term normalization
- * merged distinct states.
+ * Records the trace of a violation.
+ *
+ * @returns "noExecution" if the path exists only because a reduction merged distinct states, and
+ *   "noViolation" if its history excuses what its last state shows.
  */
 function recordCounterexample(
+  { keepsHistory }: InvariantRequest,
   { setup, explored, violation }: Pick<Counterexample, "setup" | "explored" | "violation">,
   property: ClusterInvariant,
-): Trace | null {
-  const cluster = createClusterForProperties(setup, [property], stepNode);
+): Trace | "noExecution" | "noViolation" {
+  const { cluster } = prepareSearch(
+    { setup, properties: [property], keepsHistory: false },
+    stepNode,
+  );
   const path = concretizePath(
     cluster,
     violation.path().slice(1),
-    (before, after) => describeStepViolation(cluster, property, before, after) !== null,
+    (before, after) =>
+      keepsHistory || describeStepViolation(cluster, property, before, after) !== null,
   );
   if (path === null) {
     const mayBeSpurious =
       setup.searchConfig.reductions.abstraction === "safety" ||
       (explored.boundHits["largeGap"] ?? 0) > 0;
-    if (mayBeSpurious) return null;
+    if (mayBeSpurious) return "noExecution";
     throw new Error(`${cluster.name}: cannot concretize the path that violates ${property.name}`);
   }
   const [found] = findViolations(cluster, path, [property]);
+  if (found === undefined && property.history !== undefined && !keepsHistory) return "noViolation";
   if (found === undefined) throw new Error(`the concrete path does not violate ${property.name}`);
   const claim = isUserProperty(property)
     ? { ...found.claim, propertyFile: basename(property.origin) }
     : found.claim;
+  // The history may show the violation before a state does.
+  const { steps } = path.copy((claim.step ?? -1) + 1);
   const trace = recordTrace(
     { ...setup, claim, reason: found.reason },
     createUnreducedStateMachine(cluster),
-    path.steps,
+    steps,
   );
-  return markDifferencesOnPath(trace, cluster, path.steps, loadVariantSteps(setup.variant));
+  return markDifferencesOnPath(trace, cluster, steps, loadVariantSteps(setup.variant));
 }

@@ -61,17 +61,20 @@ export const withoutAbstraction = (searchConfig: SearchConfig): SearchConfig =>
 export const withoutPartialOrder = (searchConfig: SearchConfig): SearchConfig =>
   overrideSearchConfig(searchConfig, { por: false });
 
+/** Disables every reduction that merges states, without adding a bound on campaigns. */
+export const withoutRelabeling = (searchConfig: SearchConfig): SearchConfig =>
+  overrideSearchConfig(searchConfig, {
+    termNormalization: false,
+    symmetry: false,
+    abstraction: "none",
+  });
+
 /**
  * Disables term normalization, partial-order reduction, symmetry and abstraction, without adding a
  * bound on campaigns. The over-approximating searches and random walks need concrete states.
  */
 export const withoutStateSpaceReductions = (searchConfig: SearchConfig): SearchConfig =>
-  overrideSearchConfig(searchConfig, {
-    termNormalization: false,
-    por: false,
-    symmetry: false,
-    abstraction: "none",
-  });
+  withoutPartialOrder(withoutRelabeling(searchConfig));
 
 /**
  * Disables term normalization. Without it, a livelock has infinitely many states, so this function

@@ -15,7 +15,7 @@ import { randomSearch } from "../../../checker/methods/sampling/safety-sample.ts
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { Limits } from "../../../checker/explore/limits.ts";
 import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
-import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
+import { noPanicInvariant, type ClusterInvariant } from "../../../checker/properties/invariants.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { computeCheckExitCode } from "../../support/api.ts";
 import { resolveWholeSample, type SampleTask } from "../../support/plan.ts";
@@ -185,7 +185,7 @@ for (const name of [
 test("a sample reports a violation even if the base has it too", async () => {
   // The base variant violates this invariant in the same executions as the module.
   const noLeader: ClusterInvariant = {
-    ...safetyProperties[0]!,
+    ...noPanicInvariant,
     checkState: ({ localStates }) =>
       localStates.some(({ role }) => role === "leader") ? "a member is leader" : null,
   };

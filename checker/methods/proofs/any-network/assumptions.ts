@@ -3,7 +3,7 @@
  * checks only run the step function and read no rule flag, so they apply to any code.
  */
 
-import { noNode, noTerm, type Term } from "../../../../model/raft/ids.ts";
+import { noTerm, type Term } from "../../../../model/raft/ids.ts";
 import {
   stepWithoutOutput,
   type InputWithoutTimeoutDraws,
@@ -11,7 +11,6 @@ import {
 } from "../../../../model/raft/inputs.ts";
 import type { Message } from "../../../../model/raft/message.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
-import { quorumSize } from "../../../../model/raft/quorum.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
 import {
   invertPermutation,
@@ -23,6 +22,12 @@ import {
 } from "../../../../model/reductions/relabel.ts";
 import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 import type { StepFunctionCall } from "../../../variants/step-call.ts";
+import {
+  campaignsOnce,
+  needsMajorityOfVotes,
+  recordsVotes,
+  type NodeStep,
+} from "../../exhaustive/step-rules.ts";
 import type { AbstractProtocol, Variation } from "./abstract-protocol.ts";
 import {
   createAbstractFollower,
@@ -42,7 +47,8 @@ import {
 const assumptionTexts = {
   termOrder: "terms never decrease, and a message carries its sender's term",
   oneLeader:
-    "a member votes once per term, leads only with the votes of a majority, and otherwise addresses only the leader",
+    "a member votes and campaigns once per term, leads only with the votes of a majority, and otherwise addresses only the leader",
+  copiedEntries: "a leader appends each entry, and the others only copy it",
   simulation:
     "stale messages, rejections, flow control and the distance between terms do not affect votes, logs or commit indexes",
   finiteState: "a member has few states within a term",
@@ -223,29 +229,8 @@ export const obeysTermOrder = (before: NodeState, { node, sent }: RaftStepResult
   node.term >= before.term &&
   sent.every((message) => isAssumedAlwaysInFlight(message) || message.term === node.term);
 
-/**
- * Checks an abstract step against the three conditions that together imply at most one leader per
- * term: a vote never changes, only the recorded vote is granted, and a leader has counted a
- * majority.
- */
-export function obeysVotingRules(
-  rules: RaftRules,
-  before: NodeState,
-  input: InputWithoutTimeoutDraws,
-  { node, sent }: RaftStepResult,
-): boolean {
-  if (node.term === before.term && before.vote !== noNode && node.vote !== before.vote)
-    return false;
-  if (sent.some(({ type, reject, to }) => type === "MsgVoteResp" && !reject && to !== node.vote))
-    return false;
-  if (node.role !== "candidate" && (node.role !== "leader" || before.role === "leader"))
-    return true;
+/** The rules from which it follows that one member leads a term, and only once (see step-rules.ts). */
+const votingRules = [recordsVotes, campaignsOnce, needsMajorityOfVotes];
 
-  const supporters = new Set(before.votes.map(({ from }) => from));
-  if (node.vote === node.id) supporters.add(node.id);
-  if (input.kind === "deliver" && input.message.type === "MsgVoteResp" && !input.message.reject) {
-    supporters.add(input.message.from);
-  }
-  if (node.role === "candidate") return node.votes.every(({ from }) => supporters.has(from));
-  return supporters.size >= quorumSize(rules.members.length);
-}
+export const obeysVotingRules = ({ members }: RaftRules, step: NodeStep): boolean =>
+  votingRules.every(({ isObeyed }) => isObeyed(step, members));

@@ -17,15 +17,20 @@ import { lastIndex } from "../../../../model/raft/log.ts";
 import { asLogIndex, noNode, asNodeId, type NodeId } from "../../../../model/raft/ids.ts";
 import type { NodeState, RaftLog } from "../../../../model/raft/node.ts";
 import { Interner } from "../../../explore/interner.ts";
-import type { ClusterInvariant } from "../../../properties/invariants.ts";
+import {
+  committedEntriesSurviveInvariant,
+  type ClusterInvariant,
+} from "../../../properties/invariants.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
 import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 import {
   drawTimeouts,
-  listViolatedInvariants,
+  isViolatedByStep,
+  observeStep,
   observeNode as observe,
   unreadSharedState as shared,
 } from "../../sampling/runner.ts";
+import { copiesEntries } from "../../exhaustive/step-rules.ts";
 import type { AbstractProtocol } from "./abstract-protocol.ts";
 import {
   obeysTermOrder,
@@ -190,9 +195,33 @@ export class MemberReachableStatesCache {
       }));
       const summary = this.#summarize(closed!.nodes);
       const observations = sets.union(summary.observations, sets.of(overflows));
-      return { ...closed!, ...summary, observations, exits, violated };
+      const remembering = exits.map((exit) => {
+        const { nodes, lost } = this.#carryCommit(closed!.nodes, exit.nodes);
+        violated |= lost;
+        return { ...exit, nodes };
+      });
+      return { ...closed!, ...summary, observations, exits: remembering, violated };
     },
   );
+
+  /**
+   * Carries a member's highest commit index over a change of its log, since the nodes that make the
+   * change may have forgotten it (step 5 in `term-search.ts`).
+   *
+   * @returns The nodes after the change, and the invariants that it violates if it loses an entry.
+   */
+  readonly #carryCommit = memoizeByIds((source: InternedSetId, target: InternedSetId) => {
+    const known = this.#summarize(source).replica;
+    const after = stepDown(this.nodesIn(target)[0]!, this.protocol.rules);
+    const step = { before: observe({ ...after, ...known }), after: observe(after), sent: [] };
+    if (isViolatedByStep(committedEntriesSurviveInvariant, step)) {
+      const lost = selectInvariantsAsBitmask((each) => each === committedEntriesSurviveInvariant);
+      return { nodes: target, lost };
+    }
+    if (this.#summarize(target).replica.commit >= known.commit) return { nodes: target, lost: 0 };
+    const remembering = this.#nodes.idOf({ ...after, commit: known.commit });
+    return { nodes: this.sets.union(target, this.sets.of([remembering])), lost: 0 };
+  });
 
   /** Splits the messages that the member with index `position` sent into one set per receiver. */
   readonly route = memoizeByIds((sent: InternedSetId, position): readonly InternedSetId[] => {
@@ -309,8 +338,11 @@ export class MemberReachableStatesCache {
     );
     const step = { node: before, input };
     if (!obeysTermOrder(before, outcome)) this.brokenAssumption ??= { name: "termOrder", step };
-    const violations = listViolatedInvariants(safetyProperties, before, input, outcome);
-    const violated = selectInvariantsAsBitmask((property) => violations.includes(property));
+    const observed = observeStep(before, input, outcome);
+    const violated =
+      observed === null
+        ? 0
+        : selectInvariantsAsBitmask((property) => isViolatedByStep(property, observed));
     if (node.term !== currentTermPlaceholder) {
       // The search of the term in which this step ends must have a counterpart of it.
       const { rules, renamings } = this.protocol;
@@ -322,11 +354,12 @@ export class MemberReachableStatesCache {
 
     const isRivalLeader = !mayLead && node.role === "leader";
     const addressesFollower = !mayLead && recorded.some(({ to }) => to !== onlyElectableNodeId);
-    if (
-      !obeysVotingRules(this.protocol.rules, before, input, outcome) ||
-      (addressesFollower && !isRivalLeader)
-    )
+    const received = input.kind === "deliver" ? input.message : undefined;
+    const nodeStep = { before, received, after: node, sent: outcome.sent };
+    if (!obeysVotingRules(this.protocol.rules, nodeStep) || (addressesFollower && !isRivalLeader))
       this.brokenAssumption ??= { name: "oneLeader", step };
+    if (!copiesEntries.isObeyed(nodeStep, this.protocol.rules.members))
+      this.brokenAssumption ??= { name: "copiedEntries", step };
     if (isRivalLeader) return null;
     if (lastIndex(node.log) > this.maxEntries) {
       if (node.role !== "leader" || before.role === "leader") return null;

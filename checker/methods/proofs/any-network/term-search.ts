@@ -36,11 +36,14 @@
  * 5. **Invariants.** Transition invariants are checked on each local transition. State invariants
  *    relate two members, and depend on a member's role only if its term is at least as high as the
  *    other member's. It therefore suffices to check them in the higher of the two terms, on every
- *    pair of nodes.
+ *    pair of nodes. That covers the past too. A member's nodes include one with the highest commit
+ *    index that it has had, even if a restart forgets it, and its log keeps those entries. So every
+ *    commit meets all later ones, and the leaders of all later terms. The histories of the other
+ *    invariants follow from `oneLeader` and `copiedEntries`, as exhaustive/step-rules.ts shows.
  *
  * ## Assumptions
  *
- * `termOrder` and `oneLeader` are checked on every transition of the search. Everything else that
+ * `termOrder`, `oneLeader` and `copiedEntries` are checked on every transition. Everything else that
  * steps 1 to 4 say about a member is one assumption, `simulation`: each concrete step, under any
  * naming of the members, has a counterpart among the transitions of the search (`simulateStep` in
  * `assumptions.ts`). There are infinitely many concrete steps, so this assumption is tested on a

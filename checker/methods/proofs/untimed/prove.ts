@@ -10,6 +10,7 @@ import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import { createNumbering, memoizeByObject } from "../../../../model/memoize.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
+import { StepRuleMonitor, type NodeStep } from "../../exhaustive/step-rules.ts";
 import { countEdgesWithLabel, findWorstCasePath } from "../../exhaustive/worst-case.ts";
 import { isLibraryVariant } from "../../../variants/load.ts";
 import type { Limits } from "../../../explore/limits.ts";
@@ -75,12 +76,15 @@ export async function proveWithoutTickCounters(
   const isOptional = cluster.memberRules.every(({ preVote, module }) => preVote && module);
   const normalizes = lowestTerm > 0 && !isOptional;
   const monitor = new InvariantMonitor(goals.invariants, nodes.length);
+  // An untimed state has no history, so an invariant that has one must follow from single steps.
+  const stepRules = new StepRuleMonitor(setup.scenario, nodes);
   const countTerms = ({ term, log }: NodeState): number => (normalizes ? log.runs.length : term);
   const maxTerms = Math.max(...nodes.map(countTerms)) + estimateElections(setup);
-  const onStep = (before: NodeState, after: NodeState, wasUp = true): void => {
-    if (countTerms(after) > maxTerms)
+  const onStep = (step: NodeStep, wasUp = true): void => {
+    if (countTerms(step.after) > maxTerms)
       throw new ProofFailure("it cannot rule out that terms grow forever");
-    monitor.checkStep(before, after, wasUp);
+    monitor.checkStep(step.before, step.after, wasUp);
+    stepRules.check(step);
   };
   const { variant } = setup;
   const module =
@@ -100,7 +104,7 @@ export async function proveWithoutTickCounters(
     const graph = { ...explored, throwIfAborted: () => limits.throwIfReached() };
     const recurrence = findFairRecurrence(graph);
     const keepsElecting = (recurrence.edgeLabels & edgeLabelFlags.election) !== 0;
-    const verified = monitor.listVerified();
+    const verified = monitor.listVerified().filter((each) => stepRules.explainDoubt(each) === null);
     const concrete = new UntimedModel(setup, cluster, steps);
     const writeStates =
       goals.hasWrite && !keepsElecting

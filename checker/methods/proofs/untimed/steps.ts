@@ -42,6 +42,7 @@ import {
 import { RowTable } from "../../../explore/row-table.ts";
 import { stepResultKey } from "../../../variants/step-call.ts";
 import { isRequest, keepsEntries } from "../../exhaustive/delivery-order.ts";
+import type { NodeStep } from "../../exhaustive/step-rules.ts";
 import { ProofFailure } from "../../method.ts";
 
 /** Thrown when a step depends on member IDs. The proof can be repeated without symmetry. */
@@ -135,7 +136,7 @@ export class UntimedSteps {
    */
   constructor(
     private readonly memberRules: readonly RaftRules[],
-    private readonly onStep: (before: NodeState, after: NodeState, wasUp?: boolean) => void,
+    private readonly onStep: (step: NodeStep, wasUp?: boolean) => void,
     private readonly rules: UntimedRules = { step: stepBuiltIn },
     private readonly isSymmetric = true,
   ) {
@@ -209,7 +210,7 @@ export class UntimedSteps {
 
   readonly crash = memoizeByObject((node: UntimedNode): UntimedNode => {
     const crashed = this.intern(crashMember(createMember(node.state)).node);
-    this.onStep(node.state, crashed.state);
+    this.onStep({ before: node.state, received: undefined, after: crashed.state, sent: [] });
     // A module's restart step may read the state from before the crash, which is discarded here.
     const isForgotten = (step: UntimedStep): boolean =>
       this.restart(crashed).some((known) => hasSameEffect(known, { ...step, edgeLabels: 0 }));
@@ -332,7 +333,9 @@ export class UntimedSteps {
         (known) => known.resetsTimer === step.resetsTimer && hasSameEffect(known, step),
       );
       if (position === -1) {
-        this.onStep(before, step.node.state, input.kind !== "restart");
+        const received = input.kind === "deliver" ? input.message : undefined;
+        const sent = step.sent.map(({ message }) => message);
+        this.onStep({ before, received, after: step.node.state, sent }, input.kind !== "restart");
         this.rules.audit?.(before, input, rules);
         this.#assertSymmetric(kind, before, input);
         steps.push(step);

@@ -39,6 +39,13 @@ const assumptionViolations: Record<BrokenAssumption["name"], StepFunction> = {
     };
   },
   oneLeader: createMutantStep("mutant:minority-quorum"),
+  copiedEntries(node, input, rules) {
+    const result = stepNodeUnfrozen(node, input, rules);
+    const sent = result.sent.map((message) =>
+      message.type === "MsgApp" && message.index > 0 ? { ...message, logTerm: noTerm } : message,
+    );
+    return { ...result, sent };
+  },
   simulation(node, input, rules) {
     const result = stepNodeUnfrozen(node, input, rules);
     const keepsLead = result.node.term > node.term && result.node.lead === noNode;
