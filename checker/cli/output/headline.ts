@@ -111,8 +111,7 @@ export function explainCulprit(
   if (cured !== undefined && cause === "livelock" && isSharedWithBase(culprit))
     return `${variant} cures the livelock in ${cured}, but ${describeWhere(culprit, "can still livelock")}`;
   const text = `${variant} ${describeWhere(culprit)}`;
-  if (cause === "livelock") return `${text}: no leader becomes stable`;
-  return reason === undefined ? text : `${text}: ${reason.replace(/\.$/, "")}`;
+  return reason === undefined ? text : `${text}: ${reason.replace(/^livelock: |\.$/g, "")}`;
 }
 
 export const findCuredLivelock = (results: readonly ScopedResult[]): ScopedResult | undefined =>
