@@ -41,8 +41,8 @@ import { createConcreteCluster } from "./ruling.ts";
 export type Iteration = readonly ClusterStep[];
 
 export type Repetition =
-  /** All iterations after `steady` have its shapes and labels. */
-  | { readonly outcome: "endless"; readonly steady: Iteration }
+  /** `later` has an iteration whose shapes all others repeat, and one in the far future. */
+  | { readonly outcome: "endless"; readonly later: readonly Iteration[] }
   /** `iterations` were possible. After that, the next one was not, or the attempt was given up. */
   | { readonly outcome: "ends" | "undecided"; readonly iterations: number };
 
@@ -62,7 +62,7 @@ export function repeatForever(
 ): Repetition {
   let state = second.at(-1)!.after;
   if (clusterStateKey(state) === clusterStateKey(second[0]!.before))
-    return { outcome: "endless", steady: second };
+    return { outcome: "endless", later: [] };
   const iterate = createIterator(second, createConcreteCluster(setup));
   let [recent, iterations] = [[first, second], 2];
   for (let pass = 0; pass < 3 || pass * second.length < maxSteps; pass += 1) {
@@ -71,10 +71,11 @@ export function repeatForever(
     [recent, iterations, state] = [[...recent.slice(-2), next], iterations + 1, next.at(-1)!.after];
     const trend = recent.length === 3 ? findTrend(recent, setup.searchConfig) : null;
     if (trend === null || trend.remaining === 0) continue;
-    if (trend.remaining === Infinity)
-      return iterate(trend.skip(farIterations)) === null
-        ? { outcome: "undecided", iterations }
-        : { outcome: "endless", steady: next };
+    if (trend.remaining === Infinity) {
+      const far = iterate(trend.skip(farIterations));
+      if (far === null) break;
+      return { outcome: "endless", later: [next, far] };
+    }
     [recent, iterations, state] = [[], iterations + trend.remaining, trend.skip(trend.remaining)];
   }
   return { outcome: "undecided", iterations };

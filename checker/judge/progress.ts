@@ -85,12 +85,12 @@ export function judgeLasso(
       ? refute(`the cycle cannot be repeated more than ${times}`)
       : doubt(`the cycle was repeated ${times}, which does not show that it is endless`);
   }
-  if (findViolation(execution, repetition.steady, property) !== premise)
+  if (repetition.later.some((steps) => findViolation(execution, steps, property) !== premise))
     return refute(`later iterations of the cycle do not violate ${name}`);
   const stopsColliding =
     assumesFairTimeouts(setup.searchConfig.network) &&
     (!property || dependsOnFairTimeouts(property));
-  if (stopsColliding && [...shown[1], ...repetition.steady].some(isCollision))
+  if (stopsColliding && [shown[1], ...repetition.later].flat().some(isCollision))
     return refute(
       "the cycle needs endless collisions of timeouts, which the trace assumes to stop",
     );
