@@ -92,7 +92,10 @@ export function resolvePlan(
   return sortBy(plan, ["stage"]);
 }
 
-/** What a user came to ask runs whole, unless the protocol is unsafe. A hunt ends at any violation. */
+/**
+ * What a user came to ask runs whole, unless the protocol is unsafe. The later stages end at an
+ * unexpected violation that the base lacks.
+ */
 function placeTask(
   task: tasks.UnplacedTask,
   entry: Omit<PlanEntry, "build">,

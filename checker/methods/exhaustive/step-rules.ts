@@ -43,12 +43,12 @@ export interface NodeStep {
 }
 
 /** Something that a search has tested, and on which an argument may rest. */
-export interface Premise {
+export interface Assumption {
   /** A clause that says what happens if it is false. */
   readonly otherwise: string;
 }
 
-export interface StepRule extends Premise {
+export interface StepRule extends Assumption {
   /** @param voters - The initial voters, even if the membership has changed since. */
   readonly isObeyed: (step: NodeStep, voters: readonly NodeId[]) => boolean;
 }
@@ -242,7 +242,7 @@ export const keepsCommitIndex: StepRule = {
   isObeyed: ({ before, after }) => after.commit >= Math.max(before.commit, after.log.base.last),
 };
 
-const startsIntact: Premise = { otherwise: "the initial state may lack Raft's invariants" };
+const startsIntact: Assumption = { otherwise: "the initial state may lack Raft's invariants" };
 
 const oneLeader = [
   keepsTerm,
@@ -266,7 +266,10 @@ const stepRules = [...wholeProof, keepsCommitIndex].filter(
 );
 
 /** For an invariant with a history, the lists of premises of which each one implies it. */
-const argumentsByInvariant = new Map<invariants.ClusterInvariant, readonly (readonly Premise[])[]>([
+const argumentsByInvariant = new Map<
+  invariants.ClusterInvariant,
+  readonly (readonly Assumption[])[]
+>([
   [invariants.voteOncePerTermInvariant, [[keepsTerm, recordsVotes]]],
   [invariants.leaderAppendOnlyInvariant, [[keepsTerm, campaignsOnce]]],
   [invariants.electionSafetyInvariant, [oneLeader]],
@@ -279,7 +282,7 @@ const argumentsByInvariant = new Map<invariants.ClusterInvariant, readonly (read
 /** Tests the steps of a search against the rules. */
 export class StepRuleMonitor {
   readonly #voters: readonly NodeId[];
-  readonly #broken = new Set<Premise>();
+  readonly #broken = new Set<Assumption>();
 
   constructor(scenario: Scenario, initial: readonly NodeState[]) {
     this.#voters =
@@ -297,14 +300,16 @@ export class StepRuleMonitor {
   }
 
   /** Returns the first of some premises that is known to be false. */
-  findBroken(premises: readonly Premise[]): Premise | undefined {
+  findBroken(premises: readonly Assumption[]): Assumption | undefined {
     return premises.find((premise) => this.#broken.has(premise));
   }
 
   /** Says why the steps so far do not imply an invariant for histories, or returns null if they do. */
   explainDoubt(invariant: invariants.ClusterInvariant): string | null {
     if (invariant.history === undefined) return null;
-    const broken = argumentsByInvariant.get(invariant)!.map((each) => this.findBroken(each));
+    const known = argumentsByInvariant.get(invariant);
+    if (known === undefined) return "no argument covers its history";
+    const broken = known.map((each) => this.findBroken(each));
     return broken.includes(undefined) ? null : broken[0]!.otherwise;
   }
 }

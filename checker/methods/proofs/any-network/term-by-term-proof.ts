@@ -19,6 +19,17 @@ import {
 
 const { memberFaults, messageFaults, asynchrony } = featureGroups;
 
+/** The invariants whose histories step 5 of the argument in term-search.ts covers. */
+const coveredHistories = [
+  "ElectionSafety",
+  "LeaderAppendOnly",
+  "LogMatching",
+  "LeaderCompleteness",
+  "StateMachineSafety",
+  "VoteOncePerTerm",
+  "CommittedEntriesSurvive",
+];
+
 export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
   name: "term-by-term",
   kind: "proof",
@@ -75,6 +86,8 @@ function explainIncompleteProof(property: ClusterInvariant, outcome: AsyncSafety
     const names = suspected.map(({ name }) => name).join(", ");
     return [`depends on invariants that may be violated: ${names}`];
   }
+  if (property.history !== undefined && !coveredHistories.includes(property.name))
+    return ["the proof does not cover its history"];
   if (brokenAssumption !== null)
     return [
       `${describeBrokenAssumption(brokenAssumption)}; add --scenario to check only a scenario`,
