@@ -217,11 +217,17 @@ function followWrite(from: ClusterWithWrite, { action, before, after }: Step): W
   return { ...write, entry: { index, term } };
 }
 
-function isWritePending({ members, write }: ClusterWithWrite): boolean {
+function isWritePending(cluster: ClusterWithWrite): boolean {
+  const { members, write } = cluster;
   if (write === null) return false;
   const { audience, mustBeAccepted, entry } = write;
   if (entry === null) return mustBeAccepted;
-  const running = members.filter(({ up, node }) => up && audience.includes(node.id));
+  // A leader that leaves joint consensus by itself may remove a member after the write.
+  const isServed = (member: Member): boolean =>
+    listLeaders(cluster).every((leader) => listAudience(leader, cluster).includes(member));
+  const running = members
+    .filter(({ up, node }) => up && audience.includes(node.id))
+    .filter(isServed);
   const hasCommitted = ({ node }: Member): boolean =>
     committedLogOf(node).last >= entry.index &&
     (termOf(node.log, entry.index) ?? entry.term) === entry.term;
@@ -269,11 +275,12 @@ const stepsDown = ({ before, after }: Step): boolean => leads(before) && after.u
 const isDeposedByMessage = (step: Step): boolean =>
   stepsDown(step) && "message" in step.action && step.action.message.term > step.before.node.term;
 
-function resignsWithoutQuorum(step: Step, size: number): boolean {
+function resignsWithoutQuorum(step: Step, { scenario }: ModelSetup): boolean {
   const { node } = step.before;
   const isActive = (id: number): boolean =>
     id === node.id || node.progress.some((peer) => peer.id === id && peer.recentActive);
-  return isTick({ step }) && !isQuorum(node, size, isActive);
+  const isCheckDue = isTick({ step }) && node.electionElapsed + 1 >= scenario.electionTick;
+  return isCheckDue && !isQuorum(node, scenario.members, isActive);
 }
 
 /** Answers each property of progress. It answers none if time, or the end of faults, is undefined. */
@@ -283,7 +290,7 @@ export function decideProgress(
   maxStates: number,
 ): Record<string, Answer> {
   const { states, edges, open } = graph;
-  const { unlimitedFaults, pauseTicks, broken, flappingLinks, members: size } = setup.scenario;
+  const { unlimitedFaults, pauseTicks, broken, flappingLinks } = setup.scenario;
   const { delay, skew } = setup.searchConfig.network;
   if (delay === "async" || skew === "async") return {};
   if (unlimitedFaults || pauseTicks || broken || flappingLinks) return {};
@@ -326,6 +333,15 @@ export function decideProgress(
     return { verdict: toVerdict(neverMet === "violated", afterStability(staysMet) === "holds") };
   }
 
+  const following = decideGoal(
+    (node, leader) => node.lead === leader.id,
+    (node, leader) =>
+      node.lead === leader.id &&
+      node.term === leader.term &&
+      node.role !== "candidate" &&
+      node.role !== "preCandidate",
+  );
+
   function decideCommitment(): Answer {
     if (stability !== "violated") {
       const write = decideWrite(
@@ -333,7 +349,12 @@ export function decideProgress(
         states.filter((_, i) => stable.has(i)),
         maxStates,
       );
-      return { verdict: afterStability(write === "holds" && !settles ? null : write) };
+      const isCommitted: Goal = (node, leader) => node.commit >= lastIndexOf(leader.log);
+      const log = decideGoal(isCommitted, isCommitted).verdict;
+      // A member may drop the write, but the client can only try again if it is told of a leader.
+      const holds =
+        write === "holds" && log === "holds" && settles && following.verdict === "holds";
+      return { verdict: toVerdict(write === "violated" || log === "violated", holds) };
     }
     // With other quorums than majorities, a leader that is not stable by the guide may still commit.
     const lasts = decideLastingLeader(setup, graph, (id, { members }) => leads(members[id - 1]!));
@@ -362,14 +383,7 @@ export function decideProgress(
     StableLeaderReachable: decideReachability(),
     TimeToStableLeader: { verdict: afterStability(settles ? "holds" : null) },
     EventuallyCommitted: decideCommitment(),
-    EventuallyFollowed: decideGoal(
-      (node, leader) => node.lead === leader.id,
-      (node, leader) =>
-        node.lead === leader.id &&
-        node.term === leader.term &&
-        node.role !== "candidate" &&
-        node.role !== "preCandidate",
-    ),
+    EventuallyFollowed: following,
     EventuallyCaughtUp: decideGoal(
       hasLastEntryOf,
       (node, leader) => hasLogOf(node, leader) && hasLogOf(leader, node),
@@ -378,7 +392,7 @@ export function decideProgress(
     ...decideCount(
       "StepDowns",
       isDeposedByMessage,
-      (step) => stepsDown(step) && !resignsWithoutQuorum(step, size),
+      (step) => stepsDown(step) && !resignsWithoutQuorum(step, setup),
     ),
   };
 }
