@@ -78,14 +78,17 @@ const maxReadStates = 5_000;
 /**
  * The base gets the same task about progress in a scenario, and each other counterexample. Some
  * releases serve stale reads, and may need other actions for one, so their reads are also searched.
+ * It never claimed a module's own invariants.
  */
 function listTasks(task: PlannedTask, findings: readonly Finding[]): PlannedTask[] {
   const variant = task.setup.variant.base!;
-  const violations = findings.filter(({ violation, trace }) => violation !== null && trace);
+  const violations = findings.filter(
+    ({ property, violation, trace }) => violation !== null && trace && property.kind !== "user",
+  );
   const { askedSetup, properties } = task;
   const isCompared = askedSetup !== undefined && (violations.length > 0 || !isEverydayFault(task));
   const compared = isCompared
-    ? withPremises(properties.filter(({ kind }) => kind !== "safety"))
+    ? withPremises(properties.filter(({ kind }) => kind !== "safety" && kind !== "user"))
     : [];
   const tasks = violations
     .filter(({ property }) => !compared.includes(property))

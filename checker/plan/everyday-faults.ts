@@ -11,6 +11,8 @@ interface EverydayFault {
   readonly name: string;
   readonly options: ModelOptions & { readonly delay?: number };
   readonly properties: readonly string[];
+  /** Whether it can be searched without reductions, as a module's own invariants require. */
+  readonly isSmall?: true;
   /** What is asked instead if the base lacks PreVote or CheckQuorum, and so promises less. */
   readonly relaxed?: Pick<EverydayFault, "options" | "properties">;
 }
@@ -39,6 +41,7 @@ export const everydayFaults: readonly EverydayFault[] = [
     name: `${name} stays down`,
     options: { scenario: createOutage(`${name}-down`, name) },
     properties: ["EventuallyStableLeader", "EventuallyCommitted"],
+    isSmall: true as const,
   })),
   {
     id: "split-votes",

@@ -34,6 +34,7 @@ export const lastStage = 6;
 const plans: Readonly<Record<CheckKind, readonly PlanEntry[]>> = {
   explicit: [
     { stage: 0, build: tasks.proveSafety },
+    { stage: 0, build: tasks.sampleUserInvariants, fraction: 0.25 },
     { stage: 0, build: tasks.searchScenarios },
     { stage: 0, build: tasks.omitUntimedProgress },
     { stage: 0, build: tasks.estimateRecoveryTime },
@@ -56,6 +57,7 @@ const plans: Readonly<Record<CheckKind, readonly PlanEntry[]>> = {
     { stage: 2, build: tasks.sampleRecovery, fraction: 5 / 6, runsAside: true },
     { stage: 3, build: tasks.searchGeneratedStarts },
     { stage: 4, build: tasks.searchScenarios },
+    { stage: 4, build: tasks.searchModuleInvariants },
     { stage: 4, build: tasks.sampleSafety, fraction: 0.15, loadShare: 1, runsAside: true },
     { stage: 4, build: tasks.omitUntimedProgress },
     { stage: 5, build: tasks.proveSafety },

@@ -190,6 +190,7 @@ function listSearchedProperties(request: CheckRequest) {
   const getGeneralSetup = once(() => dropUnfoundedFairness(getSetup(), properties));
   return properties.flatMap((property) => {
     if (property.kind === "recovery" || property.kind === "trap") return [];
+    if (property.kind === "user" && request.kind === "customVariant") return [];
     // Reads have a default scenario of their own. A property is therefore checked on the same model
     // regardless of which other properties are requested.
     const isAboutReads = property.kind === "reads" && !isDefault;
@@ -296,7 +297,8 @@ export function searchEverydayFaults(request: CheckRequest): UnplacedTask[] {
   return everydayFaults.map((fault) => {
     const { options, properties } = preVote && checkQuorum ? fault : (fault.relaxed ?? fault);
     const setup = buildModel(variant, { ...options, ...timing });
-    const task = askInScenario(setup, resolveProperties(properties));
+    const invariants = fault.isSmall ? request.sampled : [];
+    const task = askInScenario(setup, [...resolveProperties(properties), ...invariants]);
     const { id, name: scopeName } = fault;
     return omitIfUnfair({
       ...task,
@@ -359,9 +361,23 @@ export const sampleSafety = (request: CheckRequest): UnplacedTask[] => [
     properties: [
       ...safetyProperties,
       ...(request.options.reads === 0 ? [] : [linearizableReadsInvariant]),
+      ...request.sampled,
     ],
   },
 ];
+
+/** No proof decides a user's invariant, and its search seldom ends on an asynchronous network. */
+export const sampleUserInvariants = (request: CheckRequest): UnplacedTask[] =>
+  request.sampled.length === 0
+    ? []
+    : sampleSafety(request).map((task) => ({ ...task, properties: request.sampled }));
+
+/** Asks about a module's invariants in the scenario. No reduction applies, so the search may give up. */
+export function searchModuleInvariants({ getSetup, sampled }: CheckRequest): UnplacedTask[] {
+  if (sampled.length === 0) return [];
+  const task = askInScenario(getSetup(), sampled);
+  return [{ ...task, id: "scenario-invariants", ...addedProof, maxStates: maxAddedStates }];
+}
 
 /** Asks whether the cluster recovers from the states of random executions. */
 export function sampleRecovery(request: CheckRequest): UnplacedTask[] {

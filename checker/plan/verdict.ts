@@ -15,6 +15,7 @@ import type { Finding } from "../methods/method.ts";
 import { deriveVerdict } from "../properties/evidence.ts";
 import {
   findInvariant,
+  findProperty,
   rankByHarm,
   safetyProperties,
   visibleHarms,
@@ -94,6 +95,10 @@ const mayBeVacuous = (result: PropertyResult): boolean =>
 const isVacuousOnAnyNetwork = ({ verdict, method }: Pick<PropertyResult, "verdict" | "method">) =>
   verdict === "vacuous" && method === "term-by-term";
 
+/** Tests whether a search that the check has added never exercises a module's own invariant. */
+export const isVacuousClaim = ({ verdict, role, property }: PropertyResult): boolean =>
+  verdict === "vacuous" && role === "added" && findProperty(property) === null;
+
 /** Returns whether a result is about one of the built-in safety invariants. */
 export const isSafetyResult = ({ property }: PropertyResult): boolean =>
   findInvariant(property)?.kind === "safety";
@@ -115,9 +120,19 @@ export function listUnexpectedResults<T extends PropertyResult>(results: readonl
         !result.optional &&
         (result.verdict !== "vacuous" || result.expected !== undefined),
     );
-  const unexpected = results.filter(
-    (result) => !hasExpectedVerdict(result) || !(result.optional ?? hasChecked(result.variant)),
-  );
+  // Few scenarios exercise every invariant of a module, but one of them must.
+  const holdsElsewhere = (result: PropertyResult): boolean =>
+    isVacuousClaim(result) &&
+    result.expected === undefined &&
+    results.some(
+      ({ variant, property, verdict }) =>
+        variant === result.variant && property === result.property && verdict === "holds",
+    );
+  const unexpected = results
+    .filter((result) => !holdsElsewhere(result))
+    .filter(
+      (result) => !hasExpectedVerdict(result) || !(result.optional ?? hasChecked(result.variant)),
+    );
   const hasFailed = (variant: string): boolean =>
     unexpected.some((result) => result.variant === variant && result.verdict === "violated");
   return unexpected.filter(

@@ -15,6 +15,7 @@ import { withPreVote } from "../plan/options/setup.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { findProperty } from "../properties/properties.ts";
 import type { UserLivenessProperty } from "../properties/user-property.ts";
+import { findClaimedInvariant } from "../variants/design.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
 import { findUnfoundedSetting } from "./asked-settings.ts";
 import { searchPremise } from "./premises.ts";
@@ -36,7 +37,7 @@ interface VerifiedTrace extends Pick<Trace, "reason" | "variant"> {
 /**
  * Verifies that a trace's rules and steps match the model, and asks the judge for its claim.
  *
- * @param given - The trace's property, if that is a user's. Without it, the violation is `unverified`.
+ * @param given - The trace's property, if that is from a file. Without it, the violation is `unverified`.
  */
 export function verifyTrace(
   trace: Trace,
@@ -45,7 +46,7 @@ export function verifyTrace(
   ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
   const misuse = findMisusedName(trace) ?? findUnfoundedSetting(trace, true);
   if (misuse !== null) return { ok: false, step: -1, error: misuse };
-  const property = given ?? findProperty(trace.claim.property);
+  const property = given ?? findClaimedInvariant(trace) ?? findProperty(trace.claim.property);
   const judged = judgeTrace(trace, property);
   if (!judged.ok) return judged;
   const { execution, others } = judged;

@@ -6,7 +6,7 @@
 import { SourceMap, type SourceMapPayload } from "node:module";
 import { dirname, join } from "node:path";
 
-import { parse, type Node } from "acorn";
+import { parse, type Node, type Property, type SpreadElement } from "acorn";
 import { ancestor } from "acorn-walk";
 
 /** A statement in the user's source, or an operand of `?:`, `&&` or `||` that may be skipped. */
@@ -58,6 +58,11 @@ export function instrumentStatements(
       const isLabeled = ancestors.at(-2)?.type === "LabeledStatement";
       add(node, !isLabeled && !/^(Block|Empty|Function)/.test(node.type));
     },
+    // The branch that reports a violation never runs in a correct design.
+    ObjectExpression(node) {
+      if (node.properties.some((each) => hasKey(each, "checkState", "checkTransition")))
+        ignored.push(node);
+    },
     ConditionalExpression({ consequent, alternate }) {
       add(consequent, !isFallback(consequent, alternate));
       add(alternate, !isFallback(alternate, consequent));
@@ -86,6 +91,9 @@ export function instrumentStatements(
     .reduce((text, [at, inserted]) => text.slice(0, at) + inserted + text.slice(at), code);
   return { code: instrumented, statements };
 }
+
+const hasKey = (field: Property | SpreadElement, ...names: string[]): boolean =>
+  field.type === "Property" && field.key.type === "Identifier" && names.includes(field.key.name);
 
 /** Matches 0, -1, "", null and undefined, as esbuild prints them. */
 const absentValue = /^(0|-1|""|null|void 0)$/;

@@ -3,6 +3,7 @@
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
+import type { UserProperty } from "../properties/user-property.ts";
 
 /** Replaces the model's branded numbers by plain ones, so that modules need no casts. */
 type Unbranded<T> = T extends number ? number : { readonly [Key in keyof T]: Unbranded<T[Key]> };
@@ -60,6 +61,8 @@ export interface VariantModule<Own = VariantModuleState> {
   readonly own?: Own;
   /** The fields of `own` that are on disk, and that `base` therefore keeps across a restart. */
   readonly durable?: readonly string[];
+  /** The design's own invariants. They join Raft's in every check that names no property. */
+  readonly invariants?: readonly Omit<UserProperty, "eventually">[];
   /**
    * Applies one input to one member. It must be a pure function. `base` is the step function of the
    * built-in variant.

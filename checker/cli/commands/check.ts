@@ -3,7 +3,7 @@
 import { availableParallelism } from "node:os";
 
 import type { Command } from "commander";
-import { range } from "es-toolkit";
+import { difference, range } from "es-toolkit";
 
 import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
@@ -24,6 +24,7 @@ import { Scheduler } from "../../plan/scheduler.ts";
 import { loadProperties } from "../../plan/options/user-files.ts";
 import { WorkerPool } from "../../plan/threads/worker-pool.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
+import { listModuleInvariants } from "../../variants/design.ts";
 import { assertDistinctVariantNames } from "../../variants/load.ts";
 import { getVariantTraits } from "../../variants/traits.ts";
 import {
@@ -224,10 +225,10 @@ function listRunners(checks: readonly Plan[], pool: WorkerPool, limits: Limits):
 /** A time limit, in seconds, of which the start of a worker thread would take too much. */
 const briefCheckSeconds = 5;
 
-/** A user-defined property is a function, which cannot be sent to a worker. */
+/** A property from a file is a function, which cannot be sent to a worker. A module brings its own. */
 const hasPropertyFile = (tasks: Plan): boolean =>
-  tasks.some(({ properties }) =>
-    properties.some(({ kind }) => kind === "user" || kind === "eventually"),
+  tasks.some(({ properties, setup }) =>
+    difference(properties, listModuleInvariants(setup.variant)).some((each) => "origin" in each),
   );
 
 function countThreads(

@@ -33,6 +33,7 @@ import { findMisusedName } from "../../replay/trace-names.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "../../replay/verify.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
 import { findUnfoundedSetting } from "../../replay/asked-settings.ts";
+import { findClaimedInvariant } from "../../variants/design.ts";
 import { hasUserModule } from "../../variants/mutants.ts";
 import { formatFields } from "../output/bounds.ts";
 import { formatReplayAnswer, formatReplayTable } from "../output/replay-report.ts";
@@ -204,11 +205,11 @@ function readUsableTrace(path: string, options: TraceOptions) {
   const { property: file, variant } = options;
   const trace = readTraceFile(path, variant);
   const { propertyFile } = trace.claim;
-  if (propertyFile !== undefined && file === undefined)
+  const property = file === undefined ? findClaimedInvariant(trace) : loadUserProperty(trace, file);
+  if (propertyFile !== undefined && property === null)
     throw new UsageError(
       `--on: ${trace.claim.property} is not built in. Add --property ${quoteForShell(propertyFile)}.`,
     );
-  const property = file === undefined ? null : loadUserProperty(trace, file);
   // A module is usually mended in place, so the one that recorded the trace may be gone.
   const isVerifiable = variant !== undefined || !hasUserModule(trace.rules);
   const verified = isVerifiable ? verifyTrace(trace, property) : null;
@@ -227,7 +228,7 @@ export function runReplayCommand(
   { property: file, variant }: TraceOptions = {},
 ): number {
   const trace = readTraceFile(path, variant);
-  const property = file === undefined ? null : loadUserProperty(trace, file);
+  const property = file === undefined ? findClaimedInvariant(trace) : loadUserProperty(trace, file);
   const found = verifyTrace(trace, property);
   if (!found.ok) {
     out(`${path}: ${found.error}`);

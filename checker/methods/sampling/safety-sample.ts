@@ -11,12 +11,15 @@ import { RandomSearch } from "./random-search.ts";
 /** The size of a search with the usual effort. */
 const usualSteps = 1_000_000;
 
+const unconfirmedReason =
+  "a random execution seems to violate it, but not in the exact model; it may read a field that samples only approximate, such as inbox";
+
 export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
   name: "random-search",
   kind: "sample",
   scopes: ["anyNetwork", "sample"],
 
-  plan: (task) => [selectProperties(task, "safety", "reads")],
+  plan: (task) => [selectProperties(task, "safety", "reads", "user")],
 
   async run({ setup, scope, properties, accepted = [] }, limits) {
     const steps = loadVariantSteps(setup.variant);
@@ -32,10 +35,14 @@ export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
     // On any network, the proof says more about a property that the sample does not violate.
     if (counterexamples.size === 0 && scope.kind === "anyNetwork")
       return { findings: [], searches };
-    const incompleteBecause = [explainIncompleteSample(stopReason, counterexamples.size > 0)];
+    const incompleteBecause = [
+      explainIncompleteSample(stopReason, counterexamples.size > 0 || search.unconfirmed !== null),
+    ];
     const findings = properties.map((property): Finding => {
       const trace = counterexamples.get(property);
       const open = { property, violation: null, incompleteBecause, vacuity: null };
+      if (property === search.unconfirmed)
+        return { ...open, incompleteBecause: [unconfirmedReason], suspected: true };
       return trace === undefined ? open : { ...open, violation: trace.reason, trace };
     });
     return { findings, searches };

@@ -1,5 +1,7 @@
 /** Repeats a schedule in the exact cluster model, and records it as a trace. */
 
+import { basename } from "node:path";
+
 import { omit, pickBy, sumBy } from "es-toolkit";
 
 import type { ClusterActionKind } from "../../../model/cluster/actions.ts";
@@ -19,6 +21,7 @@ import { recordTrace, type RecordableClusterModel } from "../../../traces/format
 import { createUnreducedStateMachine } from "../exhaustive/concretize.ts";
 import { findViolations } from "../../judge/invariants.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
+import { isUserProperty, withFullStateObservation } from "../../properties/user-property.ts";
 import type {
   ConcreteTimeoutStepFunction,
   StepFunctionCall,
@@ -53,8 +56,11 @@ export function recordCounterexamples(
   const cluster = createCluster(setup, stepNode);
   const machine = createUnreducedStateMachine(cluster);
   const path = followSteps(cluster, steps);
+  const observed = properties.some(isUserProperty) ? withFullStateObservation(cluster) : cluster;
   const traces = new Map<ClusterInvariant, Trace>();
-  for (const { invariant, ...found } of findViolations(cluster, path, properties)) {
+  for (const { invariant, ...found } of findViolations(observed, path, properties)) {
+    if (isUserProperty(invariant))
+      found.claim = { ...found.claim, propertyFile: basename(invariant.origin) };
     const prefix = path.steps.slice(0, (found.claim.step ?? -1) + 1);
     traces.set(
       invariant,

@@ -19,6 +19,7 @@ import {
 } from "../../properties/properties.ts";
 import { eventuallyRecovers } from "../../properties/recovery.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
+import { listModuleInvariants } from "../../variants/design.ts";
 import type { CheckKind, Plan, PlannedTask } from "../planned-task.ts";
 import { resolveModelOptions } from "./setup.ts";
 import { resolveProperties } from "./user-files.ts";
@@ -32,6 +33,8 @@ export interface CheckRequest {
   readonly properties: readonly Property[];
   /** Those of the properties to check on any network. A scenario confines the check to itself. */
   readonly provable: readonly Property[];
+  /** Those of the properties that are the user's invariants, and that random executions test. */
+  readonly sampled: readonly Property[];
   /** Whether the user has named no property. */
   readonly isDefault: boolean;
 }
@@ -51,7 +54,10 @@ export function parseRequest(
   const isDefault = named.length === 0;
   const properties = isDefault ? listDefaultProperties(getSetup()) : named;
   const provable = options.scenario === undefined ? intersection(properties, safetyProperties) : [];
-  const request = { variant, options, getSetup, properties, provable, isDefault };
+  const isSampled = ({ kind }: Property): boolean =>
+    kind === "user" && (isDefault || getSetup().searchConfig.network.delay === "async");
+  const sampled = options.scenario === undefined ? properties.filter(isSampled) : [];
+  const request = { variant, options, getSetup, properties, provable, sampled, isDefault };
   rejectOptionsUnusedByProperties(request);
   let kind: CheckKind = "explicit";
   if (isDefault && options.scenario === undefined)
@@ -86,11 +92,13 @@ export function findOtherOption(options: ModelOptions, names: readonly string[])
 }
 
 /** Reads are checked wherever the bounds allow one. */
-const listDefaultProperties = ({ scenario, searchConfig }: ModelSetup): readonly Property[] =>
-  resolveProperties([
+const listDefaultProperties = ({ variant, scenario, searchConfig }: ModelSetup): Property[] => [
+  ...resolveProperties([
     ...(scenario.properties ?? selectDefaultPropertyNames(searchConfig.network)),
     ...(scenario.budgets.reads ? [linearizableReadsInvariant.name] : []),
-  ]);
+  ]),
+  ...listModuleInvariants(variant),
+];
 
 export const needsFairTimeouts = (properties: readonly Property[]): boolean =>
   withPremises(properties).some(dependsOnFairTimeouts);
@@ -111,7 +119,9 @@ function rejectOptionsUnusedByProperties(request: Omit<CheckRequest, "kind">): v
   if (maxEntries !== undefined && !asksAnyNetwork)
     throw new UsageError(`--max-entries has no effect: it applies to ${anyNetwork}.`);
   const [sampling] = Object.keys(pickDefined(options, ["seed", "effort"]));
-  if (sampling !== undefined && !asksAnyNetwork && !asksRecoveryTime && !asksRecovery)
+  const hasSample =
+    asksAnyNetwork || asksRecoveryTime || asksRecovery || request.sampled.length > 0;
+  if (sampling !== undefined && !hasSample)
     throw new UsageError(
       `--${sampling} has no effect: it applies to RecoveryTime and to ${anyNetwork}.`,
     );

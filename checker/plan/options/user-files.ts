@@ -35,23 +35,19 @@ import type {
   ScenarioFile,
   VariantFile,
 } from "../../../traces/format/documents.ts";
-import {
-  findInitialClusterStateError,
-  parseQuorateDocument,
-  formatValueForError,
-} from "../../../traces/format/read.ts";
+import { findInitialClusterStateError, parseQuorateDocument } from "../../../traces/format/read.ts";
 import { formatUnknownNameError } from "../../../traces/util/suggest.ts";
 import { pickDefined } from "../../../traces/format/options.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
 import {
   propertyCatalog,
-  livenessGroupPropertyNames,
+  propertyGroups,
   findProperty,
-  safetyProperties,
   type Property,
 } from "../../properties/properties.ts";
 import { adaptUserProperty, type UserProperty } from "../../properties/user-property.ts";
 import { compileModule, evaluateModule, isModulePath } from "../../variants/compile.ts";
+import { findPropertyProblem } from "../../variants/design.ts";
 import { findMistakeInFunctions } from "../../variants/lint.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
 import { mutantVariants } from "../../variants/mutants.ts";
@@ -492,11 +488,6 @@ export function loadProperties(given: readonly (string | UserProperty)[]): Prope
   return [...resolveProperties(names), ...userProperties];
 }
 
-const propertyGroups = new Map([
-  ["safety", safetyProperties.map(({ name }) => name)],
-  ["liveness", livenessGroupPropertyNames],
-]);
-
 /**
  * Looks up built-in properties and groups by name, and omits duplicates.
  *
@@ -518,11 +509,12 @@ export function resolveProperties(given: readonly string[]): Property[] {
   });
 }
 
-/** Loads a module's `property` or `properties` export. TypeScript types are not checked. */
+/** Loads a file's `property`, `properties` or `variant.invariants`. TypeScript types are not checked. */
 export function loadUserProperties(path: string): ReturnType<typeof adaptUserProperty>[] {
   const module = evaluateModule(path, compileModule(path).script);
-  const { property, properties } = module.exports;
-  const found = [property, properties].flat().filter((value) => value !== undefined);
+  const { property, properties, variant } = module.exports;
+  const { invariants } = (variant ?? {}) as { invariants?: unknown };
+  const found = [property, properties, invariants].flat().filter((value) => value !== undefined);
   if (found.length > 0)
     return found.map((value) =>
       adaptUserProperty(validateUserProperty(value, path, true), path, module),
@@ -544,35 +536,7 @@ export function validateUserProperty(
   isLinted = false,
 ): UserProperty {
   const problem =
-    typeof value === "object" && value !== null
-      ? (findShapeError(value) ?? (isLinted ? null : findMistakeInFunctions(value)))
-      : "expected an object with name, description and checkState";
+    findPropertyProblem(value) ?? (isLinted ? null : findMistakeInFunctions(value as object));
   if (problem === null) return value as UserProperty;
   throw new UsageError(`${where}: ${problem}.`);
-}
-
-function findShapeError(given: { readonly [Field in keyof UserProperty]?: unknown }):
-  string | null {
-  const { name, description, checkState, checkTransition, relevant, eventually, ...others } = given;
-  const [unknown] = Object.keys(others);
-  if (unknown !== undefined)
-    return `unknown field "${unknown}"; expected one of name, description, checkState, checkTransition, relevant, eventually`;
-  if (typeof name !== "string" || !/^[\w][\w .:+-]{0,99}$/.test(name)) {
-    return `name: expected 1 to 100 letters, digits, underscores, spaces or characters from ".:+-", starting with a letter, digit or underscore, got ${formatValueForError(name)}`;
-  }
-  if (typeof description !== "string") return `${name}: description: expected a string`;
-  const functions = [checkState, checkTransition, relevant].filter((field) => field !== undefined);
-  if (functions.some((field) => typeof field !== "function")) {
-    return `${name}: checkState, checkTransition and relevant must be functions`;
-  }
-  if (eventually !== undefined) {
-    if (typeof eventually !== "function") return `${name}: eventually must be a function`;
-    if (functions.length > 0)
-      return `${name}: eventually cannot be combined with checkState, checkTransition or relevant; export separate properties`;
-  } else if (checkState === undefined && checkTransition === undefined)
-    return `${name}: expected checkState, checkTransition or eventually`;
-  const isTaken = propertyGroups.has(name) || findProperty(name) !== null;
-  return isTaken || propertyCatalog.some((property) => property.name === name)
-    ? `name: "${name}" is a built-in property. Choose another name`
-    : null;
 }

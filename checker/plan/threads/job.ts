@@ -2,13 +2,14 @@
 
 import type { SearchLimitOptions } from "../../../traces/format/options.ts";
 import type { Finding } from "../../methods/method.ts";
-import { withPremises } from "../../properties/properties.ts";
+import { withPremises, type Property } from "../../properties/properties.ts";
+import { listModuleInvariants } from "../../variants/design.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
 import type { MethodRun, PlannedTask } from "../planned-task.ts";
 import { resolveProperties } from "../options/user-files.ts";
 
 /**
- * A task whose built-in properties are given by name. A variant module is identified by its
+ * A task whose properties are given by name. A variant module is identified by its
  * hash, so such a task never causes code to be loaded.
  */
 export type SerializedTask = Omit<PlannedTask, "properties"> & {
@@ -37,7 +38,10 @@ export const serializeTask = (task: PlannedTask): SerializedTask => ({
  */
 export function restoreTask(task: SerializedTask): PlannedTask {
   ensureVariantModuleLoaded(task.setup.variant);
-  return { ...task, properties: resolveProperties(task.properties) };
+  const own = listModuleInvariants(task.setup.variant);
+  const restore = (name: string) =>
+    own.find((each) => each.name === name) ?? resolveProperties([name]);
+  return { ...task, properties: task.properties.flatMap<Property>(restore) };
 }
 
 export const serializeRun = (run: MethodRun): SerializedRun => ({

@@ -1,0 +1,63 @@
+/**
+ * Tests a user's invariants on the steps of a random execution. They may read any field, so they get
+ * views of the nodes. A sample has no member that stays down, and spends no budget, so its views only
+ * approximate the model's. A violation counts once the model has repeated it (trace.ts).
+ */
+
+import { sortBy } from "es-toolkit";
+
+import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
+import { createMember } from "../../../model/cluster/member.ts";
+import { listScenarioMembers, type Scenario } from "../../../model/cluster/scenarios.ts";
+import type { Message } from "../../../model/raft/message.ts";
+import type { NodeState } from "../../../model/raft/node.ts";
+import type { ClusterInvariant } from "../../properties/invariants.ts";
+import {
+  combineViews,
+  isUserProperty,
+  toStrictEnvironmentView,
+  viewLazily,
+} from "../../properties/user-property.ts";
+
+/** An action with the messages that it sent, and the actions before it. */
+interface Taken {
+  readonly action: { readonly kind: string; readonly message?: Message };
+  readonly sent: readonly Message[];
+  readonly previous: Taken | null;
+}
+
+/**
+ * Returns a function that finds an invariant which a step violates, or null if none is a user's.
+ *
+ * @param properties - The runner's invariants. The function ignores those that are removed later.
+ */
+export function createUserMonitor(
+  properties: readonly ClusterInvariant[],
+  scenario: Scenario,
+  shared: ClusterEnvironment,
+) {
+  if (!properties.some(isUserProperty)) return null;
+  const identities = listScenarioMembers(scenario);
+  const environment = toStrictEnvironmentView(shared);
+  function view(node: NodeState, taken: Taken | null, up = true) {
+    const getMember = () => ({ ...createMember(node), up, inbox: listUndelivered(taken, node) });
+    return viewLazily(node, up, getMember, identities);
+  }
+  return (before: NodeState, after: NodeState, others: readonly NodeState[], taken: Taken) => {
+    const members = others.map((node) => view(node.id === after.id ? after : node, taken));
+    const state = combineViews(Object.freeze(members), environment);
+    const earlier = view(before, taken.previous, taken.action.kind !== "restart");
+    return properties.find(
+      (each) => isUserProperty(each) && each.isViolatedBy(earlier, members[after.id - 1]!, state),
+    );
+  };
+}
+
+function listUndelivered(taken: Taken | null, { id }: NodeState) {
+  const [delivered, undelivered] = [new Set<Message | undefined>(), [] as Message[]];
+  for (let entry = taken; entry !== null; entry = entry.previous) {
+    undelivered.unshift(...entry.sent.filter((sent) => sent.to === id && !delivered.has(sent)));
+    delivered.add(entry.action.message);
+  }
+  return sortBy(undelivered, ["from"]).map((message) => ({ message, age: 0 }));
+}

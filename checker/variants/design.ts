@@ -1,0 +1,90 @@
+/** What a module says about its design, besides its steps: the invariants that it claims. */
+
+import type { RaftVariant } from "../../model/cluster/variants.ts";
+import type { Trace } from "../../traces/format/documents.ts";
+import { formatValueForError } from "../../traces/format/read.ts";
+import { findProperty, propertyCatalog, propertyGroups } from "../properties/properties.ts";
+import {
+  adaptUserInvariant,
+  type AdaptedUserProperty,
+  type UserProperty,
+} from "../properties/user-property.ts";
+import type { InspectableModule } from "../user-code/purity.ts";
+import { runWithoutCoverage } from "./coverage.ts";
+import type { VariantModule } from "./types.ts";
+
+interface Design {
+  readonly invariants: readonly AdaptedUserProperty[];
+}
+
+/** The designs that have been loaded on this thread, keyed by module hash. */
+const designs = new Map<string | undefined, Design>();
+
+/** Keeps the first design of a hash, because tasks compare properties by identity. */
+export function registerDesign(
+  file: string,
+  hash: string,
+  { invariants = [] }: VariantModule<unknown>,
+  source: InspectableModule,
+): void {
+  if (designs.has(hash)) return;
+  designs.set(hash, {
+    // Code that only a claim has run is not a checked part of the protocol.
+    invariants: invariants.map((each) =>
+      adaptUserInvariant(each, file, { ...source, runCall: runWithoutCoverage }),
+    ),
+  });
+}
+
+/** Lists the invariants of a loaded module. Any other variant has none. */
+export const listModuleInvariants = ({ rules }: Pick<RaftVariant, "rules">) =>
+  designs.get(rules.module)?.invariants ?? [];
+
+/** Returns the invariant that a trace is about, if its own module is loaded and defines that. */
+export const findClaimedInvariant = (trace: Trace): AdaptedUserProperty | null =>
+  listModuleInvariants(trace).find(({ name }) => name === trace.claim.property) ?? null;
+
+/** Says why a value is not a valid `invariants` field, or returns null. */
+export function findInvariantsProblem(invariants: unknown): string | null {
+  if (!Array.isArray(invariants)) return "invariants: expected an array of properties";
+  const names = new Set<string>();
+  for (const [i, invariant] of (invariants as UserProperty[]).entries()) {
+    let problem = findPropertyProblem(invariant);
+    if (problem === null && names.has(invariant.name))
+      problem = `name: "${invariant.name}" is defined twice`;
+    if (problem === null && invariant.eventually !== undefined)
+      problem = "expected checkState or checkTransition; eventually needs --property FILE";
+    if (problem !== null) return `invariants[${i}]: ${problem}`;
+    names.add(invariant.name);
+  }
+  return null;
+}
+
+/** Says why a value is not a valid property, or returns null. */
+export function findPropertyProblem(value: unknown): string | null {
+  if (typeof value !== "object" || value === null)
+    return "expected an object with name, description and checkState";
+  const given: { readonly [Field in keyof UserProperty]?: unknown } = value;
+  const { name, description, checkState, checkTransition, relevant, eventually, ...others } = given;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined)
+    return `unknown field "${unknown}"; expected one of name, description, checkState, checkTransition, relevant, eventually`;
+  if (typeof name !== "string" || !/^[\w][\w .:+-]{0,99}$/.test(name)) {
+    return `name: expected 1 to 100 letters, digits, underscores, spaces or characters from ".:+-", starting with a letter, digit or underscore, got ${formatValueForError(name)}`;
+  }
+  if (typeof description !== "string") return `${name}: description: expected a string`;
+  const functions = [checkState, checkTransition, relevant].filter((field) => field !== undefined);
+  if (functions.some((field) => typeof field !== "function")) {
+    return `${name}: checkState, checkTransition and relevant must be functions`;
+  }
+  if (eventually !== undefined) {
+    if (typeof eventually !== "function") return `${name}: eventually must be a function`;
+    if (functions.length > 0)
+      return `${name}: eventually cannot be combined with checkState, checkTransition or relevant; export separate properties`;
+  } else if (checkState === undefined && checkTransition === undefined)
+    return `${name}: expected checkState, checkTransition or eventually`;
+  const isTaken = propertyGroups.has(name) || findProperty(name) !== null;
+  return isTaken || propertyCatalog.some((property) => property.name === name)
+    ? `name: "${name}" is a built-in property. Choose another name`
+    : null;
+}
