@@ -26,6 +26,7 @@ import {
   type Property,
 } from "../properties/properties.ts";
 import { countAuditedSteps, recordCoverage } from "../variants/coverage.ts";
+import { NoStartError } from "../variants/design.ts";
 import { listModuleStatements } from "../variants/load.ts";
 import { UnsupportedModuleError } from "../variants/step-call.ts";
 import { getVariantTraits } from "../variants/traits.ts";
@@ -179,6 +180,7 @@ async function runMethod(
 function describeFailure(error: unknown): MethodOutcome & Pick<MethodRun, "skipsRest"> {
   if (error instanceof UnsupportedModuleError)
     return { findings: [], searches: [], skipsRest: "cannotHost" };
+  if (error instanceof NoStartError) return { findings: [], searches: [], skipsRest: "excluded" };
   if (error instanceof LimitReachedError)
     return { findings: [], searches: [{ states: 0, stopReason: error.stopReason }] };
   if (!(error instanceof ProofFailure)) throw error;

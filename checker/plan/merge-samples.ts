@@ -8,7 +8,14 @@ import { findBest } from "./answer.ts";
 import type { MethodRun, Outcome, PlannedTask } from "./planned-task.ts";
 
 /** The figures that give the size of a sample, apart from its states or steps. */
-export const sampleCounts = ["executions", "differingSteps", "starts", "undecidedStarts"] as const;
+export const sampleCounts = [
+  "executions",
+  "differingSteps",
+  "starts",
+  "undecidedStarts",
+  "drawnStarts",
+  "excludedStarts",
+] as const;
 
 /** Returns one outcome for each ID. A sample then has a single run, unless it was skipped. */
 export const mergeSamples = (outcomes: readonly Outcome[]): Outcome[] =>
@@ -16,6 +23,10 @@ export const mergeSamples = (outcomes: readonly Outcome[]): Outcome[] =>
     const { task } = group[0]!;
     const runs = group.flatMap((each) => each.runs);
     if (!isSampledScope(task.scope) || runs.length === 0) return group[0]!;
+    // A part without any start must not hide behind the others, unless those have found a violation.
+    const empty = runs.find(({ skipsRest }) => skipsRest === "excluded");
+    if (empty && !runs.some(({ findings }) => findings.some(({ violation }) => violation)))
+      return { task, runs: [empty] };
     const skipped = group.find((each) => each.skipped)?.skipped;
     return { task, runs: [mergeRuns(runs, task)], ...(skipped && { skipped }) };
   });
@@ -35,5 +46,6 @@ function mergeRuns(runs: readonly MethodRun[], { userSeed }: PlannedTask): Metho
   const records = runs.flatMap(({ coverage }) => coverage ?? []);
   const statements = records.reduce((union, record) => union | record.statements, 0n);
   const coverage = { statements, differs: records.some(({ differs }) => differs) };
-  return { ...runs[0]!, findings, searches: [total], coverage: records[0] ? coverage : null };
+  const first = runs.find(({ skipsRest }) => skipsRest !== "excluded")!;
+  return { ...first, findings, searches: [total], coverage: records[0] ? coverage : null };
 }

@@ -7,6 +7,7 @@ import type { VariantFile } from "../../traces/format/documents.ts";
 import { pickDefined, type ModelOptions } from "../../traces/format/options.ts";
 import { isSampledScope } from "../methods/method.ts";
 import type { Property } from "../properties/properties.ts";
+import { isStartAllowed } from "../variants/design.ts";
 import {
   parseRequest,
   rejectOptionsUnusedBySearches,
@@ -106,7 +107,10 @@ function placeTask(
   const { stage } = entry;
   const stoppedBy: Discovery[] = [stage === 0 ? "unsafety" : "violation"];
   if (entry.stoppedBy !== undefined) stoppedBy.push(entry.stoppedBy);
-  return { ...task, checkKind, stage, stoppedBy, ...pickDefined(entry, ["runsAside"]) };
+  const placed = { ...task, checkKind, stage, stoppedBy, ...pickDefined(entry, ["runsAside"]) };
+  // A sample draws its own starts, and a proof from any state includes the allowed ones.
+  const hasOneStart = !isSampledScope(task.scope) && task.scope.kind !== "anyState";
+  return hasOneStart && !isStartAllowed(task.setup) ? { ...placed, skipped: "excluded" } : placed;
 }
 
 /** Returns a task as the only one of a plan. */

@@ -11,7 +11,7 @@ import type {
   SkipReason,
   Verdict,
 } from "../../traces/format/documents.ts";
-import type { Finding } from "../methods/method.ts";
+import { isSampledScope, type Finding } from "../methods/method.ts";
 import { deriveVerdict } from "../properties/evidence.ts";
 import {
   findInvariant,
@@ -51,6 +51,13 @@ export const skipRules: Readonly<
       `a timeout of ${scenario.electionTick} ticks is too short for etcd itself` +
       (searchConfig.network.delay === "sync" ? "" : ` if ${scopeName}`),
     mayPass: true,
+  }),
+  // The sample of random steps must run all of a module, so no check passes on an empty one.
+  excluded: ({ setup, role, scope }) => ({
+    reason: isSampledScope(scope)
+      ? `the module excludes every ${scope.kind === "starts" ? "generated" : "random"} start`
+      : `the module excludes the start of ${setup.scenario.name}`,
+    mayPass: role !== "asked" && scope.kind !== "sample" && scope.kind !== "trace",
   }),
   cannotHost: ({ setup, role, scope }) => ({
     reason: `${setup.scenario.name} cannot host this module`,

@@ -1,20 +1,27 @@
-/** What a module says about its design, besides its steps: the invariants that it claims. */
+/** What a module says besides its steps: the invariants that it claims, and the starts that it allows. */
 
+import { omit } from "es-toolkit";
+
+import { createInitialState } from "../../model/cluster/initial-state.ts";
+import { resolveSetupRules, type ModelSetup } from "../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import { formatValueForError } from "../../traces/format/read.ts";
 import { findProperty, propertyCatalog, propertyGroups } from "../properties/properties.ts";
 import {
   adaptUserInvariant,
+  createGuardedCalls,
   type AdaptedUserProperty,
   type UserProperty,
 } from "../properties/user-property.ts";
+import { freeze } from "../user-code/freeze.ts";
 import type { InspectableModule } from "../user-code/purity.ts";
 import { runWithoutCoverage } from "./coverage.ts";
 import type { VariantModule } from "./types.ts";
 
 interface Design {
   readonly invariants: readonly AdaptedUserProperty[];
+  readonly allowsStart: ((setup: ModelSetup) => boolean) | undefined;
 }
 
 /** The designs that have been loaded on this thread, keyed by module hash. */
@@ -24,17 +31,38 @@ const designs = new Map<string | undefined, Design>();
 export function registerDesign(
   file: string,
   hash: string,
-  { invariants = [] }: VariantModule<unknown>,
-  source: InspectableModule,
+  module: VariantModule<unknown>,
+  evaluated: InspectableModule,
 ): void {
   if (designs.has(hash)) return;
+  // Code that only a claim has run is not a checked part of the protocol.
+  const source = { ...evaluated, runCall: runWithoutCoverage };
+  const { invariants = [], own = {} } = module;
+  const { runTest } = createGuardedCalls("variant", file, source);
+  function allowsStart(setup: ModelSetup): boolean {
+    const rules = resolveSetupRules(setup);
+    // The module is not asked to restart a member of a cluster that it may not allow.
+    const initial = createInitialState(omit(rules, ["module"]), setup.scenario, setup.searchConfig);
+    const nodes = freeze(initial.localStates.map(({ node }) => ({ ...node, own })));
+    return runTest("allowsStart", () => module.allowsStart!(nodes, freeze(rules)));
+  }
   designs.set(hash, {
-    // Code that only a claim has run is not a checked part of the protocol.
-    invariants: invariants.map((each) =>
-      adaptUserInvariant(each, file, { ...source, runCall: runWithoutCoverage }),
-    ),
+    invariants: invariants.map((each) => adaptUserInvariant(each, file, source)),
+    allowsStart: module.allowsStart && allowsStart,
   });
 }
+
+/**
+ * Tests whether a variant allows the initial cluster of a model. Only a search's first state is asked
+ * about, so an execution that leads to an excluded cluster is still checked.
+ *
+ * @throws UsageError if the module's function throws, is impure or returns no boolean.
+ */
+export const isStartAllowed = (setup: ModelSetup): boolean =>
+  designs.get(setup.variant.rules.module)?.allowsStart?.(setup) ?? true;
+
+/** Ends a sample of which the module allows no start. */
+export class NoStartError extends Error {}
 
 /** Lists the invariants of a loaded module. Any other variant has none. */
 export const listModuleInvariants = ({ rules }: Pick<RaftVariant, "rules">) =>

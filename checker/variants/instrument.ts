@@ -58,10 +58,11 @@ export function instrumentStatements(
       const isLabeled = ancestors.at(-2)?.type === "LabeledStatement";
       add(node, !isLabeled && !/^(Block|Empty|Function)/.test(node.type));
     },
-    // The branch that reports a violation never runs in a correct design.
+    // Claims and assumptions are no steps. In a correct design, a claim's last branch never runs.
     ObjectExpression(node) {
       if (node.properties.some((each) => hasKey(each, "checkState", "checkTransition")))
         ignored.push(node);
+      ignored.push(...node.properties.filter((each) => hasKey(each, "allowsStart")));
     },
     ConditionalExpression({ consequent, alternate }) {
       add(consequent, !isFallback(consequent, alternate));

@@ -64,6 +64,11 @@ export interface VariantModule<Own = VariantModuleState> {
   /** The design's own invariants. They join Raft's in every check that names no property. */
   readonly invariants?: readonly Omit<UserProperty, "eventually">[];
   /**
+   * Tests whether the design can begin as this cluster. No search starts from one that it excludes, and
+   * the report counts those. It must be a pure function.
+   */
+  allowsStart?(nodes: readonly VariantNode<Own>[], rules: VariantRules): boolean;
+  /**
    * Applies one input to one member. It must be a pure function. `base` is the step function of the
    * built-in variant.
    */

@@ -141,7 +141,13 @@ async function searchTraps(
       ...(property === eventuallyRecovers ? recovery : leaders!.finding),
     })),
     searches: [
-      { states: sample.steps, executions: sample.executions, seed: scope.seed, stopReason },
+      {
+        states: sample.steps,
+        executions: sample.executions,
+        ...sample.startCounts,
+        seed: scope.seed,
+        stopReason,
+      },
     ],
   };
 }

@@ -31,7 +31,7 @@ export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
     });
     const { counterexamples, executions, differingSteps } = search;
     const size = { states: search.steps, executions, ...(steps.base && { differingSteps }) };
-    const searches = [{ ...size, seed: scope.seed, stopReason }];
+    const searches = [{ ...size, ...search.startCounts, seed: scope.seed, stopReason }];
     // On any network, the proof says more about a property that the sample does not violate.
     if (counterexamples.size === 0 && scope.kind === "anyNetwork")
       return { findings: [], searches };

@@ -11,6 +11,7 @@ import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import { nameMembers, numberMembers } from "../../../traces/format/member-names.ts";
 import type { Limits } from "../../explore/limits.ts";
+import { isStartAllowed } from "../../variants/design.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
 import { VariantModuleContractError } from "../../variants/step-call.ts";
 import { ScheduleRunner, type Execution, type ScheduleAction } from "./runner.ts";
@@ -43,7 +44,8 @@ const [maxShortLength, minCoarseBlock] = [600, 64];
 
 /**
  * Returns a failure from which no single action can be removed, or the smallest one so far if the
- * limits stop the search. Its size and election timeout stay within those of `options`.
+ * limits stop the search. Its size and election timeout stay within those of `options`, and its
+ * start among those that the variant allows.
  */
 export async function shrinkFailure(
   original: Failure,
@@ -61,6 +63,7 @@ export async function shrinkFailure(
 
   function attempt(change: Partial<Candidate>, fitsAppends = false): boolean {
     if (limits.isReached()) return false;
+    if (change.runner && !isStartAllowed(change.runner.start.setup)) return false;
     try {
       const result = runCandidate({ ...best, ...change }, best, fitsAppends);
       if (stillFails(result)) best = result;

@@ -2,9 +2,15 @@
 
 import { expect, test } from "vitest";
 
+import { Limits } from "../../../checker/explore/limits.ts";
+import { check } from "../../../checker/plan/check.ts";
+import { acceptExpectedViolations } from "../../../checker/plan/expectations.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { buildCheckReport } from "../../../checker/plan/results.ts";
 import { verifyTrace } from "../../../checker/replay/verify.ts";
+import { resolveWholeSample } from "../../support/plan.ts";
 import { checkTasks, claim, neverLeads, writeDesign } from "./design.support.ts";
+import { resolveExampleVariantPath, runCheckAndParseReport } from "./support.ts";
 
 test.for([
   ["a role", neverLeads],
@@ -14,31 +20,73 @@ test.for([
     "a message",
     `checkState: (s) => s.members[0].inbox.some((m) => m.from === "sn-2" && m.type === "MsgVote") ? "asks" : null`,
   ],
-] as const)("the sample finds the transfer to a witness, by a claim on %s", async ([, check]) => {
-  const plan = resolvePlan(writeDesign(claim(check)), { members: 3 });
-  const { results, traces } = await checkTasks(plan, ["random-search"]);
-  const result = results.find(({ property }) => property === "Claim")!;
-  expect([result.verdict, result.base]).toEqual(["violated", undefined]);
-  expect(traces["Claim"]!.steps.map(({ action }) => action.kind)).toContain("transfer");
-  const replayed = verifyTrace(traces["Claim"]!);
-  expect(replayed).toMatchObject({ ok: true, isViolation: true });
-  expect(replayed).not.toHaveProperty("unverified");
-});
+] as const)(
+  "the sample finds the transfer to a witness, by a claim on %s",
+  async ([, functions]) => {
+    const plan = [resolveWholeSample(writeDesign(claim(functions)), { members: 3 })];
+    const { results, traces } = await checkTasks(plan, ["random-search"]);
+    const result = results.find(({ property }) => property === "Claim")!;
+    expect([result.verdict, result.base]).toEqual(["violated", undefined]);
+    expect(traces["Claim"]!.steps.map(({ action }) => action.kind)).toContain("transfer");
+    const replayed = verifyTrace(traces["Claim"]!);
+    expect(replayed).toMatchObject({ ok: true, isViolation: true });
+    expect(replayed).not.toHaveProperty("unverified");
+  },
+);
 
 test("a violation that the model does not repeat is only suspected", async () => {
   // A sample allows reads, and its trace only those that it has.
-  const check = `checkState: (s) => s.environment.remainingBudget.reads > 0 ? "may read" : null`;
-  const plan = resolvePlan(writeDesign(claim(check)), {});
+  const functions = `checkState: (s) => s.environment.remainingBudget.reads > 0 ? "may read" : null`;
+  const plan = resolvePlan(writeDesign(claim(functions)), {});
   const { verdict, results } = await checkTasks(plan, ["random-search"]);
   expect(verdict).toBe("unknown");
   expect(results.at(-1)).toMatchObject({ property: "Claim", suspected: true });
 });
 
 test("some exhaustive search must exercise an invariant", async () => {
-  const check = (relevant: string) => {
+  const search = (relevant: string) => {
     const file = writeDesign(claim(`${neverLeads}, relevant: ({ members }) => ${relevant}`));
     return checkTasks(resolvePlan(file, { electionTick: 3 }), ["mn-0-down", "mn-1-down"]);
   };
-  expect((await check("members[0].up")).verdict).toBe("pass");
-  expect((await check("false")).verdict).toBe("unknown");
+  expect((await search("members[0].up")).verdict).toBe("pass");
+  expect((await search("false")).verdict).toBe("unknown");
+});
+
+test("a check does not pass if no start is left", async () => {
+  const file = writeDesign("allowsStart: () => false");
+  const { code, report } = await runCheckAndParseReport(file, "--jobs 1 --election-tick 3");
+  expect(code).toBe(3);
+  const searched = report.results.filter(({ question }) => question !== "any-state");
+  expect(new Set(searched.map(({ notChecked }) => notChecked))).toEqual(new Set(["excluded"]));
+});
+
+test("the samples count the excluded starts", async () => {
+  const plan = resolvePlan(writeDesign("allowsStart: (nodes) => nodes.length !== 3"), {});
+  const { screen } = await checkTasks(plan, ["random-search"], 0.1);
+  expect(screen).toMatch(/the module excludes [1-9]\d* of \d+ starts/);
+  const { basis } = (await checkTasks(plan, ["generated-starts"], 0.1)).results[0]!;
+  expect(basis!.excludedStarts).toBeGreaterThan(0);
+  expect(basis!.drawnStarts).toBeGreaterThan(basis!.excludedStarts!);
+});
+
+test("shrinking stays among the allowed starts", async () => {
+  const file = writeDesign(`${claim(neverLeads)}, allowsStart: (nodes) => nodes.length === 5`);
+  const { traces } = await checkTasks(resolvePlan(file, {}), ["random-search"]);
+  expect(traces["Claim"]!.members).toHaveLength(5);
+});
+
+test("the witness passes with its starts, which do not hide its trap", async () => {
+  const expected = new Map([["EventuallyRecovers", "violated" as const]]);
+  // The later stages have the proofs and the longest samples, which take a minute.
+  const plan = resolvePlan(resolveExampleVariantPath("witness-design.variant.ts"), {}).filter(
+    ({ stage }) => stage <= 3,
+  );
+  const result = await check(acceptExpectedViolations(plan, expected), new Limits());
+  const { verdict, results } = buildCheckReport([result], expected);
+  expect([verdict, Object.keys(result.traces)]).toEqual([
+    "pass",
+    expect.arrayContaining(["EventuallyRecovers"]),
+  ]);
+  const claimed = results.filter(({ property }) => property === "WitnessNeverLeads");
+  expect(claimed.filter(({ verdict }) => verdict === "holds")).toHaveLength(3);
 });

@@ -7,7 +7,7 @@ import { resolvePlan } from "../../../checker/plan/plan.ts";
 import type { Plan } from "../../../checker/plan/planned-task.ts";
 import { restoreTask, serializeTask } from "../../../checker/plan/threads/job.ts";
 import { listModuleStatements } from "../../../checker/variants/load.ts";
-import { claim, neverLeads, writeDesign } from "./design.support.ts";
+import { checkTasks, claim, neverLeads, writeDesign } from "./design.support.ts";
 
 const listClaimingTasks = (plan: Plan): Set<string> =>
   new Set(
@@ -48,4 +48,23 @@ test.for([
   [claim(neverLeads).replace(/\[(.*)\]$/, "[$1, $1]"), 'invariants[1]: name: "Claim" is defined'],
 ] as const)("%s is an error", ([fields, message]) => {
   expect(() => resolvePlan(writeDesign(fields), {})).toThrow(message);
+});
+
+test.for([
+  ["allowsStart: true", "variant.allowsStart: expected a function"],
+  ["allowsStart: () => {}", "allowsStart returned nothing; expected a boolean"],
+  ["allowsStart: (nodes) => nodes[7].role === 'leader'", "allowsStart threw TypeError"],
+] as const)("%s is an error", ([fields, message]) => {
+  expect(() => resolvePlan(writeDesign(fields), {})).toThrow(message);
+});
+
+test("an excluded scenario is omitted, and does not pass if the user asked for it", async () => {
+  const file = writeDesign(`allowsStart: (nodes) => nodes[2].role !== "leader"`);
+  const omitted = await checkTasks(resolvePlan(file, {}), ["scenario"]);
+  expect(omitted.results.every(({ optional }) => optional)).toBe(true);
+  for (const options of [{ scenario: "rejoin" }, { crashes: 1 }]) {
+    const { verdict, screen } = await checkTasks(resolvePlan(file, options), ["scenario"]);
+    expect(verdict).toBe("unknown");
+    expect(screen).toContain("not checked the module excludes the start of rejoin");
+  }
 });
