@@ -11,9 +11,11 @@ export const helperParameters = {
   ignore: ["node"],
   isMessage: ["input", "type", "type?"],
   lastEntry: ["node"],
+  membershipAt: ["node", "index", "rules"],
   send: ["result", "to", "type", "fields?"],
   stepDown: ["result", "input", "rules"],
   termAt: ["node", "index"],
+  truncateLog: ["node", "index"],
   update: ["result", "fields"],
 };
 export type HelperName = keyof typeof helperParameters;

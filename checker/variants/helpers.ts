@@ -9,8 +9,8 @@ import { becomeFollower, startElection } from "../../model/raft/election.ts";
 import { noNode, type LogIndex } from "../../model/raft/ids.ts";
 import { runStepUnfrozen, type RaftHandlerContext } from "../../model/raft/inputs.ts";
 import { announceCommit } from "../../model/raft/leader.ts";
-import { lastIndex, termAt as findTerm } from "../../model/raft/log.ts";
-import { membershipOf } from "../../model/raft/membership.ts";
+import { lastIndex, termAt as findTerm, truncateLog as truncate } from "../../model/raft/log.ts";
+import { membershipAt as findMembership, membershipOf } from "../../model/raft/membership.ts";
 import { createMessage, type MessageType } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
@@ -43,6 +43,26 @@ export function appliedMembership(
   assertArgument("appliedMembership", "node", node);
   assertArgument("appliedMembership", "rules", rules);
   return membershipOf(node as NodeState, rules as RaftRules);
+}
+
+/** Returns the membership after the entries up to an index, or else the earliest that the log has. */
+export function membershipAt(
+  node: Pick<VariantNode, "log">,
+  index: number,
+  rules: VariantRules,
+): NonNullable<Message["membership"]> {
+  assertArgument("membershipAt", "node", node);
+  if (!Number.isInteger(index)) rejectCall("membershipAt", "index must be a number");
+  assertArgument("membershipAt", "rules", rules);
+  const found = findMembership(node.log as NodeState["log"], index as LogIndex);
+  return found ?? { voters: rules.members, learners: [] };
+}
+
+/** Returns the log without the entries after an index. Compacted entries stay. */
+export function truncateLog(node: Pick<VariantNode, "log">, index: number): VariantNode["log"] {
+  assertArgument("truncateLog", "node", node);
+  if (!Number.isInteger(index)) rejectCall("truncateLog", "index must be a number");
+  return truncate(node.log as NodeState["log"], Math.max(index, node.log.base.last) as LogIndex);
 }
 
 /** Returns the term and index of the last entry, even if it has been compacted. Both are 0 if there is none. */

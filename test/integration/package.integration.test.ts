@@ -38,8 +38,8 @@ function quorate(...args: readonly string[]): string {
 
 beforeAll(async () => {
   await buildPackage(join(source, "dist"));
-  for (const name of ["package.json", ".gitignore"])
-    cpSync(join(repositoryRoot, name), join(source, name));
+  for (const name of ["package.json", ".gitignore", "checker"])
+    cpSync(join(repositoryRoot, name), join(source, name), { recursive: true });
   // `--install-links` packs the directory and installs the result.
   const flags = [
     "--install-links",
@@ -59,7 +59,15 @@ test("installs without the optional Redis clients and prints its version", () =>
   assert.equal(quorate("--version"), `exit 0\n${version}\n`);
 });
 
-const examples = join(repositoryRoot, "checker", "examples");
+const examples = join(modules, "quorate", "checker", "examples");
+
+test("has the guide and the examples, but not the sources", () => {
+  const names = readdirSync(join(examples, "..")).sort();
+  assert.deepEqual(
+    names.filter((name) => name !== "README.md"),
+    ["GUIDE.md", "SCENARIOS.md", "examples"],
+  );
+});
 
 test("the installed CLI finds its bundled assets and reports missing optional packages", () => {
   assert.match(
@@ -113,9 +121,9 @@ test("builds the driver for etcd's Raft library from the installed package", () 
   assert.match(quorate("check", "etcd-library", ...options), /^exit 0\n/);
 });
 
-const programs = readdirSync(examples)
+const programs = readdirSync(join(repositoryRoot, "checker", "examples"))
   .filter((name) => name.endsWith(".mjs"))
-  .map((name) => readFileSync(join(examples, name), "utf8"))
+  .map((name) => readFileSync(join(repositoryRoot, "checker", "examples", name), "utf8"))
   .filter((text) => /^import .* from "quorate";$/m.test(text));
 
 test("each example program prints the output shown in its comments", () => {
@@ -155,5 +163,12 @@ test("the examples compile against the published types", () => {
     "nodenext",
   ];
   const args = [tsc, ...names, ...strict, "--target", "es2022", ...types];
+  assert.equal(spawnSync(process.execPath, args, { cwd: directory, encoding: "utf8" }).stdout, "");
+});
+
+test("a module compiles in a strict project without Node's types", () => {
+  cpSync(join(examples, "variants", "witness-design.variant.ts"), join(directory, "witness.mts"));
+  const tsc = join(repositoryRoot, "node_modules", "typescript", "bin", "tsc");
+  const args = [tsc, "witness.mts", "--noEmit", "--strict", "--module", "nodenext"];
   assert.equal(spawnSync(process.execPath, args, { cwd: directory, encoding: "utf8" }).stdout, "");
 });

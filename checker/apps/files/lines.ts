@@ -54,9 +54,10 @@ export async function readLines(
 }
 
 /** Yields text as UTF-8. For any other content, it throws. */
-async function* convertToUtf8(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+async function* convertToUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
   let utf16: TextDecoder | null | undefined;
-  for await (const chunk of chunks) {
+  for await (const { buffer, byteOffset, length } of chunks) {
+    const chunk = Buffer.from(buffer, byteOffset, length);
     if (utf16 === undefined) {
       const encoding = { fffe: "utf-16le", feff: "utf-16be" }[chunk.toString("hex", 0, 2)];
       utf16 = encoding === undefined ? null : new TextDecoder(encoding);
@@ -72,7 +73,7 @@ const uncheckedBytes = 64 << 20;
 const maxCompressionRatio = 250;
 
 /** Yields the content of a file, which is decompressed if it starts with gzip's magic number. */
-export async function* decompress(chunks: FileChunks): AsyncGenerator<Buffer> {
+export async function* decompress(chunks: FileChunks): AsyncGenerator<Uint8Array> {
   const input = Readable.from(chunks, { objectMode: false });
   await once(input, "readable");
   const head = input.read() as Buffer | null;

@@ -14,10 +14,12 @@ import {
   ignore,
   isMessage,
   lastEntry,
+  membershipAt,
   send,
   step,
   stepDown,
   termAt,
+  truncateLog,
   type VariantNode,
   type VariantStepResult,
 } from "../../../checker/api.ts";
@@ -87,6 +89,19 @@ test("appliedMembership counts a change once it is applied", () => {
   const log = { base: { term: 0, last: 0, membership }, runs };
   assert.deepEqual(appliedMembership({ log, applied: 1 }, rules), membership);
   assert.deepEqual(appliedMembership({ log, applied: 2 }, rules).learners, [3]);
+});
+
+test("membershipAt and truncateLog count a change from its index on", () => {
+  const { node, rules } = findMember("etcd-3.4", "follower");
+  assert.deepEqual(membershipAt(node, 1, rules), { voters: [1, 2, 3], learners: [] });
+  const base = { term: 1, last: 2, membership: { voters: [1, 2], learners: [] } };
+  const runs = [{ term: 1, last: 5, change: { kind: "addLearner", member: 3 } }] as const;
+  const log = { base, runs };
+  assert.deepEqual(membershipAt({ log }, 4, rules).learners, []);
+  assert.deepEqual(membershipAt({ log }, 5, rules).learners, [3]);
+  assert.deepEqual(truncateLog({ log }, 9), log);
+  assert.deepEqual(truncateLog({ log }, 4), { base, runs: [{ term: 1, last: 4 }] });
+  assert.deepEqual(truncateLog({ log }, 0), { base, runs: [] });
 });
 
 test("send and lastEntry build etcd's vote request", () => {
