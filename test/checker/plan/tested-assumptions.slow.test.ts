@@ -53,7 +53,11 @@ test("built-in rules are not marked", async () => {
 test("a proof whose assumption fails says why in its row", async () => {
   const plan = resolvePlan(findCase("obeys-old-notice.mjs"), {});
   const proof = plan.filter(({ id }) => id === "any-network");
-  const screen = formatScreen(buildCheckReport([await check(proof, new Limits())]));
+  const report = buildCheckReport([await check(proof, new Limits())]);
+  expect(report.results[0]!.reason).toMatch(
+    /context "resign.*", it changes its .* The proof expected .* Ignore messages of older terms/,
+  );
+  const screen = formatScreen(report);
   expect(screen.replaceAll(/\s+/g, " ")).toMatch(
     /not proved a \S+ obeys a MsgHeartbeat of an older term/,
   );

@@ -3,6 +3,8 @@
  * checks only run the step function and read no rule flag, so they apply to any code.
  */
 
+import { compact, uniq } from "es-toolkit";
+
 import { noTerm, type Term } from "../../../../model/raft/ids.ts";
 import {
   stepWithoutOutput,
@@ -20,6 +22,7 @@ import {
   type MemberPermutation,
   type Relabeling,
 } from "../../../../model/reductions/relabel.ts";
+import { formatList } from "../../../../traces/util/format.ts";
 import { isPlainDataEqual } from "../../../variants/plain-data.ts";
 import type { StepFunctionCall } from "../../../variants/step-call.ts";
 import {
@@ -58,18 +61,42 @@ const assumptionTexts = {
 export interface BrokenAssumption {
   readonly name: keyof typeof assumptionTexts;
   /** The step that breaks the assumption, if a single step does. */
-  readonly step?: { readonly node: NodeState; readonly input: InputWithoutTimeoutDraws };
+  readonly step?: Pick<StepFunctionCall, "node" | "result"> & {
+    readonly input: InputWithoutTimeoutDraws;
+  };
 }
 
+/** Says what the proof expected, what the step did instead, and what to try. */
 export function describeBrokenAssumption({ name, step }: BrokenAssumption): string {
   const text = `the rules violate the assumption that ${assumptionTexts[name]}`;
-  if (step === undefined) return text;
-  const { node, input } = step;
+  const advice = "add --scenario to check only a scenario, or drop --property for a sample";
+  if (step === undefined) return `${text}; ${advice}`;
+  const { node, input, result } = step;
   const role = node.role === "preCandidate" ? "pre-candidate" : node.role;
-  if (input.kind !== "deliver") return `${text} (in the "${input.kind}" step of a ${role})`;
-  const { type, term } = input.message;
-  return `${text} (when a ${role} in term ${node.term} receives ${type} of term ${term})`;
+  const message = input.kind === "deliver" ? input.message : null;
+  const context = message?.context ? ` with the context "${message.context}"` : "";
+  const trigger = message
+    ? `When a ${role} in term ${node.term} receives ${message.type} of term ${message.term}${context}`
+    : `In the "${input.kind}" step of a ${role}`;
+  const changed = (["role", "term", "vote", "log", "commit"] as const).filter(
+    (field) => !isPlainDataEqual(node[field], result.node[field]),
+  );
+  const sent = uniq(result.sent.map(({ type }) => type));
+  const effects = compact([
+    changed.length > 0 && `changes its ${formatList(changed)}`,
+    sent.length > 0 && `sends ${formatList(sent)}`,
+    result.panic !== null && "panics",
+  ]);
+  const expected =
+    name === "simulation"
+      ? " The proof expected no effect, a step-down, or a step that it has searched."
+      : "";
+  const remedy = isStale(step) ? "Ignore messages of older terms, or" : "If that is intended,";
+  return `${text}. ${trigger}, it ${effects.join(", and ") || "changes other fields"}.${expected} ${remedy} ${advice}`;
 }
+
+const isStale = ({ node, input }: NonNullable<BrokenAssumption["step"]>): boolean =>
+  input.kind === "deliver" && input.message.term > 0 && input.message.term < node.term;
 
 /** Says in a few words what the module did. */
 export function summarizeBrokenAssumption({ name, step }: BrokenAssumption): string {
@@ -80,8 +107,7 @@ export function summarizeBrokenAssumption({ name, step }: BrokenAssumption): str
   const trigger = message === null ? `"${input.kind}"` : message.type;
   if (name === "termOrder") return `${member} sets a wrong term on ${trigger}`;
   if (name === "oneLeader") return `${member} breaks a rule of voting on ${trigger}`;
-  const isStale = message !== null && message.term > 0 && message.term < node.term;
-  return isStale
+  return isStale(step)
     ? `${member} obeys a ${trigger} of an older term`
     : `${member} takes an unforeseen step on ${trigger}`;
 }

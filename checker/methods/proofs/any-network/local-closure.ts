@@ -336,7 +336,7 @@ export class MemberReachableStatesCache {
     const recorded = outcome.sent.filter(
       (message) => !isAssumedAlwaysInFlight(message) && !isRivalCampaignMessage(message),
     );
-    const step = { node: before, input };
+    const step = { node: before, input, result: outcome };
     if (!obeysTermOrder(before, outcome)) this.brokenAssumption ??= { name: "termOrder", step };
     const observed = observeStep(before, input, outcome);
     const violated =

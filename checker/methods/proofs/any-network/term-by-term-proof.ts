@@ -88,10 +88,7 @@ function explainIncompleteProof(property: ClusterInvariant, outcome: AsyncSafety
   }
   if (property.history !== undefined && !coveredHistories.includes(property.name))
     return ["the proof does not cover its history"];
-  if (brokenAssumption !== null)
-    return [
-      `${describeBrokenAssumption(brokenAssumption)}; add --scenario to check only a scenario`,
-    ];
+  if (brokenAssumption !== null) return [describeBrokenAssumption(brokenAssumption)];
   const searchShortfalls = explainIncompleteSearch(outcome);
   if (outcome.stopReason !== null && outcome.frontier === 0)
     return searchShortfalls.map((gap) => `${gap} while it tested its assumptions`);
