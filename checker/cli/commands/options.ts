@@ -119,6 +119,9 @@ export const addLogOptions = (command: Command): Command =>
       createIntegerParser(2),
     );
 
+/** etcd's server does not start with a shorter election timeout. */
+export const minServerElectionTick = 5;
+
 /** Lists what may surprise a user who gave the scenario's election timeout as a time. */
 export function listTimeoutNotes(givenMs: unknown, { electionTick, tickMs }: Scenario): string[] {
   if (typeof givenMs !== "number") return [];
@@ -126,6 +129,7 @@ export function listTimeoutNotes(givenMs: unknown, { electionTick, tickMs }: Sce
   const notes: string[] = [];
   if (givenMs !== electionTick * tickMs)
     notes.push(`${timeout} is rounded down to ${electionTick} ticks of ${tickMs} ms.`);
-  if (electionTick < 5) notes.push(`etcd's server refuses ${timeout} (< 5 × ${tickMs} ms).`);
+  if (electionTick < minServerElectionTick)
+    notes.push(`etcd's server refuses ${timeout} (< ${minServerElectionTick} × ${tickMs} ms).`);
   return notes;
 }

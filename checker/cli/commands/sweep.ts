@@ -6,7 +6,7 @@
 import { availableParallelism } from "node:os";
 
 import { Option, type Command } from "commander";
-import { groupBy, intersection, sumBy, uniq, uniqBy } from "es-toolkit";
+import { compact, groupBy, intersection, sumBy, uniq, uniqBy } from "es-toolkit";
 
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import type { SweepReport, SweepCell } from "../../../traces/format/sweep.ts";
@@ -23,6 +23,7 @@ import {
   createFormatOption,
   createIntegerParser,
   listTimeoutNotes,
+  minServerElectionTick,
   type CommandContext,
 } from "./options.ts";
 import { nameBriefly } from "../output/bounds.ts";
@@ -234,7 +235,9 @@ function buildSweepTable(report: SweepReport, isCsv: boolean): TextTable {
   const listValues = ({ parameters }: SweepCell) =>
     varied.map((name) => String(parameters[name] ?? ""));
   const groups = Object.values(groupBy(report.cells, (cell) => JSON.stringify(listValues(cell))));
-  const measurements = groups.map((cells) => new Map(listMeasurements(cells, isCsv)));
+  const measurements = groups.map(
+    (cells) => new Map([...listMeasurements(cells, isCsv), ...listTimeoutCaveats(cells[0]!)]),
+  );
   const measures = uniq(measurements.flatMap((row) => [...row.keys()]));
   return {
     head: [...varied, ...measures, ...(isCsv ? ["states"] : [])],
@@ -244,6 +247,18 @@ function buildSweepTable(report: SweepReport, isCsv: boolean): TextTable {
       ...(isCsv ? [formatStates(cells)] : []),
     ]),
   };
+}
+
+/** Returns a column for a row whose timeout is not one with which etcd would run. */
+function listTimeoutCaveats({ parameters, result }: SweepCell): [string, string][] {
+  const scenario = result?.checks[0]?.scenarioSettings;
+  if (scenario === undefined || typeof parameters.electionTimeout !== "number") return [];
+  const usedMs = scenario.electionTick * scenario.tickMs;
+  const caveats = compact([
+    scenario.electionTick < minServerElectionTick && "etcd refuses it",
+    usedMs !== parameters.electionTimeout && `run as ${usedMs} ms`,
+  ]);
+  return caveats.length === 0 ? [] : [["timeout", caveats.join("; ")]];
 }
 
 /** Names the variant as `check` does if a parameter overrides its PreVote. */

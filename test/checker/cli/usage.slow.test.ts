@@ -79,6 +79,8 @@ test("a sweep notes once each timeout that etcd refuses", async (context) => {
     path,
     JSON.stringify({ format: "quorate-sweep-plan", version: 2, name: "p", matrix }),
   );
-  const { err } = await runQuorate("sweep", path, "--jobs", "1", "--store", directory);
+  const { out, err } = await runQuorate("sweep", path, "--jobs", "1", "--store", directory);
+  assert.match(out, /^etcd-3.5 +1200 .* etcd refuses it$/m);
+  assert.doesNotMatch(out, / 1500 .*refuses/);
   assert.match(err, /^.*refuses an election timeout of 1200 ms.*\n$/);
 });
