@@ -92,7 +92,8 @@ export function resolvePlan(
       .flatMap((task) => applyEffort(task, options.effort));
   });
   rejectOptionsUnusedBySearches(options, plan);
-  return sortBy(plan, ["stage"]);
+  const note = tasks.describeConfinedOptions(options, plan);
+  return sortBy(plan, ["stage"]).map((task) => (note === undefined ? task : { ...task, note }));
 }
 
 /**

@@ -48,6 +48,8 @@ export interface PlannedTask extends Task {
   readonly skipped?: SkipReason;
   /** For one of the tasks of a sample, the `--seed` from which its own is derived. */
   readonly userSeed?: number;
+  /** Names the options that not every task of the check follows. */
+  readonly note?: string;
   /** The state limit of each search, unless the user sets one. */
   readonly maxStates?: number;
 }

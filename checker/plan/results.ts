@@ -342,6 +342,7 @@ function summarizeScope(
     );
   const counted = searches.filter(({ actions }) => actions !== undefined);
   const notes = complete ? describeUnspentBudgets(setup, counted) : [];
+  if (task.note !== undefined) notes.push(task.note);
   return {
     kind: isEverydayFault(task) ? "everydayFault" : scope.kind,
     scenarioSettings: setup.scenario,

@@ -8,6 +8,7 @@ import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import { pickDefined, type ModelOptions } from "../../traces/format/options.ts";
+import { formatList } from "../../traces/util/format.ts";
 import { groupToMap } from "../../traces/util/group.ts";
 import { readAskedSetup } from "../methods/exhaustive/asked-settings.ts";
 import { readSetup } from "../methods/exhaustive/concrete-steps.ts";
@@ -32,8 +33,8 @@ import {
   rejectUndecidableProperty,
 } from "./options/ineffective-options.ts";
 import {
-  findOtherOption,
   listExcludedBudgets,
+  listOtherOptions,
   needsFairTimeouts,
   sampleOptions,
   timingOptions,
@@ -462,10 +463,18 @@ const isAnyNetworkEnough = (
   (network.delay === "async" || (network.delay !== "sync" && hasDefaultProperties)) &&
   needsNoScenario(options);
 
+/** Says which faults, requests and settings of the network the other searches of a plan do not follow. */
+export function describeConfinedOptions(options: ModelOptions, plan: readonly UnplacedTask[]) {
+  const flags = listOtherOptions(options, [...anyNetworkOptions, "scenario", "latency"]);
+  const hasOthers = plan.some(({ scope }) => scope.kind !== "scenario" && scope.kind !== "latency");
+  if (flags.length === 0 || !hasOthers) return undefined;
+  return `${formatList(flags)} ${flags.length === 1 ? "applies" : "apply"} only to the scenario`;
+}
+
 const needsNoScenario = (options: ModelOptions): boolean => setsOnly(options, anyNetworkOptions);
 
 const setsOnly = (options: ModelOptions, names: readonly string[]): boolean =>
-  findOtherOption(options, names) === undefined;
+  listOtherOptions(options, names).length === 0;
 
 /**
  * Limits the number of campaigns if the property is searched without term normalization, which

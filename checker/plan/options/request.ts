@@ -71,7 +71,7 @@ function rejectOptionsUnusedByQuickCheck(options: ModelOptions, kind: CheckKind)
     throw new UsageError(
       "--quick has no effect: it shortens the check of a module, a JSON variant or a mutant, without --scenario or --property.",
     );
-  const unused = findOtherOption(options, [...sampleOptions, "quick"]);
+  const [unused] = listOtherOptions(options, [...sampleOptions, "quick"]);
   if (unused !== undefined)
     throw new UsageError(`${unused} has no effect: --quick omits the searches that use it.`);
 }
@@ -82,13 +82,12 @@ const excludableBudgets = ["reconfigurations", "transfers", "compactions", "read
 export const listExcludedBudgets = (options: ModelOptions): BudgetName[] =>
   excludableBudgets.filter((name) => options[name] === 0);
 
-/** Returns the flag of the first option that is set, is not among `names`, and excludes no event. */
-export function findOtherOption(options: ModelOptions, names: readonly string[]) {
+/** Lists the flags of the options that are set, are not among `names`, and exclude no event. */
+export function listOtherOptions(options: ModelOptions, names: readonly string[]): string[] {
   const known = [...names, ...listExcludedBudgets(options)];
-  const [name] =
-    Object.entries(options).find(([name, value]) => value !== undefined && !known.includes(name)) ??
-    [];
-  return name && `--${toFlagName(name)}`;
+  return Object.entries(options)
+    .filter(([name, value]) => value !== undefined && !known.includes(name))
+    .map(([name]) => `--${toFlagName(name)}`);
 }
 
 /** Reads are checked wherever the bounds allow one. */
@@ -156,7 +155,7 @@ export function rejectOptionsUnusedBySearches(options: ModelOptions, plan: Plan)
 }
 
 function rejectOptionsWithoutEffectOnRecovery(options: ModelOptions): void {
-  const unused = findOtherOption(options, [...sampleOptions, "effort"]);
+  const [unused] = listOtherOptions(options, [...sampleOptions, "effort"]);
   if (unused !== undefined)
     throw new UsageError(
       `${unused} has no effect: ${eventuallyRecovers.name} chooses its own faults and network.`,

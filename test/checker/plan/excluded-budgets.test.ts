@@ -45,3 +45,16 @@ test("--reconfigurations 0 excludes the starts in the middle of a change", async
   expect(search.count("outOfScope")).toBeGreaterThan(0);
   expect(search.count("holds", "undecided")).toBe(0);
 });
+
+test.for([
+  [{ crashes: 0, proposals: 0 }, "--crashes and --proposals apply only to the scenario"],
+  [{ transfers: 1, reads: 0 }, "--transfers applies only to the scenario"],
+  [{ loss: 1 }, "--loss applies only to the scenario"],
+  [{ reconfigurations: 0, members: 4, seed: 2 }, undefined],
+] as const)(
+  "with %o, every task names the options that samples do not follow",
+  ([options, note]) => {
+    const plan = resolvePlan("mutant:minority-quorum", options);
+    expect(new Set(plan.map((task) => task.note))).toEqual(new Set([note]));
+  },
+);
