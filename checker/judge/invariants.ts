@@ -17,14 +17,14 @@ export interface Violation extends Pick<Trace, "claim" | "reason"> {
  * @param cluster - For a user's invariant, it must observe the full state.
  */
 export function findViolations(
-  cluster: Pick<ClusterTransitionSystem, "members" | "observe" | "observeShared">,
+  cluster: Pick<ClusterTransitionSystem, "members" | "pastNodes" | "observe" | "observeShared">,
   { initial, steps }: { readonly initial: ClusterState; readonly steps: readonly ClusterStep[] },
   invariants: readonly ClusterInvariant[],
 ): Violation[] {
   const violations: Violation[] = [];
   let state = initial;
   let observed = state.localStates.map((member, i) => cluster.observe(i, member));
-  let history = History.begin(invariants, observed);
+  let history = History.begin(invariants, observed, cluster.pastNodes);
 
   function judgeStep(step: number | null, earlier: typeof observed): void {
     const present = { localStates: observed, shared: cluster.observeShared(state.shared) };

@@ -24,7 +24,7 @@ import {
   recordWriteStep,
 } from "../properties/client-write.ts";
 import { repeatCycle } from "../properties/growing-cycle.ts";
-import { hasLeaderWithQuorum } from "../properties/invariants.ts";
+import { hasLeaderWithQuorum, listMembersLinkedToLeader } from "../properties/invariants.ts";
 import {
   type ProgressProperty,
   type WorstCaseProperty,
@@ -46,6 +46,7 @@ import {
   type Ruling,
   createConcreteCluster,
 } from "./ruling.ts";
+import type { Member } from "../../model/cluster/member.ts";
 
 /** A property of infinite executions. It is null if it is a user's, whose file was not given. */
 export type LivenessProperty = ProgressProperty | UserLivenessProperty | null;
@@ -120,13 +121,25 @@ function findViolation(
     case "eventuallyAlways":
       return changesLeader || states.some(({ localStates }) => !property.goal(localStates));
     case "alwaysEventually":
-      if (states.every(({ localStates }) => !property.goal(localStates))) return true;
+      if (
+        !states.some(({ localStates }) => property.goal(localStates)) &&
+        !keepsUp(steps, property.getPosition)
+      )
+        return true;
       return submitsWrite(property) && leavesWritePending(path, steps) && "clusterHadSettled";
     case "boundedTime":
       return changesLeader || !states.every(hasLeader) || "leaderIsUnstable";
     case "alwaysReachable":
       return "leaderIsUnreachable";
   }
+}
+
+/** Tests whether there is a leader, and all of its members advance in an iteration. */
+function keepsUp(steps: Iteration, getPosition?: (member: Member) => number): boolean {
+  const before = steps[0]!.before.localStates;
+  const linked = listMembersLinkedToLeader(steps.at(-1)!.after.localStates);
+  if (getPosition === undefined || linked.length === 0) return false;
+  return linked.every((member) => getPosition(member) > getPosition(before[member.node.id - 1]!));
 }
 
 /**

@@ -66,7 +66,8 @@ export const confirmFinding = memoizeByObject((finding: Finding): Finding => {
   const { ruling, others } = judged;
   if (ruling.outcome !== "confirmed") return withdraw(finding, ruling.objection);
   if (violation !== null && !ruling.isViolation) return withdraw(finding, ruling.reason);
-  return { ...finding, alsoViolates: others.map(({ claim, reason }) => ({ claim, reason })) };
+  const violations = isOwn ? others : [ruling, ...others];
+  return { ...finding, alsoViolates: violations.map(({ claim, reason }) => ({ claim, reason })) };
 });
 
 /** Unless a bound explains it, a search and the judge disagree, and a check must not pass. */

@@ -29,6 +29,7 @@ import { createUnreducedStateMachine, readSetup } from "./exhaustive/concretize.
 import { findViolations } from "../judge/invariants.ts";
 import type { Finding, Method } from "./method.ts";
 import { describeTrap, searchWayOut, withStopOfFaults } from "./recovery/trap.ts";
+import { findOtherViolations } from "../judge/judge.ts";
 
 /** Tests whether a trace consists of finitely many actions, which were chosen to violate its property. */
 export const isRepeatable = ({ claim: { kind }, history }: Trace): boolean =>
@@ -76,7 +77,11 @@ function repeatCounterexample(original: Trace, variant: RaftVariant, property: P
       };
     found = describeTrap(search, goal, step);
   }
-  if (found === null) return open;
+  if (found === null) {
+    // A change that cures this violation may cause another one in the same execution.
+    const [other] = findOtherViolations({ setup, cluster: system, path }, original.claim);
+    return other ? { ...open, trace: record(other, (other.claim.step ?? -1) + 1) } : open;
+  }
   const claim = { ...pickDefined(original.claim, ["propertyFile"]), ...found.claim };
   const length = goal === undefined ? (claim.step ?? -1) + 1 : path.steps.length;
   return { ...open, violation: found.reason, trace: record({ ...found, claim }, length) };
@@ -131,8 +136,8 @@ export function followTrace(
     path.push(...taken);
     return taken.length > 0 ? path.steps.length - 1 : null;
   });
-  const record = (found: Pick<Trace, "claim" | "reason">, length?: number): Trace =>
-    recordTrace({ ...setup, ...found }, machine, path.steps.slice(0, length));
+  const record = ({ claim, reason }: Pick<Trace, "claim" | "reason">, length?: number): Trace =>
+    recordTrace({ ...setup, claim, reason }, machine, path.steps.slice(0, length));
   return { setup, system, goal, path, positions, record };
 }
 

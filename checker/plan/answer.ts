@@ -33,6 +33,7 @@ import { getVariantTraits } from "../variants/traits.ts";
 import { isSampledElsewhere, methodTitles, planRuns } from "./order.ts";
 import type { MethodRun, PlannedTask } from "./planned-task.ts";
 import { isSharedWithBase } from "./verdict.ts";
+import { writeSearchBesideLivelock } from "../methods/exhaustive/progress-search.ts";
 
 /** A search that stays this narrow has a few million states at most, and takes seconds. */
 const attemptLimits = { maxFrontier: 40_000 };
@@ -129,10 +130,12 @@ function mayChangeVerdict(
     const best = findBest(subject, runs);
     return best === undefined ? "unknown" : deriveVerdict(best.finding);
   };
+  const liveness = getVerdict(eventuallyStableLeader);
+  if (method === writeSearchBesideLivelock)
+    return liveness === "violated" && getVerdict(property) !== "violated";
   const best = findBest(property, runs);
   const isOpen = getVerdict(property) === "unknown" && best?.run.method !== method.name;
   if (best && isLowerBound(best.finding) ? method.kind === "proof" : !isOpen) return false;
-  const liveness = getVerdict(eventuallyStableLeader);
   // A limit is examined even beside a livelock, because its own counterexample says more.
   if (submitsWrite(property))
     return (

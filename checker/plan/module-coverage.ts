@@ -84,7 +84,9 @@ export function findUncheckedCode(outcomes: readonly Outcome[]): UncheckedCode |
   const common = { unreached: toLocations(unreached), notes };
   if (sampled.length > 0) return { ...common, gap: missed ?? unchanged, vacuity: null };
   if (unmodeled.length > 0) notes.push(describeMissedCode(unmodeled)!);
-  return { ...common, gap: null, vacuity: unchanged };
+  // To change only the log lines is a change too, on which no verdict depends.
+  const changesLogLines = all.some((coverage) => coverage.changesLogLines);
+  return { ...common, gap: null, vacuity: changesLogLines ? null : unchanged };
 }
 
 /** The rules that the server follows around the library, and that therefore change no step. */

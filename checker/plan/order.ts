@@ -8,7 +8,11 @@ import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { MethodName } from "../../traces/format/documents.ts";
 import { invariantSearch } from "../methods/exhaustive/invariant-search.ts";
 import { faultFreeLassoSearch, faultyLassoSearch } from "../methods/exhaustive/lasso-search.ts";
-import { progressSearch, stricterNetworkSearch } from "../methods/exhaustive/progress-search.ts";
+import {
+  progressSearch,
+  stricterNetworkSearch,
+  writeSearchBesideLivelock,
+} from "../methods/exhaustive/progress-search.ts";
 import { userLivenessSearch } from "../methods/exhaustive/user-liveness.ts";
 import type { Finding, Method, Task } from "../methods/method.ts";
 import { recoverySimulation } from "../methods/simulation/recovery-time.ts";
@@ -49,6 +53,7 @@ export const methodOrder: readonly Method[] = [
   stricterNetworkSearch,
   invariantSearch,
   progressSearch,
+  writeSearchBesideLivelock,
   userLivenessSearch,
   recoverySimulation,
   repetition,

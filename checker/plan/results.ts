@@ -60,8 +60,9 @@ export function buildCheckResult(all: readonly Outcome[]): CheckResult {
   const asked = new Set(all.flatMap(({ task }) => task.properties.map(({ name }) => name)));
   for (const outcome of outcomes) {
     const { task, runs } = outcome;
+    const isAsked = (name: string): boolean => asked.has(name) || task.checkKind === "replay";
     const reported = task.properties.map((each) => reportProperty(outcome, each, unchecked));
-    const own = addOtherViolations(reported, asked).map(({ result, trace }) => {
+    const own = addOtherViolations(reported, isAsked).map(({ result, trace }) => {
       if (trace !== undefined) found.set(result, trace);
       return result;
     });
@@ -99,19 +100,22 @@ interface Reported {
  * A trace for one property may violate others, which may matter more. Each of those gets a result if
  * the check asks about it anywhere, and a note otherwise.
  */
-function addOtherViolations(reported: readonly Reported[], asked: ReadonlySet<string>): Reported[] {
+function addOtherViolations(
+  reported: readonly Reported[],
+  isAsked: (name: string) => boolean,
+): Reported[] {
   const all = new Map(reported.map((each) => [each.result.property, each]));
   for (const { result, trace, alsoViolates = [] } of reported) {
-    const [wanted, unasked] = partition(alsoViolates, ({ claim }) => asked.has(claim.property));
-    const isShown = result.verdict === "violated" && findInvariant(result.property) !== null;
-    if (unasked.length > 0 && !isShown && all.get(result.property)!.result === result) {
-      const names = formatList(unasked.map(({ claim }) => claim.property));
-      const notes = [
-        ...(result.notes ?? []),
-        `the trace of ${result.property} also violates ${names}`,
-      ];
-      all.set(result.property, { result: { ...result, notes }, trace });
-    }
+    const [wanted, unasked] = partition(alsoViolates, ({ claim }) => isAsked(claim.property));
+    const names = unasked.map(({ claim }) => claim.property);
+    const isUnsafe = result.verdict === "violated" && findInvariant(result.property) !== null;
+    if (all.get(result.property)!.result === result)
+      all.set(result.property, {
+        result: names.length === 0 || isUnsafe ? result : noteViolations(result, names),
+        trace: wanted.some(({ claim }) => claim.property === trace!.claim.property)
+          ? undefined
+          : trace,
+      });
     for (const { claim, reason } of wanted) {
       const { property, step } = claim;
       if (all.get(property)?.result.verdict === "violated") continue;
@@ -123,6 +127,11 @@ function addOtherViolations(reported: readonly Reported[], asked: ReadonlySet<st
     }
   }
   return [...all.values()];
+}
+
+function noteViolations(result: PropertyResult, alsoViolates: string[]): PropertyResult {
+  const note = `the trace of ${result.property} also violates ${formatList(alsoViolates)}`;
+  return { ...result, alsoViolates, notes: [...(result.notes ?? []), note] };
 }
 
 /** Returns the results of one task, as far as they do not depend on the others. */

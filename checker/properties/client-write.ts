@@ -77,13 +77,17 @@ export function recordWriteStep(
   const receiver = write.receiver ?? (isSubmission ? id : null);
   if (receiver === null) return write;
   const { term, last } = endOf(after.log);
-  const appends = before.role === "leader" && term === before.term && last > endOf(before.log).last;
-  const entry = write.entry ?? (appends ? { term, last } : null);
+  const entry = write.entry ?? (appendsAsLeader({ before, after }) ? { term, last } : null);
   if (entry === null) return { ...write, receiver };
   const commits = !write.committedBy.includes(id) && hasCommitted(after, entry, before.log);
   const committedBy = commits ? [...write.committedBy, id].sort() : write.committedBy;
   // From here on, it does not matter who received the write.
   return { ...write, receiver: write.leader ?? receiver, entry, committedBy };
+}
+
+function appendsAsLeader({ before, after }: Pick<ObservedStep, "before" | "after">): boolean {
+  const { term, last } = endOf(after.log);
+  return before.role === "leader" && term === before.term && last > endOf(before.log).last;
 }
 
 const endOf = ({ base, runs }: RaftLog): LogEntryRun => runs.at(-1) ?? base;
@@ -120,6 +124,10 @@ export function isWritePending(
 interface EffectOnWrite extends SharedEffect {
   readonly step?: ObservedStep;
 }
+
+/** Tests whether a leader appends an entry before the write. The write could then be mistaken for one. */
+export const appendsUnasked = ({ receiver }: WriteHistory, { step }: EffectOnWrite): boolean =>
+  receiver === null && step !== undefined && !step.isSubmission && appendsAsLeader(step);
 
 /** Makes a cluster keep the history of one write in its shared state. It starts as {@link anyWrite}. */
 export const followWrite = (cluster: ClusterTransitionSystem): ClusterTransitionSystem => ({

@@ -6,6 +6,8 @@
 
 import type { ObservableMemberState } from "../../model/cluster/member.ts";
 import type { Message } from "../../model/raft/message.ts";
+import { type NodeId, noNode } from "../../model/raft/ids.ts";
+import type { NodeState } from "../../model/raft/node.ts";
 
 /** One member's step, as an invariant sees it. */
 export interface ObservedStep<State = ObservableMemberState> {
@@ -14,6 +16,8 @@ export interface ObservedStep<State = ObservableMemberState> {
   readonly after: State;
   /** The messages that the member sent, whether or not they arrive. */
   readonly sent: readonly Message[];
+  /** In an initial state, the member that this one takes for the leader of its term. */
+  readonly lead?: NodeId;
 }
 
 /** What an invariant remembers of an execution, and when that is a violation. */
@@ -38,10 +42,15 @@ export class History {
     readonly violations = noViolations,
   ) {}
 
-  /** Returns the past that an initial state shows. Nothing else is assumed to have happened. */
+  /**
+   * Returns the past that an initial state shows. Nothing else is assumed to have happened.
+   *
+   * @param pastNodes - Say whom each member took for the leader, and what it had committed.
+   */
   static begin(
     invariants: readonly { readonly history?: HistoryRule }[],
     members: readonly ObservableMemberState[],
+    pastNodes: readonly NodeState[] = [],
   ): History {
     const rules = invariants.flatMap(({ history }) => history ?? []);
     const empty = new History(
@@ -50,7 +59,12 @@ export class History {
     );
     // Whatever a member in a lower term knows, it may have known first.
     const ordered = members.toSorted((a, b) => a.term - b.term);
-    return empty.extend(ordered.map((after) => ({ before: null, after, sent: [] })));
+    return empty.extend(
+      ordered.map((member) => {
+        const { lead = noNode, commit = member.commit } = pastNodes[member.id - 1] ?? {};
+        return { before: null, after: { ...member, commit }, sent: [], lead };
+      }),
+    );
   }
 
   /** Returns the history after some members have each taken a step. */

@@ -11,6 +11,7 @@ import {
   isLeaderFollowedByAll,
   isLogCommittedOnAll,
   isLogReplicatedToAll,
+  lastEntryOf,
 } from "./invariants.ts";
 
 /**
@@ -33,7 +34,15 @@ type Expectation =
   /** In every fair execution, the leader eventually stops changing and `goal` stays true. */
   | { readonly expectation: "eventuallyAlways"; readonly goal: Goal }
   /** In every fair execution, `goal` is true infinitely often. */
-  | { readonly expectation: "alwaysEventually"; readonly goal: Goal }
+  | {
+      readonly expectation: "alwaysEventually";
+      readonly goal: Goal;
+      /**
+       * If the goal is the end of the leader's log: how far a member has come. That end may move forever.
+       * If every member keeps advancing too, each entry reaches all, and the property is not violated.
+       */
+      readonly getPosition?: (member: Member) => number;
+    }
   /** Every state can reach one with a stable leader. */
   | { readonly expectation: "alwaysReachable" };
 
@@ -90,6 +99,7 @@ export const eventuallyCommitted: ProgressProperty = {
     "A leader becomes stable, and its log is committed on every running member that is connected to it. So is a client's write that then follows, even if the leader changes.",
   expectation: "alwaysEventually",
   goal: isLogCommittedOnAll,
+  getPosition: ({ node }) => node.commit,
   violation: "an entry in a stable leader's log is never committed on every member",
   hasLassoSearch: false,
   followsFromUnchangedLeader: false,
@@ -161,6 +171,7 @@ export const progressProperties: readonly ProgressProperty[] = [
       "Every running member that can reach the leader eventually catches up with its log.",
     expectation: "alwaysEventually",
     goal: isLogReplicatedToAll,
+    getPosition: (member) => lastEntryOf(member).last,
     violation: "a member never catches up with the leader's log",
     hasLassoSearch: false,
     followsFromUnchangedLeader: false,

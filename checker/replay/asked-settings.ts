@@ -1,6 +1,6 @@
 /** `replay --on` searches with a trace's `asked` settings, so they must not exclude the trace itself. */
 
-import { findKey, mapValues } from "es-toolkit";
+import { findKey, mapValues, takeWhile } from "es-toolkit";
 
 import { getMaxMessageDelayTicks, type NetworkModel } from "../../model/cluster/config.ts";
 import type { Trace } from "../../traces/format/documents.ts";
@@ -8,6 +8,7 @@ import { readAskedSetup } from "../methods/exhaustive/asked-settings.ts";
 import { isRepeatable } from "../methods/repetition.ts";
 import { explainUnfairTimeouts } from "../plan/fair-timeouts.ts";
 import { eventuallyCommitted } from "../properties/progress-properties.ts";
+import { budgetDefinitions } from "../../model/cluster/budgets.ts";
 
 /** Measures a network, so that no field is smaller for one that has more executions. */
 const measure = (network: NetworkModel) => ({
@@ -42,4 +43,21 @@ export function findUnfoundedSetting(trace: Trace, hasRules: boolean): string | 
   return setting === undefined
     ? null
     : `asked: its "${setting}" excludes the trace's own execution; expected the settings with which the trace was found.`;
+}
+
+/** Describes a budget that is too small for the trace's own actions, or returns null. */
+export function findExceededBudget({
+  steps,
+  scenarioSettings: { budgets, steps: planned },
+}: Trace): string | null {
+  const faulty = takeWhile(steps, ({ action }) => action.kind !== "stopFaults");
+  // A new member starts, and a planned change is requested, without a budget.
+  const exceeded = budgetDefinitions.find(({ name, action }) => {
+    const count = faulty.filter((step) => step.action.kind === action).length;
+    const isFree = action === "restart" || (action === "change" && planned !== undefined);
+    return !isFree && count > (budgets[name] ?? 0);
+  });
+  return exceeded
+    ? `scenarioSettings.budgets.${exceeded.name}: the trace's own steps exceed it; expected the settings with which the trace was found.`
+    : null;
 }

@@ -96,7 +96,7 @@ function hadSettledBeforeWrite({ setup, path: { states, steps } }: Execution): A
     remainingBudget.proposals -= 1;
     return { localStates, shared: { ...shared, remainingBudget } };
   });
-  return searchFrom(setup, candidates, faultOrRepairLabels, (explored) =>
+  return searchFrom(setup, candidates, faultOrRepairLabels | edgeLabelFlags.request, (explored) =>
     flagSettledStates(explored, flagStatesWithAnyLeader(explored)).some(
       (isSettled, state) => isSettled && explored.pathTo(state).length === 1,
     )

@@ -8,6 +8,8 @@ export interface ModuleCoverage {
   statements: bigint;
   /** Whether some step had another result than the built-in step. */
   differs: boolean;
+  /** Whether some step logged fewer or more lines than the built-in step, and kept no state of its own. */
+  changesLogLines?: boolean;
 }
 
 /** Several checks can interleave on one thread, so each asynchronous task has its own record. */
@@ -29,11 +31,12 @@ export function recordCoverage<T>(run: () => T): [T, ModuleCoverage] {
 export const runWithoutCoverage = <T>(run: () => T): T => records.run(undefined, run);
 
 /** Adds to the current record, if there is one. */
-export function addCoverage(statements: bigint, differs = false): void {
+export function addCoverage(statements: bigint, differs = false, changesLogLines = false): void {
   const current = records.getStore();
   if (current === undefined) return;
   current.statements |= statements;
   current.differs ||= differs;
+  if (changesLogLines) current.changesLogLines = true;
 }
 
 const auditedSteps = new AsyncLocalStorage<Set<number>>();

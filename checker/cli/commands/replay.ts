@@ -32,7 +32,7 @@ import { compareSteps, planForVariant } from "../../replay/other-variant.ts";
 import { findMisusedName } from "../../replay/trace-names.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "../../replay/verify.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
-import { findUnfoundedSetting } from "../../replay/asked-settings.ts";
+import { findExceededBudget, findUnfoundedSetting } from "../../replay/asked-settings.ts";
 import { findClaimedInvariant } from "../../variants/design.ts";
 import { hasUserModule } from "../../variants/mutants.ts";
 import { formatFields } from "../output/bounds.ts";
@@ -116,7 +116,7 @@ async function replayOnVariant(
   const startSearches = startCommandClock(options);
   const replays = paths.map((path, i) => {
     const own = selectOptions(path, options, paths);
-    const { trace, property } = readUsableTrace(path, own);
+    const { trace, property } = readUsableTrace(path, own, name);
     const { variant, args } = resolveOtherVariant(trace, name);
     const item = planForVariant(trace, variant, property);
     const plan = item && [
@@ -201,7 +201,7 @@ function selectOptions(
 }
 
 /** Reads a trace for `--on`, and verifies as much of it as is possible. */
-function readUsableTrace(path: string, options: TraceOptions) {
+function readUsableTrace(path: string, options: TraceOptions, other: string) {
   const { property: file, variant } = options;
   const trace = readTraceFile(path, variant);
   const { propertyFile } = trace.claim;
@@ -211,7 +211,10 @@ function readUsableTrace(path: string, options: TraceOptions) {
       `--on: ${trace.claim.property} is not built in. Add --property ${quoteForShell(propertyFile)}.`,
     );
   // A module is usually mended in place, so the one that recorded the trace may be gone.
-  const isVerifiable = variant !== undefined || !hasUserModule(trace.rules);
+  const isVerifiable =
+    variant !== undefined ||
+    !hasUserModule(trace.rules) ||
+    resolveVariant(other).rules.module === trace.rules.module;
   const verified = isVerifiable ? verifyTrace(trace, property) : null;
   const error = verified?.ok === false ? verified.error : findUnusablePart(trace, property);
   if (error !== null) throw new UsageError(`${path}: ${error}`);
@@ -287,7 +290,7 @@ function findUnusablePart(trace: Trace, given: Property | null): string | null {
   } catch {
     return "the steps are malformed; expected a trace that quorate has written.";
   }
-  return findMisusedName(trace) ?? findUnfoundedSetting(trace, false);
+  return findMisusedName(trace) ?? findExceededBudget(trace) ?? findUnfoundedSetting(trace, false);
 }
 
 /** A file takes no suffix, so it keeps a `--pre-vote` or `--no-pre-vote` that the trace's file had. */

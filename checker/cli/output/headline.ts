@@ -126,6 +126,9 @@ function explainPass({ name, rows, results }: VariantSummary): string {
   const shown = rows.flatMap(({ evidence }) => evidence);
   const accepted = describeAccepted(results);
   if (accepted !== null) return `${name} ${accepted}`;
+  const unasked = uniq(results.flatMap(({ alsoViolates = [] }) => alsoViolates));
+  if (unasked.length > 0)
+    return `${name} has the properties that were asked for, but violates ${formatList(unasked)}`;
   if (shown[0]?.recovery && isOnlyEstimated(rows))
     return `${name} recovers in a simulation: ${summarizeRecoveryTime(shown[0].recovery)}`;
   const finding = shown.every(({ verdict, assumes }) => verdict === "holds" && !assumes)

@@ -23,6 +23,7 @@ import type { Comparison } from "../../replay/other-variant.ts";
 import { verifyTrace } from "../../replay/verify.ts";
 import { formatCheckReport, formatTracePaths } from "./check-report.ts";
 import { explainVerdict } from "./headline.ts";
+import { decideVerdict } from "../../plan/verdict.ts";
 
 /** What has become of one trace on the other variant. */
 interface ReplayAnswer {
@@ -54,6 +55,9 @@ function describeAnswer({ trace, variant: { name }, report, findTrace }: ReplayA
       : `${explainVerdict(summarizeCheck(report))} That is from the same start as the trace.`;
   }
   const { property, reason } = result;
+  const { culprit = result } = decideVerdict(report.results);
+  if (culprit !== result)
+    return `${name} violates ${culprit.property} instead of ${property}: ${culprit.reason}.`;
   return {
     fail: `${name} still violates ${property}: ${reason}.`,
     unknown: `${name} may still violate ${property}: ${reason}.`,
@@ -111,7 +115,7 @@ function suggestSearch(answers: readonly ReplayAnswer[], start: string): readonl
 /** Formats the answer for one trace, with the steps in which the variant differs if they are known. */
 export function formatReplayAnswer(answer: ReplayAnswer, comparison: Comparison | null): string[] {
   const { trace: original, report, findTrace } = answer;
-  const [result] = report.results;
+  const { culprit: result = report.results[0] } = decideVerdict(report.results);
   const differences = comparison ? listDifferences(original, comparison) : [];
   const where = differences[0]
     ? `It first differs at step ${differences[0].step}.`

@@ -23,21 +23,31 @@ import {
   isOrdinaryAction,
   isRunningLeader,
   listUnsubmittedWrites,
+  appendsUnasked,
 } from "../../properties/client-write.ts";
 import { findStableStates } from "./liveness.ts";
 import { flagStatesWithLeader } from "./progress-analysis.ts";
-import { findSccsCached, flagStatesWithEdge, unionOfLabelsByComponent } from "./scc.ts";
+import {
+  findSccsCached,
+  flagStatesWithEdge,
+  unionOfLabelsByComponent,
+  unionOfEdgeLabels,
+} from "./scc.ts";
 import type { ClusterSearchResult } from "./incompleteness.ts";
 
 /** Returns one settled state of each strongly connected component, in ascending order. */
 export function listSettledStates(explored: ClusterSearchResult): number[] {
-  const { componentOf } = findSccsCached(explored.graph!, faultOrRepairLabels);
+  const { componentOf } = findSccsCached(explored.graph!, findOptionalLabels(explored));
   const first = new Map<number, number>();
   flagSettledStates(explored, flagStatesWithAnyLeader(explored)).forEach((isSettled, state) => {
     if (isSettled && !first.has(componentOf[state]!)) first.set(componentOf[state]!, state);
   });
   return [...first.values()];
 }
+
+/** Returns the labels of the steps that need not happen. An unspent request does not unsettle a cluster. */
+const findOptionalLabels = ({ graph }: ClusterSearchResult): number =>
+  faultOrRepairLabels | (unionOfEdgeLabels(graph!) & edgeLabelFlags.request);
 
 /** Flags the states that have a leader, with or without a majority. */
 export const flagStatesWithAnyLeader = (explored: ClusterSearchResult): Uint8Array =>
@@ -49,7 +59,7 @@ export function flagSettledStates(
   hasLeader = flagStatesWithLeader(explored),
 ): Uint8Array {
   const graph = explored.graph!;
-  const faults = faultOrRepairLabels;
+  const faults = findOptionalLabels(explored);
   const isOpen = flagStatesWithEdge(graph, faults, (_labels, target) => target >= graph.states);
   const isKnownToLead = isOpen.map((flag, state) => Number(flag === 0 && hasLeader[state] !== 0));
   const stable = findStableStates(graph, isKnownToLead, {
@@ -100,6 +110,7 @@ export function withClientWrite(
     },
     guard: (shared, effect) => {
       const { connected, committedBy } = shared.write!;
+      if (appendsUnasked(shared.write!, effect)) return { shared: null, refusedBy: "ownEntries" };
       const isOver = connected.every((id) => committedBy.includes(id));
       const isOutsider = connected.every((id) => id !== effect.processIndex + 1);
       return isOver || (effect.spends === "proposals" && isOutsider)

@@ -159,7 +159,7 @@ export function withHistory(
   const observed = localStates.map((member, i) => cluster.observe(i, member));
   const start: WithHistory<ClusterEnvironment> = {
     ...shared,
-    history: History.begin(properties, observed),
+    history: History.begin(properties, observed, cluster.pastNodes),
   };
   const listViolations = ({ violations }: History) =>
     properties.map(({ history }) => violations.get(history!) ?? null);

@@ -29,6 +29,8 @@ const truncatingBounds: Readonly<Record<string, (times: string) => string>> = {
   capacity: (times) => `a channel was full ${times}; increase --capacity to search further`,
   campaigns: (times) =>
     `the limit on campaigns was reached ${times}; increase --max-campaigns to search further`,
+  ownEntries: () =>
+    "a leader appends entries of its own, which cannot be told from a client's write",
   largeGap: (times) =>
     `term normalization may have merged distinct states with widely diverging logs (${times}); ` +
     "use --no-reduction term-normalization with --max-campaigns to keep these states separate",

@@ -78,6 +78,27 @@ export const progressSearch: Method<ProgressProperty> = {
   },
 };
 
+/** The search below gives up at this size, after some seconds. */
+const maxStatesBesideLivelock = 300_000;
+
+/**
+ * A livelock refutes `EventuallyCommitted` too, so the other methods stop there. But a user who expects
+ * the livelock has not accepted a write that fails under a stable leader. This looks for one.
+ */
+export const writeSearchBesideLivelock: Method<ProgressProperty> = {
+  ...progressSearch,
+  plan: (task) =>
+    task.accepted?.includes(eventuallyStableLeader.name)
+      ? [selectProperties(task, "progress").filter(submitsWrite)]
+      : [],
+  async run(task, limits) {
+    const maxStates = Math.min(maxStatesBesideLivelock, limits.portable.maxStates);
+    const { findings, searches } = await progressSearch.run(task, limits.with({ maxStates }));
+    const violations = findings.filter(({ violation }) => violation !== null);
+    return { findings: violations, searches: violations.length > 0 ? searches : [] };
+  },
+};
+
 /** A search keeps a gap exact together with some room for the entries and terms that it adds. */
 const [spareLength, maxExactLength] = [16, 4096];
 

@@ -292,6 +292,8 @@ export class StepRuleMonitor {
       scenario.cluster?.some(({ progress }) => progress !== undefined) === true ||
       initial.filter(({ role }) => role === "leader").length > 1;
     if (mayBeDamaged(scenario)) this.#broken.add(startsIntact);
+    if (scenario.cluster?.some(({ commit }, i) => commit > initial[i]!.commit))
+      this.#broken.add(keepsCommitIndex);
     if (isRecordDoubtful) this.#broken.add(reportsTruly);
   }
 

@@ -23,9 +23,8 @@ test("a round counts if its winner resigns in the same step", async () => {
 });
 
 test("a failed quorum check is no step-down, even if it is not logged", async () => {
-  // No execution violates it. It is vacuous, because no step of this module differs from its base.
   const verdict = await decide(inCases("silent.mjs"), "leader-cut-off.json", "StepDowns:0");
-  assert.equal(verdict, "vacuous");
+  assert.equal(verdict, "holds");
 });
 
 test("a leader that resigns early steps down, even if it logs a failed quorum check", async () => {

@@ -1,0 +1,71 @@
+/** Tests modules that break the words of a property where one state, or one search, would not show it. */
+
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { expect, test } from "vitest";
+
+import type { CheckReport, Trace } from "../../../traces/format/documents.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
+import { runQuorate } from "../cli/in-process.ts";
+
+const findCase = (name: string): string =>
+  /\.(mjs|json)$/.test(name) ? join(import.meta.dirname, "cases", name) : name;
+
+const run = (line: string, ...more: string[]) =>
+  runQuorate(...line.split(" ").map(findCase), ...more);
+
+test.each([
+  ["take-over.mjs --scenario leader-was-down.json", "ElectionSafety", "violated"],
+  ["amnesia.mjs --scenario restarted-pair.json", "StateMachineSafety", "violated"],
+  ["keeps-vote.mjs --scenario ahead.json", "ElectionRounds:1", "holds"],
+  ["first-write.mjs --scenario led-three.json --proposals 1", "EventuallyCommitted", "violated"],
+  [
+    "noop-each-tick.mjs --scenario healthy.json --max-states 1000",
+    "EventuallyCommitted",
+    "unknown",
+  ],
+  [
+    "noop-drops-writes.mjs --scenario healthy.json --max-states 1000",
+    "EventuallyCommitted",
+    "unknown",
+  ],
+])("check %s: %s is %s", async (line, property, verdict) => {
+  const { out } = await run(`check ${line} --property ${property} --json`);
+  expect((JSON.parse(out) as CheckReport).results).toMatchObject([{ verdict }]);
+});
+
+test("an expected livelock does not end the search for a write that fails", async () => {
+  const { code, out } = await run(
+    "check drop-writes-34.mjs --scenario rejoin --election-tick 3",
+    ...["--property", "EventuallyStableLeader,EventuallyCommitted"],
+    ...["--expect", "EventuallyStableLeader=violated"],
+  );
+  expect(code).toBe(1);
+  expect(out).toMatch(/^FAIL .* violates EventuallyCommitted/);
+});
+
+test("the first line of a pass names an invariant that its trace violates", async () => {
+  const { out } = await run(
+    "check late-bug.mjs --scenario ../../judge/cases/terms-behind.json --property TimeToStableLeader",
+  );
+  expect(out).toMatch(/^PASS [^.]*but violates\s+VoteOncePerTerm\./);
+});
+
+test("replay --on fails a change that causes another violation, and rejects a forged budget", async (context) => {
+  const directory = createTempDirectory(context);
+  const check = "check amnesia.mjs --scenario committed-pair.json --property StateMachineSafety";
+  await run(check, "--out", directory);
+  const path = join(
+    directory,
+    readdirSync(directory).find((name) => name.endsWith(".json"))!,
+  );
+  const mended = await run("replay --on panics-after-restart.mjs", path);
+  expect(mended.out).toMatch(/^FAIL .* violates NoPanic instead of\s+StateMachineSafety/);
+
+  const trace = JSON.parse(readFileSync(path, "utf8")) as Trace;
+  Object.assign(trace.scenarioSettings.budgets, { crashes: 0 });
+  writeFileSync(path, JSON.stringify(trace));
+  for (const variant of ["amnesia.mjs", "etcd-3.6"])
+    expect((await run(`replay --on ${variant}`, path)).code).toBe(2);
+});
