@@ -302,7 +302,8 @@ test("a deadlock is no pass while messages still keep time from passing", async 
   const path = save("deadlock.json", {
     ...trace,
     variant: "echo",
-    rules: { ...trace.rules, module: resolveVariant(echo).rules.module },
+    // An earlier version of the module, which is gone, so that the steps cannot be verified.
+    rules: { ...trace.rules, module: resolveVariant(echo).rules.module!.replaceAll(/./g, "0") },
     claim: { kind: "deadlock", property: "StableLeaderReachable" },
     steps: trace.steps.slice(0, trace.steps.findIndex(({ sent }) => sent.length > 0) + 1),
   });

@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 
-import { countBy } from "es-toolkit";
+import { countBy, omit } from "es-toolkit";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 
@@ -98,7 +98,8 @@ test("what check finds replays, and what replays is never said to hold", async (
       const lasso = entries.findLast(([, { claim }]) => claim.kind === "lasso")?.[1];
       if (lasso === undefined) return;
       for (const property of progressNames) {
-        const forged = { ...lasso, claim: { ...lasso.claim, property } };
+        // The asked settings would give the forgery away before the judge has seen it.
+        const forged = { ...omit(lasso, ["asked"]), claim: { ...lasso.claim, property } };
         const verified = verifyTrace(forged);
         if (getVerdict(property) !== "holds") continue;
         expect(verified.ok, `${lasso.claim.property} as ${property}`).toBe(false);
