@@ -6,7 +6,7 @@
 
 import type { ObservableMemberState } from "../../model/cluster/member.ts";
 import type { Message } from "../../model/raft/message.ts";
-import { type NodeId, noNode } from "../../model/raft/ids.ts";
+import type { NodeId } from "../../model/raft/ids.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 
 /** One member's step, as an invariant sees it. */
@@ -17,7 +17,7 @@ export interface ObservedStep<State = ObservableMemberState> {
   /** The messages that the member sent, whether or not they arrive. */
   readonly sent: readonly Message[];
   /** In an initial state, the member that this one takes for the leader of its term. */
-  readonly lead?: NodeId;
+  readonly lead?: NodeId | undefined;
 }
 
 /** What an invariant remembers of an execution, and when that is a violation. */
@@ -61,7 +61,7 @@ export class History {
     const ordered = members.toSorted((a, b) => a.term - b.term);
     return empty.extend(
       ordered.map((member) => {
-        const { lead = noNode, commit = member.commit } = pastNodes[member.id - 1] ?? {};
+        const { lead, commit = member.commit } = pastNodes[member.id - 1] ?? {};
         return { before: null, after: { ...member, commit }, sent: [], lead };
       }),
     );
