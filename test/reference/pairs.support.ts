@@ -32,7 +32,9 @@ export const scenarios = scenariosBySubject.flatMap(([, names]) => names);
 export const listModules = (): { name: string; description: string }[] =>
   ["checker/examples", "test"]
     .map((name) => join(repositoryRoot, name))
-    .flatMap((root) => readdirSync(root, { recursive: true, encoding: "utf8" }).map((name) => join(root, name)))
+    .flatMap((root) =>
+      readdirSync(root, { recursive: true, encoding: "utf8" }).map((name) => join(root, name)),
+    )
     .filter((path) => /(\.mjs|\.variant\.ts)$/.test(path))
     .map((name) => ({ name, description: readFileSync(name, "utf8") }))
     .filter(({ description }) => /^export const variant\b/m.test(description));
