@@ -72,11 +72,15 @@ export function repeatForever(
     const trend = recent.length === 3 ? findTrend(recent, setup.searchConfig) : null;
     if (trend === null || trend.remaining === 0) continue;
     if (trend.remaining === Infinity) {
-      const far = iterate(trend.skip(farIterations));
+      const far = iterate(trend.advance(farIterations));
       if (far === null) break;
       return { outcome: "endless", later: [next, far] };
     }
-    [recent, iterations, state] = [[], iterations + trend.remaining, trend.skip(trend.remaining)];
+    [recent, iterations, state] = [
+      [],
+      iterations + trend.remaining,
+      trend.advance(trend.remaining),
+    ];
   }
   return { outcome: "undecided", iterations };
 }
@@ -117,13 +121,13 @@ interface Trend {
   /** The number of further iterations that certainly follow it. */
   readonly remaining: number;
   /** Returns the state after at most that many, without taking their steps. */
-  readonly skip: (iterations: number) => ClusterState;
+  readonly advance: (iterations: number) => ClusterState;
 }
 
 /** Tests the three conditions above on three iterations. Returns null if one of them is false. */
 function findTrend(iterations: readonly Iteration[], config: SearchConfig): Trend | null {
   let remaining = Infinity;
-  let skip: Trend["skip"] | undefined;
+  let advance: Trend["advance"] | undefined;
   for (const position of [...iterations[0]!.keys()].reverse()) {
     const states = iterations.map((steps) => steps[position]!.after);
     const [a, b, c] = states.map((state) => toView(state, config)) as [View, View, View];
@@ -142,9 +146,9 @@ function findTrend(iterations: readonly Iteration[], config: SearchConfig): Tren
         remaining = Math.min(remaining, Math.floor((measure(c) - minChangingDistance) / -growth));
       }
     }
-    skip ??= (count) => extrapolate(states[2]!, b, c, count, config);
+    advance ??= (count) => extrapolate(states[2]!, b, c, count, config);
   }
-  return { remaining, skip: skip! };
+  return { remaining, advance: advance! };
 }
 
 /** Moves each number of a state as far as it moves in `count` iterations. */
