@@ -89,7 +89,7 @@ test("the reference has a row for every field of a scenario, and for no other", 
   // The fields of an override are rules, which `quorate list rules` describes.
   const fields = listFields(schema).filter((field) => !field.startsWith("memberOverrides."));
   assert.deepEqual(
-    listRowNames(readDocument("checker/SCENARIOS.md")).sort(),
+    listRowNames(readDocument("checker/docs/scenarios.md")).sort(),
     [...new Set(fields)].sort(),
   );
 });

@@ -65,7 +65,7 @@ test("has the guide and the examples, but not the sources", () => {
   const names = readdirSync(join(examples, "..")).sort();
   assert.deepEqual(
     names.filter((name) => name !== "README.md"),
-    ["GUIDE.md", "SCENARIOS.md", "examples"],
+    ["docs", "examples"],
   );
 });
 
@@ -88,7 +88,11 @@ test("the installed CLI finds its bundled assets and reports missing optional pa
 });
 
 test("the guide's workflow checks a module that imports helpers", () => {
-  const { files } = parseTranscript(readDocument("checker/GUIDE.md"));
+  const files = new Map(
+    ["tutorial.md", "sweeps-and-ci.md"].flatMap((page) => [
+      ...parseTranscript(readDocument(`checker/docs/${page}`)).files,
+    ]),
+  );
   for (const [name, text] of files) writeFileSync(join(directory, name), text);
   const args = /npx quorate (.*)/.exec(files.get("quorate.yml")!)![1]!.split(" ");
   const module = `import { ignore, isMessage } from "quorate";

@@ -9,7 +9,7 @@ import { test } from "vitest";
 import { repositoryRoot } from "../../../support/repository.ts";
 import { runQuorate } from "../../cli/in-process.ts";
 
-const guide = readFileSync(join(repositoryRoot, "checker/GUIDE.md"), "utf8");
+const guide = readFileSync(join(repositoryRoot, "checker/docs/the-incident.md"), "utf8");
 const rows = [...guide.matchAll(/^\| [^|]+ \| `(etcd-[^`]+)` \| (holds|violated) \|$/gm)];
 
 test("the guide has the table", () => assert.ok(rows.length >= 5));
