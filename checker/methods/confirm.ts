@@ -10,7 +10,7 @@ import { findOtherViolations, judge } from "../judge/judge.ts";
 import type { Execution, Ruling } from "../judge/ruling.ts";
 import { findProperty, type Property } from "../properties/properties.ts";
 import { readSetup } from "./exhaustive/concrete-steps.ts";
-import type { Finding } from "./method.ts";
+import type { Finding } from "./finding.ts";
 import { createReplayModel } from "./repetition.ts";
 
 /** A trace whose steps are those of the model, and what the judge makes of them. */

@@ -27,9 +27,10 @@ import { withFullStateObservation } from "../properties/user-property.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
 import { createUnreducedStateMachine, readSetup } from "./exhaustive/concretize.ts";
 import { findViolations } from "../judge/invariants.ts";
-import type { Finding, Method } from "./method.ts";
+import type { Method } from "./method.ts";
 import { describeTrap, searchWayOut, withStopOfFaults } from "./recovery/trap.ts";
 import { findOtherViolations } from "../judge/judge.ts";
+import type { Finding } from "./finding.ts";
 
 /** Tests whether a trace consists of finitely many actions, which were chosen to violate its property. */
 export const isRepeatable = ({ claim: { kind }, history }: Trace): boolean =>

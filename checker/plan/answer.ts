@@ -9,13 +9,13 @@ import { LimitReachedError, type Limits } from "../explore/limits.ts";
 import { confirmFinding } from "../methods/confirm.ts";
 import {
   ProofFailure,
-  type Finding,
   type Method,
   type MethodOutcome,
   type Task,
   type Announce,
+  type MethodRun,
 } from "../methods/method.ts";
-import { deriveVerdict } from "../properties/evidence.ts";
+import { deriveVerdict, type Finding } from "../methods/finding.ts";
 import { eventuallyStableLeader } from "../properties/progress-properties.ts";
 import {
   presupposesStableLeader,
@@ -31,7 +31,7 @@ import { listModuleStatements } from "../variants/load.ts";
 import { UnsupportedModuleError } from "../variants/step-call.ts";
 import { getVariantTraits } from "../variants/traits.ts";
 import { isSampledElsewhere, methodTitles, planRuns } from "./order.ts";
-import type { MethodRun, PlannedTask } from "./planned-task.ts";
+import type { PlannedTask } from "./planned-task.ts";
 import { isSharedWithBase } from "./verdict.ts";
 import { writeSearchBesideLivelock } from "../methods/exhaustive/progress-search.ts";
 
@@ -59,7 +59,7 @@ export async function answerTask(
     if (open.length === 0 || (method.kind === "sample" && !needsSample(task, runs))) continue;
     // An exhaustive search that runs anyway also turns upper bounds into exact worst cases.
     const isImprovable = (property: Property): boolean =>
-      method.kind === "exhaustive" && findBest(property, runs)?.finding.upperBound !== undefined;
+      method.kind === "exhaustive" && findBest(property, runs)?.upperBound !== undefined;
     const properties = planned.filter((each) => open.includes(each) || isImprovable(each));
     const later = plan
       .slice(i + 1)
@@ -128,19 +128,18 @@ function mayChangeVerdict(
 ): boolean {
   const getVerdict = (subject: Property): Verdict => {
     const best = findBest(subject, runs);
-    return best === undefined ? "unknown" : deriveVerdict(best.finding);
+    return best === undefined ? "unknown" : deriveVerdict(best);
   };
   const liveness = getVerdict(eventuallyStableLeader);
   if (method === writeSearchBesideLivelock)
     return liveness === "violated" && getVerdict(property) !== "violated";
   const best = findBest(property, runs);
-  const isOpen = getVerdict(property) === "unknown" && best?.run.method !== method.name;
-  if (best && isLowerBound(best.finding) ? method.kind === "proof" : !isOpen) return false;
+  const hasTried = best !== undefined && findRun(best, runs).method === method.name;
+  const isOpen = getVerdict(property) === "unknown" && !hasTried;
+  if (best && isLowerBound(best) ? method.kind === "proof" : !isOpen) return false;
   // A limit is examined even beside a livelock, because its own counterexample says more.
   if (submitsWrite(property))
-    return (
-      liveness !== "violated" || keepsLeader(findBest(eventuallyStableLeader, runs)!.finding.trace)
-    );
+    return liveness !== "violated" || keepsLeader(findBest(eventuallyStableLeader, runs)!.trace);
   // A sample refutes a worst case with a livelock.
   if (method.kind === "sample" && isWorstCase(property) && liveness === "holds") return false;
   // A premise that was not requested matters only while a property depends on it.
@@ -190,12 +189,6 @@ function describeFailure(error: unknown): MethodOutcome & Pick<MethodRun, "skips
   return { findings: [], searches: [{ states: 0, stopReason: null, failure: error.message }] };
 }
 
-/** A finding, and the run that made it. */
-export interface AttributedFinding {
-  readonly run: MethodRun;
-  readonly finding: Finding;
-}
-
 /** If part of a graph has exceeded a limit, a later search may still show by how much. */
 const isLowerBound = ({ violation, largest, incompleteBecause }: Finding): boolean =>
   violation !== null && typeof largest === "number" && incompleteBecause.length > 0;
@@ -204,32 +197,32 @@ const isLowerBound = ({ violation, largest, incompleteBecause }: Finding): boole
  * Returns the finding that says most about a property: the first violation, preferably one that the
  * base lacks; or else the last finding that decides it; or else why the last method could not.
  */
-export function findBest(
-  property: Property,
-  runs: readonly MethodRun[],
-): AttributedFinding | undefined {
-  const all = runs.flatMap((run) =>
-    run.findings.flatMap((finding) => (finding.property === property ? [{ run, finding }] : [])),
-  );
-  const violations = all.filter(({ finding }) => finding.violation !== null);
-  const exact = violations.filter(({ finding }) => !isLowerBound(finding));
+export function findBest(property: Property, runs: readonly MethodRun[]): Finding | undefined {
+  const all = runs.flatMap(({ findings }) => findings.filter((each) => each.property === property));
+  const violations = all.filter(({ violation }) => violation !== null);
+  const exact = violations.filter((finding) => !isLowerBound(finding));
   const stopped = runs.find(({ searches }) => searches.some(({ stopReason }) => stopReason));
+  const getMethod = (finding: Finding) => findRun(finding, runs).method;
   const undecided = sortBy(
-    all.filter(({ run }) => run.method === all.at(-1)!.run.method),
+    all.filter((finding) => getMethod(finding) === getMethod(all.at(-1)!)),
     [
-      ({ finding }) => finding.suspected === true,
-      ({ run }) => run === stopped,
-      ({ finding: { notes = [] } }) => notes.length > 0,
+      ({ suspected }) => suspected === true,
+      (finding) => findRun(finding, runs) === stopped,
+      ({ notes = [] }) => notes.length > 0,
     ],
   );
   return (
-    exact.find(({ finding }) => !isSharedWithBase(finding)) ??
+    exact.find((finding) => !isSharedWithBase(finding)) ??
     exact[0] ??
     violations.at(-1) ??
-    all.findLast(({ finding }) => deriveVerdict(finding) !== "unknown") ??
+    all.findLast((finding) => deriveVerdict(finding) !== "unknown") ??
     undecided.at(-1)
   );
 }
+
+/** Returns the run that made a finding. */
+export const findRun = (finding: Finding, runs: readonly MethodRun[]): MethodRun =>
+  runs.find(({ findings }) => findings.includes(finding))!;
 
 /**
  * Tests whether the protocol is unsafe, whatever the scenario. Its state space may then be infinite,

@@ -7,16 +7,17 @@ import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { PropertyResult } from "../../traces/format/documents.ts";
 import { pickDefined } from "../../traces/format/options.ts";
 import type { Limits } from "../explore/limits.ts";
-import type { Finding } from "../methods/method.ts";
+import type { Finding } from "../methods/finding.ts";
 import { presupposesStableLeader, type Property, withPremises } from "../properties/properties.ts";
 import { answerTask } from "./answer.ts";
 import { resolveModelOptions } from "./options/setup.ts";
 import { isEverydayFault } from "./everyday-faults.ts";
-import type { MethodRun, PlannedTask } from "./planned-task.ts";
+import type { PlannedTask } from "./planned-task.ts";
 import { planAlone } from "./plan.ts";
 import { askAboutTrace, askInScenario, maxAddedStates } from "./tasks.ts";
 import { listResults } from "./results.ts";
 import { isSharedWithBase } from "./verdict.ts";
+import type { MethodRun } from "../methods/method.ts";
 
 /**
  * Answers a task on this thread. A method that can go on after a violation learns which ones the
@@ -58,7 +59,7 @@ async function askBase(
     answers.some(({ property, verdict }) => property === name && verdict === "violated");
   for (const ofBase of task.checkKind === "customVariant" ? listTasks(task, findings) : [])
     if (!ofBase.properties.every(isViolated))
-      answers.push(...listResults({ task: ofBase, runs: await answer(ofBase) }));
+      answers.push(...listResults(ofBase, await answer(ofBase)));
   return answers;
 }
 

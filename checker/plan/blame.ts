@@ -8,8 +8,9 @@ import {
 import { quorumSize } from "../../model/raft/quorum.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import type { TraceMemberState } from "../../traces/format/model-schema.ts";
-import type { Finding, Task } from "../methods/method.ts";
+import type { Task } from "../methods/method.ts";
 import { safetyProperties } from "../properties/properties.ts";
+import type { Finding } from "../methods/finding.ts";
 
 /** Returns the finding with a reason that names the scenario's part, if that is decisive. */
 export function blameScenario(finding: Finding, { scope, setup: { scenario } }: Task): Finding {

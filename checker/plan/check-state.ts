@@ -1,8 +1,8 @@
 /**
- * Collects the outcomes of one check, and skips the tasks that they make pointless.
+ * Collects the findings of one check, and skips the tasks that they make pointless.
  *
- * Only the tasks before a task can make the check skip it, and they discard its outcome even if
- * that came sooner. So the result is the one that a single thread would reach.
+ * Only the tasks before a task can make the check skip it, and they discard its findings even if
+ * those came sooner. So the result is the one that a single thread would reach.
  */
 
 import { intersection } from "es-toolkit";
@@ -14,9 +14,10 @@ import { describeUnstarted, findBest, refutesSafety, type answerTask } from "./a
 import { consultBase } from "./base.ts";
 import { markAccepted } from "./expectations.ts";
 import { lastQuickStage } from "./plan.ts";
-import type { Discovery, MethodRun, Outcome, Plan, PlannedTask } from "./planned-task.ts";
+import type { Discovery, Plan, PlannedTask } from "./planned-task.ts";
 import { buildCheckResult, listResults, type CheckResult } from "./results.ts";
 import { hasExpectedVerdict, isSharedWithBase } from "./verdict.ts";
+import type { MethodRun } from "../methods/method.ts";
 
 /** Answers one task at a time, on some thread. */
 export type TaskRunner = typeof answerTask;
@@ -25,7 +26,7 @@ export type TaskRunner = typeof answerTask;
 export const buildUnstartedResult = (plan: Plan): CheckResult => new CheckState(plan).buildResult();
 
 export class CheckState {
-  readonly #outcomes = new Map<PlannedTask, Outcome>();
+  readonly #runs = new Map<PlannedTask, readonly MethodRun[]>();
   readonly #started = new Set<PlannedTask>();
   readonly #finished = new Map<PlannedTask, readonly PropertyResult[]>();
   readonly #errors = new Map<PlannedTask, unknown>();
@@ -37,7 +38,7 @@ export class CheckState {
     readonly onPartial?: (result: CheckResult) => void,
   ) {
     for (const task of plan.filter(({ skipped }) => skipped === undefined))
-      this.#outcomes.set(task, { task, runs: describeUnstarted(task) });
+      this.#runs.set(task, describeUnstarted(task));
     this.#findSkippedTasks();
   }
 
@@ -64,7 +65,7 @@ export class CheckState {
       runner(asked, this.#adaptLimits(allot(), task, asked.maxStates), onRuns);
     let runs: readonly MethodRun[] = [];
     const report = (later: readonly MethodRun[]): void => {
-      this.#outcomes.set(task, { task, runs: [...runs, ...later] });
+      this.#runs.set(task, [...runs, ...later]);
       this.onPartial?.(this.buildResult());
     };
     this.#started.add(task);
@@ -75,9 +76,9 @@ export class CheckState {
         if (this.#skipped.has(task)) return;
         runs = [...runs, ...(await consultBase(task, found, answer))];
         report([]);
-        properties = listPropertiesToResample({ task, runs }, properties);
+        properties = listPropertiesToResample(task, runs, properties);
       }
-      this.#finished.set(task, listResultsWithAcceptance({ task, runs }));
+      this.#finished.set(task, listResultsWithAcceptance(task, runs));
       this.#findSkippedTasks();
       report([]);
     } catch (error) {
@@ -94,12 +95,13 @@ export class CheckState {
   }
 
   buildResult(): CheckResult {
-    return buildCheckResult(
-      this.plan.map((task) => {
-        const skipped = this.#skipped.get(task);
-        return skipped === undefined ? this.#outcomes.get(task)! : { task, runs: [], skipped };
-      }),
-    );
+    const runsByTask = new Map<PlannedTask, readonly MethodRun[]>();
+    for (const task of this.plan) {
+      const skipped = this.#skipped.get(task);
+      if (skipped === undefined) runsByTask.set(task, this.#runs.get(task)!);
+      else runsByTask.set({ ...task, skipped }, []);
+    }
+    return buildCheckResult(runsByTask);
   }
 
   #isOver(task: PlannedTask): boolean {
@@ -151,7 +153,7 @@ export class CheckState {
         if (verdict === "violated" && accepted.includes(property)) metExpectations.add(property);
       if (!results.some(endsCheck)) continue;
       found.add("violation");
-      if (refutesSafety(task, this.#outcomes.get(task)!.runs)) found.add("unsafety");
+      if (refutesSafety(task, this.#runs.get(task)!)) found.add("unsafety");
     }
   }
 }
@@ -168,13 +170,17 @@ const isFailure = (result: PropertyResult): boolean =>
 const endsCheck = (result: PropertyResult): boolean =>
   isFailure(result) && !isSharedWithBase(result);
 
-const listResultsWithAcceptance = (outcome: Outcome): PropertyResult[] =>
-  markAccepted(listResults(outcome), outcome.task.accepted);
+const listResultsWithAcceptance = (task: PlannedTask, runs: readonly MethodRun[]) =>
+  markAccepted(listResults(task, runs), task.accepted);
 
 /** A random search ends at a violation. If the check goes on, it is taken again for the other properties. */
-function listPropertiesToResample(outcome: Outcome, sampled: readonly Property[]): Property[] {
-  const violated = sampled.filter((each) => findBest(each, outcome.runs)?.finding.violation);
-  if (outcome.task.scope.kind !== "sample" || violated.length === 0) return [];
-  if (listResultsWithAcceptance(outcome).some(endsCheck)) return [];
+function listPropertiesToResample(
+  task: PlannedTask,
+  runs: readonly MethodRun[],
+  sampled: readonly Property[],
+): Property[] {
+  const violated = sampled.filter((each) => findBest(each, runs)?.violation);
+  if (task.scope.kind !== "sample" || violated.length === 0) return [];
+  if (listResultsWithAcceptance(task, runs).some(endsCheck)) return [];
   return sampled.filter((each) => intersection(withPremises([each]), violated).length === 0);
 }

@@ -3,9 +3,9 @@
 import { sumBy, uniq } from "es-toolkit";
 
 import { groupToMap } from "../../traces/util/group.ts";
-import { isSampledScope } from "../methods/method.ts";
+import { isSampledScope, type MethodRun } from "../methods/method.ts";
 import { findBest } from "./answer.ts";
-import type { MethodRun, Outcome, PlannedTask } from "./planned-task.ts";
+import type { PlannedTask } from "./planned-task.ts";
 
 /** The figures that give the size of a sample, apart from its states or steps. */
 export const sampleCounts = [
@@ -17,19 +17,24 @@ export const sampleCounts = [
   "excludedStarts",
 ] as const;
 
-/** Returns one outcome for each ID. A sample then has a single run, unless it was skipped. */
-export const mergeSamples = (outcomes: readonly Outcome[]): Outcome[] =>
-  [...groupToMap(outcomes, ({ task }) => task.id).values()].map((group) => {
-    const { task } = group[0]!;
-    const runs = group.flatMap((each) => each.runs);
-    if (!isSampledScope(task.scope) || runs.length === 0) return group[0]!;
+/** Returns one task for each ID, with its runs. A sample then has a single run, unless it was skipped. */
+export function mergeSamples(
+  runsByTask: ReadonlyMap<PlannedTask, readonly MethodRun[]>,
+): Map<PlannedTask, readonly MethodRun[]> {
+  const merged = new Map<PlannedTask, readonly MethodRun[]>();
+  for (const group of groupToMap([...runsByTask.keys()], ({ id }) => id).values()) {
+    const task = group[0]!;
+    const runs = group.flatMap((each) => runsByTask.get(each)!);
     // A part without any start must not hide behind the others, unless those have found a violation.
     const empty = runs.find(({ skipsRest }) => skipsRest === "excluded");
-    if (empty && !runs.some(({ findings }) => findings.some(({ violation }) => violation)))
-      return { task, runs: [empty] };
+    const isViolated = runs.some(({ findings }) => findings.some(({ violation }) => violation));
     const skipped = group.find((each) => each.skipped)?.skipped;
-    return { task, runs: [mergeRuns(runs, task)], ...(skipped && { skipped }) };
-  });
+    if (!isSampledScope(task.scope) || runs.length === 0) merged.set(task, runsByTask.get(task)!);
+    else if (empty && !isViolated) merged.set(task, [empty]);
+    else merged.set({ ...task, ...(skipped && { skipped }) }, [mergeRuns(runs, task)]);
+  }
+  return merged;
+}
 
 /** Adds up the sizes and the coverage, and keeps for each property the finding that says most. */
 function mergeRuns(runs: readonly MethodRun[], { userSeed }: PlannedTask): MethodRun {
@@ -41,7 +46,7 @@ function mergeRuns(runs: readonly MethodRun[], { userSeed }: PlannedTask): Metho
     if (count in total) total[count] = sumBy(searches, (search) => search[count] ?? 0);
 
   const properties = uniq(runs.flatMap((run) => run.findings.map(({ property }) => property)));
-  const findings = properties.map((property) => findBest(property, runs)!.finding);
+  const findings = properties.map((property) => findBest(property, runs)!);
 
   const records = runs.flatMap(({ coverage }) => coverage ?? []);
   const statements = records.reduce((union, record) => union | record.statements, 0n);

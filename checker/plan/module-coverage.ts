@@ -8,14 +8,14 @@ import { groupBy, isEqual, uniqWith } from "es-toolkit";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { VersionRules } from "../../model/raft/rules.ts";
 import type { CheckConfigurationSummary } from "../../traces/format/documents.ts";
-import { deriveVerdict } from "../properties/evidence.ts";
+import { deriveVerdict, type Finding } from "../methods/finding.ts";
 import { listChangedRules } from "../variants/base-rules.ts";
 import type { ModuleStatement } from "../variants/instrument.ts";
 import { findLibrary, listModuleStatements } from "../variants/load.ts";
-import type { Finding, Task } from "../methods/method.ts";
+import type { Task, MethodRun } from "../methods/method.ts";
 import type { ModuleCoverage } from "../variants/coverage.ts";
 import { isEverydayFault } from "./everyday-faults.ts";
-import type { Outcome } from "./planned-task.ts";
+import type { PlannedTask } from "./planned-task.ts";
 
 /** What a check has left out. */
 export interface UncheckedCode {
@@ -35,24 +35,26 @@ export interface UncheckedCode {
  *
  * @returns null if the variant is built in, there is no such run, or the sample ended early.
  */
-export function findUncheckedCode(outcomes: readonly Outcome[]): UncheckedCode | null {
-  const samples = outcomes.filter(({ task }) => samplesSafety(task));
-  if (samples.some(endsEarly)) return null;
-  const complete = outcomes
-    .filter(({ task }) => !isEverydayFault(task))
-    .flatMap(({ runs }) => runs)
+export function findUncheckedCode(
+  runsByTask: ReadonlyMap<PlannedTask, readonly MethodRun[]>,
+): UncheckedCode | null {
+  const tasks = [...runsByTask.keys()];
+  const getRuns = (task: PlannedTask) => runsByTask.get(task)!;
+  if (tasks.some((task) => samplesSafety(task) && endsEarly(task, getRuns(task)))) return null;
+  const samples = tasks.filter(samplesSafety).flatMap(getRuns);
+  const complete = tasks
+    .filter((task) => !isEverydayFault(task))
+    .flatMap(getRuns)
     .filter(({ findings }) =>
       findings.some(
         ({ violation, incompleteBecause }) => !violation && incompleteBecause.length === 0,
       ),
     )
     .flatMap(({ coverage }) => coverage ?? []);
-  const sampled = samples.flatMap(({ runs }) => runs.flatMap(({ coverage }) => coverage ?? []));
+  const sampled = samples.flatMap(({ coverage }) => coverage ?? []);
   const all = [...complete, ...sampled];
-  const {
-    setup: { variant },
-    checkKind,
-  } = outcomes[0]!.task;
+  const { setup, checkKind } = tasks[0]!;
+  const { variant } = setup;
   if (all.length === 0) return findUncheckedRules(variant, samples);
   const [unreached, unsearched] = [listUnreached(variant, all), listUnreached(variant, complete)];
   const library = findLibrary(variant);
@@ -64,7 +66,7 @@ export function findUncheckedCode(outcomes: readonly Outcome[]): UncheckedCode |
   const isRefactoring = library !== null && missed === null;
   const differs = all.some((coverage) => coverage.differs);
   // Steps may also have differed in searches that say nothing about safety.
-  const differsElsewhere = outcomes.some(({ runs }) => runs.some((run) => run.coverage?.differs));
+  const differsElsewhere = tasks.flatMap(getRuns).some(({ coverage }) => coverage?.differs);
   const where = differsElsewhere && sampled.length > 0 ? " while safety was searched" : "";
   // A mended module often takes only the steps of its base on its old counterexample.
   const unchanged =
@@ -98,9 +100,9 @@ const serverRules: readonly string[] = [
 /** Like a module, a JSON variant has not been checked if none of its steps differed from the base. */
 function findUncheckedRules(
   variant: RaftVariant,
-  [sample]: readonly Outcome[],
+  [sample]: readonly MethodRun[],
 ): UncheckedCode | null {
-  if (sample?.runs[0]?.searches[0]!.differingSteps !== 0) return null;
+  if (sample?.searches[0]!.differingSteps !== 0) return null;
   if (listChangedRules(variant).some((name) => serverRules.includes(name))) return null;
   const gap = `no sampled step differed from that of ${variant.base!.name}`;
   return { unreached: [], gap, vacuity: null, notes: [] };
@@ -127,8 +129,8 @@ const samplesSafety = ({ scope, properties }: Task): boolean =>
   scope.kind === "sample" && properties.some(({ kind }) => kind === "safety");
 
 /** A sample that a violation or a limit has ended fails to pass for that reason, whatever it ran. */
-const endsEarly = ({ task, runs, skipped }: Outcome): boolean =>
-  skipped === "stopped" ||
+const endsEarly = (task: PlannedTask, runs: readonly MethodRun[]): boolean =>
+  task.skipped === "stopped" ||
   runs.some(
     ({ findings, searches }) =>
       searches.some(({ stopReason }) => stopReason !== null) ||

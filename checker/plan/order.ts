@@ -14,7 +14,7 @@ import {
   writeSearchBesideLivelock,
 } from "../methods/exhaustive/progress-search.ts";
 import { userLivenessSearch } from "../methods/exhaustive/user-liveness.ts";
-import type { Finding, Method, Task } from "../methods/method.ts";
+import type { Method, Task } from "../methods/method.ts";
 import { recoverySimulation } from "../methods/simulation/recovery-time.ts";
 import { absentMemberProof } from "../methods/proofs/absent-member/absent-member-proof.ts";
 import { termByTermProof } from "../methods/proofs/any-network/term-by-term-proof.ts";
@@ -27,6 +27,7 @@ import { repetition } from "../methods/repetition.ts";
 import { randomSearch } from "../methods/sampling/safety-sample.ts";
 import { isWorstCase, type Property } from "../properties/properties.ts";
 import { getVariantTraits } from "../variants/traits.ts";
+import type { Finding } from "../methods/finding.ts";
 
 /** Each method is given the properties that those before it have left undecided. */
 export const methodOrder: readonly Method[] = [

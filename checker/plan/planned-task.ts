@@ -1,15 +1,9 @@
-/** Defines a task of a check's plan (see plan.ts), and what can become of it. */
+/** Defines a task of a check's plan (see plan.ts). */
 
 import type { ModelSetup } from "../../model/cluster/setup.ts";
-import type {
-  MethodKind,
-  MethodName,
-  TaskRole,
-  SkipReason,
-} from "../../traces/format/documents.ts";
+import type { TaskRole, SkipReason } from "../../traces/format/documents.ts";
 import type { BreadthFirstStopReason } from "../explore/limits.ts";
-import type { MethodOutcome, Task } from "../methods/method.ts";
-import type { ModuleCoverage } from "../variants/coverage.ts";
+import type { Task } from "../methods/method.ts";
 
 /**
  * A check is "explicit" if the user has named a property or a scenario. Otherwise it is the default
@@ -44,7 +38,7 @@ export interface PlannedTask extends Task {
   readonly runsAside?: true;
   /** The model that the options define, before any setting was derived from the variant. */
   readonly askedSetup?: ModelSetup;
-  /** Why the task does not run at all, if the options already imply that. */
+  /** Why the task does not run or, for a sample that has runs, why the rest of it does not. */
   readonly skipped?: SkipReason;
   /** For one of the tasks of a sample, the `--seed` from which its own is derived. */
   readonly userSeed?: number;
@@ -56,26 +50,3 @@ export interface PlannedTask extends Task {
 
 /** The tasks of one variant's check, in the order of their stages. */
 export type Plan = readonly PlannedTask[];
-
-/** The outcome of running one method on some properties of a task. */
-export interface MethodRun extends MethodOutcome {
-  readonly method: MethodName;
-  readonly kind: MethodKind;
-  /** The names of the properties that the method was given. */
-  readonly examined: readonly string[];
-  /** It is null unless the variant is a module. */
-  readonly coverage: ModuleCoverage | null;
-  /** For a module or a library, the number of its distinct steps that the run took and audited. */
-  readonly auditedSteps?: number;
-  /** Why no further method ran, for the properties that are still undecided. */
-  readonly skipsRest?: SkipReason;
-}
-
-/** What has become of a task. */
-export interface Outcome {
-  readonly task: PlannedTask;
-  /** It is empty only if the task was skipped. */
-  readonly runs: readonly MethodRun[];
-  /** Why the task did not run or, for a sample that has runs, why the rest of it did not. */
-  readonly skipped?: SkipReason;
-}

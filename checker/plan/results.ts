@@ -1,6 +1,6 @@
-/** Turns the outcomes of a plan into its report, with a result for every planned property. */
+/** Turns the findings of a plan into its report, with a result for every planned property. */
 
-import { partition, pick, sumBy, uniq, uniqBy } from "es-toolkit";
+import { omit, partition, pick, sumBy, uniq, uniqBy } from "es-toolkit";
 
 import type {
   CheckConfigurationSummary,
@@ -15,24 +15,25 @@ import {
   stopDescriptions,
   withinCampaignBound,
 } from "../methods/exhaustive/incompleteness.ts";
-import type { Finding, Task } from "../methods/method.ts";
-import { deriveVerdict } from "../properties/evidence.ts";
+import type { Task, MethodRun } from "../methods/method.ts";
+import { deriveVerdict, type Finding, completeEvidence } from "../methods/finding.ts";
 import { eventuallyStableLeader } from "../properties/progress-properties.ts";
 import {
   presupposesStableLeader,
   submitsWrite,
   findInvariant,
+  findProperty,
   keepsLeader,
   type Property,
 } from "../properties/properties.ts";
-import { findBest, type AttributedFinding } from "./answer.ts";
+import { findBest, findRun } from "./answer.ts";
 import { describeAssumptions, describeUnspentBudgets } from "./assumptions.ts";
 import { blameScenario } from "./blame.ts";
 import { mergeSamples, sampleCounts } from "./merge-samples.ts";
 import { addUncheckedCode, findUncheckedCode, type UncheckedCode } from "./module-coverage.ts";
 import { methodTitles } from "./order.ts";
 import { isEverydayFault } from "./everyday-faults.ts";
-import type { MethodRun, Outcome, PlannedTask } from "./planned-task.ts";
+import type { PlannedTask } from "./planned-task.ts";
 import { findTestedAssumption } from "./tested-assumptions.ts";
 import { decideVerdict, mayStayUndecided, skipRules, sortByImportance } from "./verdict.ts";
 import { attachExpectedVerdicts, type ExpectedVerdicts } from "./expectations.ts";
@@ -49,31 +50,36 @@ export interface CheckResult extends Pick<
   readonly traces: Readonly<Record<string, Trace>>;
 }
 
-/** @param all - The outcome of each task of the plan. */
-export function buildCheckResult(all: readonly Outcome[]): CheckResult {
-  const outcomes = mergeSamples(all);
-  const unchecked = findUncheckedCode(outcomes);
+/** @param planned - Each task of the plan, with its runs. Only a skipped task has none. */
+export function buildCheckResult(
+  planned: ReadonlyMap<PlannedTask, readonly MethodRun[]>,
+): CheckResult {
+  const runsByTask = mergeSamples(planned);
+  const unchecked = findUncheckedCode(runsByTask);
   const checks: CheckResult["checks"][number][] = [];
   const results: PropertyResult[] = [];
   const explorations: CheckResult["explorations"][number][] = [];
   const found = new Map<PropertyResult, Trace>();
-  const asked = new Set(all.flatMap(({ task }) => task.properties.map(({ name }) => name)));
-  for (const outcome of outcomes) {
-    const { task, runs } = outcome;
-    const isAsked = (name: string): boolean => asked.has(name) || task.checkKind === "replay";
-    const reported = task.properties.map((each) => reportProperty(outcome, each, unchecked));
-    const own = addOtherViolations(reported, isAsked).map(({ result, trace }) => {
-      if (trace !== undefined) found.set(result, trace);
+  const asked = [...planned.keys()].flatMap(({ properties }) => properties.map(({ name }) => name));
+  for (const [task, runs] of runsByTask) {
+    if (findSkipReason(task, runs) !== undefined) {
+      results.push(...listResults(task, runs));
+      continue;
+    }
+    const isAsked = (name: string): boolean => asked.includes(name) || task.checkKind === "replay";
+    const concluded = addOtherViolations(conclude(task, runs, unchecked), isAsked);
+    const own = [...concluded].map(([finding, run]) => {
+      const result = buildResult(task, finding, run, unchecked);
+      if (finding.trace !== undefined) found.set(result, finding.trace);
       return result;
     });
     results.push(...own);
-    if (own.every(({ notChecked }) => notChecked !== undefined)) continue;
     const subject = identify(task);
     for (const { method, searches } of runs)
       explorations.push(...searches.map((search) => ({ ...subject, method, ...search })));
     const unreached =
       checks.length === 0 && unchecked?.unreached.length && pick(unchecked, ["unreached"]);
-    checks.push({ ...subject, ...summarizeScope(outcome, own), ...unreached });
+    checks.push({ ...subject, ...summarizeScope(task, runs, own), ...unreached });
   }
   // Each property keeps one trace: that of the result which a report would put first.
   const shown = uniqBy(sortByImportance([...found.keys()]), ({ property }) => property);
@@ -89,54 +95,80 @@ export function buildCheckResult(all: readonly Outcome[]): CheckResult {
   };
 }
 
-/** A result, with its trace if that is worth showing, and what else the judge has found in that. */
-interface Reported {
-  readonly result: PropertyResult;
-  readonly trace?: Trace | undefined;
-  readonly alsoViolates?: Finding["alsoViolates"];
+/** Returns the results of one task, as far as they do not depend on the others. */
+export function listResults(task: PlannedTask, runs: readonly MethodRun[]): PropertyResult[] {
+  const notChecked = findSkipReason(task, runs);
+  if (notChecked === undefined)
+    return [...conclude(task, runs, null)].map((each) => buildResult(task, ...each, null));
+  const { reason, mayPass } = skipRules[notChecked](task);
+  return task.properties.map(({ name }) => ({
+    ...identify(task),
+    role: task.role,
+    property: name,
+    verdict: "unknown",
+    notChecked,
+    reason,
+    ...(mayPass && { optional: true }),
+    ...(notChecked === "cannotHost" && { notes: [hostingAdvice] }),
+  }));
 }
+
+const findSkipReason = (task: PlannedTask, runs: readonly MethodRun[]) =>
+  runs.length === 0 ? task.skipped : runs.at(-1)!.skipsRest;
+
+/** Returns the final finding about each property of a task, and the run on which it rests. */
+function conclude(
+  task: PlannedTask,
+  runs: readonly MethodRun[],
+  unchecked: UncheckedCode | null,
+): Map<Finding, MethodRun> {
+  const concluded = new Map<Finding, MethodRun>();
+  for (const property of task.properties) {
+    const { run, finding: best } = resolveFinding(property, runs);
+    let finding = addUncheckedCode(addNotes(best, task, runs), task, unchecked);
+    if (missesChange(task, finding, run)) finding = omit(finding, ["trace", "alsoViolates"]);
+    concluded.set(task.askedSetup ? noteAskedSettings(finding, task.askedSetup) : finding, run);
+  }
+  return concluded;
+}
+
+/** Tests whether a property holds only in executions in which a custom variant acts like its base. */
+const missesChange = (task: PlannedTask, finding: Finding, run: MethodRun): boolean =>
+  task.checkKind === "customVariant" &&
+  !isEverydayFault(task) &&
+  deriveVerdict(finding) === "holds" &&
+  run.coverage?.differs === false;
 
 /**
- * A trace for one property may violate others, which may matter more. Each of those gets a result if
- * the check asks about it anywhere, and a note otherwise.
+ * A trace for one property may violate others, which may matter more. Each of those gets a finding if
+ * the check asks about it anywhere. Only the others stay in `alsoViolates`.
  */
 function addOtherViolations(
-  reported: readonly Reported[],
+  concluded: ReadonlyMap<Finding, MethodRun>,
   isAsked: (name: string) => boolean,
-): Reported[] {
-  const all = new Map(reported.map((each) => [each.result.property, each]));
-  for (const { result, trace, alsoViolates = [] } of reported) {
+): Map<Finding, MethodRun> {
+  const all = new Map([...concluded].map((entry) => [entry[0].property.name, entry]));
+  for (const [finding, run] of concluded) {
+    const { property, violation, trace, alsoViolates = [] } = finding;
     const [wanted, unasked] = partition(alsoViolates, ({ claim }) => isAsked(claim.property));
-    const names = unasked.map(({ claim }) => claim.property);
-    const isUnsafe = result.verdict === "violated" && findInvariant(result.property) !== null;
-    if (all.get(result.property)!.result === result)
-      all.set(result.property, {
-        result: names.length === 0 || isUnsafe ? result : noteViolations(result, names),
-        trace: wanted.some(({ claim }) => claim.property === trace!.claim.property)
-          ? undefined
-          : trace,
-      });
+    const isUnsafe = violation !== null && findInvariant(property.name) !== null;
+    const givesTraceAway = wanted.some(({ claim }) => claim.property === trace!.claim.property);
+    const rest = givesTraceAway ? omit(finding, ["trace"]) : finding;
+    if (all.get(property.name)![0] === finding)
+      all.set(property.name, [{ ...rest, alsoViolates: isUnsafe ? [] : unasked }, run]);
     for (const { claim, reason } of wanted) {
-      const { property, step } = claim;
-      if (all.get(property)?.result.verdict === "violated") continue;
-      const origin = pick(result, ["variant", "question", "scope", "role", "method", "basis"]);
-      all.set(property, {
-        result: { ...origin, property, verdict: "violated", reason },
-        trace: { ...trace!, claim, reason, steps: trace!.steps.slice(0, (step ?? -1) + 1) },
-      });
+      if (all.get(claim.property)?.[0].violation) continue;
+      const steps = trace!.steps.slice(0, (claim.step ?? -1) + 1);
+      const other = {
+        ...completeEvidence,
+        property: findProperty(claim.property)!,
+        violation: reason,
+      };
+      all.set(claim.property, [{ ...other, trace: { ...trace!, claim, reason, steps } }, run]);
     }
   }
-  return [...all.values()];
+  return new Map(all.values());
 }
-
-function noteViolations(result: PropertyResult, alsoViolates: string[]): PropertyResult {
-  const note = `the trace of ${result.property} also violates ${formatList(alsoViolates)}`;
-  return { ...result, alsoViolates, notes: [...(result.notes ?? []), note] };
-}
-
-/** Returns the results of one task, as far as they do not depend on the others. */
-export const listResults = (outcome: Outcome): PropertyResult[] =>
-  outcome.task.properties.map((property) => reportProperty(outcome, property, null).result);
 
 const identify = ({ setup, id, scopeName }: PlannedTask) => ({
   variant: setup.variant.name,
@@ -150,48 +182,29 @@ const hostingAdvice =
   "a scenario that begins after a restart needs a restart step that sends nothing, has one result, " +
   "and keeps the term, vote and log; --scenario partition begins before the restart";
 
-/** Returns the result of one property in one scope, and its trace if that is worth showing. */
-function reportProperty(
-  outcome: Outcome,
-  property: Property,
+/** Returns the result of one property in one scope. */
+function buildResult(
+  task: PlannedTask,
+  finding: Finding,
+  run: MethodRun,
   unchecked: UncheckedCode | null,
-): Reported {
-  const { task, runs, skipped } = outcome;
-  const subject = { ...identify(task), role: task.role, property: property.name };
-  const notChecked = runs.length === 0 ? skipped : runs.at(-1)!.skipsRest;
-  if (notChecked !== undefined) {
-    const { reason, mayPass } = skipRules[notChecked](task);
-    const result: Mutable<PropertyResult> = { ...subject, verdict: "unknown", notChecked, reason };
-    if (mayPass) result.optional = true;
-    if (notChecked === "cannotHost") result.notes = [hostingAdvice];
-    return { result };
-  }
-
-  const { run, finding: own } = resolveFinding(property, runs);
-  const finding = addUncheckedCode(addNotes(own, task, runs), task, unchecked);
-  const basis = describeBasis(property, run);
-  if (skipped === "stopped" || skipped === "quick") basis.isPartial = true;
-  const missesChange = deriveVerdict(finding) === "holds" && run.coverage?.differs === false;
-  if (task.checkKind === "customVariant" && !isEverydayFault(task) && missesChange)
-    basis.missesChange = true;
+): PropertyResult {
+  const basis = describeBasis(finding.property, run);
+  if (task.skipped === "stopped" || task.skipped === "quick") basis.isPartial = true;
+  if (missesChange(task, finding, run)) basis.missesChange = true;
   // A sample that has not run all of a module cannot let it pass.
   const missesCode = task.scope.kind === "sample" && unchecked?.gap != null;
   const assumes =
     deriveVerdict(finding) === "holds" && !basis.missesChange && findTestedAssumption(run);
-  const result: PropertyResult = {
-    ...subject,
+  return {
+    ...identify(task),
+    role: task.role,
     ...reportFinding(finding),
     ...(assumes && { assumes }),
     method: run.method,
     basis,
     ...pickDefined(finding, ["base"]),
     ...(!missesCode && mayStayUndecided(task, finding, run) && { optional: true }),
-  };
-  if (basis.missesChange) return { result };
-  return {
-    result,
-    alsoViolates: finding.alsoViolates,
-    trace: (task.askedSetup ? noteAskedSettings(finding, task.askedSetup) : finding).trace,
   };
 }
 
@@ -208,47 +221,40 @@ export function buildCheckReport(
 }
 
 /** Returns the best finding about a property, in the light of its premise. If every method gave up, that is why the last one did. */
-function resolveFinding(property: Property, runs: readonly MethodRun[]): AttributedFinding {
-  const own = findBest(property, runs);
-  const best = presupposesStableLeader(property)
-    ? applyPremise(property, own, findBest(eventuallyStableLeader, runs))
-    : own;
-  if (best !== undefined) return best;
+function resolveFinding(property: Property, runs: readonly MethodRun[]) {
+  const [own, premise] = [findBest(property, runs), findBest(eventuallyStableLeader, runs)];
+  const finding = presupposesStableLeader(property) ? applyPremise(property, own, premise) : own;
+  const source = finding?.violation && !own?.violation ? premise : own;
+  if (finding !== undefined) return { finding, run: findRun(source!, runs) };
   const run = runs.findLast(({ examined }) => examined.includes(property.name))!;
   return {
+    finding: { ...completeEvidence, property, incompleteBecause: explainFailure(run) },
     run,
-    finding: { property, violation: null, incompleteBecause: explainFailure(run), vacuity: null },
   };
 }
 
 /** Combines the findings about a property and about the stable leader that it presupposes. */
 function applyPremise(
   property: Property,
-  own: AttributedFinding | undefined,
-  premise: AttributedFinding | undefined,
-): AttributedFinding | undefined {
-  if (own !== undefined && (own.finding.violation !== null || own.finding.includesPremise))
-    return own;
-  const isComplete = own?.finding.incompleteBecause.length === 0;
-  if (premise !== undefined && premise.finding.violation !== null) {
-    if (own !== undefined && submitsWrite(property) && keepsLeader(premise.finding.trace)) {
-      const incompleteBecause = [
-        "no write was followed under a leader that lasts without a majority",
-      ];
-      return isComplete ? { ...own, finding: { ...own.finding, incompleteBecause } } : own;
+  own: Finding | undefined,
+  premise: Finding | undefined,
+): Finding | undefined {
+  if (own !== undefined && (own.violation !== null || own.includesPremise)) return own;
+  const isComplete = own?.incompleteBecause.length === 0;
+  if (premise !== undefined && premise.violation !== null) {
+    if (own !== undefined && submitsWrite(property) && keepsLeader(premise.trace)) {
+      const reason = "no write was followed under a leader that lasts without a majority";
+      return isComplete ? { ...own, incompleteBecause: [reason] } : own;
     }
-    const count =
-      isComplete && !own.finding.largestWithCollisions && pickDefined(own.finding, ["largest"]);
-    return {
-      ...premise,
-      finding: { ...count, ...premise.finding, property, incompleteBecause: [] },
-    };
+    const count = isComplete && !own.largestWithCollisions && pickDefined(own, ["largest"]);
+    return { ...count, ...premise, property, incompleteBecause: [] };
   }
   if (!isComplete) return own;
-  const incompleteBecause = (
-    premise?.finding.incompleteBecause ?? ["that needs bounded clock skew"]
-  ).map((gap) => `no stable leader was shown: ${gap}`);
-  return { ...own, finding: { ...own.finding, incompleteBecause } };
+  const reasons = premise?.incompleteBecause ?? ["that needs bounded clock skew"];
+  return {
+    ...own,
+    incompleteBecause: reasons.map((each) => `no stable leader was shown: ${each}`),
+  };
 }
 
 /** Says why a method decided nothing about a property. */
@@ -324,6 +330,11 @@ function reportFinding(finding: Finding): Omit<PropertyResult, keyof Subject | "
   }
   if (finding.largestWithCollisions !== undefined && (result.worst ?? result.atLeast) !== undefined)
     result.withCollisions = [...finding.largestWithCollisions];
+  const others = (finding.alsoViolates ?? []).map(({ claim }) => claim.property);
+  if (others.length > 0) {
+    result.alsoViolates = others;
+    allNotes.push(`the trace of ${property.name} also violates ${formatList(others)}`);
+  }
   if (allNotes.length > 0) result.notes = allNotes;
   return result;
 }
@@ -331,7 +342,8 @@ function reportFinding(finding: Finding): Omit<PropertyResult, keyof Subject | "
 type Mutable<Fields> = { -readonly [Name in keyof Fields]: Fields[Name] };
 
 function summarizeScope(
-  { task, runs }: Outcome,
+  task: PlannedTask,
+  runs: readonly MethodRun[],
   results: readonly PropertyResult[],
 ): Omit<CheckConfigurationSummary, keyof Subject> {
   const { scope, setup, properties } = task;

@@ -4,7 +4,7 @@
  */
 
 import type { PropertyResult } from "../../traces/format/documents.ts";
-import type { MethodRun } from "./planned-task.ts";
+import type { MethodRun } from "../methods/method.ts";
 
 /** See variants/normalization-audit.ts and methods/proofs/any-network/simulation-audit.ts. */
 const comparesOnly = "the module only compares terms and indexes";

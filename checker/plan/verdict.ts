@@ -11,8 +11,8 @@ import type {
   SkipReason,
   Verdict,
 } from "../../traces/format/documents.ts";
-import { isSampledScope, type Finding } from "../methods/method.ts";
-import { deriveVerdict } from "../properties/evidence.ts";
+import { isSampledScope, type MethodRun } from "../methods/method.ts";
+import { deriveVerdict, type Finding } from "../methods/finding.ts";
 import {
   findInvariant,
   findProperty,
@@ -20,7 +20,7 @@ import {
   safetyProperties,
   visibleHarms,
 } from "../properties/properties.ts";
-import type { MethodRun, PlannedTask } from "./planned-task.ts";
+import type { PlannedTask } from "./planned-task.ts";
 
 export const exitCodes = { pass: 0, fail: 1, unknown: 3 } as const;
 

@@ -8,7 +8,7 @@ import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { defaultSearchConfig } from "../../../model/cluster/config.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
-import type { Finding } from "../method.ts";
+import type { Finding } from "../finding.ts";
 import { readSetup } from "./concrete-steps.ts";
 
 const listSettings = ({ scenario, searchConfig: { network, bounds } }: ModelSetup) => ({

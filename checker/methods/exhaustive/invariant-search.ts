@@ -22,7 +22,7 @@ import {
 import { exploreStateSpace, type InvariantViolation } from "../../explore/explore.ts";
 import type { Limits } from "../../explore/limits.ts";
 import { findViolations } from "../../judge/invariants.ts";
-import { deriveVerdict } from "../../properties/evidence.ts";
+import { deriveVerdict, type Finding } from "../finding.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { isUserProperty, withFullStateObservation } from "../../properties/user-property.ts";
 import {
@@ -35,13 +35,7 @@ import { markDifferencesOnPath } from "../../variants/differences.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
 import { labelSearch, toMethodSearch, type FinishedSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
-import {
-  selectProperties,
-  type Finding,
-  type Method,
-  type MethodOutcome,
-  type Announce,
-} from "../method.ts";
+import { selectProperties, type Method, type MethodOutcome, type Announce } from "../method.ts";
 import {
   withInvariantReductions,
   withoutAbstraction,

@@ -11,17 +11,11 @@ import { listTimeoutAssignments, withFixedTimeouts } from "./fixed-timeouts.ts";
 import { analyzeProgressProperties } from "./progress-analysis.ts";
 import type { Limits } from "../../explore/limits.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
-import { completeEvidence } from "../../properties/evidence.ts";
+import { completeEvidence, type Finding } from "../finding.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
 import { exploreStateGraph, labelSearch, type FinishedSearch } from "./finished-search.ts";
-import {
-  selectProperties,
-  type Finding,
-  type Method,
-  type MethodOutcome,
-  type MethodSearch,
-} from "../method.ts";
+import { selectProperties, type Method, type MethodOutcome, type MethodSearch } from "../method.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { withoutStateSpaceReductions, withProgressReductions } from "./reductions.ts";

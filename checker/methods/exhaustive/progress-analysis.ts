@@ -36,7 +36,7 @@ import { findSccs, unionOfEdgeLabels, unionOfLabelsByComponent } from "./scc.ts"
 import { emptyGraphPath, findShortestPath, type Lasso, type GraphPath } from "./paths.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
 import { type ProgressProperty, timeDeadlockText } from "../../properties/progress-properties.ts";
-import { completeEvidence, type Evidence } from "../../properties/evidence.ts";
+import { completeEvidence, type Finding } from "../finding.ts";
 import { explainBoundsHit, explainIncompleteSearch, type ExploredGraph } from "./incompleteness.ts";
 
 /** The execution that demonstrates a finding: a finite path or a lasso. */
@@ -45,17 +45,12 @@ export type WorstCasePathOrLasso =
   | { readonly kind: "lasso"; readonly lasso: Lasso };
 
 /** What a state graph shows about one liveness property or worst-case metric. */
-export interface ProgressFinding extends Evidence {
+export interface ProgressFinding extends Omit<Finding, "property" | "largest"> {
   /**
    * The largest value of a metric in the graph, or null for a liveness property. A number is the
    * exact worst case if the search was complete, and otherwise a lower bound.
    */
   readonly largest: number | "unbounded" | null;
-  /**
-   * The largest values with at most 1, 2, … collisions. It is present if timeouts are assumed to be
-   * fair, in which case `largest` covers the executions with no collision.
-   */
-  readonly largestWithCollisions?: readonly number[];
   readonly execution: WorstCasePathOrLasso | null;
   /** Whether already the first state of the graph cannot reach a stable leader. */
   readonly startsTrapped?: boolean;

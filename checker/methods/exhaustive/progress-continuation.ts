@@ -16,7 +16,7 @@ import {
 } from "./finished-search.ts";
 import { findLassos } from "./lasso-search.ts";
 import { concretizePathTo } from "./progress-path.ts";
-import type { Finding } from "../method.ts";
+import type { Finding } from "../finding.ts";
 
 /**
  * @param firstState - The lowest number of a state to continue from.

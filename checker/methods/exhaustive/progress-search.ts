@@ -44,7 +44,6 @@ import {
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import {
   selectProperties,
-  type Finding,
   type Method,
   type MethodOutcome,
   type MethodSearch,
@@ -60,6 +59,7 @@ import {
   logIndexFieldNames,
   termFieldNames,
 } from "../../../model/cluster/numbered-fields.ts";
+import type { Finding } from "../finding.ts";
 
 export const progressSearch: Method<ProgressProperty> = {
   name: "exact-progress",

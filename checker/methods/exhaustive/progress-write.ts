@@ -23,7 +23,7 @@ import {
   isWritePending,
   pendingWriteText,
 } from "../../properties/client-write.ts";
-import { deriveVerdict } from "../../properties/evidence.ts";
+import { deriveVerdict, type Finding } from "../finding.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
 import {
   eventuallyCommitted,
@@ -36,7 +36,7 @@ import {
   type FinishedSearch,
 } from "./finished-search.ts";
 import { concretizePathTo } from "./progress-path.ts";
-import type { Finding, MethodOutcome } from "../method.ts";
+import type { MethodOutcome } from "../method.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { explainStoppedTime } from "./time-limits.ts";
 

@@ -15,11 +15,12 @@ import {
   type UserLivenessProperty,
 } from "../../properties/user-property.ts";
 import { exploreStateGraph, toMethodSearch } from "./finished-search.ts";
-import { selectProperties, type Finding, type Method, type MethodOutcome } from "../method.ts";
+import { selectProperties, type Method, type MethodOutcome } from "../method.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { withoutStateSpaceReductions, withoutTermNormalization } from "./reductions.ts";
 import { explainStoppedTime } from "./time-limits.ts";
+import type { Finding } from "../finding.ts";
 
 /**
  * The property may read any part of a state, so only a search without reductions can show that it

@@ -25,13 +25,7 @@ import {
 import { loadVariantSteps } from "../../variants/load.ts";
 import { searchWithFastSteps, type VariantSteps } from "../../variants/step-call.ts";
 import { explainIncompleteSample } from "../sampling/safety-sample.ts";
-import {
-  selectProperties,
-  type Finding,
-  type Method,
-  type MethodOutcome,
-  type Task,
-} from "../method.ts";
+import { selectProperties, type Method, type MethodOutcome, type Task } from "../method.ts";
 import { Dice, rarely } from "../dice.ts";
 import { ScheduleRunner } from "../sampling/runner.ts";
 import { shrinkFailure, type Failure } from "../sampling/shrink.ts";
@@ -41,6 +35,7 @@ import { followSchedule } from "../sampling/trace.ts";
 import { listMembers, RecoveryAttempt } from "./attempt.ts";
 import { LeaderWatch } from "./livelocks.ts";
 import { recordTrap, searchWayOut } from "./trap.ts";
+import type { Finding } from "../finding.ts";
 
 /** The work is done in batches, so that the smallest suspicions can be searched first. */
 const batches = 6;

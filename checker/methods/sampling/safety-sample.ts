@@ -5,8 +5,9 @@ import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
 import { searchWithFastSteps } from "../../variants/step-call.ts";
 import { stopDescriptions } from "../exhaustive/incompleteness.ts";
-import { selectProperties, type Finding, type Method } from "../method.ts";
+import { selectProperties, type Method } from "../method.ts";
 import { RandomSearch } from "./random-search.ts";
+import type { Finding } from "../finding.ts";
 
 /** The size of a search with the usual effort. */
 const usualSteps = 1_000_000;

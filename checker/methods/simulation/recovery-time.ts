@@ -12,10 +12,11 @@ import { formatDuration, formatWithThousandsSeparators } from "../../../traces/u
 import { LimitReachedError, type Limits } from "../../explore/limits.ts";
 import type { RecoveryTimeProperty } from "../../properties/properties.ts";
 import { stopDescriptions } from "../exhaustive/incompleteness.ts";
-import { selectProperties, type Finding, type Method, type MethodSearch } from "../method.ts";
+import { selectProperties, type Method, type MethodSearch } from "../method.ts";
 import { computeLatencyRange, copyRun, Simulator, type Run } from "./simulator.ts";
 import { isRarelyReached, minBatches, summarizeBatches, type Sample } from "./statistics.ts";
 import { Dice } from "../dice.ts";
+import type { Finding } from "../finding.ts";
 
 /** The larger number serves to tighten the upper bound of a chance that is too small to measure. */
 const [usualBatches, maxBatches] = [20, 40];

@@ -1,12 +1,13 @@
 /** Converts tasks and answers to plain data, which another thread or machine can read. */
 
 import type { SearchLimitOptions } from "../../../traces/format/options.ts";
-import type { Finding } from "../../methods/method.ts";
+import type { Finding } from "../../methods/finding.ts";
 import { withPremises, type Property } from "../../properties/properties.ts";
 import { listModuleInvariants } from "../../variants/design.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
-import type { MethodRun, PlannedTask } from "../planned-task.ts";
+import type { PlannedTask } from "../planned-task.ts";
 import { resolveProperties } from "../options/user-files.ts";
+import type { MethodRun } from "../../methods/method.ts";
 
 /**
  * A task whose properties are given by name. A variant module is identified by its

@@ -12,7 +12,7 @@ import { generateRandomWalk } from "../../support/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { RecordableClusterModel } from "../../../traces/format/record.ts";
 import { analyzeProgressProperties } from "../../../checker/methods/exhaustive/progress-analysis.ts";
-import { deriveVerdict } from "../../../checker/properties/evidence.ts";
+import { deriveVerdict } from "../../../checker/methods/finding.ts";
 import { progressProperties } from "../../../checker/properties/progress-properties.ts";
 import type { ClusterSearchResult } from "../../../checker/methods/exhaustive/incompleteness.ts";
 

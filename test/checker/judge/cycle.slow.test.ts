@@ -10,7 +10,7 @@ import { createConcreteCluster } from "../../../checker/judge/ruling.ts";
 import { confirmFinding } from "../../../checker/methods/confirm.ts";
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import { buildModel } from "../../../checker/plan/options/setup.ts";
-import { completeEvidence } from "../../../checker/properties/evidence.ts";
+import { completeEvidence } from "../../../checker/methods/finding.ts";
 import { eventuallyStableLeader } from "../../../checker/properties/progress-properties.ts";
 import { verifyTrace } from "../../../checker/replay/verify.ts";
 import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";

@@ -10,7 +10,7 @@ import { test } from "vitest";
 import { Limits } from "../../../checker/explore/limits.ts";
 import { searchInvariants } from "../../../checker/methods/exhaustive/invariant-search.ts";
 import { searchWithModuleSafeguards } from "../../../checker/methods/exhaustive/module-safeguards.ts";
-import { deriveVerdict } from "../../../checker/properties/evidence.ts";
+import { deriveVerdict } from "../../../checker/methods/finding.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { mutantVariants } from "../../../checker/variants/mutants.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";

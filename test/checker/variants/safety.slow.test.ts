@@ -14,7 +14,7 @@ import { termByTermProof } from "../../../checker/methods/proofs/any-network/ter
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
 import { Limits } from "../../../checker/explore/limits.ts";
-import { deriveVerdict } from "../../../checker/properties/evidence.ts";
+import { deriveVerdict } from "../../../checker/methods/finding.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { runQuorate } from "../cli/in-process.ts";
 import { resolveExampleVariantPath } from "./support.ts";

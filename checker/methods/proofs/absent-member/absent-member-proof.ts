@@ -5,8 +5,8 @@
 
 import { formatCountWithNoun } from "../../../../traces/util/format.ts";
 import { verifyAbsentMemberCannotDisrupt } from "./absent-member.ts";
-import { completeEvidence } from "../../../properties/evidence.ts";
-import { selectProperties, type Finding, type Method } from "../../method.ts";
+import { completeEvidence, type Finding } from "../../finding.ts";
+import { selectProperties, type Method } from "../../method.ts";
 import { withoutStateSpaceReductions } from "../../exhaustive/reductions.ts";
 import { isWorstCase } from "../../../properties/properties.ts";
 

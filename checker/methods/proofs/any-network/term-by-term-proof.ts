@@ -9,13 +9,8 @@ import { describeBrokenAssumption, summarizeBrokenAssumption } from "./assumptio
 import { checkAsyncSafety, type AsyncSafetyOutcome } from "./async-safety.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { loadStepFunction } from "../../../variants/load.ts";
-import {
-  assertCovered,
-  ProofFailure,
-  selectProperties,
-  type Finding,
-  type Method,
-} from "../../method.ts";
+import { assertCovered, ProofFailure, selectProperties, type Method } from "../../method.ts";
+import type { Finding } from "../../finding.ts";
 
 const { memberFaults, messageFaults, asynchrony } = featureGroups;
 

@@ -8,7 +8,7 @@ import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { LimitReachedError } from "../../../explore/limits.ts";
 import { assertAnyStateProofApplies } from "./applicability.ts";
 import { proveFromAnyState } from "./prove.ts";
-import { completeEvidence } from "../../../properties/evidence.ts";
+import { completeEvidence } from "../../finding.ts";
 import { eventuallyStableLeader } from "../../../properties/progress-properties.ts";
 import type { Method } from "../../method.ts";
 

@@ -5,11 +5,11 @@
 
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
 import { proveWithoutTickCounters, type UntimedProof } from "./prove.ts";
-import { completeEvidence } from "../../../properties/evidence.ts";
+import { completeEvidence, type Finding } from "../../finding.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { submitsWrite, isGoalProperty, type Property } from "../../../properties/properties.ts";
 import { listExercisedInvariants } from "../../exhaustive/lasso-search.ts";
-import { selectProperties, type Finding, type Method } from "../../method.ts";
+import { selectProperties, type Method } from "../../method.ts";
 
 export const untimedProof: Method = {
   name: "untimed",

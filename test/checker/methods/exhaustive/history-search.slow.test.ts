@@ -14,7 +14,7 @@ import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed
 import { randomSearch } from "../../../../checker/methods/sampling/safety-sample.ts";
 import { resolveProperties } from "../../../../checker/plan/options/user-files.ts";
 import { resolvePlan } from "../../../../checker/plan/plan.ts";
-import { deriveVerdict } from "../../../../checker/properties/evidence.ts";
+import { deriveVerdict } from "../../../../checker/methods/finding.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { tryProof } from "../../../support/proofs.ts";
 import { writeModule } from "../../variants/modules.support.ts";

@@ -13,7 +13,7 @@ import { silentProgressReporter } from "../../../../checker/explore/progress-rep
 import { exploreStateGraph } from "../../../../checker/methods/exhaustive/finished-search.ts";
 import { continueWithFixedTimeouts } from "../../../../checker/methods/exhaustive/progress-continuation.ts";
 import { searchProgress } from "../../../../checker/methods/exhaustive/progress-search.ts";
-import { deriveVerdict } from "../../../../checker/properties/evidence.ts";
+import { deriveVerdict } from "../../../../checker/methods/finding.ts";
 import { findProgressProperty } from "../../../../checker/properties/properties.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import { check } from "../../../support/api.ts";

@@ -34,7 +34,7 @@ import {
   type MemberFixtureOverrides,
 } from "../../../support/builders.ts";
 import { buildGraphFromEdges, isGraphFullyExplored, type LabeledEdge } from "./graph-helpers.ts";
-import { deriveVerdict } from "../../../../checker/properties/evidence.ts";
+import { deriveVerdict } from "../../../../checker/methods/finding.ts";
 
 const { campaign, stepDown, election, fault, time } = edgeLabelFlags;
 

@@ -7,7 +7,7 @@ import { test } from "vitest";
 import { buildModel } from "../../../../checker/plan/options/setup.ts";
 import { Limits } from "../../../../checker/explore/limits.ts";
 import { progressSearch } from "../../../../checker/methods/exhaustive/progress-search.ts";
-import { deriveVerdict } from "../../../../checker/properties/evidence.ts";
+import { deriveVerdict } from "../../../../checker/methods/finding.ts";
 import { eventuallyStableLeader } from "../../../../checker/properties/progress-properties.ts";
 import { noNode } from "../../../../model/raft/ids.ts";
 import type { RaftStepResult } from "../../../../model/raft/inputs.ts";

@@ -7,7 +7,7 @@ import { resolveProperties } from "../../../../checker/plan/options/user-files.t
 import { Limits } from "../../../../checker/explore/limits.ts";
 import { invariantSearch } from "../../../../checker/methods/exhaustive/invariant-search.ts";
 import { progressSearch } from "../../../../checker/methods/exhaustive/progress-search.ts";
-import type { Finding, Method, Task } from "../../../../checker/methods/method.ts";
+import type { Method, Task } from "../../../../checker/methods/method.ts";
 import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed-proof.ts";
 import { loadVariantModuleObject } from "../../../../checker/variants/load.ts";
 import type { VariantModule } from "../../../../checker/variants/types.ts";
@@ -15,6 +15,7 @@ import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../../../model/cluster/variants.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { tryProof } from "../../../support/proofs.ts";
+import type { Finding } from "../../../../checker/methods/finding.ts";
 
 export const limitStates = (maxStates: number) => new Limits({ maxStates });
 

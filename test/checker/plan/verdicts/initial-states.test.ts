@@ -12,7 +12,7 @@ import { explainIncompleteSearch } from "../../../../checker/methods/exhaustive/
 import type { Method } from "../../../../checker/methods/method.ts";
 import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed-proof.ts";
 import { proveWithoutTickCounters } from "../../../../checker/methods/proofs/untimed/prove.ts";
-import { deriveVerdict } from "../../../../checker/properties/evidence.ts";
+import { deriveVerdict } from "../../../../checker/methods/finding.ts";
 import { progressProperties } from "../../../../checker/properties/progress-properties.ts";
 import { safetyProperties } from "../../../../checker/properties/properties.ts";
 import { createUnreducedCluster } from "../../../../model/cluster/cluster.ts";
