@@ -64,10 +64,16 @@ export const confirmFinding = memoizeByObject((finding: Finding): Finding => {
   const judged = judgeTrace(trace, isOwn ? property : findProperty(trace.claim.property));
   if (!judged.ok) return withdraw(finding, `its trace does not replay: ${judged.error}`);
   const { ruling, others } = judged;
-  if (ruling.outcome !== "confirmed") return withdraw(finding, ruling.objection);
-  if (violation !== null && !ruling.isViolation) return withdraw(finding, ruling.reason);
-  const violations = isOwn ? others : [ruling, ...others];
-  return { ...finding, alsoViolates: violations.map(({ claim, reason }) => ({ claim, reason })) };
+  const cutAt = ({ claim, reason }: Pick<Trace, "claim" | "reason">): Trace => {
+    return { ...trace, claim, reason, steps: trace.steps.slice(0, (claim.step ?? -1) + 1) };
+  };
+  // The steps are real even if their claim is not, and so is every invariant that they violate.
+  const alsoViolates = others.map(cutAt);
+  if (ruling.outcome !== "confirmed")
+    return { ...withdraw(finding, ruling.objection), alsoViolates };
+  if (violation !== null && !ruling.isViolation)
+    return { ...withdraw(finding, ruling.reason), alsoViolates };
+  return { ...finding, alsoViolates: isOwn ? alsoViolates : [cutAt(ruling), ...alsoViolates] };
 });
 
 /** Unless a bound explains it, a search and the judge disagree, and a check must not pass. */

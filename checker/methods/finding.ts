@@ -37,8 +37,11 @@ export interface Finding {
   readonly recovery?: RecoveryTimeEstimate;
   /** The counterexample, or an execution that attains `largest`. */
   readonly trace?: Trace;
-  /** The other invariants that `trace` violates, the most harmful first. Only the judge sets it. */
-  readonly alsoViolates?: readonly Pick<Trace, "claim" | "reason">[];
+  /**
+   * A counterexample for each other invariant that the method's trace violates, the most harmful
+   * first. Only the judge sets it.
+   */
+  readonly alsoViolates?: readonly Trace[];
   /** Marks a violation that a proof or a finite run suggests, and no counterexample has confirmed. */
   readonly suspected?: true;
   /** Marks a path that a search with term normalization found, and that no execution follows. */

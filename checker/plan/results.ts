@@ -152,19 +152,15 @@ function addOtherViolations(
     const { property, violation, trace, alsoViolates = [] } = finding;
     const [wanted, unasked] = partition(alsoViolates, ({ claim }) => isAsked(claim.property));
     const isUnsafe = violation !== null && findInvariant(property.name) !== null;
-    const givesTraceAway = wanted.some(({ claim }) => claim.property === trace!.claim.property);
+    const givesTraceAway = wanted.some(({ claim }) => claim.property === trace?.claim.property);
     const rest = givesTraceAway ? omit(finding, ["trace"]) : finding;
     if (all.get(property.name)![0] === finding)
       all.set(property.name, [{ ...rest, alsoViolates: isUnsafe ? [] : unasked }, run]);
-    for (const { claim, reason } of wanted) {
-      if (all.get(claim.property)?.[0].violation) continue;
-      const steps = trace!.steps.slice(0, (claim.step ?? -1) + 1);
-      const other = {
-        ...completeEvidence,
-        property: findProperty(claim.property)!,
-        violation: reason,
-      };
-      all.set(claim.property, [{ ...other, trace: { ...trace!, claim, reason, steps } }, run]);
+    for (const other of wanted) {
+      const name = other.claim.property;
+      if (all.get(name)?.[0].violation) continue;
+      const found = { property: findProperty(name)!, violation: other.reason, trace: other };
+      all.set(name, [{ ...completeEvidence, ...found }, run]);
     }
   }
   return new Map(all.values());

@@ -17,13 +17,16 @@ const listSettings = ({ scenario, searchConfig: { network, bounds } }: ModelSetu
   proposals: scenario.budgets.proposals,
 });
 
-/** Adds the settings of `setup` to the trace of a finding, unless it was recorded with them. */
+/** Adds the settings of `setup` to the traces of a finding, unless they were recorded with them. */
 export function noteAskedSettings(finding: Finding, setup: ModelSetup): Finding {
-  const { trace } = finding;
   const asked = listSettings(setup);
-  if (trace === undefined || isJsonEqual(asked, listSettings(readSetup(trace)))) return finding;
-  const { members, initial, steps, ...header } = trace;
-  return { ...finding, trace: { ...header, asked, members, initial, steps } };
+  function note(trace: Trace): Trace {
+    if (isJsonEqual(asked, listSettings(readSetup(trace)))) return trace;
+    const { members, initial, steps, ...header } = trace;
+    return { ...header, asked, members, initial, steps };
+  }
+  const { trace, alsoViolates = [] } = finding;
+  return { ...finding, ...(trace && { trace: note(trace) }), alsoViolates: alsoViolates.map(note) };
 }
 
 /** Returns the model about which the search of a trace was asked, with the default reductions. */

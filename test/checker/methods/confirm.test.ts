@@ -1,0 +1,23 @@
+import { join } from "node:path";
+
+import { expect, test } from "vitest";
+
+import { confirmFinding } from "../../../checker/methods/confirm.ts";
+import { completeEvidence } from "../../../checker/methods/finding.ts";
+import { findProperty } from "../../../checker/properties/properties.ts";
+import { check } from "../../support/api.ts";
+
+const findCase = (name: string): string => join(import.meta.dirname, "../properties/cases", name);
+
+test("a trace whose claim is rejected still shows the invariants that it violates", async () => {
+  const { traces } = await check(
+    { variant: findCase("rewrite.mjs"), scenario: findCase("led-pair.json") },
+    { properties: ["LeaderAppendOnly"] },
+  );
+  const real = traces["LeaderAppendOnly"]!;
+  const property = findProperty("TermMonotonic")!;
+  const trace = { ...real, claim: { ...real.claim, property: property.name } };
+  const finding = confirmFinding({ ...completeEvidence, property, violation: "made up", trace });
+  expect(finding).toMatchObject({ violation: null, suspected: true });
+  expect(finding.alsoViolates!.map(({ claim }) => claim)).toContainEqual(real.claim);
+});
