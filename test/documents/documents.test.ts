@@ -118,4 +118,6 @@ test("an excerpt matches only if it marks every omission", () => {
     excerpts.filter((excerpt) => matchesExcerpt("1\n2\n3\n", excerpt)),
     excerpts.slice(0, 3),
   );
+  assert.ok(matchesExcerpt("in 8,581 states\n", "in … states"));
+  assert.ok(!matchesExcerpt("in 8,581\nmore states\n", "in … states"));
 });

@@ -68,10 +68,13 @@ function parseCommand(text: string): ShownCommand {
   return { line, exitCode, excerpt: output.length === 0 ? null : output.join("\n") };
 }
 
-/** Tests whether `output` equals `excerpt`, in which a line "…" stands for any number of lines. */
+/**
+ * Tests whether `output` equals `excerpt`, in which a line "…" stands for any number of lines, and a
+ * "…" within a line for any part of that line.
+ */
 export function matchesExcerpt(output: string, excerpt: string): boolean {
   const pattern = excerpt
     .split("\n")
-    .map((line) => (line === "…" ? "(?:.*\n)*" : `${escapeRegExp(line)}\n`));
+    .map((line) => (line === "…" ? "(?:.*\n)*" : `${escapeRegExp(line).replaceAll("…", ".*")}\n`));
   return new RegExp(`^${pattern.join("")}$`).test(output);
 }

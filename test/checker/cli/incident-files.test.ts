@@ -14,7 +14,7 @@ import type { RecordedLogFile } from "../../tools/incidents/recording.ts";
 import { runQuorate } from "./in-process.ts";
 import { spawnQuorate } from "./sweep/processes.ts";
 
-const twoKilled = join(repositoryRoot, "test/checker/apps/incident/parse/samples/two-killed");
+const twoKilled = join(repositoryRoot, "checker/examples/two-killed");
 const withoutSearch = ["--quiet", "--max-seconds", "0.001"];
 const preload = createRequire(import.meta.url).resolve("./await-signal.cjs");
 const awaitsSignal = { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` };

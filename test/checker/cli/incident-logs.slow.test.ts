@@ -32,7 +32,7 @@ test("PreVote would not have helped a cluster whose leader was killed", async (c
 });
 
 test("counts members without a log as down if their connections closed", async (context) => {
-  const path = new URL("../apps/incident/parse/samples/two-killed/c.log.gz", import.meta.url);
+  const path = new URL("../../../checker/examples/two-killed/c.log.gz", import.meta.url);
   const log = { name: "c.log", text: gunzipSync(readFileSync(path)).toString() };
   const { improvement } = parseReport((await runIncident(context, [log], "--json")).out);
   assert.match(improvement!.bounds, /3 members, 2 of them down/);

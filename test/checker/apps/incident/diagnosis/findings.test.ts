@@ -91,9 +91,7 @@ test("every statement about an outage cites lines, with names in place of IDs", 
 });
 
 test("does not report a killed leader as the current leader", async () => {
-  const { end, downtimes } = await explainPath(
-    join(repositoryRoot, "test/checker/apps/incident/parse/samples/two-killed"),
-  );
+  const { end, downtimes } = await explainPath(join(repositoryRoot, "checker/examples/two-killed"));
   assert.equal(end.state, "none");
   assert.deepEqual(
     downtimes.map(({ member, exit }) => `${member} ${exit}`),
