@@ -7,7 +7,13 @@ import { dirname, join } from "node:path";
 import { test } from "vitest";
 
 import { repositoryRoot } from "../support/repository.ts";
-import { documentPaths, matchesExcerpt, parseTranscript, readDocument } from "./markdown.ts";
+import {
+  documentPaths,
+  listRelativeLinks,
+  matchesExcerpt,
+  parseTranscript,
+  readDocument,
+} from "./markdown.ts";
 
 const exists = (path: string): boolean => existsSync(join(repositoryRoot, path));
 
@@ -35,7 +41,7 @@ test("the README is short, and its two set-up commands are the only ones left to
 
 test("every relative link leads to a file, and to a heading if it names one", () => {
   for (const path of documentPaths) {
-    for (const link of findAll(readDocument(path), /\]\(([^):]+)\)/g)) {
+    for (const link of listRelativeLinks(readDocument(path))) {
       const [file = "", anchor] = link.split("#");
       const target = file === "" ? path : join(dirname(path), file);
       assert.ok(exists(target), `${path}: ${link}`);

@@ -20,6 +20,10 @@ export const documentPaths: readonly string[] = [
 export const readDocument = (path: string): string =>
   readFileSync(join(repositoryRoot, path), "utf8");
 
+/** Returns the targets of the links and images that have no URL scheme, with their anchors. */
+export const listRelativeLinks = (markdown: string): string[] =>
+  [...markdown.matchAll(/\]\(([^):]+)\)/g)].map(([, target]) => target!);
+
 export interface ShownCommand {
   readonly line: string;
   /** 0, unless the line ends in a comment such as `# exit code 1`. */

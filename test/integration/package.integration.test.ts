@@ -2,14 +2,22 @@
 
 import assert from "node:assert/strict";
 import { execFileSync, spawnSync } from "node:child_process";
-import { cpSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import { afterAll, beforeAll, test } from "vitest";
 
 import { buildPackage } from "../../.ci/build.ts";
-import { parseTranscript, readDocument } from "../documents/markdown.ts";
+import { listRelativeLinks, parseTranscript, readDocument } from "../documents/markdown.ts";
 import { repositoryRoot } from "../support/repository.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
@@ -38,7 +46,7 @@ function quorate(...args: readonly string[]): string {
 
 beforeAll(async () => {
   await buildPackage(join(source, "dist"));
-  for (const name of ["package.json", ".gitignore", "checker"])
+  for (const name of ["package.json", ".gitignore", "README.md", "checker", "traces"])
     cpSync(join(repositoryRoot, name), join(source, name), { recursive: true });
   // `--install-links` packs the directory and installs the result.
   const flags = [
@@ -67,6 +75,16 @@ test("has the guide and the examples, but not the sources", () => {
     names.filter((name) => name !== "README.md"),
     ["docs", "examples"],
   );
+});
+
+test("the guide's links work in the package, except those to its tests and sources", () => {
+  const docs = join(examples, "..", "docs");
+  for (const page of readdirSync(docs)) {
+    for (const link of listRelativeLinks(readFileSync(join(docs, page), "utf8"))) {
+      if (/^\.\.\/(\.\.\/test|methods|variants)\//.test(link)) continue;
+      assert.ok(existsSync(join(docs, link.replace(/#.*/, ""))), `${page}: ${link}`);
+    }
+  }
 });
 
 test("the installed CLI finds its bundled assets and reports missing optional packages", () => {
