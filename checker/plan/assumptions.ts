@@ -44,6 +44,7 @@ import {
 } from "../../model/cluster/budgets.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { toFlagName } from "../../traces/format/options.ts";
+import { guaranteesOf } from "../../model/cluster/guarantees.ts";
 
 const fairnessDescriptions = {
   delivery:
@@ -233,9 +234,9 @@ function summarizeTiming({ scenario, searchConfig: { network } }: ModelSetup): s
   return parts.join("; ");
 }
 
-/** Names the election timeouts with which a module runs. Built-in rules act alike with any. */
+/** Names the election timeouts of a sample or a proof, unless the variant acts alike with any. */
 function nameTimeouts({ variant }: ModelSetup, { electionTicks }: Sampling): string | null {
-  if (variant.rules.module === undefined) return null;
+  if (guaranteesOf(variant.rules).readsOnlyExpiries) return null;
   const ticks = uniq(electionTicks).map(String);
   return `${ticks.length === 1 ? "a timeout" : "timeouts"} of ${formatList(ticks)} ticks`;
 }
@@ -383,7 +384,7 @@ function describeClocks({
   scenario: { tickMs, electionTick },
   searchConfig: { network },
 }: ModelSetup): string {
-  if (network.timers === "free" && variant.rules.module !== undefined)
+  if (network.timers === "free" && !guaranteesOf(variant.rules).readsOnlyExpiries)
     return `not modeled; in each step, the timers may have any value, with a base election timeout of ${electionTick} ticks`;
   if (network.timers === "free") return "not modeled; a timer may expire at any time";
   const skew =

@@ -1,4 +1,7 @@
-/** Says what a check may expect of a variant, so that it need not ask how that is implemented. */
+/**
+ * Says what a check may expect of a variant, so that it need not ask how that is implemented.
+ * model/cluster/guarantees.ts says what a search may assume about its steps.
+ */
 
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { isLibraryVariant } from "./load.ts";

@@ -20,6 +20,7 @@ import {
   type Member,
 } from "./member.ts";
 import { expandStep, type TransitionContext } from "./transition-context.ts";
+import { guaranteesOf } from "./guarantees.ts";
 
 /** Lists the faults of a running member and of its links, and their repairs. */
 export function listFaults(member: Member, context: TransitionContext): ModelMemberTransition[] {
@@ -85,7 +86,7 @@ function listCrashes(member: Member, context: TransitionContext): ModelMemberTra
 function crashBeforeRestart(member: Member, { rulesOf, steps }: TransitionContext): Member {
   const crashed = crashMember(member);
   const rules = rulesOf(member);
-  if (rules.module === undefined) return crashed;
+  if (guaranteesOf(rules).restartsFromDisk) return crashed;
   const input = { kind: "restart", advance: countImmediateRestartTicks(rules) } as const;
   const describeRestart = (node: Member["node"]): string =>
     JSON.stringify(

@@ -26,6 +26,7 @@ import type { BudgetKind } from "./environment.ts";
 import { messageKey, nodeStateKey, type Member } from "./member.ts";
 import type { StepCache, StepOutcomeWithProbability } from "./step-cache.ts";
 import { startsElection } from "./variant-modules.ts";
+import { guaranteesOf } from "./guarantees.ts";
 
 /** A tick on which an election timer or a heartbeat timer expires. */
 interface TimerExpiry {
@@ -50,7 +51,8 @@ export function listFreeTimerExpiryChoices(
   const { node } = member;
   const expiry = { member, fires: true, spends: "expiries" } as const;
   const heartbeat = { member, fires: false, spends: "heartbeats" } as const;
-  if (rules.module !== undefined) return [expiry, heartbeat, { ...heartbeat, spends: null }];
+  if (!guaranteesOf(rules).readsOnlyExpiries)
+    return [expiry, heartbeat, { ...heartbeat, spends: null }];
   if (node.role !== "leader") return [expiry];
   const withoutQuorum = { ...member, node: beforeFailedQuorumCheck(rules)(node) };
   return rules.checkQuorum ? [heartbeat, { ...expiry, member: withoutQuorum }] : [heartbeat];

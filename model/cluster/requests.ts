@@ -14,6 +14,7 @@ import { knowsLeader, type Member } from "./member.ts";
 import { findAcceptableChanges, listArbitraryChanges } from "./membership-changes.ts";
 import { createNextReadIndexRequest } from "./reads.ts";
 import { expandStep, type TransitionContext } from "./transition-context.ts";
+import { guaranteesOf } from "./guarantees.ts";
 
 /** Lists the proposals, leader transfers, membership changes and reads that a member can receive. */
 export function listClientRequests(
@@ -30,7 +31,8 @@ export function listClientRequests(
 
 function listProposals(member: Member, context: TransitionContext): ModelMemberTransition[] {
   if (!context.hasBudget("proposals")) return [];
-  if (context.rulesOf(member).module === undefined && !knowsLeader(member.node)) return [];
+  if (guaranteesOf(context.rulesOf(member)).leavesRequestsToLeader && !knowsLeader(member.node))
+    return [];
   const action = { kind: "propose", member: member.node.id } as const;
   return expandStep(member, { kind: "propose" }, action, { spends: "proposals" }, context);
 }

@@ -26,6 +26,7 @@ import { rejectModelWithoutProbabilities } from "../../plan/options/ineffective-
 import { sampleOptions } from "../../plan/options/request.ts";
 import { isSafetyResult } from "../../plan/verdict.ts";
 import { findProgressProperty, findInvariant } from "../../properties/properties.ts";
+import { getVariantTraits } from "../../variants/traits.ts";
 
 /** The arguments of `quorate check`, and the plan for each of its variants. */
 interface CheckArguments extends SearchLimitOptions {
@@ -241,7 +242,7 @@ function canEstimateInstead(
   const { setup, scope } = given.checks
     .flat()
     .find(({ id, setup }) => id === question && setup.variant.name === variant)!;
-  const isLarge = setup.variant.rules.module !== undefined && setup.scenario.members >= 5;
+  const isLarge = getVariantTraits(setup.variant).isAudited && setup.scenario.members >= 5;
   const [obstacle] = attempt(() =>
     rejectModelWithoutProbabilities(setup, given.modelOptions, property),
   );

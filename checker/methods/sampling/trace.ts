@@ -31,6 +31,7 @@ import { markDifferences } from "../../variants/differences.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
 import { ScheduleRunner } from "./runner.ts";
 import type { Failure } from "./shrink.ts";
+import { guaranteesOf } from "../../../model/cluster/guarantees.ts";
 
 /** A step that the exact model must take, and the call that gives its result, if it makes one. */
 interface ModelStep {
@@ -208,7 +209,8 @@ function representsResult(member: Member, { result, rules }: StepFunctionCall): 
   if (member.panic !== null || result.panic !== null) return member.panic === result.panic;
   const { maxTimeout = computeMaxElectionTimeout(rules), ...node } = member.node;
   const { timeout, pendingConfIndex, electionElapsed: elapsed } = result.node;
-  const wasStopped = rules.module === undefined && node.electionElapsed >= rules.electionTick;
+  const wasStopped =
+    guaranteesOf(rules).ignoresDeadFields && node.electionElapsed >= rules.electionTick;
   const electionElapsed = wasStopped
     ? Math.max(elapsed, node.electionElapsed)
     : node.electionElapsed;

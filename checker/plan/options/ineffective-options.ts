@@ -38,6 +38,7 @@ import {
   listTargetedBudgets,
   type FaultBudgets,
 } from "../../../model/cluster/budgets.ts";
+import { guaranteesOf } from "../../../model/cluster/guarantees.ts";
 
 /**
  * Throws `UsageError` if an option or a scenario file allows a fault that can never occur.
@@ -240,9 +241,9 @@ function canAnyMemberKnowLeader(
   const { targets, budgets, flappingLinks = [], unlimitedFaults = false } = scenario;
   const rules = resolveSetupRules({ variant, scenario });
   if (members.some(({ up, node }) => up && knowsLeader(node))) return true;
-  // A variant module or a membership change may redefine the quorum, and a flapping link may heal.
+  // A membership change may redefine the quorum, and a flapping link may heal.
   if (
-    rules.module !== undefined ||
+    !guaranteesOf(rules).needsMajority ||
     scenarioHasMembershipChanges(scenario) ||
     flappingLinks.length > 0
   )

@@ -27,6 +27,7 @@ import { createNode } from "../../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../../model/raft/rules.ts";
 import { copyNode } from "../../../../model/raft/update.ts";
 import { isPlainDataEqual } from "../../../variants/plain-data.ts";
+import { guaranteesOf } from "../../../../model/cluster/guarantees.ts";
 
 /** The state that a member carries from one term into the next. */
 export type LogAndCommitIndex = Pick<NodeState, "log" | "commit">;
@@ -176,9 +177,9 @@ export function listSpontaneousInputs(
   rules: RaftRules,
 ): InputWithoutTimeoutDraws[] {
   if (node.term === currentTermPlaceholder) {
-    // The built-in restart reads only what stepping down preserves. A module's may read anything.
+    // Stepping down preserves all that is on disk.
     const hasSteppedDown = node.role === "follower" && node.lead === noNode;
-    const mayRestart = hasSteppedDown || rules.module !== undefined;
+    const mayRestart = hasSteppedDown || !guaranteesOf(rules).restartsFromDisk;
     const inputs: InputWithoutTimeoutDraws[] = [tickInput, { kind: "propose" }];
     return mayRestart ? [...inputs, { kind: "restart", advance: 0 }] : inputs;
   }

@@ -1,0 +1,33 @@
+/**
+ * Lists what the model and the searches may assume about the steps of a variant. Each guarantee
+ * saves states or steps. The built-in rules give all of them. A module's code is arbitrary, so it
+ * gives none, and is run in every case that a guarantee would have ruled out.
+ */
+
+import type { VersionRules } from "../raft/rules.ts";
+
+export interface StepGuarantees {
+  /** No step reads a timer beyond its timeout, or the index of a change that has been applied. */
+  readonly ignoresDeadFields: boolean;
+  /** A timer matters only in that it expires, and its length makes no other difference. */
+  readonly readsOnlyExpiries: boolean;
+  /** A restart reads only what Raft keeps on disk. */
+  readonly restartsFromDisk: boolean;
+  /** A member that knows no leader drops a write, and only a leader acts on a transfer. */
+  readonly leavesRequestsToLeader: boolean;
+  /** No leader is elected without a majority of the voters. */
+  readonly needsMajority: boolean;
+}
+
+const guarantee = (isGiven: boolean): StepGuarantees => ({
+  ignoresDeadFields: isGiven,
+  readsOnlyExpiries: isGiven,
+  restartsFromDisk: isGiven,
+  leavesRequestsToLeader: isGiven,
+  needsMajority: isGiven,
+});
+
+const [all, none] = [guarantee(true), guarantee(false)];
+
+export const guaranteesOf = ({ module }: VersionRules): StepGuarantees =>
+  module === undefined ? all : none;
