@@ -1,6 +1,6 @@
 /**
  * Bundles the sources for Node, for both the package and the scripts of a checkout. This file is
- * plain JavaScript because launch.js loads it without tsx.
+ * plain JavaScript because bundle-cache.js loads it without tsx.
  */
 
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";

@@ -6,7 +6,9 @@
  */
 
 import { totalmem } from "node:os";
-import { Worker, type WorkerOptions } from "node:worker_threads";
+import { basename, join } from "node:path";
+import { pathToFileURL } from "node:url";
+import { getEnvironmentData, Worker, type WorkerOptions } from "node:worker_threads";
 
 type WorkerName = `${string}-worker`;
 
@@ -53,9 +55,12 @@ export function watchForOverrun(
 
 /** Returns the URL to pass to `new Worker`, for a name such as "plan/threads/job-worker". */
 export function resolveWorkerUrl(name: WorkerName): URL {
+  const file = `${basename(name)}.js`;
+  const cachedBundle = getEnvironmentData("quorate bundle") as string | undefined;
+  if (cachedBundle !== undefined) return pathToFileURL(join(cachedBundle, file));
   return import.meta.url.endsWith(".ts")
     ? createTsxLoaderUrl(name)
-    : new URL(`./${name.replace(/^.*\//, "")}.js`, import.meta.url);
+    : new URL(file, import.meta.url);
 }
 
 /**
