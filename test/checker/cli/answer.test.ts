@@ -87,14 +87,15 @@ test("a wide table is split, and each part repeats the keys", () => {
 });
 
 test("only an invariant of safety may be vacuous beside a property that holds", async () => {
-  const run = async (names: string) =>
-    (
-      await runQuorate(
-        ...`check etcd-3.6 --scenario rejoin --election-tick 2 --quiet`.split(" "),
-        "--property",
-        names,
-      )
-    ).code;
+  const subject = { variant: "mine", role: "asked", question: "one", scope: "one" } as const;
+  const { verdict } = decideVerdict([
+    { ...subject, property: "LogMatching", verdict: "vacuous" },
+    { ...subject, property: "ElectionSafety", verdict: "holds" },
+  ]);
   const file = join(import.meta.dirname, "../plan/cases/verdicts/never-relevant.mjs");
-  assert.deepEqual([await run("safety"), await run(`${file},ElectionSafety`)], [0, 3]);
+  const { code } = await runQuorate(
+    ..."check etcd-3.6 --scenario rejoin --members 2 --election-tick 3 --quiet".split(" "),
+    ...["--property", `${file},ElectionSafety`],
+  );
+  assert.deepEqual([verdict, code], ["pass", 3]);
 });
