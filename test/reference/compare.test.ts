@@ -11,6 +11,12 @@ test.for([
   ["etcd-3.6", "no-quorum", "EventuallyStableLeader", "violated"],
   ["etcd-3.4", "stale-tail", "EventuallyCommitted", "holds"],
   ["mutant:two-votes-in-one-term", "second-vote", "ElectionSafety", "violated"],
+  [
+    "test/reference/cases/acknowledges-without-storing.mjs",
+    "entries-behind",
+    "EventuallyCommitted",
+    "violated",
+  ],
 ] as const)(
   "both checkers agree on %s in %s, where %s: %s",
   async ([variant, scenario, name, verdict]) => {

@@ -225,13 +225,14 @@ function isWritePending(cluster: ClusterWithWrite): boolean {
   // A leader that leaves joint consensus by itself may remove a member after the write.
   const isServed = (member: Member): boolean =>
     listLeaders(cluster).every((leader) => listAudience(leader, cluster).includes(member));
-  const running = members
-    .filter(({ up, node }) => up && audience.includes(node.id))
-    .filter(isServed);
+  // A panic is no fault of the environment, so it does not excuse a member.
+  const waiting = members
+    .filter(({ node }) => audience.includes(node.id))
+    .filter((member) => member.panic !== null || (member.up && isServed(member)));
   const hasCommitted = ({ node }: Member): boolean =>
     committedLogOf(node).last >= entry.index &&
     (termOf(node.log, entry.index) ?? entry.term) === entry.term;
-  return running.length === 0 || !running.every(hasCommitted);
+  return waiting.length === 0 || !waiting.every(hasCommitted);
 }
 
 /** Decides that a write that is submitted in one of the states, with no further fault, commits. */
