@@ -19,7 +19,6 @@ import { formatChange } from "../../traces/render/values.ts";
 import type { CheckAssumptions } from "../../traces/format/documents.ts";
 import { formatDuration, formatCountWithNoun, formatList } from "../../traces/util/format.ts";
 import { countsStepDowns, submitsWrite } from "../properties/properties.ts";
-import { eventuallyRecovers } from "../properties/recovery.ts";
 import { computeLatencyRange, stableTimeouts } from "../methods/simulation/simulator.ts";
 import {
   hasTargetedFaults,
@@ -136,7 +135,7 @@ export function describeAssumptions(task: Task): CheckAssumptions {
         {
           model,
           ...describeSample(scope, nameTimeouts(setup, scope)),
-          ...(task.properties.includes(eventuallyRecovers) && recoveryAssumptions),
+          ...(scope.stopsFaults && recoveryAssumptions),
         },
         scope,
       );
@@ -306,11 +305,11 @@ function describeSample(
   const members = `${[...new Set([Math.min(...sizes), Math.max(...sizes)])].join(" to ")} members`;
   const unless = (name: BudgetName, event: string) => (excluded.includes(name) ? [] : [event]);
   const faults = [
-    "network faults, restarts",
+    "network faults",
+    ...(excluded.includes("crashes") ? [] : unless("restarts", "restarts")),
     ...unless("transfers", "leader transfers"),
     ...unless("reads", "reads"),
-    ...unless("compactions", "compaction"),
-    "snapshots",
+    ...unless("compactions", "compaction, snapshots"),
     ...unless("reconfigurations", "learners and membership changes"),
   ].join(", ");
   return {
@@ -330,7 +329,10 @@ const describeStarts = (task: Task): Omit<CheckAssumptions, "model"> => ({
     "a majority runs, with a member that can be elected; without PreVote, a voter that has a committed change knows that it is committed",
   network: describeNetwork(task.setup),
   clocks: describeClocks(task.setup),
-  bounds: ["a random sample of starts, with all executions from each"],
+  bounds: [
+    "a random sample of starts, with all executions from each",
+    "1 final write for EventuallyCommitted",
+  ],
   faults: [],
   excludedFaults: ["any fault after the start"],
   fairness: describeFairness(task),

@@ -1,5 +1,6 @@
 /** The faults under which a default check requires a custom variant to get a stable leader, as etcd 3.6 does. */
 
+import type { BudgetName } from "../../model/cluster/budgets.ts";
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
 import type { ScenarioFile } from "../../traces/format/documents.ts";
 import type { ModelOptions } from "../../traces/format/options.ts";
@@ -11,8 +12,10 @@ interface EverydayFault {
   readonly name: string;
   readonly options: ModelOptions & { readonly delay?: number };
   readonly properties: readonly string[];
-  /** Whether it can be searched without reductions, as a module's own invariants require. */
-  readonly isSmall?: true;
+  /** It is omitted if one of these budgets is 0. */
+  readonly needs: readonly BudgetName[];
+  /** Whether it is too large to show that a module's own invariants hold (see `Scope`). */
+  readonly isLarge: boolean;
   /** What is asked instead if the base lacks PreVote or CheckQuorum, and so promises less. */
   readonly relaxed?: Pick<EverydayFault, "options" | "properties">;
 }
@@ -41,19 +44,24 @@ export const everydayFaults: readonly EverydayFault[] = [
     name: `${name} stays down`,
     options: { scenario: createOutage(`${name}-down`, name) },
     properties: ["EventuallyStableLeader", "EventuallyCommitted"],
-    isSmall: true as const,
+    needs: ["crashes" as const],
+    isLarge: false,
   })),
   {
     id: "split-votes",
     name: "the leader stays down and votes split",
     options: { scenario: createOutage("split-votes", names.at(-1)!), delay: 1 },
     properties: ["EventuallyStableLeader"],
+    needs: ["crashes"],
+    isLarge: true,
   },
   {
     id: "follower-returns",
     name: "a follower drops out and returns",
     options: { scenario: "partition" },
     properties: ["StepDowns:0"],
+    needs: ["partitions", "heals"],
+    isLarge: true,
     // Elections follow the return, so only a small model can be searched to the end.
     relaxed: {
       options: { scenario: "partition", crashes: 0, restarts: 0, electionTick: 3 },

@@ -6,7 +6,7 @@
 import { listUncoveredFeatures } from "../../model/cluster/features.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { MethodName } from "../../traces/format/documents.ts";
-import { invariantSearch } from "../methods/exhaustive/invariant-search.ts";
+import { invariantSearch, reducedInvariantSearch } from "../methods/exhaustive/invariant-search.ts";
 import { faultFreeLassoSearch, faultyLassoSearch } from "../methods/exhaustive/lasso-search.ts";
 import {
   progressSearch,
@@ -52,6 +52,7 @@ export const methodOrder: readonly Method[] = [
   faultyLassoSearch,
   untimedProof,
   stricterNetworkSearch,
+  reducedInvariantSearch,
   invariantSearch,
   progressSearch,
   writeSearchBesideLivelock,

@@ -8,6 +8,7 @@ import { pickDefined, type ModelOptions } from "../../traces/format/options.ts";
 import { isSampledScope } from "../methods/method.ts";
 import type { Property } from "../properties/properties.ts";
 import { isStartAllowed } from "../variants/design.ts";
+import { describeConfinedOptions } from "./options/confined-options.ts";
 import {
   parseRequest,
   rejectOptionsUnusedBySearches,
@@ -92,7 +93,7 @@ export function resolvePlan(
       .flatMap((task) => applyEffort(task, options.effort));
   });
   rejectOptionsUnusedBySearches(options, plan);
-  const note = tasks.describeConfinedOptions(options, plan);
+  const note = describeConfinedOptions(options, plan);
   return sortBy(plan, ["stage"]).map((task) => (note === undefined ? task : { ...task, note }));
 }
 

@@ -1,5 +1,6 @@
 /** Defines a task of a check's plan (see plan.ts). */
 
+import type { BudgetName } from "../../model/cluster/budgets.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { TaskRole, SkipReason } from "../../traces/format/documents.ts";
 import type { BreadthFirstStopReason } from "../explore/limits.ts";
@@ -40,6 +41,8 @@ export interface PlannedTask extends Task {
   readonly askedSetup?: ModelSetup;
   /** Why the task does not run or, for a sample that has runs, why the rest of it does not. */
   readonly skipped?: SkipReason;
+  /** The budget of 0 for which it is skipped. */
+  readonly lackedBudget?: BudgetName;
   /** For one of the tasks of a sample, the `--seed` from which its own is derived. */
   readonly userSeed?: number;
   /** Names the options that not every task of the check follows. */

@@ -8,7 +8,6 @@ import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import { pickDefined, type ModelOptions } from "../../traces/format/options.ts";
-import { formatList } from "../../traces/util/format.ts";
 import { groupToMap } from "../../traces/util/group.ts";
 import { readAskedSetup } from "../methods/exhaustive/asked-settings.ts";
 import { readSetup } from "../methods/exhaustive/concrete-steps.ts";
@@ -35,6 +34,7 @@ import {
 import {
   listExcludedBudgets,
   listOtherOptions,
+  listUnsampledBudgets,
   needsFairTimeouts,
   sampleOptions,
   timingOptions,
@@ -295,20 +295,22 @@ export function searchEverydayFaults(request: CheckRequest): UnplacedTask[] {
   const timing = setsOnly(pickDefined(request.options, timingOptions), [])
     ? {}
     : { electionTick: scenario.electionTick, heartbeatInterval: scenario.tickMs };
+  const excluded = listExcludedBudgets(request.options);
+  const zeros = Object.fromEntries(excluded.map((name) => [name, 0]));
   return everydayFaults.map((fault) => {
     const { options, properties } = preVote && checkQuorum ? fault : (fault.relaxed ?? fault);
-    const setup = buildModel(variant, { ...options, ...timing });
-    const invariants = fault.isSmall ? request.sampled : [];
-    const task = askInScenario(setup, [...resolveProperties(properties), ...invariants]);
-    const { id, name: scopeName } = fault;
-    return omitIfUnfair({
-      ...task,
-      id,
+    const setup = buildModel(variant, { ...options, ...timing, ...zeros });
+    const task = omitIfUnfair({
+      ...askInScenario(setup, [...resolveProperties(properties), ...request.sampled]),
+      id: fault.id,
       role: "added",
-      scopeName,
+      scope: { kind: "scenario", isLarge: fault.isLarge },
+      scopeName: fault.name,
       maxStates: maxAddedStates,
       mayGiveUp: { at: ["states"] },
     });
+    const [lackedBudget] = intersection(fault.needs, excluded);
+    return lackedBudget === undefined ? task : { ...task, skipped: "zeroBudget", lackedBudget };
   });
 }
 
@@ -325,15 +327,15 @@ export function searchGeneratedStarts(request: CheckRequest): UnplacedTask[] {
   if (!asksLiveness(request)) return [];
   const timing = pickDefined(request.options, timingOptions);
   const options = setsOnly(timing, []) ? { electionTick: minStableElectionTick } : timing;
-  const { seed, effort, excluded } = describeSample(request).scope;
+  const { seed, effort } = describeSample(request).scope;
   return [
     omitIfUnfair({
       id: "generated-starts",
       ...addedSample,
-      scope: { kind: "starts", seed, effort, excluded },
+      scope: { kind: "starts", seed, effort, excluded: listExcludedBudgets(request.options) },
       scopeName: "generated starts",
       setup: buildModel(request.getSetup().variant, options),
-      properties: [eventuallyStableLeader, eventuallyCommitted],
+      properties: [eventuallyStableLeader, eventuallyCommitted, ...request.sampled],
     }),
   ];
 }
@@ -386,9 +388,11 @@ export function sampleRecovery(request: CheckRequest): UnplacedTask[] {
   const isWanted =
     kind === "explicit" ? properties.includes(eventuallyRecovers) : asksLiveness(request);
   if (!isWanted) return [];
+  const { setup, scope } = describeSample(request);
   return [
     {
-      ...describeSample(request),
+      setup,
+      scope: { ...scope, stopsFaults: true },
       id: "recovery",
       ...(kind === "explicit" ? { role: "asked" } : addedSample),
       scopeName: "after random faults",
@@ -396,6 +400,7 @@ export function sampleRecovery(request: CheckRequest): UnplacedTask[] {
       properties: [
         eventuallyRecovers,
         ...(kind === "customVariant" ? [eventuallyStableLeader] : []),
+        ...request.sampled,
       ],
     },
   ];
@@ -403,10 +408,9 @@ export function sampleRecovery(request: CheckRequest): UnplacedTask[] {
 
 function describeSample({ getSetup, options }: CheckRequest) {
   const { setup, scope } = describeAnyNetwork(getSetup(), options);
-  const { seed, electionTicks } = scope;
+  const { seed, electionTicks, excluded = [] } = scope;
   const sizes = options.members === undefined ? defaultSizes : [options.members];
   const effort = getVariantTraits(setup.variant).sampleSize.batched;
-  const excluded = listExcludedBudgets(options);
   return {
     setup,
     scope: { kind: "sample", sizes, seed, electionTicks, effort, excluded },
@@ -437,6 +441,7 @@ function describeAnyNetwork(
       electionTicks: hasTiming ? [electionTick] : defaultElectionTicks,
       seed: options.seed ?? 1,
       effort: getVariantTraits(variant).sampleSize.single,
+      excluded: listUnsampledBudgets(options),
     },
   };
 }
@@ -462,14 +467,6 @@ const isAnyNetworkEnough = (
 ): boolean =>
   (network.delay === "async" || (network.delay !== "sync" && hasDefaultProperties)) &&
   needsNoScenario(options);
-
-/** Says which faults, requests and settings of the network the other searches of a plan do not follow. */
-export function describeConfinedOptions(options: ModelOptions, plan: readonly UnplacedTask[]) {
-  const flags = listOtherOptions(options, [...anyNetworkOptions, "scenario", "latency"]);
-  const hasOthers = plan.some(({ scope }) => scope.kind !== "scenario" && scope.kind !== "latency");
-  if (flags.length === 0 || !hasOthers) return undefined;
-  return `${formatList(flags)} ${flags.length === 1 ? "applies" : "apply"} only to the scenario`;
-}
 
 const needsNoScenario = (options: ModelOptions): boolean => setsOnly(options, anyNetworkOptions);
 

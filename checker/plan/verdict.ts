@@ -52,6 +52,10 @@ export const skipRules: Readonly<
       (searchConfig.network.delay === "sync" ? "" : ` if ${scopeName}`),
     mayPass: true,
   }),
+  zeroBudget: ({ lackedBudget }) => ({
+    reason: `--${lackedBudget} 0 omits the searches that need ${lackedBudget}`,
+    mayPass: true,
+  }),
   // The sample of random steps must run all of a module, so no check passes on an empty one.
   excluded: ({ setup, role, scope }) => ({
     reason: isSampledScope(scope)

@@ -149,7 +149,7 @@ const saysNothing = ({ isStopped, notChecked, basis, check, verdict }: ScopedRes
 
 /**
  * Orders the results about a property without a violation. It drops those that a proof implies and,
- * if others remain, the samples that have their line in the row of their first property.
+ * as long as one remains, the samples that have their line in the row of their first property.
  */
 function selectSupport(
   results: readonly ScopedResult[],
@@ -168,7 +168,9 @@ function selectSupport(
     all.find((first) => isSameTask(first, result)) !== result;
   const needed = results.filter((result) => !isProved || !isPlainScenario(result));
   return sortBy(
-    needed.every(isShownElsewhere) ? needed : needed.filter((result) => !isShownElsewhere(result)),
+    needed.every(isShownElsewhere)
+      ? needed.slice(0, 1)
+      : needed.filter((result) => !isShownElsewhere(result)),
     [({ verdict }) => verdict !== "holds", ({ check }) => !check || !isSampledScope(check)],
   );
 }

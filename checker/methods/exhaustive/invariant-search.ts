@@ -35,7 +35,13 @@ import { markDifferencesOnPath } from "../../variants/differences.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
 import { labelSearch, toMethodSearch, type FinishedSearch } from "./finished-search.ts";
 import { searchWithModuleSafeguards } from "./module-safeguards.ts";
-import { selectProperties, type Method, type MethodOutcome, type Announce } from "../method.ts";
+import {
+  selectProperties,
+  type Method,
+  type MethodOutcome,
+  type Announce,
+  type Task,
+} from "../method.ts";
 import {
   withInvariantReductions,
   withoutAbstraction,
@@ -55,7 +61,7 @@ export const invariantSearch: Method<ClusterInvariant> = {
     selectProperties(task, "safety"),
     selectProperties(task, "reads"),
     ...selectProperties(task, "counter").map((invariant) => [invariant]),
-    selectProperties(task, "user"),
+    isLarge(task) ? [] : selectProperties(task, "user"),
   ],
 
   run({ setup, properties }, limits, announce) {
@@ -66,6 +72,32 @@ export const invariantSearch: Method<ClusterInvariant> = {
     return searchWithModuleSafeguards({ ...setup, searchConfig }, (model) =>
       search(model, properties, limits, announce),
     );
+  },
+};
+
+const isLarge = ({ scope }: Task): boolean => scope.kind === "scenario" && scope.isLarge === true;
+
+/**
+ * Tests a user's invariants on the states that a search for progress sees. Those are renumbered, and
+ * some orders of steps are left out, so it never shows that one holds. A state that seems to violate one
+ * counts only if its concrete path does. Otherwise the search is repeated on real states.
+ */
+export const reducedInvariantSearch: Method<ClusterInvariant> = {
+  ...invariantSearch,
+  kind: "sample",
+  plan: (task) => [isLarge(task) ? selectProperties(task, "user") : []],
+
+  async run({ setup, properties }, limits, announce) {
+    const { findings, searches } = await searchWithModuleSafeguards(setup, (model) =>
+      searchInvariants(model, properties, limits, announce),
+    );
+    const doubt = "it was tested on renumbered states, which cannot show that it holds";
+    const leaveOpen = (finding: Finding): Finding => ({
+      ...finding,
+      incompleteBecause: [...finding.incompleteBecause, doubt],
+      vacuity: null,
+    });
+    return { findings: findings.map((each) => (each.trace ? each : leaveOpen(each))), searches };
   },
 };
 
@@ -390,6 +422,7 @@ function recordCounterexample(
     { setup, properties: [property], keepsHistory: false },
     stepNode,
   );
+  const readsRenumbered = isUserProperty(property) && cluster.canonical !== null;
   const path = concretizePath(
     cluster,
     violation.path().slice(1),
@@ -400,11 +433,12 @@ function recordCounterexample(
     const mayBeSpurious =
       setup.searchConfig.reductions.abstraction === "safety" ||
       (explored.boundHits["largeGap"] ?? 0) > 0;
-    if (mayBeSpurious) return "noExecution";
+    if (mayBeSpurious || readsRenumbered) return "noExecution";
     throw new Error(`${cluster.name}: cannot concretize the path that violates ${property.name}`);
   }
   const [found] = findViolations(cluster, path, [property]);
   if (found === undefined && property.history !== undefined && !keepsHistory) return "noViolation";
+  if (found === undefined && readsRenumbered) return "noExecution";
   if (found === undefined) throw new Error(`the concrete path does not violate ${property.name}`);
   const claim = isUserProperty(property)
     ? { ...found.claim, propertyFile: basename(property.origin) }

@@ -41,7 +41,10 @@ export const listMembers = (
     }),
   );
 
-/** Continues an execution. The members in `down` take no step, and get no message. */
+/**
+ * Continues an execution, unless it violates one of the runner's invariants. The members in `down`
+ * take no step, and get no message.
+ */
 export class RecoveryAttempt {
   readonly #pending: Message[] = [];
   /** The client's tries to write, or only the first that was committed. */
@@ -62,6 +65,7 @@ export class RecoveryAttempt {
 
   /** Most often crashes as many members as the premise allows, and otherwise none. */
   crashMinority(): this {
+    if (!this.runner.allows("crash")) return this;
     const { dice } = this;
     const victims = dice.happens(rarely) ? [] : dice.shuffle(this.listRunning());
     const isLeader = ({ role }: NodeState): number => Number(role === "leader");
@@ -95,18 +99,19 @@ export class RecoveryAttempt {
     const goals = new Set(
       recoveryGoals
         .filter(({ request }) => request !== "read" || this.execution.reads !== null)
+        .filter(({ request }) => request === undefined || this.runner.allows(request))
         .filter((goal) => isGoalApplicable(goal, members)),
     );
     this.#writes = [];
     for (let ticks = 0; ; ticks += 1) {
       this.down = this.down.concat(
         this.listRunning()
-          .filter(isRemovedLeader)
+          .filter((node) => isRemovedLeader(node) && this.runner.allows("crash"))
           .map(({ id }) => id),
       );
       const before = listMembers(this.execution, this.down);
       const goal = [...goals].find(({ isMet }) => !isMet?.(before, this.#writes[0]));
-      if (goal === undefined) return null;
+      if (goal === undefined || this.execution.violated !== null) return null;
       if (ticks === maxTimeouts * rules.electionTick) return mustRecover(before) ? goal : null;
       if (goal.request !== undefined) this.#request(goal.request, goal.askedRole);
       this.#tickAll();
@@ -186,7 +191,7 @@ export class RecoveryAttempt {
   }
 
   #apply(action: ScheduleAction): void {
-    const next = this.runner.extend(this.execution, action);
+    const next = this.execution.violated ? null : this.runner.extend(this.execution, action);
     if (next === null) return;
     this.#recordWrites(action, next);
     this.execution = next;

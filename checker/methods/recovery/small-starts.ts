@@ -13,7 +13,11 @@
 import { compact } from "es-toolkit";
 import fc from "fast-check";
 
-import { budgetDefinitions, zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
+import {
+  budgetDefinitions,
+  zeroFaultBudgets,
+  type BudgetName,
+} from "../../../model/cluster/budgets.ts";
 import type { InitialMemberSpec, Scenario } from "../../../model/cluster/scenarios.ts";
 import { asNodeId } from "../../../model/raft/ids.ts";
 import { quorumSize } from "../../../model/raft/quorum.ts";
@@ -143,6 +147,19 @@ const findSubject = ({ members, isSubjectFirst }: SmallStart): number =>
   isSubjectFirst ? 0 : members.length - 1;
 
 export const countRunning = ({ members }: SmallStart): number => members.filter(isRunning).length;
+
+/** Lists the budgets of the events that have led to a start, or that follow it. */
+export function listNeededBudgets(start: SmallStart): BudgetName[] {
+  const { members, change, isPending, isCompacted, event } = start;
+  const restarts = event === "restarts" || members.some((each) => each.condition === "restarted");
+  return compact<BudgetName | false | null>([
+    event,
+    restarts && "restarts",
+    (restarts || !members.every(isRunning)) && "crashes",
+    change === null ? isPending && "proposals" : "reconfigurations",
+    isCompacted && "compactions",
+  ]);
+}
 
 /** Tests whether a voter has appended a change, and does not know that it is committed. */
 export const hasUninformedVoter = ({ members, change, isPending }: SmallStart): boolean =>

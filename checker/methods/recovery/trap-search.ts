@@ -3,6 +3,7 @@
  * and gives the attempts that fail to an exhaustive search (trap.ts). Only that search can refute
  * recovery, because a cluster without PreVote may take hundreds of timeouts and still recover.
  * If it is also asked for a stable leader, it watches the clusters that have recovered (livelocks.ts).
+ * It tests the task's invariants on all of these random steps.
  */
 
 import { sortBy, uniq } from "es-toolkit";
@@ -12,6 +13,7 @@ import { isPromotable } from "../../../model/raft/membership.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import type { Limits, SearchStopReason } from "../../explore/limits.ts";
+import type { ClusterInvariant } from "../../properties/invariants.ts";
 import {
   eventuallyStableLeader,
   type ProgressProperty,
@@ -24,8 +26,14 @@ import {
 } from "../../properties/recovery.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
 import { searchWithFastSteps, type VariantSteps } from "../../variants/step-call.ts";
-import { explainIncompleteSample } from "../sampling/safety-sample.ts";
-import { selectProperties, type Method, type MethodOutcome, type Task } from "../method.ts";
+import { explainIncompleteSample, listSampledFindings } from "../sampling/safety-sample.ts";
+import {
+  selectProperties,
+  stopsFaults,
+  type Method,
+  type MethodOutcome,
+  type Task,
+} from "../method.ts";
 import { Dice, rarely } from "../dice.ts";
 import { ScheduleRunner } from "../sampling/runner.ts";
 import { shrinkFailure, type Failure } from "../sampling/shrink.ts";
@@ -43,11 +51,16 @@ const stepsPerBatch = 50_000;
 const searchCostPerBatch = 10_000;
 const attemptsPerExecution = 4;
 
-export const trapSearch: Method<RecoveryProperty | ProgressProperty, "sample"> = {
+type Sampled = RecoveryProperty | ProgressProperty | ClusterInvariant;
+
+export const trapSearch: Method<Sampled, "sample"> = {
   name: "trap-search",
   kind: "sample",
   scopes: ["sample"],
-  plan: (task) => [selectProperties(task, "trap", "progress")],
+  plan: (task) =>
+    stopsFaults(task)
+      ? [selectProperties(task, "trap", "progress", "safety", "reads", "user")]
+      : [],
   run: (task, limits) =>
     searchWithFastSteps(loadVariantSteps(task.setup.variant), (steps) =>
       searchTraps(task, steps, limits),
@@ -61,40 +74,46 @@ interface Suspicion {
 }
 
 async function searchTraps(
-  { setup, scope, properties }: Task<RecoveryProperty | ProgressProperty, "sample">,
+  task: Task<Sampled, "sample">,
   variantSteps: VariantSteps,
   limits: Limits,
 ): Promise<MethodOutcome> {
+  const { setup, scope, properties } = task;
   const dice = new Dice(scope.seed);
   let [undecided, searchCredit] = [0, 0];
   let stopReason: SearchStopReason | null = null;
   let trace: Trace | null = null;
-  let hasFoundTrap = false;
+  let [hasFoundTrap, isUnsafe] = [false, false];
   // An attempt takes steps in proportion to the timeout, so the shortest one gets more weight.
   const electionTick = Math.min(...scope.electionTicks);
   const electionTicks = scope.electionTicks.flatMap((ticks) => [ticks, electionTick]);
   const steps = { ...variantSteps, checked: variantSteps.unchecked };
   const maxSteps = batches * stepsPerBatch * scope.effort;
-  const request = { ...scope, electionTicks, setup, steps, properties: [], maxSteps };
+  const invariants = selectProperties(task, "safety", "reads", "user");
+  const request = { ...scope, electionTicks, setup, steps, properties: invariants, maxSteps };
   const sample = new RandomSearch(request, limits);
   const takeRarest = createRarityFilter();
   const leaders = properties.includes(eventuallyStableLeader)
     ? new LeaderWatch(steps, scope.electionTicks, limits)
     : null;
-  const isRefuted = (): boolean => trace !== null || leaders?.finding?.trace !== undefined;
+  const isRefuted = (): boolean =>
+    isUnsafe || trace !== null || leaders?.finding?.trace !== undefined;
 
   for (let batch = 1; batch <= batches && !isRefuted() && stopReason === null; batch += 1) {
     const suspicions: Suspicion[] = [];
     while (sample.steps < batch * stepsPerBatch * scope.effort && !stopReason && !isRefuted()) {
       const { runner, states } = sample.sampleExecution();
+      isUnsafe = sample.collect({ runner, execution: states.at(-1)! });
       const attempts = states.map((state) =>
         new RecoveryAttempt(runner, dice, state).resumeApplying().crashMinority(),
       );
       for (const attempt of takeRarest(attempts)) {
+        if (isUnsafe) break;
         attempt.collideTimeouts();
         let goal = attempt.run();
-        await leaders?.watch(attempt);
+        const watched = await leaders?.watch(attempt);
         if (goal === null && dice.happens(rarely)) goal = attempt.endOutage().run();
+        isUnsafe = sample.collect(watched ?? attempt);
         if (goal !== null && properties.includes(eventuallyRecovers))
           suspicions.push({ attempt, goal });
       }
@@ -115,6 +134,7 @@ async function searchTraps(
     stopReason ??= isRefuted() ? null : limits.findStopReason();
   }
 
+  if (isUnsafe) await sample.report(variantSteps);
   const open = {
     violation: null,
     incompleteBecause: [explainIncompleteSample(stopReason, isRefuted())],
@@ -130,11 +150,14 @@ async function searchTraps(
       suspected: true,
     };
   return {
-    findings: properties.map((property): Finding => ({
-      ...open,
-      property,
-      ...(property === eventuallyRecovers ? recovery : leaders!.finding),
-    })),
+    findings: [
+      ...selectProperties(task, "trap", "progress").map((property): Finding => ({
+        ...open,
+        property,
+        ...(property === eventuallyRecovers ? recovery : leaders!.finding),
+      })),
+      ...listSampledFindings(sample, open.incompleteBecause),
+    ],
     searches: [
       {
         states: sample.steps,

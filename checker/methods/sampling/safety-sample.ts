@@ -5,7 +5,7 @@ import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
 import { searchWithFastSteps } from "../../variants/step-call.ts";
 import { stopDescriptions } from "../exhaustive/incompleteness.ts";
-import { selectProperties, type Method } from "../method.ts";
+import { selectProperties, stopsFaults, type Method } from "../method.ts";
 import { RandomSearch } from "./random-search.ts";
 import type { Finding } from "../finding.ts";
 
@@ -20,7 +20,7 @@ export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
   kind: "sample",
   scopes: ["anyNetwork", "sample"],
 
-  plan: (task) => [selectProperties(task, "safety", "reads", "user")],
+  plan: (task) => (stopsFaults(task) ? [] : [selectProperties(task, "safety", "reads", "user")]),
 
   async run({ setup, scope, properties, accepted = [] }, limits) {
     const steps = loadVariantSteps(setup.variant);
@@ -39,16 +39,22 @@ export const randomSearch: Method<ClusterInvariant, "anyNetwork" | "sample"> = {
     const incompleteBecause = [
       explainIncompleteSample(stopReason, counterexamples.size > 0 || search.unconfirmed !== null),
     ];
-    const findings = properties.map((property): Finding => {
-      const trace = counterexamples.get(property);
-      const open = { property, violation: null, incompleteBecause, vacuity: null };
-      if (property === search.unconfirmed)
-        return { ...open, incompleteBecause: [unconfirmedReason], suspected: true };
-      return trace === undefined ? open : { ...open, violation: trace.reason, trace };
-    });
-    return { findings, searches };
+    return { findings: listSampledFindings(search, incompleteBecause), searches };
   },
 };
+
+/** Says what a sample has shown about each of its invariants. */
+export const listSampledFindings = (
+  { request, counterexamples, unconfirmed }: RandomSearch,
+  incompleteBecause: readonly string[],
+): Finding[] =>
+  request.properties.map((property): Finding => {
+    const trace = counterexamples.get(property);
+    const open = { property, violation: null, incompleteBecause, vacuity: null };
+    if (property === unconfirmed)
+      return { ...open, incompleteBecause: [unconfirmedReason], suspected: true };
+    return trace === undefined ? open : { ...open, violation: trace.reason, trace };
+  });
 
 /** Says why a sample leaves a property unknown. */
 export function explainIncompleteSample(

@@ -74,25 +74,22 @@ export function drawStart(
         maxInflight: 1 + dice.roll(2),
         ...(mayChange && { appliesLate: true }),
       };
-    scenario = drawCluster(
-      { ...scenario, budgets, members: dice.pick(sizes) },
-      drawNumber(),
-      mayChange,
-      dice,
-    );
+    const members = dice.pick(sizes);
+    scenario = drawCluster({ ...scenario, budgets, members }, drawNumber(), mayChange, dice);
   }
   return { setup: { ...setup, scenario }, draw: dice.roll(2 ** 30), meetsKnownBugs, excluded };
 }
 
-/** Gives the members logs that end at index `last`, and sometimes a membership that can change. */
-function drawCluster(empty: Scenario, last: number, mayChange: boolean, dice: Dice): Scenario {
+/** Gives the members logs that end at the drawn index, and sometimes a membership that can change. */
+function drawCluster(empty: Scenario, drawn: number, mayChange: boolean, dice: Dice): Scenario {
   const { members, term, budgets, oneEntryPerAppend } = empty;
+  const last = budgets.compactions ? drawn : Math.min(drawn, maxInitialEntries);
   const identities = defaultMemberIdentities(members);
   const maxLag = dice.pick([0, 3, oneEntryPerAppend ? maxSlowLag : 2 * maxInitialEntries]);
   // Only the last member lags, so a majority has the committed entries.
   const lag = members > 2 ? dice.roll(maxLag + 1) : 0;
   // If no entry is kept, the member that lags needs a snapshot.
-  const kept = dice.pick([0, maxInitialEntries]);
+  const kept = budgets.compactions ? dice.pick([0, maxInitialEntries]) : last;
   const cluster = identities.map(({ node, name }) =>
     createFollower(name, term + 1, node === members ? last - lag : last, kept),
   );

@@ -1,8 +1,8 @@
 /** Works out what the user has asked to check, and rejects the options that none of it would use. */
 
-import { intersection, once } from "es-toolkit";
+import { difference, intersection, once } from "es-toolkit";
 
-import type { BudgetName } from "../../../model/cluster/budgets.ts";
+import { listBudgets, type BudgetName } from "../../../model/cluster/budgets.ts";
 import { assumesFairTimeouts } from "../../../model/cluster/collisions.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
@@ -76,15 +76,26 @@ function rejectOptionsUnusedByQuickCheck(options: ModelOptions, kind: CheckKind)
     throw new UsageError(`${unused} has no effect: --quick omits the searches that use it.`);
 }
 
-/** The budgets that every search honors if they are 0. Only the samples add these events by themselves. */
-const excludableBudgets = ["reconfigurations", "transfers", "compactions", "reads"] as const;
+/** A sample cannot do without these. It delays any message for any time, which is all that they do. */
+export const networkBudgets: readonly BudgetName[] = ["partitions", "heals"];
 
+/** Lists the budgets that the user has set to 0. That of a timer only bounds a scenario. */
 export const listExcludedBudgets = (options: ModelOptions): BudgetName[] =>
-  excludableBudgets.filter((name) => options[name] === 0);
+  listBudgets("fault", "repair", "request", "limit")
+    .map(({ name }) => name)
+    .filter((name) => Reflect.get(options, name) === 0);
+
+/** Lists those of them that a sample follows. */
+export const listUnsampledBudgets = (options: ModelOptions): BudgetName[] =>
+  difference(listExcludedBudgets(options), networkBudgets);
 
 /** Lists the flags of the options that are set, are not among `names`, and exclude no event. */
-export function listOtherOptions(options: ModelOptions, names: readonly string[]): string[] {
-  const known = [...names, ...listExcludedBudgets(options)];
+export function listOtherOptions(
+  options: ModelOptions,
+  names: readonly string[],
+  excluded = listExcludedBudgets(options),
+): string[] {
+  const known = [...names, ...excluded];
   return Object.entries(options)
     .filter(([name, value]) => value !== undefined && !known.includes(name))
     .map(([name]) => `--${toFlagName(name)}`);
@@ -155,7 +166,11 @@ export function rejectOptionsUnusedBySearches(options: ModelOptions, plan: Plan)
 }
 
 function rejectOptionsWithoutEffectOnRecovery(options: ModelOptions): void {
-  const [unused] = listOtherOptions(options, [...sampleOptions, "effort"]);
+  const [unused] = listOtherOptions(
+    options,
+    [...sampleOptions, "effort"],
+    listUnsampledBudgets(options),
+  );
   if (unused !== undefined)
     throw new UsageError(
       `${unused} has no effect: ${eventuallyRecovers.name} chooses its own faults and network.`,

@@ -3,13 +3,21 @@
 import { expect, test } from "vitest";
 
 import { Limits } from "../../../checker/explore/limits.ts";
+import { Dice } from "../../../checker/methods/dice.ts";
+import { RecoveryAttempt } from "../../../checker/methods/recovery/attempt.ts";
+import { LeaderWatch } from "../../../checker/methods/recovery/livelocks.ts";
+import { ScheduleRunner } from "../../../checker/methods/sampling/runner.ts";
 import { check } from "../../../checker/plan/check.ts";
 import { acceptExpectedViolations } from "../../../checker/plan/expectations.ts";
+import { buildModel } from "../../../checker/plan/options/setup.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { buildCheckReport } from "../../../checker/plan/results.ts";
 import { verifyTrace } from "../../../checker/replay/verify.ts";
+import { listModuleInvariants } from "../../../checker/variants/design.ts";
+import { loadVariantSteps } from "../../../checker/variants/load.ts";
 import { resolveWholeSample } from "../../support/plan.ts";
 import { checkTasks, claim, neverLeads, writeDesign } from "./design.support.ts";
+import { writeFile } from "./modules.support.ts";
 import { resolveExampleVariantPath, runCheckAndParseReport } from "./support.ts";
 
 test.for([
@@ -33,6 +41,81 @@ test.for([
     expect(replayed).not.toHaveProperty("unverified");
   },
 );
+
+/** Runs one task of a default check, with only the claim and those of its properties that it needs. */
+async function searchForClaim(file: string, id: string) {
+  const plan = resolvePlan(file, {}).map((task) => ({
+    ...task,
+    properties: task.properties.filter(({ kind }) => kind === "user" || id === "recovery"),
+  }));
+  const { results, traces } = await checkTasks(plan, [id], 0.2);
+  const result = results.find(({ property }) => property === "Claim")!;
+  if (result.verdict === "violated")
+    expect(verifyTrace(traces["Claim"]!)).toMatchObject({ ok: true, isViolation: true });
+  return result;
+}
+
+const writeClaimOnEtcd = (functions: string): string =>
+  writeFile(`export const variant = { extends: "etcd-3.6", ${claim(functions)},
+    step: (node, input, rules, base) => base(node, input, rules) };`);
+
+const neverElected = `checkTransition: (a, b) => a.role !== "leader" && b.role === "leader" ? "wins" : null`;
+
+test.for([
+  ["recovery", neverElected],
+  ["generated-starts", neverElected],
+  ["split-votes", neverElected],
+  [
+    "follower-returns",
+    `checkState: (s) => s.members.some((m) => m.role === "preCandidate") ? "asks" : null`,
+  ],
+] as const)("the task %s finds a violation of an invariant", async ([id, functions]) => {
+  expect((await searchForClaim(writeClaimOnEtcd(functions), id)).verdict).toBe("violated");
+});
+
+/** Its leader counts the ticks of its reign, of which the claim allows `max`. */
+const writeReignLimit = (max: number): string =>
+  writeFile(`export const variant = { extends: "etcd-3.6", own: { reign: 0 },
+    ${claim(`checkState: (s) => s.members.some((m) => m.own?.reign > ${max}) ? "lasts" : null`)},
+    step(node, input, rules, base) {
+      const result = base(node, input, rules);
+      const reign = result.node.role === "leader" ? node.own.reign + (input.kind === "tick") : 0;
+      return { ...result, node: { ...result.node, own: { reign: Math.min(reign, ${max + 1}) } } };
+    } };`);
+
+test("an attempt to recover and the watch of its leader both test an invariant", async () => {
+  function recover(maxReign: number) {
+    const { variant } = resolvePlan(writeReignLimit(maxReign), {})[0]!.setup;
+    const setup = buildModel(variant, { scenario: "bootstrap", electionTick: 3 });
+    const steps = loadVariantSteps(variant);
+    const invariants = listModuleInvariants(variant);
+    const runner = new ScheduleRunner({ setup, draw: 5 }, steps.unchecked, invariants);
+    const attempt = new RecoveryAttempt(runner, new Dice(1), runner.initial);
+    attempt.run();
+    return { attempt, watch: new LeaderWatch(steps, [3], new Limits()) };
+  }
+  expect(recover(0).attempt.execution.violated?.name).toBe("Claim");
+  const { attempt, watch } = recover(8);
+  expect(attempt.execution.violated).toBeNull();
+  expect((await watch.watch(attempt))?.execution.violated?.name).toBe("Claim");
+});
+
+test("a renumbered state that violates an invariant is no counterexample", async () => {
+  // The scenario begins in term 150, and renumbering makes that a small one.
+  const file = writeDesign(claim(`checkState: (s) => s.members[0].term < 100 ? "low" : null`));
+  const plan = resolvePlan(file, {}).map((task) => ({ ...task, maxStates: 2000 }));
+  const { results } = await checkTasks(plan, ["follower-returns"]);
+  expect(results.at(-1)).toMatchObject({ property: "Claim", verdict: "unknown", optional: true });
+});
+
+test("the report says where an invariant was tested only on renumbered states", async () => {
+  const file = writeClaimOnEtcd("checkState: () => null");
+  const plan = resolvePlan(file, { electionTick: 3, crashes: 0, restarts: 0, proposals: 0 });
+  const { screen } = await checkTasks(plan, ["mn-0-down", "follower-returns"]);
+  expect(screen).toContain("Everyday faults none found in 1 exhaustive search of");
+  expect(screen).toContain("tested on renumbered states if a follower drops out and returns");
+  expect(screen).toContain("--crashes 0 omits the searches that need crashes");
+});
 
 test("a violation that the model does not repeat is only suspected", async () => {
   // A sample allows reads, and its trace only those that it has.

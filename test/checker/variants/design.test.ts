@@ -19,9 +19,10 @@ const listClaimingTasks = (plan: Plan): Set<string> =>
 test("a module's invariants join its default check, also on another thread", () => {
   const file = writeDesign(claim(neverLeads));
   const plan = resolvePlan(file, {});
-  expect(listClaimingTasks(plan)).toEqual(
-    new Set(["random-search", "mn-0-down", "mn-1-down", "sn-2-down", "scenario-invariants"]),
-  );
+  // The scenario has a task of its own for them, and no proof decides them.
+  const others = ["scenario", "any-network", "any-state"];
+  const ids = plan.map(({ id }) => id).filter((id) => !others.includes(id));
+  expect(listClaimingTasks(plan)).toEqual(new Set(ids));
   for (const task of plan.filter(({ id }) => id === "random-search"))
     expect(restoreTask(serializeTask(task)).properties.at(-1)).toBe(task.properties.at(-1));
   expect(listClaimingTasks(resolvePlan(file, { scenario: "partition" })).size).toBe(1);

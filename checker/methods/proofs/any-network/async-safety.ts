@@ -87,7 +87,7 @@ const statesAfterViolation = 300;
 
 /**
  * Checks the safety invariants on every asynchronous execution with at most `maxEntries` entries
- * per log.
+ * per log. Only the counterexamples follow a budget of 0.
  *
  * @throws VariantModuleContractError if a module breaks its contract in a real execution.
  */
@@ -101,7 +101,7 @@ export async function checkAsyncSafety(
   const protocol = new AbstractProtocol(resolveSetupRules(setup), step);
   const audit = new SimulationAudit(protocol, maxEntries, listNotableTerms(setup), new Dice(seed));
   // The executions go first, because they find most refinements before any search is wasted.
-  for (const { states } of generateExecutions(request, audit.testRealStep)) {
+  for (const { states } of generateExecutions({ ...request, excluded: [] }, audit.testRealStep)) {
     audit.noteExercised(states.at(-1)!.nodes);
     // Try for longer to exercise every invariant, in case elections rarely succeed.
     const maxSteps = auditSize.realSteps * scale * (audit.unexercised.length > 0 ? 3 : share);
@@ -188,7 +188,7 @@ async function searchAbstraction(
  * `allowance`.
  */
 async function findTraces(
-  { setup, step, properties }: AsyncSafetyRequest,
+  { setup, step, properties, excluded = [] }: AsyncSafetyRequest,
   local: MemberReachableStatesCache,
   boundary: ClusterStateAtTermStart,
   property: ClusterInvariant,
@@ -198,7 +198,7 @@ async function findTraces(
   const goals = await planCounterexampleGoalPerTerm(local, boundary, property, limits);
   for (const oneEntryPerAppend of [false, true]) {
     const scenario = { ...setup.scenario, oneEntryPerAppend };
-    const start = { setup: { ...setup, scenario }, draw: 0 };
+    const start = { setup: { ...setup, scenario }, draw: 0, excluded };
     const runner = new ScheduleRunner(start, step, [property]);
     const maxActions = confirmationLimits.actionsPerAttempt * scenario.members;
     const concretizer = new CounterexampleConcretizer(local, runner, maxActions, limits);
