@@ -38,6 +38,8 @@ try {
   for (const { file, html, selector, width, prepare } of pictures) {
     assert.ok(html !== undefined, `the report has no page for ${file}`);
     const { page } = await openHtmlInBrowser(html, { width, height: 860 });
+    // A link in a picture cannot be clicked.
+    await page.addStyleTag({ content: ".links, .titles nav { display: none }" });
     await prepare?.(page);
     const path = join(repositoryRoot, "traces", "examples", file);
     await page.locator(selector).screenshot({ path });

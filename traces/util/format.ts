@@ -55,6 +55,14 @@ export function wrapText(
   return lines;
 }
 
+/** Splits a shell command before each option that is not within quotes. */
+export function splitAtOptions(command: string): string[] {
+  const parts: string[] = [];
+  for (const [word] of command.matchAll(/(?:\\.|'[^']*'|[^ ])+/g))
+    parts.push(/^--\w/.test(word) || parts.length === 0 ? word : `${parts.pop()} ${word}`);
+  return parts;
+}
+
 /** Formats a number with thousands separators. */
 export const formatWithThousandsSeparators = (value: number): string => value.toLocaleString("en");
 

@@ -14,7 +14,7 @@ import { formatChange } from "../../../traces/render/values.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
 import { cutBranch, getTip, hasSwitch, type Branch } from "./branch.ts";
 import { moveKeys, withKey } from "./keys.tsx";
-import { listNextSteps, makeMove, type Move, type Position } from "./moves.ts";
+import { choosePreVoteMove, listNextSteps, makeMove, type Move, type Position } from "./moves.ts";
 import { savePage, saveTrace } from "./save.ts";
 import { Spread, runCount } from "./spread.tsx";
 
@@ -244,17 +244,13 @@ const commonVariants = ["raft-basic", "etcd-3.1.4", "etcd-3.4", "etcd-3.6"];
 
 function Switches({ branch, move }: MovesProps) {
   const { cluster, setup } = getTip(branch);
-  const { name, rules } = setup.variant;
+  const { name } = setup.variant;
   const hasPreVote = cluster.memberRules.every(({ preVote }) => preVote);
-  // No server before 3.4 can enable PreVote, and that of its library has bugs (etcd#9586).
-  const needsUpgrade = !hasPreVote && rules.wording === "3.1" && rules.module === undefined;
-  const toggle = () =>
-    needsUpgrade ? move("release", "etcd-3.4+prevote") : move("prevote", hasPreVote ? "off" : "");
   return (
     <>
       <button
         {...withKey("v")}
-        onClick={toggle}
+        onClick={() => move(...choosePreVoteMove(branch))}
       >{`Turn PreVote ${hasPreVote ? "off" : "on"}`}</button>
       <select
         aria-label="Variant"

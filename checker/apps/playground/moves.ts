@@ -137,6 +137,16 @@ const moves = {
   (branch: Branch, argument: string) => Pick<Position, "branch" | "outcome">
 >;
 
+/** Returns the kind and argument of the move that turns PreVote on, or off if every member has it. */
+export function choosePreVoteMove(branch: Branch): [Move["kind"], string] {
+  const { cluster, setup } = getTip(branch);
+  const { wording, module } = setup.variant.rules;
+  if (cluster.memberRules.every(({ preVote }) => preVote)) return ["prevote", "off"];
+  // No server before 3.4 can enable PreVote, and that of its library has bugs (etcd#9586).
+  const needsUpgrade = wording === "3.1" && module === undefined;
+  return needsUpgrade ? ["release", "etcd-3.4+prevote"] : ["prevote", ""];
+}
+
 /** Adds the suffixes with which a release goes on changing the membership as the branch does. */
 function keepMembershipRules(branch: Branch, release: RaftVariant): RaftVariant {
   const { state, cluster } = getTip(branch);
@@ -171,6 +181,9 @@ export function makeMove(previous: Position, move: Move): Position {
 
 /** A later check may replace a page, so a link names the trace to which its moves belong. */
 const identifyTrace = ({ trace }: Branch): string => (trace.steps.at(-1) ?? trace.initial).hash;
+
+/** The parameter of a page's URL that holds the result of {@link formatLink}. */
+export const linkParameter = "what-if";
 
 /** Encodes a position for a URL, as in "5f1c09a2b7e4_14.timeout.2_20.run.7". */
 export const formatLink = ({ branch, moves: made }: Position): string =>

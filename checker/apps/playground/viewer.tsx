@@ -19,7 +19,7 @@ import { getTip, openBranch } from "./branch.ts";
 import { Controls, describeFailure } from "./controls.tsx";
 import { KeyHelp } from "./keys.tsx";
 import { loadPageModule, type EmbeddedModule } from "./modules.ts";
-import { followLink, formatLink, type Position } from "./moves.ts";
+import { followLink, formatLink, linkParameter, type Position } from "./moves.ts";
 import { presentBranch } from "./record.ts";
 import { readQuery, readSavedQuery } from "./save.ts";
 
@@ -27,8 +27,6 @@ interface ViewerProps {
   readonly data: Extract<ExecutionPageData, { kind: "trace" }>;
   readonly module: EmbeddedModule | undefined;
 }
-
-const linkParameter = "what-if";
 
 /** Returns the index of the start that the URL selects. */
 const readStart = (): number => Number(readQuery().get("start"));

@@ -215,10 +215,16 @@ async function runOnTwoThreads(
 async function writeReportFiles(analysis: IncidentAnalysis, directory: string): Promise<string> {
   const { renderIncidentFiles } = await import("../../apps/incident/render/pages.tsx");
   const { buildLogPageData } = await import("../../apps/incident/diagnosis/log-page.ts");
-  const { logs, analyzed, model } = analysis;
+  const { runPreVoteExperiment } = await import("../../apps/playground/experiment.ts");
+  const { logs, analyzed, model, reproductions } = analysis;
   const report = buildIncidentReport(analysis, directory);
   const page = buildLogPageData(logs, report, analyzed);
-  const files = await renderIncidentFiles(directory, report, page, listIncidentTraces(analysis));
+  const experiment =
+    model?.improvement.preVote === "helps"
+      ? runPreVoteExperiment(reproductions.get(analyzed!)!.trace!, page.outage!.cause.members)
+      : null;
+  const traces = listIncidentTraces(analysis);
+  const files = await renderIncidentFiles(directory, { report, logs: page, traces, experiment });
   for (const [name, scenario] of model === null ? [] : listScenarioFiles(model))
     files.set(name, serializeQuorateDocument(scenario, directory));
   unwrapOrThrowUsageError(replaceReportFiles(directory, isReportFileName, files));

@@ -1,6 +1,15 @@
 /** Formats the report of `quorate incident` as one screen of text. */
 
-import { escapeRegExp, maxBy, partition, sortBy, sumBy, takeWhile, uniq } from "es-toolkit";
+import {
+  compact,
+  escapeRegExp,
+  maxBy,
+  partition,
+  sortBy,
+  sumBy,
+  takeWhile,
+  uniq,
+} from "es-toolkit";
 
 import type {
   ComparisonCell,
@@ -15,7 +24,13 @@ import {
   shortenNames,
   shortenPaths,
 } from "../../apps/incident/render/citations.ts";
-import { formatCountWithNoun, wrapText, toUnicodeEscape } from "../../../traces/util/format.ts";
+import {
+  formatCountWithNoun,
+  formatList,
+  splitAtOptions,
+  wrapText,
+  toUnicodeEscape,
+} from "../../../traces/util/format.ts";
 import { terminalColors } from "./terminal.ts";
 
 const screenWidth = 79;
@@ -30,6 +45,19 @@ const maxLines = { beforeTable: 21, withoutTable: 35, notes: 5 };
 /** Wraps text, in which a file's name may contain line breaks and color codes. */
 const wrap = (text: string, prefix = "", indent = "  "): readonly string[] =>
   wrapText(text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]/gu, toUnicodeEscape), prefix, indent, screenWidth);
+
+/** Wraps a command for a POSIX shell. A line breaks only before an option, and outside quotes. */
+function wrapCommand(command: string): string[] {
+  const [first, ...options] = splitAtOptions(command);
+  const lines = [`  ${first}`];
+  for (const [i, option] of options.entries()) {
+    const line = lines.pop()!;
+    const end = i < options.length - 1 ? " \\" : "";
+    if (`${line} ${option}${end}`.length <= screenWidth) lines.push(`${line} ${option}`);
+    else lines.push(`${line} \\`, `    ${option}`);
+  }
+  return lines;
+}
 
 interface Paragraph {
   readonly lines: readonly string[];
@@ -225,14 +253,16 @@ const formatReproduction = (report: IncidentReport): readonly string[] =>
 export function formatModelResults(report: IncidentReport, retry: string): string {
   const { improvement } = report;
   const blocks: (readonly string[])[] = [];
-  if (improvement !== undefined && improvement.rows.length > 0)
-    blocks.push([...formatTable(improvement), ...wrap(`Bounds: ${improvement.bounds}`)]);
+  if (improvement !== undefined && improvement.rows.length > 0) {
+    const remarks = compact([improvement.search, `Bounds: ${improvement.bounds}`]);
+    blocks.push([...formatTable(improvement), ...remarks.flatMap((text) => wrap(text))]);
+  }
   if (improvement?.undecided !== undefined)
-    blocks.push([...wrap(`${improvement.undecided} To search for longer:`), `  ${retry}`]);
+    blocks.push([...wrap(`${improvement.undecided} To search for longer:`), ...wrapCommand(retry)]);
   if (improvement !== undefined) {
     const answer = `Could it be improved? ${improvement.conclusion}`;
     if (improvement.command === undefined) blocks.push(wrap(answer));
-    else blocks.push([...wrap(`${answer} To verify that:`), `  ${improvement.command}`]);
+    else blocks.push([...wrap(`${answer} To verify that:`), ...wrapCommand(improvement.command)]);
   }
   if (report.uncheckedAdvice !== undefined) blocks.push(wrap(report.uncheckedAdvice));
   blocks.push(formatNotes(report), listFiles(report));
@@ -279,11 +309,9 @@ function formatTable({ columns, rows }: IncidentImprovement): readonly string[] 
   ];
 }
 
-function listFiles({ html, outages, analyzed, scenario }: IncidentReport): string[] {
-  const trace = analyzed === null ? null : outages[analyzed]!.trace;
-  const lines: string[] = [];
-  if (trace !== null) lines.push(`Trace     ${trace}`);
-  if (scenario !== null) lines.push(`Scenario  ${scenario} (for check --scenario)`);
-  if (html !== null) lines.push(`Open ${html} in a browser for the full report.`);
-  return lines;
+function listFiles({ html, outages, scenario }: IncidentReport): string[] {
+  if (html === null) return [];
+  const hasTrace = outages.some(({ trace }) => trace !== null);
+  const written = compact(["report", hasTrace && "traces", scenario !== null && "scenario"]);
+  return [`Wrote the ${formatList(written)}. Open ${html}`];
 }

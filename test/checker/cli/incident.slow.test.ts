@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { test } from "vitest";
 
 import { parseTrace } from "../../../checker/api.ts";
+import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { runQuorate } from "./in-process.ts";
@@ -19,34 +20,34 @@ test("quorate incident prints the results shown in the README and regenerates th
   const { code, out } = await runQuorate("incident", "--out", directory, "--quiet");
   assert.equal(code, 0);
   const lines = out.trimEnd().split("\n");
-  assert.ok(lines.at(-1)!.startsWith(`Open ${join(directory, "index.html")} `));
+  assert.ok(lines.at(-1)!.endsWith(` Open ${join(directory, "index.html")}`));
   assert.ok(lines.length <= 43, `${lines.length} lines`);
   assert.deepEqual(
-    lines.filter(
-      (line) =>
-        line.length > 80 && !line.includes(directory) && !line.includes(" --scenario partition "),
-    ),
+    lines.filter((line) => line.length > 80 && !line.includes(directory)),
     [],
   );
   assert.match(
     out.replaceAll(/\s+/g, " "),
-    /made 3 leaders step down.*lost 3 elections.*all 125 .*causes no election.*To verify that: .*--scenario partition/,
+    /made 3 leaders step down.*lost 3 elections.*counterexample .*all 125 .*ElectionRounds:8.*exhaustive.*interleaving.*causes no election.*To verify that: .*--scenario partition/,
   );
+
+  assert.match(out, /States explored( +all [\d,]+){3}\n/);
 
   const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8").replaceAll(/ +/g, " ");
   const unwrapped = out.replace(/(worst case)(.*)\n +(if no vote splits)/, "$1 $3$2");
   const rows = unwrapped
     .split("\n")
     .filter((line) =>
-      /^ +(Safety|Liveness|with five|with one|with delayed|Election|Recovery|99th|99\.9th)/.test(
-        line,
-      ),
+      /^ +(Safety|Liveness|with five|with one|with delayed|Election|Sampled|99th)/.test(line),
     );
-  assert.equal(rows.length, 9);
-  const cells = rows.map((row) => row.trim().split(/ {2,}/).slice(1).join(" | "));
-  // The README gives the three harder cases of liveness in a sentence, and omits the last row.
+  assert.equal(rows.length, 8);
+  const cells = rows.map((row) =>
+    row.trim().replaceAll(" (proved)", "").split(/ {2,}/).slice(1).join(" | "),
+  );
+  // The README gives the three harder cases of liveness in a sentence, and omits the last percentile.
   assert.deepEqual(cells.splice(2, 3), [cells[1], cells[1], cells[1]]);
-  assert.equal(cells.pop(), "13 s | 11 s | 4 s");
+  assert.match(cells.at(-1)!, /13 s \| .* 11 s \| .* 4 s$/);
+  cells.push(cells.pop()!.replaceAll(/ \/ \S+ s/g, ""));
   const quoted = [...readme.matchAll(/^\| [^|]+ \| (.*) \|$/gm)].map(([, row]) => row);
   assert.deepEqual(quoted.slice(2), cells);
 
@@ -55,6 +56,9 @@ test("quorate incident prints the results shown in the README and regenerates th
     ([, target = ""]) => target,
   );
   assert.equal(new Set(links).size, 7);
+  assert.match(index, /"incident.html">Open the counterexample<.*"livelock.html">see the livelock/);
+  assert.doesNotMatch(index, /More traces/);
+  for (const { name } of safetyProperties) assert.ok(index.includes(`<dt>${name}</dt><dd>`), name);
   assert.deepEqual(
     links.filter((target) => !existsSync(join(directory, target))),
     [],

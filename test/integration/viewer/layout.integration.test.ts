@@ -297,7 +297,7 @@ describe("HTML report layout", () => {
     const [why, improvement, invitation] = await page.locator(".report > p").allInnerTexts();
     assert.match(why!, /^Why\? mn-1 rejoined/);
     assert.equal(improvement, "Could it be improved? Yes. Run etcd 3.4 or later with --pre-vote.");
-    assert.match(invitation!, /counterexample.*Turn PreVote on/);
+    assert.match(invitation!, /^Open the counterexample.*matches the log.*forever.*livelock/);
     assert.doesNotMatch(await page.innerText(".report"), /Stops and starts/i);
     assert.match(await page.locator(".track h3").last().innerText(), /if no vote splits/);
     assert.equal(await page.locator(".fail a").first().getAttribute("href"), "livelock.html");
@@ -313,6 +313,15 @@ describe("HTML report layout", () => {
       [traces[property]!.claim.kind, traces[property]!.members.length],
       ["lasso", 5],
     );
+    await page.close();
+  });
+
+  test("no line of index.html breaks within a word of a command", async () => {
+    const page = await openReport("index.html", 400);
+    const heights = await page
+      .locator(".fix .command .word:not(:has(.word))")
+      .evaluateAll((words) => words.map((word) => (word as HTMLElement).offsetHeight));
+    assert.equal(new Set(heights).size, 1);
     await page.close();
   });
 

@@ -82,7 +82,10 @@ test("the page of a matching trace quotes each line of the log with its number a
   const log = readFileSync("traces/examples/incident.txt", "utf8").split("\n");
   const html = await renderTracePage(readTraceFile("traces/examples/incident.trace.json"));
   const [page = ""] = html.split('class="panel"');
-  assert.match(page, /125 of 125 election lines match[^]*9 election rounds/);
+  assert.match(
+    page,
+    /Counterexample: [^]*125 of 125 election lines match[^]*9 election rounds break the bound ElectionRounds:8, at step 165/,
+  );
   assert.doesNotMatch(page, /violates/);
   const quotes = [...page.matchAll(/incident\.txt:(\d+)<\/span> (\S+) (.*?)<\/code>/g)];
   assert.equal(quotes.length, 125);

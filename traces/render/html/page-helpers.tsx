@@ -2,6 +2,7 @@
 
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
+import { splitAtOptions } from "../../util/format.ts";
 import {
   escapeInvisibleCharacters,
   parsePageData,
@@ -47,6 +48,18 @@ export const Prose = ({ text }: { readonly text: string }) =>
         </span>
       ),
     );
+
+/** Shows a command. A line breaks between its options, unless one is wider than a line. */
+export const CommandBlock = ({ command }: { readonly command: string }) => (
+  <code class="command">
+    {splitAtOptions(escapeInvisibleCharacters(command)).map((part, i) => [
+      i > 0 && " ",
+      <span key={i} class="word">
+        <Prose text={part} />
+      </span>,
+    ])}
+  </code>
+);
 
 /** Returns a ref for an element, and its width in pixels. Outside a browser, a desktop is assumed. */
 export function useElementWidth() {

@@ -33,6 +33,7 @@ import { computeMaxCoveredDelay } from "../../../methods/proofs/any-state/applic
 import { safetyProperties } from "../../../properties/properties.ts";
 import type { Limits } from "../../../explore/limits.ts";
 import { formatCommandHint } from "../../../../traces/util/command-hint.ts";
+import { formatList, formatWithThousandsSeparators } from "../../../../traces/util/format.ts";
 
 export interface ImprovementRequest {
   readonly outage: LoggedOutage;
@@ -331,6 +332,7 @@ function buildTable(comparison: Comparison, request: ImprovementRequest): Improv
     return cell;
   }
   const rows = [
+    fill("States explored", ({ progress }) => formatStates(progress)),
     fill(`Safety (${invariantNames.length} invariants)`, ({ safety }) =>
       fillCell(safety, "safety"),
     ),
@@ -342,9 +344,10 @@ function buildTable(comparison: Comparison, request: ImprovementRequest): Improv
     fill("Election rounds, worst case if no vote splits", ({ progress }) =>
       fillCell(progress, "ElectionRounds"),
     ),
-    fillEstimate("Recovery time, mean", ({ meanMs }) => formatEstimatedTime(meanMs, 2)),
-    fillEstimate("  99th percentile", ({ p99Ms }) => formatEstimatedTime(p99Ms, 2)),
-    fillEstimate("  99.9th percentile", ({ p999Ms }) => formatEstimatedTime(p999Ms, 2)),
+    fillEstimate("Sampled recovery time, mean", ({ meanMs }) => formatEstimatedTime(meanMs, 2)),
+    fillEstimate("  99th / 99.9th percentile", ({ p99Ms, p999Ms }) =>
+      [p99Ms, p999Ms].map((time) => formatEstimatedTime(time, 2)).join(" / "),
+    ),
   ];
   const hasUnknown = rows.some(({ cells }) => cells.includes(unknown));
   const [before, after] = [asItWas.progress.result.traces, withPreVote.progress.result.traces];
@@ -353,6 +356,7 @@ function buildTable(comparison: Comparison, request: ImprovementRequest): Improv
       ...drawConclusion(comparison),
       columns: columns.map(({ title, variant }) => ({ title, variant })),
       rows,
+      ...describeSearch(columns),
       ...(hasUnknown && { undecided: explainUnknownCells(comparison) }),
       bounds: describeBounds(scenario, harderRows.length > 0 ? selectDelay(scenario) : 0),
     },
@@ -396,14 +400,43 @@ const isFixed = ({ asItWas, withPreVote }: Columns): boolean =>
 const findEstimate = ({ recovery }: Column): RecoveryTimeEstimate | undefined =>
   recovery.result.results.find(({ verdict }) => verdict === "estimated")?.recovery;
 
+/** Returns the search behind a check's verdicts, preferably an exhaustive one. */
+function findBasis({ result: { results } }: PlannedCheck): PropertyResult["basis"] {
+  const bases = compact(results.map(({ verdict, basis }) => verdict !== "unknown" && basis));
+  return bases.find(({ kind }) => kind === "exhaustive") ?? bases[0];
+}
+
+const isExhausted = (checked: PlannedCheck): boolean =>
+  findBasis(checked)?.kind === "exhaustive" && checked.result.checks[0]!.complete;
+
+function formatStates(checked: PlannedCheck): ComparisonCell {
+  const basis = findBasis(checked);
+  if (basis === undefined) return unknown;
+  const states = formatWithThousandsSeparators(basis.states);
+  if (isExhausted(checked)) return { text: `all ${states}` };
+  return { text: `${states} (${basis.kind === "exhaustive" ? "partial" : basis.kind})` };
+}
+
+/** Says in which columns every state was explored, if in any. */
+function describeSearch(columns: readonly Column[]): Pick<IncidentImprovement, "search"> {
+  const titles = columns.filter(({ progress }) => isExhausted(progress)).map(({ title }) => title);
+  if (titles.length === 0) return {};
+  const where =
+    titles.length < columns.length ? ` for ${formatList(titles.map((title) => `"${title}"`))}` : "";
+  return {
+    search: `The search${where} was exhaustive, over every interleaving of messages and timeouts.`,
+  };
+}
+
 function formatVerdicts(checked: PlannedCheck, properties: readonly string[]): ComparisonCell {
-  const verdicts = properties.map((property) => findResult(checked, property).verdict);
+  const results = properties.map((property) => findResult(checked, property));
+  const verdicts = results.map(({ verdict }) => verdict);
   if (verdicts.includes("violated"))
     return { text: properties.includes(liveness) ? "FAIL (livelock)" : "FAIL", status: "fail" };
   // An invariant is vacuous if the scenario never exercises it, such as one about writes.
-  return verdicts.includes("holds") && !verdicts.includes("unknown")
-    ? { text: "pass", status: "pass" }
-    : unknown;
+  if (!verdicts.includes("holds") || verdicts.includes("unknown")) return unknown;
+  const isProved = results.some(({ basis }) => basis?.kind === "proof");
+  return { text: isProved ? "pass (proved)" : "pass", status: "pass" };
 }
 
 function formatWorstCase({ worst, upperBound, verdict }: PropertyResult): ComparisonCell {
@@ -476,13 +509,9 @@ const preventionProperties = [liveness, "ElectionRounds", "StepDowns"];
  * Returns the options for a healthy cluster in which one member is cut off, may reboot, and returns.
  * A write that it misses and delayed messages are affordable only with three members.
  */
-function createPreventionOptions({ cluster, tickMs, electionTick }: ScenarioFile): ModelOptions {
-  const options = {
-    scenario: "partition",
-    heartbeatInterval: tickMs!,
-    electionTick: electionTick!,
-  };
-  return cluster!.length >= 5 ? { ...options, members: 5 } : { ...options, proposals: 1, delay: 1 };
+function createPreventionOptions({ cluster, electionTick }: ScenarioFile): ModelOptions {
+  const conditions = cluster!.length >= 5 ? { members: 5 } : { delay: 1, proposals: 1 };
+  return { scenario: "partition", ...conditions, electionTick: electionTick! };
 }
 
 /** PreVote counts as shortening a recovery if it cuts the mean time to at most this fraction. */
@@ -530,7 +559,7 @@ function describeLivelock({ asItWas, upgraded }: Columns): string[] {
       `Without it, the livelock ends only by chance: ${formatChance(tail.chance)} of such outages last ${tail.ms / 1000} s or more.`,
     );
   if (upgraded !== null && verdictOf(upgraded) === "violated")
-    sentences.push("Upgrading without it is not enough.");
+    sentences.push("An upgrade alone is not enough.");
   return sentences;
 }
 

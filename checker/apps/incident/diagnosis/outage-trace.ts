@@ -10,6 +10,7 @@ import { maxBy, uniq } from "es-toolkit";
 import type { RaftVariant } from "../../../../model/cluster/variants.ts";
 import type { Trace } from "../../../../traces/format/documents.ts";
 import { maxClusterSize } from "../../../../traces/format/model-schema.ts";
+import { describeBrokenBound } from "../../../../traces/render/from-trace.ts";
 import { listOutageEvents } from "./causes.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import type { SourceLocation } from "../../../../traces/format/incident.ts";
@@ -111,9 +112,11 @@ export class OutageTraceFinder {
       early !== null && (early.trace !== null || limits.isReached()) ? part! : episode;
     const { match, trace } = this.#results.get(matched) ?? (await this.#reproduce(matched, limits));
     if (trace === null) return missing(describeFailure(match));
+    const bound = describeBrokenBound(trace);
     const sentences = [
-      `Reproduced: a trace of ${trace.steps.length} model steps matches all ${match.lines} election lines and their timestamps.`,
+      `Reproduced: a ${bound === null ? "trace" : "counterexample"} of ${trace.steps.length} model steps matches all ${match.lines} election lines and their timestamps.`,
     ];
+    if (bound !== null) sentences.push(`${bound}.`);
     const isPartial = campaigns.some(
       ({ event }) => this.#episodeByLine.get(event.line) !== episode,
     );

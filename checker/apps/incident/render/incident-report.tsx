@@ -12,10 +12,16 @@ import type {
   LogStatement,
   LoggedOutage,
 } from "../../../../traces/format/incident.ts";
-import { formatDuration, formatCountWithNoun } from "../../../../traces/util/format.ts";
+import { formatCommandHint } from "../../../../traces/util/command-hint.ts";
+import {
+  formatDuration,
+  formatCountWithNoun,
+  quoteForShell,
+} from "../../../../traces/util/format.ts";
 import { isJsonEqual } from "../../../../traces/util/json-diff.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../../../../traces/render/timeline.ts";
 import { formatCitations } from "./citations.ts";
+import { safetyProperties } from "../../../properties/properties.ts";
 import { buildTraceTimeline } from "../../../../traces/render/from-trace.ts";
 import {
   TimeAxisView,
@@ -28,9 +34,11 @@ import {
   escapeInvisibleCharacters,
   type LogPageData,
   type PageLink,
+  type PreVoteExperiment,
 } from "../../../../traces/render/html/page-data.ts";
 import { renderIconLegendItem } from "../../../../traces/render/html/icons.tsx";
 import {
+  CommandBlock,
   Prose,
   formatStepUrlHash,
   renderLink,
@@ -49,13 +57,16 @@ export interface IncidentReportTrace {
   readonly isDrawn: boolean;
 }
 
-interface ReportProps {
+export interface ReportProps {
   readonly report: IncidentReport;
   readonly logs: LogPageData;
   readonly traces: readonly IncidentReportTrace[];
+  /** An experiment on the matching trace, or null if there is none. */
+  readonly experiment: PreVoteExperiment | null;
 }
 
-export function IncidentReportView({ report, logs, traces }: ReportProps) {
+export function IncidentReportView(props: ReportProps) {
+  const { report, logs, traces, experiment } = props;
   const { end, outages, violations, warnings, improvement, notes } = report;
   const { outage } = logs;
   const troubles = report.states
@@ -71,7 +82,7 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
   );
   const { conclusion = "", answer = conclusion } = improvement ?? {};
   const details = conclusion.slice(answer.length).trim();
-  const linked = traces.filter(({ isDrawn }) => !isDrawn);
+  const linked = traces.filter(({ name, isDrawn }) => !isDrawn && name !== "livelock");
   const cite = (statement: LogStatement) => <Cited {...{ statement, report, logs }} />;
   const citeInParagraph = (statement: LogStatement, i: number) => <p key={i}>{cite(statement)}</p>;
   return (
@@ -92,14 +103,8 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
               Could it be improved? <Prose text={answer} />
             </p>
           )}
-          {traces.some(({ name }) => name === "livelock") && (
-            <p>
-              <a href="livelock.html">Open the counterexample</a>: a livelock, in which no leader
-              ever lasts. On its page, choose “Turn PreVote on” at any step, and then “Run until
-              stable”.
-            </p>
-          )}
-          <TimelineComparison {...{ report, logs, traces }} />
+          <Invitation traces={traces} />
+          <TimelineComparison {...props} />
           <p>
             <Prose text={report.reproduction ?? ""} />
           </p>
@@ -122,25 +127,19 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
           <p>{cite(end)}</p>
           {[...report.repairs, ...violations, ...troubles, ...advice].map(citeInParagraph)}
         </section>
-        {improvement !== undefined && (details !== "" || improvement.rows.length > 0) && (
+        {improvement !== undefined && (details !== "" || experiment !== null) && (
           <section>
             <h2>{improvement.preVote === "helps" ? "Why PreVote" : "What the model shows"}</h2>
             <p class={improvement.preVote === "helps" ? "fix" : undefined} hidden={details === ""}>
-              {details}
+              <Prose text={details} />
               {improvement.command && " To verify that: "}
-              {improvement.command && <code>{improvement.command}</code>}
+              {improvement.command && <CommandBlock command={improvement.command} />}
             </p>
-            {improvement.rows.length > 0 && (
-              <>
-                <ComparisonTable {...improvement} />
-                <p class="bounds">
-                  <b>Bounds:</b> {improvement.bounds} {improvement.undecided}
-                </p>
-              </>
-            )}
+            {experiment !== null && <Experiment {...experiment} />}
           </section>
         )}
       </div>
+      {improvement !== undefined && <Checks {...{ improvement, scenario: report.scenario }} />}
       {outage === null && (
         <p class="track-head">
           <Links links={[{ text: "Step through the logs", href: "logs.html" }]} />
@@ -178,6 +177,92 @@ export function IncidentReportView({ report, logs, traces }: ReportProps) {
         </p>
       ))}
     </main>
+  );
+}
+
+/** Offers the trace that matches the logs, and then the livelock. */
+function Invitation({ traces }: Pick<ReportProps, "traces">) {
+  const matching = traces.find(({ name }) => name === "incident");
+  if (matching === undefined) return null;
+  const noun = matching.trace.claim.kind === "counterexample" ? "counterexample" : "trace";
+  return (
+    <p>
+      <a href="incident.html">{`Open the ${noun}`}</a>
+      {", an execution of the model that matches the log. "}
+      {traces.some(({ name }) => name === "livelock") && (
+        <>
+          {"The elections can also go on forever: "}
+          <a href="livelock.html">see the livelock</a> (<a href="livelock.trace.json">JSON</a>).
+        </>
+      )}
+    </p>
+  );
+}
+
+function Experiment({ member, leader, runs, queries }: PreVoteExperiment) {
+  const renderResult = (query: string, text: string) => (
+    <>
+      {renderLink({ text, href: `incident.html${query}` })}
+      {`, as in ${runs} of ${runs} runs.`}
+    </>
+  );
+  return (
+    <>
+      <h2>Try it</h2>
+      <p>
+        <Prose
+          text={`At the last step of the matching trace, choose “is cut off”, “times out” and “reconnects” for ${member}, and then “Run until stable”.`}
+        />
+      </p>
+      <ul>
+        <li>Without PreVote, {renderResult(queries.asItWas, `${member} deposes ${leader}`)}</li>
+        <li>
+          {"If you “Turn PreVote on” first, "}
+          {renderResult(queries.withPreVote, `${leader} stays the leader`)}
+        </li>
+      </ul>
+    </>
+  );
+}
+
+interface ChecksProps {
+  readonly improvement: IncidentImprovement;
+  readonly scenario: string | null;
+}
+
+/** Shows the table with its bounds and invariants, and how to check the same state in other ways. */
+function Checks({ improvement, scenario }: ChecksProps) {
+  const { rows, columns, search, bounds, undecided } = improvement;
+  return (
+    <>
+      {rows.length > 0 && (
+        <>
+          <h2>What was checked</h2>
+          <ComparisonTable {...improvement} />
+          <p class="bounds">
+            {search} <b>Bounds:</b> {bounds} {undecided}
+          </p>
+          <h2>{`The ${safetyProperties.length} invariants`}</h2>
+          <dl class="definitions">
+            {safetyProperties.map(({ name, description }) => [
+              <dt key={name}>{name}</dt>,
+              <dd key={description}>{description}</dd>,
+            ])}
+          </dl>
+        </>
+      )}
+      {scenario !== null && <h2>Checks of your own</h2>}
+      {scenario !== null && (
+        <p>
+          The state at the start of the outage is saved as a scenario:
+          <CommandBlock
+            command={formatCommandHint(
+              `check ${columns[0]!.variant} --scenario ${quoteForShell(scenario)}`,
+            )}
+          />
+        </p>
+      )}
+    </>
   );
 }
 
@@ -239,7 +324,7 @@ function CellContent({ text, trace, command, id }: ComparisonCell & { readonly i
       <button popovertarget={id}>{text}</button>
       <p id={id} popover="auto">
         This command finds the counterexample, and writes its page:
-        <code class="command">{escapeInvisibleCharacters(command)}</code>
+        <CommandBlock command={command} />
       </p>
     </>
   );

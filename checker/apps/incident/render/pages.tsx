@@ -2,15 +2,13 @@
 
 import { join } from "node:path";
 
-import type { IncidentReport } from "../../../../traces/format/incident.ts";
 import { serializeQuorateDocument } from "../../../../traces/format/write.ts";
-import type { LogPageData } from "../../../../traces/render/html/page-data.ts";
 import {
   renderDocument,
   renderInteractivePage,
   renderTracePage,
 } from "../../../../traces/render/html/page.tsx";
-import { IncidentReportView, type IncidentReportTrace } from "./incident-report.tsx";
+import { IncidentReportView, type ReportProps } from "./incident-report.tsx";
 
 /**
  * Renders the report on an incident for `directory`: index.html, logs.html, and each trace as JSON and
@@ -20,10 +18,9 @@ import { IncidentReportView, type IncidentReportTrace } from "./incident-report.
  */
 export async function renderIncidentFiles(
   directory: string,
-  report: IncidentReport,
-  logs: LogPageData,
-  traces: readonly IncidentReportTrace[],
+  content: ReportProps,
 ): Promise<Map<string, string>> {
+  const { report, logs, traces } = content;
   const links = [{ text: "← Incident report", href: "index.html" }];
   const files = new Map<string, string>();
   for (const { name, trace } of traces) {
@@ -35,6 +32,6 @@ export async function renderIncidentFiles(
     );
   }
   files.set("logs.html", await renderInteractivePage({ ...logs, options: { links } }));
-  const body = <IncidentReportView {...{ report, logs, traces }} />;
+  const body = <IncidentReportView {...content} />;
   return files.set("index.html", await renderDocument(report.title, body));
 }

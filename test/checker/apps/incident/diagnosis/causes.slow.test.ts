@@ -55,7 +55,7 @@ test("a cluster of two has a trace and a comparison with PreVote", async () => {
     },
   });
   assert.notEqual(improvement.preVote, "unknown");
-  assert.notDeepEqual(improvement.rows, []);
+  assert.match(improvement.rows[0]!.cells.map(({ text }) => text).join(" "), /^all \S+ all \S+$/);
 });
 
 test("an unknown cell comes with its reason and a command", async () => {
@@ -65,6 +65,11 @@ test("an unknown cell comes with its reason and a command", async () => {
   const runOutOfTime: typeof answerTask = (question, limits, ...rest) =>
     answerTask(question, limits.within(0), ...rest);
   const analysis = await checkIncident(explained, {}, [runOutOfTime], new Limits());
-  const screen = formatModelResults(buildIncidentReport(analysis, null), "RETRY");
+  const path = `'${"long --path/".repeat(6)}'`;
+  const retry = `RETRY ${path} --max-seconds 600`;
+  const screen = formatModelResults(buildIncidentReport(analysis, null), retry);
   assert.match(screen, /Some cells are unknown: .*--max-seconds.*longer:\n {2}RETRY/s);
+  assert.ok(screen.includes(`  RETRY ${path} \\\n    --max-seconds 600\n`), screen);
+  assert.match(screen, /States explored +unknown/);
+  assert.doesNotMatch(screen, /exhaustive/);
 });
