@@ -58,7 +58,7 @@ export type ElectionEvent = { readonly member: string } &
 export interface RaftLineInterpretation {
   /** The event that the line represents, or null if the line is irrelevant to elections. */
   readonly electionEvent: ElectionEvent | null;
-  /** The changes to the member's state. */
+  /** The changes to the member's role, term and leader, and to the votes that it has received. */
   readonly stateDelta: PartialMemberState;
 }
 
@@ -96,10 +96,8 @@ function computeStateDelta(
   { member, lines, lineIndex, stateBefore }: RaftLineContext,
 ): PartialMemberState {
   switch (line.kind) {
-    case "newRaft": {
-      const { term, commit, lastTerm, lastIndex } = line.fields;
-      return { term, commit, logTerm: lastTerm, index: lastIndex, role: "follower", lead: null };
-    }
+    case "newRaft":
+      return { term: line.fields.term, role: "follower", lead: null };
     case "becameFollower": {
       const { term } = line.fields;
       const cause = findHigherTermMessage(lines, lineIndex);
@@ -137,8 +135,6 @@ function computeStateDelta(
       const { term, lead } = line.fields;
       return { term, lead, ...(lead === member ? { role: "leader" } : {}) };
     }
-    case "castVote":
-      return line.fields.type === "MsgVote" ? { vote: line.fields.from } : {};
     default:
       return leaderlessLineKinds.has(line.kind) ? { lead: null } : {};
   }

@@ -3,8 +3,11 @@
  * Raft step.
  */
 
+import { omit, pick, uniqBy } from "es-toolkit";
+
+import { memoizeByObject } from "../../../../model/memoize.ts";
 import type { ParsedRaftLine } from "../../../../traces/format/raft-lines.ts";
-import type { ServerLogEvent } from "../history/history.ts";
+import type { MemberHistory, ServerLogEvent } from "../history/history.ts";
 import { isRaftHistoryEvent, type HistoryEvent } from "../history/causal-order.ts";
 import { sliceByTime } from "../history/intervals.ts";
 import type { LogObservations } from "../history/observations.ts";
@@ -14,6 +17,7 @@ import {
   type PartialMemberState,
 } from "../../../../traces/format/election-events.ts";
 import { orderStepsCausally, type LogLinesOfStep } from "./logged-messages.ts";
+import { applyRaftLine, completeState } from "./logged-state.ts";
 import { narrate } from "../../../../traces/render/narration.ts";
 import type {
   ExecutionTimeline,
@@ -40,16 +44,20 @@ export function buildLogTimeline(analysis: LogObservations, focusMs = 0): Execut
   }));
   const names = new Map(members.map(({ id, name }) => [id, name]));
   const nameOf = (id: string): string => names.get(id) ?? id;
-  const ordered = orderStepsCausally(
-    groupLines(historyEvents.filter(isShown)),
-    analysis.order.senderByLine,
-  );
-  const ends = findProcessEnds(historyEvents);
+  const shown = historyEvents.filter(isShown);
+  const ordered = orderStepsCausally(groupLines(shown), analysis.order.senderByLine);
+  const ends = findProcessEnds(shown);
   const states = inferInitialStates(historyEvents, analysis);
-  const initial: MemberStatesByName = new Map(
-    members.map(({ id, name }) => [name, replaceMemberIdsDeeply(states.get(id) ?? {}, nameOf)]),
-  );
-  let current = initial;
+  // A member that returns under a new ID keeps its name, and its column.
+  const initial = new Map<string, PartialMemberState>();
+  for (const { id, name } of members)
+    initial.set(name, {
+      ...replaceMemberIdsDeeply(states.get(id) ?? {}, nameOf),
+      ...initial.get(name),
+    });
+  const lastSteps = new Map(ordered.map(({ group }, index) => [group[0].member.id, index]));
+  const begun = new Set<string>();
+  let current: MemberStatesByName = initial;
   let timeMs: number | null = null;
   const steps = ordered.map(({ group }, index): TimelineStep => {
     const { id } = group[0].member;
@@ -57,15 +65,17 @@ export function buildLogTimeline(analysis: LogObservations, focusMs = 0): Execut
     // Coarse timestamps and uncorrected clock skew can contradict the causal order. Keep the causal
     // order, and clamp the time so that it never decreases.
     if (ms !== null) timeMs = Math.max(ms, timeMs ?? ms);
-    const memberDelta = collectStateDelta(group, analysis, ends);
+    const own = applyStep(states.get(id) ?? {}, group, analysis, ends);
     const raftEvents = group.flatMap(
       ({ line }) => analysis.interpretations.get(line)?.electionEvent ?? [],
     );
-    const stateDeltas = [...inferLeaders(raftEvents, states), [id, memberDelta] as const];
+    begun.add(id);
+    const unlogged = inferLeaders(raftEvents, states).filter(
+      ([lead]) => !begun.has(lead) || lastSteps.get(lead)! < index,
+    );
     const before = current;
     const after = new Map(before);
-    for (const [memberId, fields] of stateDeltas) {
-      const state = { ...states.get(memberId), ...fields };
+    for (const [memberId, state] of [...unlogged, [id, own] as const]) {
       states.set(memberId, state);
       after.set(nameOf(memberId), replaceMemberIdsDeeply(state, nameOf));
     }
@@ -102,7 +112,7 @@ export function buildLogTimeline(analysis: LogObservations, focusMs = 0): Execut
     received ? { ...received, from: nameOf(received.from), to: nameOf(received.to) } : [],
   );
   return {
-    members,
+    members: uniqBy(members, ({ name }) => name),
     initial,
     steps,
     arrows,
@@ -270,25 +280,37 @@ function isProcessStart([{ member, line }]: LogLinesOfStep): boolean {
   return isFirst && process.begins;
 }
 
-/** Returns the fields of the member's state that these lines set. */
-function collectStateDelta(
+/** Returns the member's state after the lines of a step. */
+function applyStep(
+  before: PartialMemberState,
   group: LogLinesOfStep,
   { interpretations }: LogObservations,
   ends: ReadonlySet<HistoryLine>,
 ): PartialMemberState {
-  const start: PartialMemberState = isProcessStart(group)
-    ? { up: true, role: "follower", lead: null }
-    : {};
-  const stateDeltas = group.map(({ line }) => interpretations.get(line)?.stateDelta);
-  const end: PartialMemberState = group.some(({ line }) => ends.has(line)) ? { up: false } : {};
-  return Object.assign({}, start, ...stateDeltas, end) as PartialMemberState;
+  let state = before;
+  if (isProcessStart(group))
+    state = { ...pick(before, ["term", "vote"]), role: "follower", lead: null };
+  let previous: RaftLineKind | undefined;
+  for (const { member, line } of group.filter(isRaftHistoryEvent)) {
+    const hasAdoptedTerm = previous === "higherTerm" && line.parsed.kind === "becameFollower";
+    const { stateDelta } = interpretations.get(line)!;
+    const transition = hasAdoptedTerm ? { ...stateDelta, vote: null } : stateDelta;
+    state = applyRaftLine(member.id, state, line.parsed, transition);
+    previous = line.parsed.kind;
+  }
+  // A program that uses RawNode logs no line when a follower finds its leader.
+  const isLeaderUnknown =
+    state.role === "follower" && state.lead === null && !logsLeaders(group[0].member);
+  if (isLeaderUnknown) state = completeState(group[0].member.id, omit(state, ["lead"]));
+  return { ...state, up: !group.some(({ line }) => ends.has(line)) };
 }
 
-const leaderFields = (lead: string, term: number | undefined): PartialMemberState => ({
-  role: "leader",
-  lead,
-  ...(term === undefined ? {} : { term }),
-});
+const logsLeaders = memoizeByObject(({ raft }: MemberHistory) =>
+  raft.some(({ parsed }) => parsed.source === "node"),
+);
+
+const describeLeader = (lead: string, term: number | undefined): PartialMemberState =>
+  completeState(lead, term === undefined ? { lead } : { lead, term });
 
 /**
  * Infers a leader's state from its followers' lines, because the leader's own log may be missing.
@@ -300,7 +322,7 @@ const inferLeaders = (
   events.flatMap((event) => {
     if (event.kind !== "follows" || event.lead === null) return [];
     const isNewTerm = (states.get(event.lead)?.term ?? -1) < event.term;
-    return isNewTerm ? [[event.lead, leaderFields(event.lead, event.term)] as const] : [];
+    return isNewTerm ? [[event.lead, describeLeader(event.lead, event.term)] as const] : [];
   });
 
 /** Infers each member's state before its first line, keyed by member ID. */
@@ -315,10 +337,11 @@ function inferInitialStates(
     const stateBefore = isProcessStart([historyEvent])
       ? {}
       : interpretations.get(line)?.stateBefore;
-    if (stateBefore !== undefined && !initial.has(id)) initial.set(id, stateBefore);
+    if (stateBefore !== undefined && !initial.has(id))
+      initial.set(id, completeState(id, stateBefore));
   }
   for (const { lead, term } of [...initial.values()])
-    if (lead != null) initial.set(lead, { ...initial.get(lead), ...leaderFields(lead, term) });
+    if (lead != null) initial.set(lead, { ...initial.get(lead), ...describeLeader(lead, term) });
   return initial;
 }
 

@@ -8,26 +8,11 @@ import { listReportedOutages } from "../../../../../checker/apps/incident/diagno
 import { OutageTraceFinder } from "../../../../../checker/apps/incident/diagnosis/outage-trace.ts";
 import { resolveTimers } from "../../../../../checker/apps/incident/history/timers.ts";
 import { readRecordedClusterRuns } from "../../../../support/recorded-clusters.ts";
-import { readIncidentCorpus, type RecordedLogFile } from "../../../../tools/incidents/recording.ts";
+import { readIncidentCorpus } from "../../../../tools/incidents/recording.ts";
 import { readLogHistoryOrThrow } from "../helpers.ts";
 import type { LogFiles } from "./causes.support.ts";
 import { findTrace } from "./misleading.support.ts";
-import { readSamples } from "./samples.ts";
-
-interface Recording {
-  readonly name: string;
-  readonly logs: readonly RecordedLogFile[];
-}
-
-const readArchive = (archive: string): Recording[] =>
-  Object.entries(readSamples<Record<string, LogFiles | RecordedLogFile[]>>(archive)).map(
-    ([name, files]) => ({
-      name,
-      logs: Array.isArray(files)
-        ? files
-        : Object.entries(files).map(([name, text]) => ({ name, text })),
-    }),
-  );
+import { readArchive, readSamples, type Recording } from "./samples.ts";
 
 /** The first has a test of its own, and the others cannot be read. */
 const omitted = ["stalled-leader", "json-pretty", "operations.json", "trace.ndjson"];
