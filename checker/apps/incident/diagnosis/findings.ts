@@ -4,7 +4,11 @@ import { basename } from "node:path";
 
 import { compact, maxBy, uniqBy } from "es-toolkit";
 
-import type { LogFindings, LoggedOutage } from "../../../../traces/format/incident.ts";
+import type {
+  LogFindings,
+  LoggedDowntime,
+  LoggedOutage,
+} from "../../../../traces/format/incident.ts";
 import { formatCountWithNoun, formatDuration, formatList } from "../../../../traces/util/format.ts";
 import { describeUnreadInput } from "../parse/unread.ts";
 import { adviseOnDivergence, adviseOnQuorum } from "./advice.ts";
@@ -14,9 +18,10 @@ import { findLogEventAtOrAfter, formatLogTimeOfDay, type LogAnalysis } from "./a
 import { containsTime, isIntervalOngoing } from "../history/intervals.ts";
 import { findInvariantViolationsInLogs } from "../conformance/log-invariants.ts";
 import type { LeaderOutage } from "./leadership.ts";
+import type { MemberDowntime } from "./lifecycle.ts";
 import { describeLapses, findLastStates } from "./member-states.ts";
 import { describeRepairs } from "./repairs.ts";
-import { describeRaisedAlarms, quoteWarnings } from "./warnings.ts";
+import { describeRaisedAlarms, findUnloggedRestart, quoteWarnings } from "./warnings.ts";
 
 /** States the results of an analysis. Its `outages` correspond to {@link listReportedOutages}. */
 export function collectLogFindings(analysis: LogAnalysis): LogFindings {
@@ -41,13 +46,7 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
       analysis,
     ),
     outages: described,
-    downtimes: analysis.downtimes.map((downtime) => ({
-      message: describeDowntime(downtime, true, analysis),
-      evidence: listDowntimeLines(downtime).map((line) => citeLine(line, analysis)),
-      member: nameOf(downtime.member),
-      exit: downtime.exit,
-      ongoing: isIntervalOngoing(downtime),
-    })),
+    downtimes: analysis.downtimes.map((downtime) => reportDowntime(downtime, analysis)),
     violations: violations.map(({ check, message, evidence }) => ({
       invariant: check,
       message: `${check} is violated: ${message}`,
@@ -58,6 +57,19 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
     })),
     warnings: quoteWarnings({ startMs: -Infinity, endMs: Infinity, previous: null }, analysis),
     notes: listNotes(outages, analysis),
+  };
+}
+
+function reportDowntime(downtime: MemberDowntime, analysis: LogAnalysis): LoggedDowntime {
+  const restart = findUnloggedRestart(downtime, analysis);
+  const lines = listDowntimeLines(downtime).map((line) => citeLine(line, analysis));
+  return {
+    message:
+      describeDowntime(downtime, true, analysis) + (restart ? ` It ${restart.message}.` : ""),
+    evidence: [...lines, ...(restart?.evidence ?? [])],
+    member: analysis.nameOf(downtime.member),
+    exit: downtime.exit,
+    ongoing: isIntervalOngoing(downtime) && restart === null,
   };
 }
 

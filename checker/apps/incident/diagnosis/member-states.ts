@@ -21,6 +21,7 @@ import {
   isFailedAttempt,
   listMembers,
 } from "./lifecycle.ts";
+import { findUnloggedRestart } from "./warnings.ts";
 
 type State = Pick<LastMemberState, "state" | "message"> & { readonly line?: HistoryEvent };
 
@@ -31,6 +32,12 @@ export function findLastStates(logs: LogAnalysis): Map<string, LastMemberState> 
   for (const id of new Set([...logs.summaries.keys(), ...voters])) {
     const isInOtherLineage = logs.summaries.has(id) && logs.lineageOf(id) !== logs.mainLineage;
     if (findSuccessor(id, logs) ?? (!isInOtherLineage && findRemoval(id, logs))) continue;
+    const down = logs.downtimes.findLast(({ member }) => member === id);
+    const restart = down && findUnloggedRestart(down, logs);
+    if (restart) {
+      states.set(id, { member: logs.nameOf(id), state: "silent", ...restart });
+      continue;
+    }
     const { line, ...state } =
       findDown(id, logs) ??
       findLeaderless(id, logs) ??

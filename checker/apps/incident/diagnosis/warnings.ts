@@ -4,16 +4,16 @@ import { basename } from "node:path";
 
 import { partition, sortBy, sumBy, uniq, uniqBy } from "es-toolkit";
 
-import type { LoggedWarning } from "../../../../traces/format/incident.ts";
+import type { LoggedWarning, LogStatement } from "../../../../traces/format/incident.ts";
 import type { ServerWarning } from "../history/history.ts";
-import type { TimeInterval } from "../history/intervals.ts";
+import { isIntervalOngoing, type TimeInterval } from "../history/intervals.ts";
 import { toComparableVersion } from "../history/versions.ts";
 import { formatCountWithNoun, formatList } from "../../../../traces/util/format.ts";
 import { groupToMap } from "../../../../traces/util/group.ts";
 import { sanitizeToSingleLine, type LogAnalysis } from "./analysis.ts";
 import { formatAtTime, replaceIdsWithNames } from "./citations.ts";
 import type { LeaderOutage } from "./leadership.ts";
-import { listMembers, type MemberInterval } from "./lifecycle.ts";
+import { listMembers, type MemberDowntime, type MemberInterval } from "./lifecycle.ts";
 
 interface PlacedWarning extends ServerWarning {
   readonly member: string;
@@ -50,6 +50,53 @@ function placeWarnings({ history, order }: LogAnalysis): PlacedWarning[] {
     ({ member, timestamp, location, text }) =>
       [member, timestamp?.ms ?? location.line, text].join(" "),
   );
+}
+
+/** A shutdown waits some seconds for a successor and for its clients, and may warn meanwhile. */
+const maxShutdownMs = 60_000;
+
+/**
+ * Finds the warning by which a member's log shows that it runs again, although no start is logged:
+ * one under another ID or in another cluster, or one too late for the shutdown.
+ *
+ * @returns A predicate for the member's name, or null if the log has no such line.
+ */
+export function findUnloggedRestart(
+  downtime: MemberDowntime,
+  analysis: LogAnalysis,
+): LogStatement | null {
+  const { member: id, exitMs } = downtime;
+  // Without a line of its own, the exit is only known from peers, whose clocks may differ.
+  if (!isIntervalOngoing(downtime) || downtime.exit === "unlogged") return null;
+  const member = analysis.nameOf(id);
+  // In a file with several members, a warning may have been placed with the wrong one.
+  const peers = analysis.history.members
+    .filter((peer) => peer.id !== id && analysis.summaries.get(peer.id)!.events[0]!.timeMs < exitMs)
+    .map((peer): string | null => peer.id);
+  const later = placeWarnings(analysis).filter(
+    (warning) =>
+      warning.member === member &&
+      (warning.timeMs ?? -Infinity) >= exitMs &&
+      !peers.includes(warning.memberId),
+  );
+  const ownCluster = analysis.periods.findLast(({ first }) => first.member.id === id)?.clusterId;
+  const hasOtherId = ({ memberId }: PlacedWarning): boolean => (memberId ?? id) !== id;
+  const foreign = later.find(
+    (warning) =>
+      warning.clusterId !== null &&
+      (ownCluster === undefined ? hasOtherId(warning) : warning.clusterId !== ownCluster),
+  );
+  const first = later.find(
+    (warning) =>
+      warning === foreign || hasOtherId(warning) || warning.timeMs! > exitMs + maxShutdownMs,
+  );
+  if (first === undefined) return null;
+  const running = `has been running${formatAtTime(first.timeMs!, analysis, "since")}`;
+  let message = `logged again${formatAtTime(first.timeMs!, analysis)}, but its log shows no start`;
+  if (foreign !== undefined) message = `${running}, in another cluster`;
+  else if (hasOtherId(first)) message = `${running}, under another ID`;
+  const { text, location } = foreign ?? first;
+  return { message, evidence: [{ message: sanitizeToSingleLine(text), member, ...location }] };
 }
 
 /** Describes the alarms that a line shows as raised, unless they were disarmed or restored away since. */

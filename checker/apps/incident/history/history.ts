@@ -204,6 +204,9 @@ export interface ServerWarning extends Pick<CommonLogLineFields, "location" | "t
   /** The pod, container or host that the line or its file names, or null. */
   readonly origin: string | null;
   readonly isAboutPeer: boolean;
+  /** The IDs of the member that wrote the line and of its cluster. Each is null unless it is stated. */
+  readonly memberId: string | null;
+  readonly clusterId: string | null;
   /** The alarm that the line shows to be raised, such as "NOSPACE", or null. */
   readonly alarm: string | null;
   /** "serious" is a known threat to the data or the service. "error" is any other of zap's errors. */

@@ -3,7 +3,7 @@
 import { difference, uniqBy } from "es-toolkit";
 
 import type { ServerWarning } from "../history/history.ts";
-import { appendError } from "./server-lines.ts";
+import { appendError, parseLocalMemberId } from "./server-lines.ts";
 import type { StructuredLogFields } from "./structured-fields.ts";
 
 /** The source of a regular expression that finds the level of every warning and error. */
@@ -14,7 +14,10 @@ const textPrefix =
   /^.{0,300}?(?:(?<![^\s])[WE] \\?\| [\w./-]+: |\t(?:warn|error|WARN|ERROR)\t(?:\S+\t)*?\S+\.go:\d+\t)/;
 
 /** The text of a warning, and the prefix that its logger added. */
-export type ParsedWarning = Pick<ServerWarning, "message" | "text" | "severity" | "alarm"> & {
+export type ParsedWarning = Pick<
+  ServerWarning,
+  "message" | "text" | "severity" | "alarm" | "memberId" | "clusterId"
+> & {
   readonly prefix: string;
 };
 
@@ -56,7 +59,20 @@ export function parseServerWarning(
     text: shortenMessage(text),
     severity,
     alarm,
+    memberId: parseLocalMemberId(body, fields),
+    clusterId: parseLocalClusterId(body, fields),
   };
+}
+
+/** A member names its own cluster when it refuses a peer of another, or is refused by one. */
+function parseLocalClusterId(text: string, fields: StructuredLogFields | null): string | null {
+  const local = fields?.["local-member-cluster-id"];
+  if (typeof local === "string") return local;
+  return (
+    /cluster ID mismatch.*(?: want | local=|"local-member-cluster-id": ?")([0-9a-f]+)/.exec(
+      text,
+    )?.[1] ?? null
+  );
 }
 
 /** etcd logs an alarm once. While it lasts, requests and health checks fail with these errors. */

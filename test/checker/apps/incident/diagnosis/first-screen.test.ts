@@ -1,5 +1,7 @@
 /** Tests that an operator's first screen shows what is wrong now, and no more than was read. */
 
+import { readFileSync } from "node:fs";
+
 import { mapKeys, mapValues, pick } from "es-toolkit";
 import { expect, test } from "vitest";
 
@@ -186,4 +188,50 @@ test("one alarm does not hide another", async () => {
 test("leaves out the domain of a file that is named after its host", async () => {
   const files = mapKeys(restarted, (_, name) => `vm${name[1]}.prod.example.com.log`);
   expect(await show(files)).toMatch("[vm2.log:74]");
+});
+
+const tokenMismatch: LogFiles = Object.fromEntries(
+  ["m1.log", "m2.log", "m3.log"].map((name) => [
+    name,
+    readFileSync(new URL(`samples/token-mismatch/${name}`, import.meta.url), "utf8"),
+  ]),
+);
+
+test("a member that came back with another cluster token is not reported as stopped", async () => {
+  expect(await show(tokenMismatch)).toMatch(
+    /m1 has been running since 01:42:28, in another cluster \[m1.log:7\] m2 follows/,
+  );
+  expect((await explain(tokenMismatch)).findings.downtimes).toMatchObject([{ ongoing: false }]);
+});
+
+const stamp = (time: string, rest: string): string =>
+  `{"level":"warn","ts":"2026-12-29T01:${time}.5Z","caller":"rafthttp/http.go:500",${rest}}`;
+const slowRequest = '"msg":"apply request took too long"';
+const newId = '"local-member-id":"ed4402e4fdea75ca"';
+
+test.for([
+  [[stamp("42:28", slowRequest)], "was stopped at 01:42:27"],
+  [[stamp("52:28", slowRequest)], "logged again at 01:52:28, but its log shows no start"],
+  [
+    [stamp("42:28", `${slowRequest},${newId}`)],
+    "has been running since 01:42:28, under another ID",
+  ],
+  [
+    [stamp("42:28", '"msg":"request cluster ID mismatch (got 404bacc5a4658d2c want eb083dbd)"')],
+    "has been running since 01:42:28, in another cluster",
+  ],
+  [
+    [
+      stamp("42:28", `"msg":"ed4402e4fdea75ca is starting a new election at term 1"`),
+      stamp(
+        "42:29",
+        `"msg":"request cluster ID mismatch",${newId},"local-member-cluster-id":"eb08"`,
+      ),
+    ],
+    "has been running since 01:42:29, in another cluster",
+  ],
+] as const)("what a member logs after its stop decides its state (%#)", async ([lines, state]) => {
+  const untilStop = tokenMismatch["m1.log"]!.split("\n").slice(0, 6);
+  const files = { ...tokenMismatch, "m1.log": [...untilStop, ...lines].join("\n") };
+  expect(await show(files)).toContain(`m1 ${state}`);
 });
