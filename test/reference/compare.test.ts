@@ -17,6 +17,7 @@ test.for([
     "EventuallyCommitted",
     "violated",
   ],
+  ["test/reference/cases/forgets-own-vote.mjs", "removal", "ElectionRounds:0", "violated"],
 ] as const)(
   "both checkers agree on %s in %s, where %s: %s",
   async ([variant, scenario, name, verdict]) => {

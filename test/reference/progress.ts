@@ -268,8 +268,10 @@ const hasLastEntryOf: Goal = ({ log }, other) => {
   return index < log.base.last || termOf(log, index) === termOf(other.log, index);
 };
 
+/** A sole voter asks nobody for a vote, and leads after the same step. */
 const campaigns = ({ before: { node: before }, after: { node }, sent }: Step): boolean =>
-  node.term > before.term && (node.vote === node.id || sent.some(({ type }) => type === "MsgVote"));
+  node.term > before.term &&
+  (node.vote === node.id || node.role === "leader" || sent.some(({ type }) => type === "MsgVote"));
 
 const stepsDown = ({ before, after }: Step): boolean => leads(before) && after.up && !leads(after);
 
