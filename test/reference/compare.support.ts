@@ -1,10 +1,13 @@
 /** Compares the verdicts of `check` with those of the reference checker. */
 
 import type { ModelOptions, PropertyResult } from "../../checker/api.ts";
-import { resolveModelOptions } from "../../checker/plan/options/setup.ts";
+import { Limits } from "../../checker/explore/limits.ts";
+import { check } from "../../checker/plan/check.ts";
+import { resolveModelOptions, resolveVariant } from "../../checker/plan/options/setup.ts";
+import { loadProperties } from "../../checker/plan/options/user-files.ts";
+import { resolvePlan } from "../../checker/plan/plan.ts";
 import { toCliArguments } from "../../traces/format/options.ts";
 import { UsageError } from "../../traces/util/usage-error.ts";
-import { check } from "../support/api.ts";
 import { invariants } from "./invariants.ts";
 import type { Answer } from "./progress.ts";
 import { decide } from "./reference.ts";
@@ -48,7 +51,9 @@ export async function compare(pair: Pair, maxStates: number): Promise<Comparison
 }
 
 async function askBoth(pair: Pair, maxStates: number): Promise<Comparison[]> {
-  const { variant, ...options } = pair;
+  const { variant: name, ...options } = pair;
+  // A module is loaded once, so that its searches share the steps that have been audited.
+  const variant = resolveVariant(name);
   const answers = Object.entries(decide(resolveModelOptions(variant, options), maxStates));
   const asked = answers.filter(([, { verdict, worst }]) => verdict !== null || worst?.atLeast);
   const properties = asked.map(([property]) => property);
@@ -57,7 +62,8 @@ async function askBoth(pair: Pair, maxStates: number): Promise<Comparison[]> {
   for (const isSafety of [true, false]) {
     const some = properties.filter((property) => property in invariants === isSafety);
     if (some.length === 0) continue;
-    results.push(...(await check(pair, { properties: some, maxStates: 2 * maxStates })).results);
+    const plan = resolvePlan(variant, options, loadProperties(some));
+    results.push(...(await check(plan, new Limits({ maxStates: 2 * maxStates }))).results);
   }
   return answers.map(([property, expected]) => {
     const actual = results.find((result) => result.property === property) ?? null;

@@ -2,42 +2,34 @@
 
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 
-import { sortBy } from "es-toolkit";
+import { attempt, memoize, omit, orderBy } from "es-toolkit";
 
+import { resolveModelOptions, resolveVariant } from "../../checker/plan/options/setup.ts";
+import { listDifferences, toNodeInput } from "../../checker/variants/differences.ts";
+import { loadVariantSteps } from "../../checker/variants/load.ts";
+import { callStepForAllTimeouts } from "../../checker/variants/timeouts.ts";
+import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { repositoryRoot } from "../support/repository.ts";
-import type { Pair } from "./compare.support.ts";
+import { unlessRejected, type Pair } from "./compare.support.ts";
+import { explore } from "./graph.ts";
+import { createModel, type ModelSetup, type NodeState, type Step } from "./model.ts";
 
-/**
- * The files in scenarios/, by the words that suggest that a variant acts in them. Rarer subjects
- * come first.
- */
-const scenariosBySubject: readonly (readonly [RegExp, readonly string[]])[] = [
-  [/MsgReadIndex|"readIndex"/, ["stale-read"]],
-  [/MsgSnap|"snapshot"/, ["snapshot"]],
-  [/MsgTimeoutNow|Transfer/, ["transfer"]],
-  [/extends: ".*\+joint/, ["joint-swap"]],
-  [/restart/, ["restart", "sole-voter"]],
-  [/[mM]embership|\.change|ConfIndex/, ["promotion", "removal"]],
-  [/propos|MsgProp/, ["write"]],
-  [/[vV]ote|andidate/, ["second-vote", "stale-survivor", "terms-behind"]],
-  [/MsgApp|commit|append/, ["stale-tail", "older-entry", "entries-behind"]],
-  [/"tick"/, ["no-quorum"]],
-];
+export const scenarios = readdirSync(join(import.meta.dirname, "scenarios")).map((name) =>
+  basename(name, ".json"),
+);
 
-export const scenarios = scenariosBySubject.flatMap(([, names]) => names);
-
-/** Lists the repository's variant modules. The `description` of each is its source. */
-export const listModules = (): { name: string; description: string }[] =>
+/** Lists the paths of the repository's variant modules. */
+export const listModules = (): string[] =>
   ["checker/examples", "test"]
     .map((name) => join(repositoryRoot, name))
     .flatMap((root) =>
       readdirSync(root, { recursive: true, encoding: "utf8" }).map((name) => join(root, name)),
     )
     .filter((path) => /(\.mjs|\.variant\.ts)$/.test(path))
-    .map((name) => ({ name, description: readFileSync(name, "utf8") }))
-    .filter(({ description }) => /^export const variant\b/m.test(description));
+    .filter((path) => /^export const variant\b/m.test(readFileSync(path, "utf8")));
 
 /** Pairs a variant with a scenario. One that counts timeouts has no bound on delays. */
 export function createPair(variant: string, name: string): Pair {
@@ -46,14 +38,72 @@ export function createPair(variant: string, name: string): Pair {
   return isAsync ? { variant, scenario, network: "async" } : { variant, scenario };
 }
 
-/** Lists the scenarios, first those whose subject a text mentions. The seed breaks ties. */
-export function rankScenarios(text: string, seed: number): string[] {
-  const ranked = scenariosBySubject.flatMap(([words, names], position) =>
-    names.map((name) => ({
+const resolvePair = (variant: RaftVariant, name: string) =>
+  unlessRejected(() => resolveModelOptions(variant, omit(createPair("", name), ["variant"])));
+
+/** Lists the edges that first reach a state or take a step, each with the arguments of its step. */
+function listFirstEdges(setup: ModelSetup) {
+  const { initial, keyOf, listSuccessors } = createModel(setup);
+  const { memberRules } = createUnreducedCluster(setup);
+  const { unchecked } = loadVariantSteps(setup.variant);
+  const seen = new Set<number | Step>();
+  return explore([initial], keyOf, listSuccessors, 400).edges.flatMap(({ from, to, step }) => {
+    if (seen.has(to) && seen.has(step)) return [];
+    seen.add(to).add(step);
+    const { node } = step.before;
+    const input = toNodeInput(step.action);
+    const call = input && callStepForAllTimeouts(unchecked, node, input, memberRules[node.id - 1]!);
+    return [{ from, to, call: call?.[0] }];
+  });
+}
+
+const listEdgesOfBase = memoize(
+  ({ base, name }: { base: RaftVariant; name: string }) => {
+    const setup = resolvePair(base, name);
+    return setup === null ? [] : listFirstEdges(setup);
+  },
+  { getCacheKey: ({ base, name }) => JSON.stringify([base.rules, name]) },
+);
+
+/** Returns the share of its base's steps in a scenario that a variant takes differently. */
+function measureDifference(variant: RaftVariant, name: string): number {
+  if (variant.base === undefined) return 0;
+  const { unchecked, base } = loadVariantSteps(variant);
+  const edges = listEdgesOfBase({ base: variant.base, name });
+  /** For each state, what the module has noted at each member on the way there. */
+  const notes: Record<number, NodeState["own"]>[] = [{}];
+  let differing = 0;
+  for (const { from, to, call } of edges) {
+    let next = notes[from]!;
+    if (call !== undefined) {
+      const own = next[call.node.id];
+      const node = own === undefined ? call.node : { ...call.node, own };
+      const [, result] = attempt(() => unchecked(node, call.input, call.rules));
+      if (result === null) return 0;
+      if (listDifferences(result, base!(node, call.input, call.rules)).length > 0) differing += 1;
+      if (result.node.own !== own) next = { ...next, [node.id]: result.node.own };
+    }
+    notes[to] ??= next;
+  }
+  return differing && differing / edges.length;
+}
+
+/**
+ * Selects the `2 * effort` scenarios in which a variant differs most often from its base. If it differs
+ * in none, the seed selects `effort` scenarios. A module that cannot be loaded gets none.
+ */
+export function selectScenarios(variantName: string, seed: number, effort: number): string[] {
+  const variant = unlessRejected(() => resolveVariant(variantName));
+  if (variant === null) return [];
+  const measured = scenarios
+    .filter((name) => resolvePair(variant, name) !== null)
+    .map((name) => ({
       name,
-      position: words.test(text) ? position : Infinity,
-      lot: createHash("sha256").update(`${seed} ${name} ${text}`).digest("hex"),
-    })),
-  );
-  return sortBy(ranked, ["position", "lot"]).map(({ name }) => name);
+      share: measureDifference(variant, name),
+      lot: createHash("sha256").update(`${seed} ${name} ${variant.name}`).digest("hex"),
+    }));
+  const ranked = orderBy(measured, ["share", "lot"], ["desc"]);
+  const differing = ranked.filter(({ share }) => share > 0);
+  const selected = differing.length > 0 ? differing.slice(0, 2 * effort) : ranked.slice(0, effort);
+  return selected.map(({ name }) => name);
 }
