@@ -155,7 +155,7 @@ describe("HTML report layout", () => {
         assert.ok(Math.abs(pixelsPerSecond / log.pixelsPerSecond - 1) < 0.02);
       }
       for (const link of await page.locator("a").all()) {
-        const [file = ""] = String(await link.getAttribute("href")).split("#");
+        const [file = ""] = String(await link.getAttribute("href")).split(/[?#]/);
         assert.ok(decodeURIComponent(file) in (await report()));
       }
       await page.close();
@@ -314,6 +314,23 @@ describe("HTML report layout", () => {
       ["lasso", 5],
     );
     await page.close();
+  });
+
+  test("the experiment of index.html can be made with the buttons that it names", async () => {
+    const index = await openReport("index.html", 1366);
+    const steps = await index.locator("h2:text('Try it') + p").innerText();
+    const [run = "", ...moves] = [...steps.matchAll(/“(.*?)”/g)].map(([, name]) => name!).reverse();
+    await index.close();
+    for (const hasPreVote of [false, true]) {
+      const page = await openReport("incident.html", 1366);
+      await page.keyboard.press("End");
+      if (hasPreVote) await pressButton(page, "Turn PreVote on");
+      const member = page.getByRole("group", { name: "mn-1", exact: true });
+      for (const name of moves.toReversed()) await member.getByRole("button", { name }).click();
+      await pressButton(page, run);
+      await waitForText(page, ".what-if", hasPreVote ? /without a further timeout/ : /is elected/);
+      await page.close();
+    }
   });
 
   test("no line of index.html breaks within a word of a command", async () => {

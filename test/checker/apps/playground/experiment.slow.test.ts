@@ -5,10 +5,16 @@ import { readFileSync } from "node:fs";
 
 import { test } from "vitest";
 
+import { parseTrace } from "../../../../checker/api.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
+import { analyzeLogHistory } from "../../../../checker/apps/incident/diagnosis/analysis.ts";
+import { OutageTraceFinder } from "../../../../checker/apps/incident/diagnosis/outage-trace.ts";
+import { resolveTimers } from "../../../../checker/apps/incident/history/timers.ts";
 import { openBranch } from "../../../../checker/apps/playground/branch.ts";
 import { runPreVoteExperiment } from "../../../../checker/apps/playground/experiment.ts";
 import { followLink, linkParameter, makeMove } from "../../../../checker/apps/playground/moves.ts";
-import { parseTrace } from "../../../../checker/api.ts";
+import { readRecordedClusterRuns } from "../../../support/recorded-clusters.ts";
+import { readLogHistoryOrThrow } from "../incident/helpers.ts";
 import { incidentTrace } from "./traces.ts";
 
 /** Follows a link, and repeats its last move, "Run until stable", with other seeds. */
@@ -28,6 +34,15 @@ test("a rejoin causes an election in each of 100 runs, and with PreVote in none"
     assert.match(outcome, /a stable leader is elected/);
   for (const outcome of listOutcomes(queries.withPreVote, 100))
     assert.match(outcome, /a leader is stable without a further timeout/);
+});
+
+test("the experiment also works on the trace of a recorded etcd 3.4 cluster", async () => {
+  const name = "3.4.23-300x1500-prevote0-advance1-zap-run1";
+  const { logs } = readRecordedClusterRuns().find((run) => run.name === name)!;
+  const analysis = analyzeLogHistory(await readLogHistoryOrThrow(...logs));
+  const finder = new OutageTraceFinder(analysis, resolveTimers(analysis, {}));
+  const { trace } = await finder.find(analysis.outages.at(-1)!, new Limits());
+  assert.match(runPreVoteExperiment(trace!, ["mn-1"])!.queries.withPreVote, /\.prevote\./);
 });
 
 test("a follower is cut off in place of a member that has become the leader", () => {
