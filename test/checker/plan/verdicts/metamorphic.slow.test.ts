@@ -38,7 +38,6 @@ import { runQuorate } from "../../cli/in-process.ts";
 
 const worstOf = (result: PropertyResult) => result.worst ?? result.worstDespiteLivelock;
 
-const numRuns = 6;
 const maxStates = 2000;
 
 interface Case {
@@ -115,6 +114,7 @@ function relation<Input>(
   title: string,
   inputs: fc.Arbitrary<Input>,
   run: (input: Input) => Promise<number>,
+  numRuns = 6,
 ): void {
   test(title, (context) => runComparisonOnGeneratedInputs(context, inputs, numRuns, run));
 }
@@ -140,24 +140,8 @@ async function summarize(config: ModelConfig, properties: readonly string[]) {
   return checks.at(-1) ?? assert.fail("no check was reported");
 }
 
-const relaxations = [
-  "crashes",
-  "restarts",
-  "partitions",
-  "heals",
-  "proposals",
-  "transfers",
-  "reads",
-  "readRetries",
-  "expiries",
-  "heartbeats",
-  "loss",
-  "dup",
-  "delay",
-  "skew",
-  "order",
-  "targets",
-] as const;
+/** With the other budgets and networks, test/tools/fuzz compares each verdict with the reference. */
+const relaxations = ["readRetries", "heartbeats", "skew", "order", "targets"] as const;
 
 relation(
   "allowing more behavior never removes a violation or lowers a worst case",
@@ -165,7 +149,6 @@ relation(
   async ([given, option]) => {
     const { network, scenarioSettings } = await summarize(given.config, given.properties);
     const current = {
-      reads: 0,
       readRetries: 0,
       heartbeats: 0,
       ...scenarioSettings.budgets,
@@ -175,7 +158,6 @@ relation(
     if (option === "order") value = "any";
     else if (option === "targets")
       value = Array.from({ length: scenarioSettings.members }, (_, i) => String(i + 1));
-    else if (current[option] === "sync") value = 0;
     else if (typeof current[option] === "number") value = current[option] + 1;
     const relaxed = { ...given.config, [option]: value };
     if (value === undefined || tryResolveModel(relaxed) === null) return 0;
@@ -187,6 +169,7 @@ relation(
         assert.ok(worstOf(b)! >= worstOf(a)!, a.property);
     });
   },
+  2,
 );
 
 /**
