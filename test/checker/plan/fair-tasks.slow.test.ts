@@ -40,7 +40,8 @@ const isAmong =
     ids.includes(id);
 
 test("a module's own stale read fails the check, although its base has another", async () => {
-  const text = await report(findCase("follower-lease.mjs"), isAmong("random-search"));
+  const isAsked = ({ id, stage }: PlannedTask): boolean => id === "random-search" && stage <= 2;
+  const text = await report(findCase("follower-lease.mjs"), isAsked);
   expect(text).toMatch(/^FAIL follower-lease violates LinearizableReads/);
 });
 
