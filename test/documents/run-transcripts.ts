@@ -73,12 +73,13 @@ export function listDocumentCommands(suite: "slow" | "integration"): DocumentCom
  * end of the test.
  *
  * @param variables - Further environment variables for the commands.
+ * @returns The output of each command, by its line.
  */
 export function assertCommandsMatch(
   context: TestContext,
   { files, commands }: DocumentCommands,
   variables: Readonly<Record<string, string>> = {},
-): void {
+): Map<string, string> {
   const cwd = createScratchCheckout(context);
   for (const [name, text] of files) writeFileSync(join(cwd, name), text);
   const env = {
@@ -90,6 +91,7 @@ export function assertCommandsMatch(
     ...variables,
   };
   const failures = [];
+  const outputs = new Map<string, string>();
   for (const { line, exitCode, excerpt } of commands) {
     if (line.endsWith("&")) {
       const child = spawn(`exec ${line.slice(0, -1)}`, { cwd, env, shell: true });
@@ -104,8 +106,10 @@ export function assertCommandsMatch(
       timeout: hangTimeoutMs,
     } as const;
     const { status, stdout, stderr } = spawnSync(line, options);
+    outputs.set(line, stdout);
     if (status !== exitCode || (excerpt !== null && !matchesExcerpt(stdout, excerpt)))
       failures.push(`$ ${line}\n${stdout}${stderr}(exit code ${status})`);
   }
   assert.ok(failures.length === 0, failures.join("\n\n"));
+  return outputs;
 }

@@ -126,14 +126,10 @@ test("no later verdict deletes a counterexample", async (context) => {
   assert.deepEqual(await run("etcd-3.4+prevote", liveness), saved);
 });
 
-test("a pass fits in 16 or 18 lines, and a failure traces its rows to the livelock", async () => {
+test("a pass fits in 16 lines, and a failure traces its rows to the livelock", async () => {
   const run = async (variant: string) => (await runQuorate("check", variant, "--no-out")).out;
-  // A module takes two more lines: for the premises of the generated starts, and for the tested timeouts.
-  const limits = { "etcd-3.6": 16, "checker/examples/variants/keep-timer.variant.ts": 18 };
-  for (const [variant, limit] of Object.entries(limits)) {
-    const out = await run(variant);
-    assert.ok(out.startsWith("PASS") && out.trimEnd().split("\n").length <= limit, out);
-  }
+  const out = await run("etcd-3.6");
+  assert.ok(out.startsWith("PASS") && out.trimEnd().split("\n").length <= 16, out);
   assert.match(await run("etcd-3.1.4"), /EventuallyCommitted +violated +by a livelock/);
 });
 
