@@ -169,28 +169,25 @@ test("each example program prints the output shown in its comments", () => {
   }
 });
 
+/** Returns the errors of a type check with the strictest options. */
+function checkTypes(...args: readonly string[]): string {
+  const tsc = join(repositoryRoot, "node_modules", "typescript", "bin", "tsc");
+  const strict = ["--strict", "--noUncheckedIndexedAccess", "--exactOptionalPropertyTypes"];
+  const command = [tsc, ...args, ...strict, "--noEmit", "--module", "nodenext"];
+  return spawnSync(process.execPath, command, { cwd: directory, encoding: "utf8" }).stdout;
+}
+
 test("the examples compile against the published types", () => {
   const names = programs.map((_, i) => `example-${i}.mts`);
   programs.forEach((program, i) => writeFileSync(join(directory, names[i] ?? ""), program));
   cpSync(join(examples, "variants", "backoff.variant.ts"), join(directory, "backoff.mts"));
   names.push("backoff.mts");
-  const tsc = join(repositoryRoot, "node_modules", "typescript", "bin", "tsc");
   const types = ["--types", "node", "--typeRoots", join(repositoryRoot, "node_modules", "@types")];
-  const strict = [
-    "--noEmit",
-    "--strict",
-    "--noUncheckedIndexedAccess",
-    "--exactOptionalPropertyTypes",
-    "--module",
-    "nodenext",
-  ];
-  const args = [tsc, ...names, ...strict, "--target", "es2022", ...types];
-  assert.equal(spawnSync(process.execPath, args, { cwd: directory, encoding: "utf8" }).stdout, "");
+  // The next test checks the declarations themselves, which takes most of the time.
+  assert.equal(checkTypes(...names, ...types, "--target", "es2022", "--skipLibCheck"), "");
 });
 
 test("a module compiles in a strict project without Node's types", () => {
   cpSync(join(examples, "variants", "witness-design.variant.ts"), join(directory, "witness.mts"));
-  const tsc = join(repositoryRoot, "node_modules", "typescript", "bin", "tsc");
-  const args = [tsc, "witness.mts", "--noEmit", "--strict", "--module", "nodenext"];
-  assert.equal(spawnSync(process.execPath, args, { cwd: directory, encoding: "utf8" }).stdout, "");
+  assert.equal(checkTypes("witness.mts", "--skipDefaultLibCheck"), "");
 });
