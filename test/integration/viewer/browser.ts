@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
-import { chromium, type Browser, type Page } from "playwright-core";
+import { chromium, type BrowserContext, type Page } from "playwright-core";
 
 const defaultPaths = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
 
@@ -14,22 +14,25 @@ const chromiumPath: string | null =
     (path) => path !== undefined && existsSync(path),
   ) ?? null;
 
-/** The browser that all tests in a file share. Each test opens a separate page. */
-let browser: Promise<Browser> | null = null;
+/** The window that all tests in a file share. Each opens a tab, which is cheaper than a window. */
+let sharedWindow: Promise<BrowserContext> | null = null;
 
-function getBrowser(): Promise<Browser> {
+async function openWindow(): Promise<BrowserContext> {
   if (chromiumPath === null)
     throw new Error(
       "Chromium was not found. Install it (apt-get install chromium) or set CHROMIUM to its path.",
     );
-  return (browser ??= chromium.launch({ executablePath: chromiumPath }));
+  const context = await (await chromium.launch({ executablePath: chromiumPath })).newContext();
+  // A window closes with its last tab.
+  await context.newPage();
+  return context;
 }
 
 /** Closes the shared browser, which would otherwise keep the process alive. */
 export async function closeBrowser(): Promise<void> {
-  const running = browser;
-  browser = null;
-  await (await running)?.close();
+  const running = sharedWindow;
+  sharedWindow = null;
+  await (await running)?.browser()!.close();
 }
 
 export interface MonitoredBrowserPage {
@@ -55,9 +58,9 @@ export async function openHtmlInBrowser(
   const { width = 1280, height = 800, scheme = "light", hash = "" } = options;
   const file = join(mkdtempSync(join(tmpdir(), "quorate-page-")), "page.html");
   writeFileSync(file, html);
-  const page = await (
-    await getBrowser()
-  ).newPage({ viewport: { width, height }, colorScheme: scheme });
+  const page = await (await (sharedWindow ??= openWindow())).newPage();
+  await page.setViewportSize({ width, height });
+  await page.emulateMedia({ colorScheme: scheme });
   const errors: string[] = [];
   const requests: string[] = [];
   page.on("console", (message) => {
