@@ -17,13 +17,15 @@ const integrationFiles = "test/**/*.integration.test.ts";
  * garbage collections. The test of failed allocations collects garbage many times.
  */
 const longFiles = [
-  "test/checker/plan/plan.slow.test.ts",
+  "test/reference/compare.slow.test.ts",
+  "test/checker/cli/incident-logs.slow.test.ts",
+  "test/checker/plan/{fair-tasks,methods,plan}.slow.test.ts",
   "test/checker/plan/verdicts/{false-verdicts,initial-states,metamorphic.slow}.test.ts",
   "test/checker/explore/memory.slow.test.ts",
   "test/checker/apps/incident/diagnosis/{incidents,recorded-traces}.slow.test.ts",
   "test/checker/methods/proofs/{any-state-edits,async-safety,untimed}.slow.test.ts",
   "test/checker/methods/recovery.slow.test.ts",
-  "test/checker/variants/{examples,random-search,safety}.slow.test.ts",
+  "test/checker/variants/{coverage,random-search,safety}.slow.test.ts",
   "test/documents/transcripts.slow.test.ts",
   "test/model/releases.slow.test.ts",
 ];
