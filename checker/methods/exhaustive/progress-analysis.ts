@@ -36,7 +36,6 @@ import { findSccs, unionOfEdgeLabels, unionOfLabelsByComponent } from "./scc.ts"
 import { emptyGraphPath, findShortestPath, type Lasso, type GraphPath } from "./paths.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
 import { type ProgressProperty, timeDeadlockText } from "../../properties/progress-properties.ts";
-import { completeEvidence, type Finding } from "../finding.ts";
 import { explainBoundsHit, explainIncompleteSearch, type ExploredGraph } from "./incompleteness.ts";
 
 /** The execution that demonstrates a finding: a finite path or a lasso. */
@@ -45,18 +44,34 @@ export type WorstCasePathOrLasso =
   | { readonly kind: "lasso"; readonly lasso: Lasso };
 
 /** What a state graph shows about one liveness property or worst-case metric. */
-export interface ProgressFinding extends Omit<Finding, "property" | "largest"> {
+export interface ProgressFinding {
+  /** Describes how an execution violates the property, or is null if none does. */
+  readonly violation: string | null;
+  /** The reasons why the graph may lack a violation that the model has. */
+  readonly incompleteBecause: readonly string[];
+  /** Why no execution exercises the property, or null if one does. */
+  readonly vacuity: string | null;
   /**
    * The largest value of a metric in the graph, or null for a liveness property. A number is the
    * exact worst case if the search was complete, and otherwise a lower bound.
    */
   readonly largest: number | "unbounded" | null;
+  /** The largest values with at most 1, 2, … collisions, if timeouts are assumed to be fair. */
+  readonly largestWithCollisions?: readonly number[];
   readonly execution: WorstCasePathOrLasso | null;
   /** Whether already the first state of the graph cannot reach a stable leader. */
   readonly startsTrapped?: boolean;
 }
 
 /** The part of a finding that does not depend on the extent of the search. */
+const nothingFound: ProgressFinding = {
+  violation: null,
+  incompleteBecause: [],
+  vacuity: null,
+  largest: null,
+  execution: null,
+};
+
 type GraphFinding = Partial<ProgressFinding>;
 
 /**
@@ -122,7 +137,7 @@ export function analyzeProgressProperties(
     ...confirmStableStates(explored, graph, hasLeader),
   ];
   return properties.map((property) => {
-    const finding = { ...completeEvidence, largest: null, execution: null, ...analyze(property) };
+    const finding = { ...nothingFound, ...analyze(property) };
     return { ...finding, incompleteBecause: [...incompleteBecause, ...finding.incompleteBecause] };
   });
 }
