@@ -235,6 +235,10 @@ function* deriveOtherEffects({ member, action, before, after, sent }: Transition
   else if (before.up && !after.up && action.kind !== "crash") yield { kind: "shutDown", member };
 }
 
+/** Tests whether a member is a follower that takes itself for a learner. */
+export const isLearner = (name: string, state: Partial<TraceMemberState>): boolean =>
+  state.role === "follower" && computeMembership(state)?.learners.includes(name) === true;
+
 /** Returns the membership in effect at a member, or undefined if the membership is fixed. */
 export function computeMembership(state: Partial<TraceMemberState>): Named<Membership> | undefined {
   if (state.log?.base.membership === undefined) return undefined;

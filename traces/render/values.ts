@@ -2,7 +2,7 @@
 
 import { omit } from "es-toolkit";
 
-import type { ConfChange } from "../../model/raft/node.ts";
+import type { ConfChange, Membership } from "../../model/raft/node.ts";
 import type { Named } from "../format/member-names.ts";
 import type { TraceMemberState, TraceMessage } from "../format/model-schema.ts";
 
@@ -52,6 +52,10 @@ export function formatValue(value: unknown): string {
     .map(([name, field]) => (field === true ? [name] : [name, field]).map(formatValue).join(" "));
   return `{${fields.join(", ")}}`;
 }
+
+/** Formats the voters of a membership, as in "a, b" or "a, b jointly with a, b, c". */
+export const formatVoters = ({ voters, outgoing }: Named<Membership>): string =>
+  `${voters.join(", ")}${outgoing ? ` jointly with ${outgoing.voters.join(", ")}` : ""}`;
 
 /** Formats the change in a log entry, as in "remove a" or "enterJoint(remove a, addVoter b)". */
 export function formatChange(change: Named<ConfChange>): string {

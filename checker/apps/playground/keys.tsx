@@ -1,4 +1,4 @@
-/** The keys of the moves, and the help that lists them. */
+/** The keys of the moves, and the help, which lists them. */
 
 import { useRef } from "preact/hooks";
 
@@ -38,22 +38,35 @@ const allKeys = {
   w: "Show or hide the moves",
 };
 
-export function KeyHelp() {
-  const help = useRef<HTMLDListElement>(null);
+/** `widenings` say where and how the network of the branch was widened. */
+export function Help({ widenings }: { readonly widenings: readonly string[] }) {
+  const help = useRef<HTMLDivElement>(null);
   useKeyboardShortcuts({ "?": () => void help.current!.togglePopover() });
   return (
     <>
-      <button title="List the keys (?)" popovertarget="keys">
-        Keys
+      <button title="List the keys (?)" popovertarget="help">
+        Help
       </button>
-      <dl ref={help} id="keys" popover="auto">
-        {Object.entries(allKeys).map(([key, text]) => (
-          <div key={key}>
-            <dt>{key}</dt>
-            <dd>{text}</dd>
-          </div>
-        ))}
-      </dl>
+      <div ref={help} id="help" popover="auto">
+        <dl>
+          {Object.entries(allKeys).map(([key, text]) => (
+            <div key={key}>
+              <dt>{key}</dt>
+              <dd>{text}</dd>
+            </div>
+          ))}
+        </dl>
+        <p>
+          Each step of a branch is checked against the built-in safety invariants, and no other
+          property.
+        </p>
+        <p>
+          {[
+            "If the network forbids a move, it is widened as far as the move needs.",
+            ...widenings,
+          ].join(" ")}
+        </p>
+      </div>
     </>
   );
 }

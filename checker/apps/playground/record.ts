@@ -55,14 +55,13 @@ export function presentBranch(branch: Branch) {
     steps,
     ...(history && { history: { ...history, lines, matchedLines: lines.length } }),
   };
-  const changes = stages.slice(1).map(({ from, change, setup: { variant, searchConfig } }, i) => ({
-    step: from,
-    text:
-      change === "variant"
-        ? `All members now run ${variant.name}`
-        : describeWidening(stages[i]!.setup.searchConfig.network, searchConfig.network),
-    hasLeases: variant.rules.checkQuorum,
-  }));
+  const changes = stages
+    .filter(({ change }) => change === "variant")
+    .map(({ from, setup: { variant } }) => ({
+      step: from,
+      text: `All members now run ${variant.name}`,
+      hasLeases: variant.rules.checkQuorum,
+    }));
   const isStartMarked = changes[0]?.step === shared || original.steps.length === 0;
   const markers = isStartMarked
     ? changes
@@ -71,13 +70,19 @@ export function presentBranch(branch: Branch) {
   return { trace, timeline, violations };
 }
 
-function describeWidening(old: Trace["network"], { delay, skew }: Trace["network"]): string {
+/** Returns a sentence for each time that a move has widened the network. */
+export function describeWidenings({ stages }: Branch): string[] {
   const formatTicks = (ticks: unknown): string => formatCountWithNoun(Number(ticks), "tick");
-  const bounds = [];
-  if (delay !== old.delay)
-    bounds.push(`a message may take ${delay === 0 ? "part of a tick" : formatTicks(delay)}`);
-  if (skew !== old.skew) bounds.push(`a clock may run ${formatTicks(skew)} ahead`);
-  return `The network is widened: ${bounds.join(", and ")}`;
+  return stages.flatMap(({ change, from, setup }, i) => {
+    if (change !== "network") return [];
+    const { delay, skew } = setup.searchConfig.network;
+    const old = stages[i - 1]!.setup.searchConfig.network;
+    const bounds = [];
+    if (delay !== old.delay)
+      bounds.push(`a message may take ${delay === 0 ? "part of a tick" : formatTicks(delay)}`);
+    if (skew !== old.skew) bounds.push(`a clock may run ${formatTicks(skew)} ahead`);
+    return `From step ${from + 1} on, ${bounds.join(", and ")}.`;
+  });
 }
 
 /**

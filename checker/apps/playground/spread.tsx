@@ -1,7 +1,7 @@
 /** Runs on from a branch many times, and shows the spread of the recovery times. */
 
 import { delay, differenceBy, range, sortBy } from "es-toolkit";
-import { useEffect, useState } from "preact/hooks";
+import { useLayoutEffect, useState } from "preact/hooks";
 
 import { memoizeByObject } from "../../../model/memoize.ts";
 import { Prose } from "../../../traces/render/html/page-helpers.tsx";
@@ -25,10 +25,10 @@ interface SpreadProps {
 }
 
 /** Returns the runs, fastest first. It pauses between them, so that the page stays responsive. */
-async function sampleRuns(branch: Branch, signal: AbortSignal): Promise<Run[]> {
+async function sampleRuns(branch: Branch): Promise<Run[]> {
   const known = listViolations(branch);
   const runs: Run[] = [];
-  for (let seed = 0; seed < runCount && !signal.aborted; seed += 1) {
+  for (let seed = 0; seed < runCount; seed += 1) {
     if (seed % 4 === 0) await delay(0);
     const { steps, recoveryMs } = runUntilStable(branch, seed);
     const found = listViolations(extendBranch(branch, steps));
@@ -66,19 +66,25 @@ function describeRuns(runs: readonly Run[]): string {
     .join("");
 }
 
-/** Returns the runs that were sampled from a state, by variant, so that they can be compared. */
-const getSamples = memoizeByObject<object, Map<string, readonly Run[]>>(() => new Map());
+/** Returns the samples that were begun from a state, by variant, so that they can be compared. */
+const getSamples = memoizeByObject<object, Map<string, Promise<Run[]>>>(() => new Map());
 
 export function Spread({ branch, onPick, onError }: SpreadProps) {
-  const [runs, setRuns] = useState<readonly Run[]>([]);
-  useEffect(() => {
-    const controller = new AbortController();
-    sampleRuns(branch, controller.signal).then(setRuns, onError);
-    return () => controller.abort();
+  const [samples, setSamples] = useState<ReadonlyMap<string, readonly Run[]>>(new Map());
+  const variant = getTip(branch).setup.variant.name;
+  // A key that is typed meanwhile acts at once. The sample goes on, so that a later one can compare.
+  useLayoutEffect(() => {
+    const begun = getSamples(branch.steps.at(-1) ?? branch.stages[0]!);
+    const own = sampleRuns(branch);
+    begun.set(variant, own);
+    own.catch(() => begun.delete(variant));
+    Promise.all([...begun].map(async ([name, sample]) => [name, await sample] as const)).then(
+      (entries) => setSamples(new Map(entries)),
+      onError,
+    );
   }, [branch]);
-  if (runs.length === 0) return <p>Running…</p>;
-  const samples = getSamples(branch.steps.at(-1) ?? branch.stages[0]!);
-  samples.set(getTip(branch).setup.variant.name, runs);
+  const runs = samples.get(variant);
+  if (runs === undefined) return <p>Running…</p>;
   const times = listTimes(runs);
   const longest = Math.max(...[...samples.values()].flatMap(listTimes));
   const example = runs.find(({ violated }) => violated !== undefined) ?? runs.at(-1)!;

@@ -15,12 +15,13 @@ import {
   formatStepUrlHash,
   useKeyboardShortcuts,
 } from "../../../traces/render/html/page-helpers.tsx";
+import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { getTip, openBranch } from "./branch.ts";
 import { Controls, describeFailure } from "./controls.tsx";
-import { KeyHelp } from "./keys.tsx";
+import { Help } from "./keys.tsx";
 import { loadPageModule, type EmbeddedModule } from "./modules.ts";
 import { followLink, formatLink, linkParameter, type Position } from "./moves.ts";
-import { presentBranch } from "./record.ts";
+import { describeWidenings, presentBranch } from "./record.ts";
 import { readQuery, readSavedQuery } from "./save.ts";
 
 interface ViewerProps {
@@ -64,8 +65,10 @@ export function WhatIfViewer(props: ViewerProps) {
     [position],
   );
 
-  // On a phone, or with many members, the controls would push the state off the first screen.
-  const hasRoom = innerWidth > 860 && data.trace.members.length <= 3;
+  // On a phone, with many members or below a violation, the controls would push the state off the first screen.
+  const { members, claim, history: logs } = data.trace;
+  const showsViolation = claim.kind === "counterexample" && logs === undefined;
+  const hasRoom = innerWidth > 860 && members.length <= 3 && !showsViolation;
   const [isOpen, setOpen] = useState(hasRoom || isBranch || readQuery().has(linkParameter));
   const section = useRef<HTMLElement>(null);
   // A move can lengthen the heading, which would push the controls off a small screen.
@@ -79,19 +82,31 @@ export function WhatIfViewer(props: ViewerProps) {
   }
   useKeyboardShortcuts({ w: () => setOpen(!isOpen) });
 
+  /** The position in which the reader has left each start. */
+  const left = useRef(new Map<number, Position | null>()).current;
   function chooseStart(index: number): void {
+    const { title } = starts![readStart()] ?? starts![0]!;
+    left.set(readStart(), position);
     const query = readQuery();
     query.set("start", String(index));
     query.delete(linkParameter);
     setUrl(query, starts![index]!.trace.steps.length);
-    setOpened(open());
+    const kept = left.get(index);
+    const [failure, next] = kept ? [null, kept] : open();
+    if (next === null) return setOpened([failure, null]);
+    const count = position?.moves.length ?? 0;
+    const outcome =
+      count === 0
+        ? ""
+        : `Choose “${title}” again to return to your ${formatCountWithNoun(count, "move")}.`;
+    show({ ...next, outcome }, next.branch.steps.length);
   }
   const toolsButton = (
     <>
       <button title="Go on differently (w)" aria-pressed={isOpen} onClick={() => setOpen(!isOpen)}>
         What if?
       </button>
-      <KeyHelp />
+      <Help widenings={position ? describeWidenings(position.branch) : []} />
       {starts && (
         <select
           aria-label="Start"
@@ -143,7 +158,6 @@ function present({ branch }: Position, original: ViewerProps["data"]) {
       `Step ${(claim.step ?? -1) + 1} violates ${claim.property}: ${reason.replace(/(?<![.?!])$/, ".")}`,
   );
   const violated = violations.map(({ claim }) => claim.property).join(", ");
-  const safe = "No step violates a built-in safety invariant. A branch checks no other property.";
   const { name: variant, rules } = getTip(branch).setup.variant;
   const header = {
     ...buildPageHeaderData({ ...data, trace: { ...trace, variant, rules } }),
@@ -152,12 +166,12 @@ function present({ branch }: Position, original: ViewerProps["data"]) {
   const start = original.options?.starts?.[readStart()];
   if (start === undefined) {
     header.title = `What if: ${variants}, in a branch after step ${branch.shared}`;
-    if (violated === "") paragraphs.push(safe);
+    if (violated === "") paragraphs.push("No step violates a built-in safety invariant.");
   } else {
     const { Network, Clocks } = describeTraceConfiguration(trace);
     header.title = `Playground: ${variants}`;
-    header.subtitle = `Network: ${Network}. Clocks: ${Clocks}. ${violated === "" ? safe : ""}`;
+    header.subtitle = `Network: ${Network}. Clocks: ${Clocks}.`;
     if (violated === "") paragraphs.push(start.hint);
   }
-  return { data, timeline, violated, header };
+  return { data, timeline, violated, header, claims: violations.map(({ claim }) => claim) };
 }

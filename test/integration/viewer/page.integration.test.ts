@@ -186,6 +186,7 @@ describe("What if", () => {
         await pressButton(page, "times out", "sn-2");
         await pressButton(page, "Deliver everything");
       }
+      await page.keyboard.press("w");
       await page.press(".what-if summary", "Enter");
       await branchAfter(page, 6);
       await crashAndElect("Lose");
@@ -240,7 +241,7 @@ describe("What if", () => {
       await renderTracePage(figure8Trace),
       { width, height: 768, scheme },
       async ({ page }) => {
-        if (width < 1000) await page.keyboard.press("w");
+        await page.keyboard.press("w");
         await page.press(".what-if summary", "Enter");
         await pressButton(page, "crashes", "sn-2");
         await pressButton(page, "Run 100 times");
@@ -274,9 +275,10 @@ describe("What if", () => {
     writeFileSync(json, JSON.stringify(trace));
     const plain = await renderTracePage(trace);
     assert.ok(!plain.includes("own code"));
-    await withPage(plain, {}, ({ page }) =>
-      waitForText(page, ".what-if", /cannot branch.*--variant FILE/),
-    );
+    await withPage(plain, {}, async ({ page }) => {
+      await page.keyboard.press("w");
+      await waitForText(page, ".what-if", /cannot branch.*--variant FILE/);
+    });
 
     await runQuorate("export", json, "--to", "html", "--variant", file, "--out", out);
     const html = readFileSync(out, "utf8");
@@ -284,6 +286,7 @@ describe("What if", () => {
       assert.ok(!html.includes(secret), secret);
     await withPage(html, {}, async ({ page }) => {
       await waitForText(page, ".subtitle", /contains the module’s code/);
+      await page.keyboard.press("w");
       await pressButton(page, "Run 100 times");
       await pressButton(page, "Show the longest");
       await saveAndReplay(page, "--variant", file);

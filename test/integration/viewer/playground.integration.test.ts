@@ -64,7 +64,11 @@ describe("a teacher's lessons", () => {
       await pressButton(page, "times out", "S3");
       await pressButton(page, "Deliver everything");
       assert.deepEqual(await readRoles(page), ["down", "candidate", "candidate"]);
-      await waitForText(page, ".marker", /network is widened/);
+      assert.equal(await page.locator(".marker").count(), 0);
+      assert.match(
+        (await page.textContent("#help"))!,
+        /From step \d+ on, a message may take 1 tick/,
+      );
       await saveAndReplay(page);
     });
   });
@@ -161,6 +165,28 @@ describe("the playground", () => {
     await withPage(html, {}, async ({ page }) => assert.deepEqual(await readRows(page), rows));
   });
 
+  test("another lesson keeps the moves, and keys that are typed during a run all count", async () => {
+    await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
+      await pressKeys(page, "1c");
+      await chooseStart(page, "A new cluster");
+      await waitForText(
+        page,
+        "[role=status]",
+        /“A healthy cluster” again to return to your 1 move/,
+      );
+      await chooseStart(page, "A healthy cluster");
+      assert.deepEqual(await readRoles(page), ["down", "follower", "follower"]);
+      // Only promises settle between these keys, so no run can end before the last.
+      await page.evaluate(async () => {
+        for (const key of "SvS") {
+          document.body.dispatchEvent(new KeyboardEvent("keydown", { key, bubbles: true }));
+          await Promise.resolve();
+        }
+      });
+      await waitForText(page, ".spread", /Compare raft-basic\. Time to a stable leader/);
+    });
+  });
+
   test("? lists the keys, and neither the menu nor the step field keeps them", async () => {
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
       await page.getByLabel("Start", { exact: true }).focus();
@@ -206,7 +232,8 @@ describe("the playground", () => {
       await withPage(await writePage("raft-basic"), { width, height, scheme }, async ({ page }) => {
         await chooseStart(page, "Figure 8, with the bug");
         await pressKeys(page, "1c 2l 3l 5t d");
-        for (const selector of [".timeline", ".member-logs", ".what-if"]) {
+        assert.deepEqual(await page.locator("tr:has(.conflict) th").allInnerTexts(), ["S1", "S5"]);
+        for (const selector of [".timeline", ".member-logs", ".parties", ".what-if"]) {
           const box = (await page.locator(selector).first().boundingBox())!;
           assert.ok(box.y >= 0 && box.y + box.height <= height + 1, selector);
         }

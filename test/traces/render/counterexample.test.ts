@@ -35,14 +35,16 @@ test("replay prints the table", () => {
 });
 
 test.for([
-  [{ differences: [{ field: "timeout", value: "5", base: "7" }] }, "timeout: 5 (base: 7)"],
-  [{}, "timeout differs from the base"],
-] as const)("the table and the page show the difference %j", async ([values, expected]) => {
+  [{ differences: [{ field: "timeout", value: "5", base: "7" }] }, "timeout: 5 (base: 7)", "5 7"],
+  [{}, "timeout differs from the base", "differs ?"],
+] as const)("the table and the page show the difference %j", async ([values, expected, cells]) => {
   const step = { ...livelock.steps[0]!, differs: ["timeout"], ...values };
   const trace = { ...livelock, steps: livelock.steps.with(0, step) };
   assert.ok(formatCounterexample(trace).join("\n").includes(expected));
   const [rows, panel] = (await renderTracePage(trace)).split('class="panel"');
-  assert.deepEqual([rows!.includes(expected), panel!.includes(expected)], [false, true]);
+  const shows = (html: string) =>
+    html.replaceAll(/(<[^>]*>)+/g, " ").includes(`election timeout ${cells}`);
+  assert.deepEqual([shows(rows!), shows(panel!)], [false, true]);
 });
 
 test("a row says so if a member grants a vote that its state does not record", () => {

@@ -12,7 +12,11 @@ import { analyzeLogHistory } from "../../../checker/apps/incident/diagnosis/anal
 import type { LogHistory } from "../../../checker/apps/incident/history/history.ts";
 import { readHistoryFromFiles } from "../../../checker/apps/incident/parse/read-files.ts";
 import { buildLogTimeline } from "../../../checker/apps/incident/render/from-logs.ts";
-import type { TimelineEventKind, ExecutionTimeline } from "../../../traces/render/timeline.ts";
+import {
+  classifyAnswer,
+  type TimelineEventKind,
+  type ExecutionTimeline,
+} from "../../../traces/render/timeline.ts";
 import { parsePageData, serializePageData } from "../../../traces/render/html/page-data.ts";
 import { createTimeScale, formatStepTime } from "../../../traces/render/html/time-scale.ts";
 import { buildIncidentPageData, loadIncidentHistory } from "./incident.ts";
@@ -48,6 +52,17 @@ test("no message arrives before it is sent, and the time axis is monotonic", asy
     positions,
     positions.toSorted((a, b) => a - b),
   );
+});
+
+test("a vote is drawn as granted or rejected only if its receiver's line says so", async () => {
+  const { arrows, steps } = toTimeline(await loadIncidentHistory());
+  const votes = arrows.filter(({ type }) => type === "MsgVoteResp");
+  for (const vote of votes) {
+    const text = steps[vote.endStep!]!.lines.map((line) => line.text).join("\n");
+    const [line, rejection] = /received MsgVoteResp (rejection )?from/.exec(text) ?? [];
+    assert.equal(classifyAnswer(vote), line && (rejection ? "rejected" : "granted"), text);
+  }
+  assert.ok(votes.some(({ reject }) => reject) && votes.some(({ reject }) => reject === false));
 });
 
 test("includes every Raft line once, in the order of its member's log", async () => {

@@ -13,7 +13,8 @@ import { figure8Trace } from "../../checker/apps/playground/traces.ts";
 
 function readCommand(trace: Trace): string | undefined {
   const props = { trace, timeline: buildTraceTimeline(trace), jsonPath: "a.json" };
-  return /class="command">([^<]*)/.exec(renderToString(h(TraceSummaryPanel, props)))?.[1];
+  const html = renderToString(h(TraceSummaryPanel, props));
+  return /class="command">(.*?)<\/code>/.exec(html)?.[1]!.replaceAll(/<[^>]*>/g, "");
 }
 
 test("a mutant is built in, so only the trace of a user's module needs --variant", () => {

@@ -1,6 +1,12 @@
 /** Defines the event icons, the term colors and the legend that explains them. */
 
-import type { ExecutionTimeline, TimelineEvent, TimelineEventKind } from "../timeline.ts";
+import { isLearner } from "../step-events.ts";
+import {
+  classifyAnswer,
+  type ExecutionTimeline,
+  type TimelineEvent,
+  type TimelineEventKind,
+} from "../timeline.ts";
 
 interface Icon {
   readonly label: string;
@@ -127,7 +133,12 @@ export const renderIconLegendItem = (kind: TimelineEventKind) => (
 export function DiagramLegend({ timeline }: { readonly timeline: ExecutionTimeline }) {
   const { initial, steps, arrows, hasLeases } = timeline;
   const kinds = listOccurringEventKindsWithIcons(steps.flatMap(({ events }) => events));
-  const states = [initial, ...steps.map(({ after }) => after)].flatMap((all) => [...all.values()]);
+  const named = [
+    ...initial,
+    ...steps.map(({ member, after }) => [member, after.get(member) ?? {}] as const),
+  ];
+  const states = named.map(([, state]) => state);
+  const answers = new Set(arrows.map(classifyAnswer));
   const outcomes = new Set(arrows.map(({ outcome }) => outcome));
   const [band, line, arrow] = ["M5 0h14v16H5Z", "M12 0V16", "M1 8H22M17 4L22 8L17 12"];
   const shapes: readonly (readonly [
@@ -137,6 +148,7 @@ export function DiagramLegend({ timeline }: { readonly timeline: ExecutionTimeli
     path: string,
   ])[] = [
     [true, "follower, colored by term", "band", band],
+    [named.some(([name, state]) => isLearner(name, state)), "learner", "band learner", band],
     [true, "candidate", "striped", band],
     [true, "leader", "band leader", band],
     [states.some(({ up }) => up === false), "down", "down", line],
@@ -150,6 +162,8 @@ export function DiagramLegend({ timeline }: { readonly timeline: ExecutionTimeli
     [hasLeases, "lease: ignores vote requests", "lead lease", line],
     [kinds.includes("falseLead"), "its leader was not elected", "lead false", line],
     [true, "message", "arrow", arrow],
+    [answers.has("granted"), "vote granted", "arrow granted", "M1 8H13V4L22 8L13 12V8"],
+    [answers.has("rejected"), "rejected", "arrow rejected", "M1 8H21M21 1V15"],
     [outcomes.has("ignored"), "ignored", "arrow ignored", arrow],
     [
       outcomes.has("lost") || outcomes.has("dropped"),

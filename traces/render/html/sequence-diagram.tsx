@@ -7,7 +7,13 @@ import { clamp, compact, lowerCase, pick } from "es-toolkit";
 
 import { isJsonEqual } from "../../util/json-diff.ts";
 import type { PartialMemberState } from "../../format/election-events.ts";
-import { hasLeasesAt, type SequenceDiagramMessage, type ExecutionTimeline } from "../timeline.ts";
+import { isLearner } from "../step-events.ts";
+import {
+  classifyAnswer,
+  hasLeasesAt,
+  type SequenceDiagramMessage,
+  type ExecutionTimeline,
+} from "../timeline.ts";
 import { placeLabelsWithoutOverlap, type BoundingBox, type DiagramLabel } from "./label-layout.ts";
 import { escapeInvisibleCharacters } from "./page-data.ts";
 import { EventIconSvgView, listOccurringEventKindsWithIcons, termCssClassOf } from "./icons.tsx";
@@ -164,7 +170,7 @@ function BandShape({
   const [left, right] = [x - band / 2 - 4, x + band / 2 + 4];
   return (
     <g class={termCssClassOf(term)}>
-      <rect class={`band ${role ?? ""}`} {...box} />
+      <rect class={`band ${value.isLearner ? "learner" : (role ?? "")}`} {...box} />
       {isCampaigning ? <rect class="striped" {...box} /> : null}
       {isolated ? (
         <path class="isolated" d={`M${left} ${top}V${bottom}M${right} ${top}V${bottom}`} />
@@ -210,6 +216,14 @@ function routeArrow(
   return { arrow, x1, y1, x2, y2, isSelected: sendStep === selected || endStep === selected };
 }
 
+/** The tips of an arrow that points to the right, and ends at (0, 0). */
+const tips = {
+  plain: "M-8 -4L0 0L-8 4",
+  granted: "M-10 -5L0 0L-10 5Z",
+  rejected: "M-2 -7V7",
+  lost: "M-4 -4L4 4M4 -4L-4 4",
+};
+
 function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
   const { from, to, outcome, isRoutine, isSendInferred, type, term, reject } = arrow;
   const notes = [
@@ -218,9 +232,10 @@ function ArrowShape({ arrow, isSelected, x1, y1, x2, y2 }: ArrowRoute) {
     isSendInferred && "send time inferred",
   ];
   const degrees = (Math.atan2(y2 - y1, x2 - x1) * 180) / Math.PI;
-  const tip =
-    outcome === "lost" || outcome === "dropped" ? "M-4 -4L4 4M4 -4L-4 4" : "M-8 -4L0 0L-8 4";
+  const answer = classifyAnswer(arrow);
+  const tip = tips[outcome === "lost" || outcome === "dropped" ? "lost" : (answer ?? "plain")];
   const classes = ["arrow", outcome, termCssClassOf(term === 0 ? null : term)];
+  if (answer) classes.push(answer);
   if (isRoutine) classes.push("routine");
   if (isSelected) classes.push("selected");
   return (
@@ -279,7 +294,7 @@ function labelArrows(
         }),
       );
       return {
-        text: escapeInvisibleCharacters(arrow.type.replace(/^Msg/, "")),
+        text: classifyAnswer(arrow) ?? escapeInvisibleCharacters(arrow.type.replace(/^Msg/, "")),
         className: "message",
         candidates,
       };
@@ -302,7 +317,9 @@ interface StepSpan<Value> {
   readonly value: Value;
 }
 
-type RoleBand = Pick<PartialMemberState, "term" | "role" | "up" | "isolated">;
+type RoleBand = Pick<PartialMemberState, "term" | "role" | "up" | "isolated"> & {
+  readonly isLearner: boolean;
+};
 
 interface KnownLeader {
   /** The member that is believed to be the leader. */
@@ -335,13 +352,19 @@ export const buildSequenceDiagramLanes = (
     );
     return {
       name,
-      bands: splitIntoConstantSpans(timeline, name, bandOf),
+      bands: splitIntoConstantSpans(timeline, name, (state) => bandOf(name, state)),
       leads: leads.flatMap(({ value, ...span }) => (value === null ? [] : [{ ...span, value }])),
     };
   });
 
-function bandOf({ up = true, isolated = false, broken, ...state }: PartialMemberState): RoleBand {
-  return { ...pick(state, ["term", "role"]), up, isolated: isolated || broken !== undefined };
+function bandOf(name: string, state: PartialMemberState): RoleBand {
+  const { up = true, isolated = false, broken } = state;
+  return {
+    ...pick(state, ["term", "role"]),
+    up,
+    isolated: isolated || broken !== undefined,
+    isLearner: isLearner(name, state),
+  };
 }
 
 function leadOf(

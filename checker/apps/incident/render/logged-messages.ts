@@ -21,7 +21,7 @@ import type { SequenceDiagramMessage } from "../../../../traces/render/timeline.
 export type LogLinesOfStep = readonly [HistoryEvent, ...HistoryEvent[]];
 
 /** What the receiver's line says about a message. */
-type LoggedMessage = Pick<SequenceDiagramMessage, "from" | "type" | "term" | "outcome">;
+type LoggedMessage = Pick<SequenceDiagramMessage, "from" | "type" | "term" | "outcome" | "reject">;
 
 interface OrderedStep {
   readonly group: LogLinesOfStep;
@@ -113,7 +113,6 @@ export function orderStepsCausally(
       received = {
         ...message,
         to: step.member,
-        reject: false,
         isRoutine: false,
         sendStep: sendStep ?? ordered.length,
         endStep: ordered.length,
@@ -166,6 +165,14 @@ function parseReceipt(parsed: ParsedRaftLine): LoggedMessage | null {
   const receipt = readReceipt(parsed);
   if (receipt === null) return null;
   const outcome = ["lowerTerm", "leaseNotExpired"].includes(parsed.kind) ? "ignored" : "delivered";
+  const reject =
+    parsed.kind === "receivedVote" ? false : parsed.kind === "receivedVoteRejection" || null;
   // The first message that a new leader sends is a MsgApp.
-  return { from: receipt.from, type: receipt.type ?? "MsgApp", term: receipt.term ?? 0, outcome };
+  return {
+    from: receipt.from,
+    type: receipt.type ?? "MsgApp",
+    term: receipt.term ?? 0,
+    outcome,
+    reject,
+  };
 }

@@ -15,7 +15,11 @@ import {
   type Move,
   type Position,
 } from "../../../../checker/apps/playground/moves.ts";
-import { presentBranch, saveBranch } from "../../../../checker/apps/playground/record.ts";
+import {
+  describeWidenings,
+  presentBranch,
+  saveBranch,
+} from "../../../../checker/apps/playground/record.ts";
 import { listStarts } from "../../../../checker/apps/playground/starts.ts";
 import { summarizeStepRanges } from "../../../../traces/render/summarize.ts";
 
@@ -60,9 +64,11 @@ test("a vote splits on a network that is widened by one tick, and the trace repl
     ],
   );
   assert.deepEqual([network.delay, network.skew], [1, 1]);
-  const [marker] = presentBranch(branch).timeline.markers!;
-  assert.equal(marker!.text, "The network is widened: a message may take 1 tick");
-  assert.equal(getTip(cutBranch(branch, marker!.step)).setup.searchConfig.network.delay, "sync");
+  const { from } = branch.stages[1]!;
+  assert.deepEqual(describeWidenings(branch), [
+    `From step ${from + 1} on, a message may take 1 tick.`,
+  ]);
+  assert.equal(getTip(cutBranch(branch, from)).setup.searchConfig.network.delay, "sync");
   const saved = await saveBranch(branch);
   assert.equal(saved.network.delay, 1);
   assert.ok(verifyTrace(saved, null).ok);

@@ -1,0 +1,99 @@
+/** Tests that the first screen of a counterexample's page shows why it is a violation, in Chromium. */
+
+import assert from "node:assert/strict";
+
+import type { Page } from "playwright-core";
+import { afterAll, test } from "vitest";
+
+import type { UserProperty } from "../../../checker/api.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import { renderTracePage } from "../../../traces/render/html/page.tsx";
+import { findViolation } from "../../traces/render/counterexamples.ts";
+import { assertAccessible, withPage } from "./assertions.ts";
+import { closeBrowser } from "./browser.ts";
+
+afterAll(closeBrowser);
+
+const withFirstScreen = async (trace: Trace, act: (page: Page) => Promise<void>) =>
+  await withPage(await renderTracePage(trace), { width: 1280, height: 720 }, ({ page }) =>
+    act(page),
+  );
+
+/** Returns the text of each matching element that nothing hides, without scrolling. */
+const readVisible = (page: Page, selector: string): Promise<string[]> =>
+  page.$$eval(selector, (elements) =>
+    elements
+      .filter((element) => {
+        const { left, right, bottom } = element.getBoundingClientRect();
+        return element.contains(document.elementFromPoint((left + right) / 2, bottom - 3));
+      })
+      .map((element) => (element as HTMLElement).innerText.replaceAll(/\s+/g, " ").trim()),
+  );
+
+test("conflicting entries, the votes and each view of the membership precede the difference", async () => {
+  const model = "mutant:reconfigures-before-committing competing-changes";
+  await withFirstScreen(await findViolation(model, "LeaderCompleteness"), async (page) => {
+    assert.deepEqual(await readVisible(page, ".conflict"), ["1 remove mn-1", "2"]);
+    assert.deepEqual(await readVisible(page, ".votes"), [
+      "Votes:mn-0mn-3 of the voters mn-0, mn-3, sn-2",
+    ]);
+    assert.deepEqual(await readVisible(page, ".views dt"), [
+      "mn-0 sees",
+      "mn-1 and sn-2 see",
+      "mn-3 sees",
+    ]);
+    assert.ok(
+      (await readVisible(page, ".differences tr")).includes("index of the pending change 3 2"),
+    );
+    assert.match(await page.innerText(".differences"), /changes in the log\s+remove mn-0\s+none/);
+    const readTip = (answer: string) =>
+      page.locator(`.drawing .${answer} .tip`).last().getAttribute("d");
+    assert.notEqual(await readTip("granted"), await readTip("rejected"));
+    await assertAccessible(page);
+  });
+});
+
+test("an entry that was committed and then forgotten has a row of its own", async () => {
+  const trace = await findViolation("amnesia.mjs restarted-pair.json", "StateMachineSafety");
+  await withFirstScreen(trace, async (page) => {
+    assert.deepEqual(await readVisible(page, "tr:has(.conflict) th"), ["a", "b, earlier"]);
+    await page.keyboard.press("Home");
+    assert.equal(await page.locator(".conflict, .parties").count(), 0);
+  });
+});
+
+test("a branch with five members shows two leaders, and who voted for both", async () => {
+  const trace = await findViolation("mutant:two-votes-in-one-term bootstrap", "ElectionRounds:0", {
+    members: 5,
+  });
+  await withFirstScreen(trace, async (page) => {
+    for (const key of ["g", "0", "Enter", ..."1t2td"]) await page.keyboard.press(key);
+    assert.deepEqual(await readVisible(page, ".vote"), [
+      ...["mn-0, for both", "sn-4, for both", "mn-3"],
+      ...["mn-1", "sn-4, for both", "mn-0, for both"],
+    ]);
+  });
+});
+
+test("a user's invariant shows the state, in which a learner is not a follower", async () => {
+  const property: UserProperty = {
+    name: "NoLearnerCommits",
+    description: "",
+    checkState: ({ members }) =>
+      members.some(({ name, log, commit }) =>
+        log.runs.some(
+          ({ change, last }) =>
+            change?.kind === "addLearner" && change.member === name && last <= commit,
+        ),
+      )
+        ? "a learner commits its own addition"
+        : null,
+  };
+  const trace = await findViolation("etcd-3.6 learner.json", property);
+  await withFirstScreen(trace, async (page) => {
+    assert.match((await readVisible(page, ".state tbody tr"))[0]!, /^role .*learner/);
+    assert.match((await readVisible(page, ".views dd")).join(), /; learners c/);
+    assert.match(await page.innerText(".lane-heads"), /learner/);
+    assert.equal(await page.locator(".drawing .band.learner").count(), 1);
+  });
+});

@@ -1,0 +1,26 @@
+/** Finds small counterexamples to each kind of invariant, for the tests of their pages. */
+
+import { join } from "node:path";
+
+import type { UserProperty } from "../../../checker/api.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
+import { check } from "../../support/api.ts";
+
+const findCase = (name: string): string =>
+  /\.(mjs|json)$/.test(name)
+    ? join(import.meta.dirname, "../../checker/properties/cases", name)
+    : name;
+
+/** `model` is a variant and a scenario. Each is built in, or a case of the properties' tests. */
+export async function findViolation(
+  model: string,
+  property: string | UserProperty,
+  options: ModelOptions = {},
+): Promise<Trace> {
+  const [variant, scenario] = model.split(" ").map(findCase) as [string, string];
+  const { traces } = await check({ variant, scenario, ...options }, { properties: [property] });
+  const trace = traces[typeof property === "string" ? property : property.name];
+  if (trace === undefined) throw new Error(`${model} has no such violation`);
+  return trace;
+}

@@ -1,0 +1,67 @@
+/** Words the values in which a step differs from what the base of its variant does. */
+
+import type { TraceStep } from "../../format/documents.ts";
+import { groupToMap } from "../../util/group.ts";
+import { nameMessageType } from "../narration.ts";
+import { Prose } from "./page-helpers.tsx";
+
+/** The words for those fields of a member whose names are not plain. */
+const fieldWords: Readonly<Record<string, string>> = {
+  lead: "leader",
+  commit: "commit index",
+  applied: "applied index",
+  log: "terms in the log",
+  votes: "votes received",
+  reads: "pending reads",
+  pendingConfIndex: "index of the pending change",
+  leadTransferee: "hands over to",
+  electionElapsed: "election timer",
+  heartbeatElapsed: "heartbeat timer",
+  timeout: "election timeout",
+  own: "own state",
+};
+
+const wordField = (field: string): string =>
+  Object.hasOwn(fieldWords, field) ? fieldWords[field]! : field.replace(/^Msg\w+/, nameMessageType);
+
+/** Spells out the notation of values.ts, in which a trace has the values. */
+const wordValue = (value: string): string =>
+  value
+    .replace(/^[[{](.*)[\]}]$/, "$1")
+    .replace(/\breject (true|false)\b/, (_, is) => (is === "true" ? "rejected" : "accepted"))
+    .replaceAll(
+      /\{from (\S+?)(, granted)?\}/g,
+      (_, name, yes) => `${yes ? "yes" : "no"} from ${name}`,
+    )
+    .replace(/\(sx(\d+)\)/, "(snapshot up to $1)")
+    .replaceAll(/\((\d+)x(\d+)\)/g, "($1, $2 times)")
+    .replaceAll(/(?<=^|[ [])(\d+)c\b/g, "$1 (change)") || "none";
+
+/** Fields with the same two values share a row. An older trace has only the names of the fields. */
+export function DifferenceTable({ differs = [], differences }: TraceStep) {
+  const all = differences ?? differs.map((field) => ({ field, value: "differs", base: "?" }));
+  const groups = groupToMap(all, ({ value, base }) => `${value}\n${base}`);
+  return (
+    <table>
+      <tbody>
+        <tr>
+          <td />
+          <th scope="col">variant</th>
+          <th scope="col">base</th>
+        </tr>
+        {[...groups].map(([key, group]) => (
+          <tr key={key}>
+            <th scope="row">
+              <Prose text={group.map(({ field }) => wordField(field)).join(", ")} />
+            </th>
+            {key.split("\n").map((value) => (
+              <td>
+                <Prose text={wordValue(value)} />
+              </td>
+            ))}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}

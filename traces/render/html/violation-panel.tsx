@@ -1,0 +1,91 @@
+/** Says why a step is a violation, and shows the members' views of the membership. */
+
+import { intersection } from "es-toolkit";
+
+import { formatList } from "../../util/format.ts";
+import { groupToMap } from "../../util/group.ts";
+import { computeMembership } from "../step-events.ts";
+import type { MemberStatesByName } from "../timeline.ts";
+import { formatVoters } from "../values.ts";
+import type { ExplainedViolation, Party } from "../violation.ts";
+import { EventIcon } from "./icons.tsx";
+import { Prose, formatStepUrlHash } from "./page-helpers.tsx";
+
+/** Lists the parties of a violation, each with its step. A leader comes with its votes. */
+export function ViolationPanel({ property, parties }: ExplainedViolation) {
+  const [first = [], second = []] = parties.map(({ election }) => election?.voters);
+  const shared = intersection(first, second);
+  return (
+    <section class="parties" aria-label={`Violation of ${property}`}>
+      <b>
+        <EventIcon kind="violated" /> {property}
+      </b>
+      <dl class="definitions">
+        {parties.map((party) => (
+          <>
+            <dt>
+              {party.step ? (
+                <a href={formatStepUrlHash(party.step.index)}>{`Step ${party.step.index + 1}`}</a>
+              ) : (
+                "Earlier"
+              )}
+            </dt>
+            <dd>
+              <Prose text={`${party.member} ${party.text}.`} />
+              <Votes {...party} shared={shared} />
+            </dd>
+          </>
+        ))}
+      </dl>
+    </section>
+  );
+}
+
+/** `shared` are the members that voted for both of two leaders. */
+function Votes({ election, step, shared }: Party & { readonly shared: readonly string[] }) {
+  if (election === undefined) return null;
+  const { voters, among } = election;
+  // An initial state has lost the votes of the members that have left the term.
+  if (voters.length === 0 && step === undefined) return null;
+  return (
+    <div class="votes">
+      {voters.length === 0 ? "No other member voted for it" : "Votes:"}
+      {voters.map((name) => (
+        <span key={name} class={shared.includes(name) ? "vote twice" : "vote"}>
+          <Prose text={shared.includes(name) ? `${name}, for both` : name} />
+        </span>
+      ))}
+      {among && <Prose text={` of the voters ${among}`} />}
+    </div>
+  );
+}
+
+/** Shows each view of a membership that can change, with the members that hold it. */
+export function MembershipViews({ states }: { readonly states: MemberStatesByName }) {
+  const views = [...states].flatMap(([name, state]) => {
+    const membership = computeMembership(state);
+    if (membership === undefined) return [];
+    const { learners } = membership;
+    const suffix = learners.length > 0 ? `; learners ${learners.join(", ")}` : "";
+    return { name, text: `voters ${formatVoters(membership)}${suffix}` };
+  });
+  if (views.length === 0) return null;
+  const groups = groupToMap(views, ({ text }) => text);
+  return (
+    <dl class="definitions views">
+      {[...groups].map(([text, group]) => {
+        const names = groups.size === 1 ? "All" : formatList(group.map(({ name }) => name));
+        return (
+          <>
+            <dt>
+              <Prose text={`${names} ${group.length === 1 ? "sees" : "see"}`} />
+            </dt>
+            <dd>
+              <Prose text={text} />
+            </dd>
+          </>
+        );
+      })}
+    </dl>
+  );
+}
