@@ -105,7 +105,7 @@ export const reducedInvariantSearch: Method<ClusterInvariant> = {
 const maxStatesAfterDoubling = 150_000;
 
 /**
- * Checks a user's invariants for any number of campaigns. They can read the terms, so a livelock has
+ * Checks invariants with real terms, as a user's need, for any number of campaigns. A livelock then has
  * no finite search. The bound on campaigns is doubled until no execution reaches it, every invariant
  * is violated, or the search becomes too large.
  */
@@ -177,7 +177,10 @@ export async function searchInvariants(
   const outcome = await describeSearch(request, search);
   if (outcome === null) {
     const searchConfig = withoutAbstraction(withoutTermNormalization(setup.searchConfig));
-    return await searchInvariants({ ...setup, searchConfig }, properties, limits, announce);
+    // The violation may be real, but lie behind a gap of terms that takes many campaigns to close.
+    const isBounded = setup.searchConfig.bounds.maxCampaigns !== null;
+    const retry = isBounded ? searchInvariants : searchWithGrowingBound;
+    return await retry({ ...setup, searchConfig }, properties, limits, announce);
   }
   const doubts = outcome.findings.map(({ violation }, i) => {
     if (violation !== null) return null;

@@ -52,6 +52,13 @@ test("the first line of a pass names an invariant that its trace violates", asyn
   expect(out).toMatch(/^PASS [^.]*but violates\s+VoteOncePerTerm\./);
 });
 
+test("an invariant that is violated behind a gap of terms is violated", async () => {
+  const { out } = await run(
+    "check late-bug.mjs --scenario ../../judge/cases/terms-behind.json --property VoteOncePerTerm",
+  );
+  expect(out).toMatch(/^FAIL {2}late-bug violates VoteOncePerTerm/);
+});
+
 test("replay --on fails a change that causes another violation, and rejects a forged budget", async (context) => {
   const directory = createTempDirectory(context);
   const check = "check amnesia.mjs --scenario committed-pair.json --property StateMachineSafety";
