@@ -1,9 +1,13 @@
 // A design with its own claim and its own starts. Member 3 (sn-2) is a witness: it votes and
 // acknowledges entries, but never leads.
 //
-// Any such design can get stuck: if the leader crashes while only the witness has its last entry, the
-// other survivor cannot win. Excluding that as a start does not hide it, because executions lead there.
-// So the check passes with --expect EventuallyRecovers=violated.
+//   quorate check witness-design.variant.ts --expect EventuallyRecovers=violated
+//
+// That trap is the price of any witness that neither leads nor passes entries on. While one member is
+// down, the leader commits with the witness. If the leader then crashes and that member returns, only
+// the witness has the entry, so it must refuse its vote. If it did not count toward commits instead, no
+// write would commit while one member is down. The starts below exclude such a cluster, but executions
+// lead there. The expectation accepts any other trap too; with --crashes 0 --reconfigurations 0 there is none.
 
 import {
   appliedMembership,
