@@ -289,9 +289,7 @@ function describeBasis(
   const counts = used[0] && pickDefined(used[0], sampleCounts);
   const states = sumBy(used, (search) => search.states);
   const basis = { kind, states, ...counts };
-  const isPartial =
-    (kind === "exhaustive" || property.kind === "user") &&
-    used.some(({ frontier = 0 }) => frontier > 0);
+  const isPartial = kind === "exhaustive" && used.some(({ frontier = 0 }) => frontier > 0);
   return isPartial ? { ...basis, isPartial } : basis;
 }
 

@@ -7,7 +7,8 @@
 // down, the leader commits with the witness. If the leader then crashes and that member returns, only
 // the witness has the entry, so it must refuse its vote. If it did not count toward commits instead, no
 // write would commit while one member is down. The starts below exclude such a cluster, but executions
-// lead there. The expectation accepts any other trap too; with --crashes 0 --reconfigurations 0 there is none.
+// lead there. The expectation would accept any other trap too. To look for those that need no crash and
+// no change of membership, check with --crashes 0 --reconfigurations 0 instead.
 
 import {
   appliedMembership,

@@ -77,6 +77,9 @@ export const invariantSearch: Method<ClusterInvariant> = {
 
 const isLarge = ({ scope }: Task): boolean => scope.kind === "scenario" && scope.isLarge === true;
 
+/** The search below is part of a quick check, so it gets a few seconds. */
+const maxReducedStates = 30_000;
+
 /**
  * Tests a user's invariants on the states that a search for progress sees. Those are renumbered, and
  * some orders of steps are left out, so it never shows that one holds. A state that seems to violate one
@@ -88,8 +91,9 @@ export const reducedInvariantSearch: Method<ClusterInvariant> = {
   plan: (task) => [isLarge(task) ? selectProperties(task, "user") : []],
 
   async run({ setup, properties }, limits, announce) {
+    const maxStates = Math.min(maxReducedStates, limits.portable.maxStates);
     const { findings, searches } = await searchWithModuleSafeguards(setup, (model) =>
-      searchInvariants(model, properties, limits, announce),
+      searchInvariants(model, properties, limits.with({ maxStates }), announce),
     );
     const doubt = "it was tested on renumbered states, which cannot show that it holds";
     const leaveOpen = (finding: Finding): Finding => ({

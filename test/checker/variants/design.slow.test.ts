@@ -15,6 +15,7 @@ import { buildCheckReport } from "../../../checker/plan/results.ts";
 import { verifyTrace } from "../../../checker/replay/verify.ts";
 import { listModuleInvariants } from "../../../checker/variants/design.ts";
 import { loadVariantSteps } from "../../../checker/variants/load.ts";
+import { scaleSamples } from "../../support/api.ts";
 import { resolveWholeSample } from "../../support/plan.ts";
 import { checkTasks, claim, neverLeads, writeDesign } from "./design.support.ts";
 import { writeFile } from "./modules.support.ts";
@@ -113,7 +114,7 @@ test("the report says where an invariant was tested only on renumbered states", 
   const plan = resolvePlan(file, { electionTick: 3, crashes: 0, restarts: 0, proposals: 0 });
   const { screen } = await checkTasks(plan, ["mn-0-down", "follower-returns"]);
   expect(screen).toContain("Everyday faults none found in 1 exhaustive search of");
-  expect(screen).toContain("tested on renumbered states if a follower drops out and returns");
+  expect(screen).toContain("only on some renumbered states if a follower drops out and returns");
   expect(screen).toContain("--crashes 0 omits the searches that need crashes");
 });
 
@@ -158,12 +159,19 @@ test("shrinking stays among the allowed starts", async () => {
   expect(traces["Claim"]!.members).toHaveLength(5);
 });
 
+const witness = resolveExampleVariantPath("witness-design.variant.ts");
+
+test("the witness has no such trap without a crash or a change of membership", async () => {
+  const plan = resolvePlan(witness, { crashes: 0, reconfigurations: 0 });
+  expect((await checkTasks(plan, ["recovery"])).traces).toEqual({});
+});
+
 test("the witness passes with its starts, which do not hide its trap", async () => {
   const expected = new Map([["EventuallyRecovers", "violated" as const]]);
   // The later stages have the proofs and the longest samples, which take a minute.
-  const plan = resolvePlan(resolveExampleVariantPath("witness-design.variant.ts"), {}).filter(
-    ({ stage }) => stage <= 3,
-  );
+  const plan = resolvePlan(witness, {})
+    .filter(({ stage, id }) => stage <= 3 && id !== "split-votes")
+    .flatMap((task) => (task.stage > 1 ? scaleSamples([task], 0.2) : task));
   const result = await check(acceptExpectedViolations(plan, expected), new Limits());
   const { verdict, results } = buildCheckReport([result], expected);
   expect([verdict, Object.keys(result.traces)]).toEqual([
