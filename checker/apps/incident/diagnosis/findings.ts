@@ -61,7 +61,9 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
 }
 
 function reportDowntime(downtime: MemberDowntime, analysis: LogAnalysis): LoggedDowntime {
-  const restart = findUnloggedRestart(downtime, analysis);
+  const restart = isIntervalOngoing(downtime)
+    ? findUnloggedRestart(downtime.member, analysis)
+    : null;
   const lines = listDowntimeLines(downtime).map((line) => citeLine(line, analysis));
   return {
     message:

@@ -32,9 +32,8 @@ export function findLastStates(logs: LogAnalysis): Map<string, LastMemberState> 
   for (const id of new Set([...logs.summaries.keys(), ...voters])) {
     const isInOtherLineage = logs.summaries.has(id) && logs.lineageOf(id) !== logs.mainLineage;
     if (findSuccessor(id, logs) ?? (!isInOtherLineage && findRemoval(id, logs))) continue;
-    const down = logs.downtimes.findLast(({ member }) => member === id);
-    const restart = down && findUnloggedRestart(down, logs);
-    if (restart) {
+    const restart = findUnloggedRestart(id, logs);
+    if (restart !== null) {
       states.set(id, { member: logs.nameOf(id), state: "silent", ...restart });
       continue;
     }

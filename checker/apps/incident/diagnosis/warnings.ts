@@ -4,6 +4,7 @@ import { basename } from "node:path";
 
 import { partition, sortBy, sumBy, uniq, uniqBy } from "es-toolkit";
 
+import { memoizeByObject } from "../../../../model/memoize.ts";
 import type { LoggedWarning, LogStatement } from "../../../../traces/format/incident.ts";
 import type { ServerWarning } from "../history/history.ts";
 import { isIntervalOngoing, type TimeInterval } from "../history/intervals.ts";
@@ -13,7 +14,7 @@ import { groupToMap } from "../../../../traces/util/group.ts";
 import { sanitizeToSingleLine, type LogAnalysis } from "./analysis.ts";
 import { formatAtTime, replaceIdsWithNames } from "./citations.ts";
 import type { LeaderOutage } from "./leadership.ts";
-import { listMembers, type MemberDowntime, type MemberInterval } from "./lifecycle.ts";
+import { listMembers, type MemberInterval } from "./lifecycle.ts";
 
 interface PlacedWarning extends ServerWarning {
   readonly member: string;
@@ -24,33 +25,35 @@ interface PlacedWarning extends ServerWarning {
 const countLines = (group: readonly PlacedWarning[]) => sumBy(group, ({ count }) => count);
 
 /** Takes the member and the clock of each warning from the nearest earlier line of its stream. */
-function placeWarnings({ history, order }: LogAnalysis): PlacedWarning[] {
-  const eventsByFile = groupToMap(order.all, ({ line }) => line.location.file);
-  const placed = history.sources.flatMap(({ file, raft, server, serverWarnings }) => {
-    const events = sortBy(eventsByFile.get(file) ?? [], [({ line }) => line.location.line]);
-    // The file belongs to another cluster.
-    if (events.length === 0 && raft + server > 0 && order.all.length > 0) return [];
-    const isShared = events.some(({ member }) => member !== events[0]!.member);
-    let next = 0;
-    return serverWarnings.map((warning): PlacedWarning => {
-      const { location, timestamp, origin } = warning;
-      while ((events[next + 1]?.line.location.line ?? Infinity) <= location.line) next += 1;
-      const anchor = events[next] ?? order.all[0];
-      const member =
-        (isShared ? origin : null) ?? events[next]?.member.name ?? origin ?? basename(file);
-      const reference = anchor?.line.timestamp;
-      if (timestamp === null || timestamp.basis !== reference?.basis)
-        return { ...warning, member, timeMs: events[next]?.timeMs ?? null };
-      return { ...warning, member, timeMs: anchor!.timeMs + timestamp.ms - reference.ms };
+const placeWarnings = memoizeByObject(
+  ({ history, order }: LogAnalysis): readonly PlacedWarning[] => {
+    const eventsByFile = groupToMap(order.all, ({ line }) => line.location.file);
+    const placed = history.sources.flatMap(({ file, raft, server, serverWarnings }) => {
+      const events = sortBy(eventsByFile.get(file) ?? [], [({ line }) => line.location.line]);
+      // The file belongs to another cluster.
+      if (events.length === 0 && raft + server > 0 && order.all.length > 0) return [];
+      const isShared = events.some(({ member }) => member !== events[0]!.member);
+      let next = 0;
+      return serverWarnings.map((warning): PlacedWarning => {
+        const { location, timestamp, origin } = warning;
+        while ((events[next + 1]?.line.location.line ?? Infinity) <= location.line) next += 1;
+        const anchor = events[next] ?? order.all[0];
+        const member =
+          (isShared ? origin : null) ?? events[next]?.member.name ?? origin ?? basename(file);
+        const reference = anchor?.line.timestamp;
+        if (timestamp === null || timestamp.basis !== reference?.basis)
+          return { ...warning, member, timeMs: events[next]?.timeMs ?? null };
+        return { ...warning, member, timeMs: anchor!.timeMs + timestamp.ms - reference.ms };
+      });
     });
-  });
-  // Files may overlap.
-  return uniqBy(
-    sortBy(placed, [({ timeMs }) => timeMs ?? Infinity]),
-    ({ member, timestamp, location, text }) =>
-      [member, timestamp?.ms ?? location.line, text].join(" "),
-  );
-}
+    // Files may overlap.
+    return uniqBy(
+      sortBy(placed, [({ timeMs }) => timeMs ?? Infinity]),
+      ({ member, timestamp, location, text }) =>
+        [member, timestamp?.ms ?? location.line, text].join(" "),
+    );
+  },
+);
 
 /** A shutdown waits some seconds for a successor and for its clients, and may warn meanwhile. */
 const maxShutdownMs = 60_000;
@@ -61,23 +64,22 @@ const maxShutdownMs = 60_000;
  *
  * @returns A predicate for the member's name, or null if the log has no such line.
  */
-export function findUnloggedRestart(
-  downtime: MemberDowntime,
-  analysis: LogAnalysis,
-): LogStatement | null {
-  const { member: id, exitMs } = downtime;
-  // Without a line of its own, the exit is only known from peers, whose clocks may differ.
-  if (!isIntervalOngoing(downtime) || downtime.exit === "unlogged") return null;
+export function findUnloggedRestart(id: string, analysis: LogAnalysis): LogStatement | null {
+  const { summaries, downtimes } = analysis;
+  const lastMs = summaries.get(id)?.events.at(-1)?.timeMs;
+  if (lastMs === undefined) return null;
+  const down = downtimes.find((any) => any.member === id && isIntervalOngoing(any));
   const member = analysis.nameOf(id);
   // In a file with several members, a warning may have been placed with the wrong one.
-  const peers = analysis.history.members
-    .filter((peer) => peer.id !== id && analysis.summaries.get(peer.id)!.events[0]!.timeMs < exitMs)
-    .map((peer): string | null => peer.id);
+  const peers = [
+    ...(analysis.listVoters(lastMs) ?? []),
+    ...[...summaries].filter(([, { events }]) => events[0]!.timeMs <= lastMs).map(([peer]) => peer),
+  ].filter((peer) => peer !== id);
   const later = placeWarnings(analysis).filter(
     (warning) =>
       warning.member === member &&
-      (warning.timeMs ?? -Infinity) >= exitMs &&
-      !peers.includes(warning.memberId),
+      (warning.timeMs ?? -Infinity) >= lastMs &&
+      !peers.includes(warning.memberId ?? id),
   );
   const ownCluster = analysis.periods.findLast(({ first }) => first.member.id === id)?.clusterId;
   const hasOtherId = ({ memberId }: PlacedWarning): boolean => (memberId ?? id) !== id;
@@ -88,7 +90,9 @@ export function findUnloggedRestart(
   );
   const first = later.find(
     (warning) =>
-      warning === foreign || hasOtherId(warning) || warning.timeMs! > exitMs + maxShutdownMs,
+      warning === foreign ||
+      hasOtherId(warning) ||
+      warning.timeMs! > (down?.exitMs ?? Infinity) + maxShutdownMs,
   );
   if (first === undefined) return null;
   const running = `has been running${formatAtTime(first.timeMs!, analysis, "since")}`;

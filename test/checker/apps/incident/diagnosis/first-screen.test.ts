@@ -204,6 +204,11 @@ test("a member that came back with another cluster token is not reported as stop
   expect((await explain(tokenMismatch)).findings.downtimes).toMatchObject([{ ongoing: false }]);
 });
 
+test("a member in another cluster does not count as a follower, even if it was killed", async () => {
+  const files = filterLines(tokenMismatch, (line) => !line.includes("shutting down"));
+  expect(await show(files)).toMatch("m1 has been running since 01:42:28, in another cluster");
+});
+
 const stamp = (time: string, rest: string): string =>
   `{"level":"warn","ts":"2026-12-29T01:${time}.5Z","caller":"rafthttp/http.go:500",${rest}}`;
 const slowRequest = '"msg":"apply request took too long"';
