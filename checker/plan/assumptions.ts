@@ -295,6 +295,7 @@ function describeAnyState(task: Task): Omit<CheckAssumptions, "model"> {
 /** The steps that a sample never takes, because etcd's own rules then fail (see sampling/runner.ts). */
 const knownBugs = [
   "duplicated read requests, reads at a removed leader that leaves a single voter",
+  "joint consensus with only one voter",
   "up to etcd 3.4, a transfer to a member with an unapplied membership change",
 ];
 

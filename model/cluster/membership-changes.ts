@@ -9,7 +9,7 @@ import {
   listSingleChanges,
   membershipOf,
 } from "../raft/membership.ts";
-import type { ConfChange, JointChange, NodeState, SingleChange } from "../raft/node.ts";
+import type { ConfChange, JointChange, Membership, NodeState, SingleChange } from "../raft/node.ts";
 import { allowsJointChanges, type RaftRules } from "../raft/rules.ts";
 
 /**
@@ -48,43 +48,52 @@ export function findAcceptableChanges(
  */
 export function listArbitraryChanges(node: NodeState, rules: RaftRules): ConfChange[] {
   if (node.role !== "leader" || node.applied === undefined) return [];
-  const { voters, learners, outgoing } = membershipOf(node, rules);
-  const exits = allowsJointChanges(rules) ? voterExits : voterExits.slice(0, 1);
-  const single = rules.members.flatMap((member): ConfChange[] => {
-    if (voters.includes(member))
-      return voters.length > 1 ? exits.map((kind) => ({ kind, member })) : [];
-    const other = learners.includes(member) ? "remove" : "addLearner";
-    return [
-      { kind: "addVoter", member },
-      { kind: other, member },
-    ];
-  });
+  const membership = membershipOf(node, rules);
+  const { voters, outgoing } = membership;
+  const byMember = rules.members.map((member) => listChangesOfMember(member, membership));
+  const single = byMember
+    .flat()
+    .filter(({ member }) => voters.length > 1 || member !== voters[0])
+    .filter(
+      ({ kind, member }) =>
+        allowsJointChanges(rules) || kind !== "addLearner" || !voters.includes(member),
+    );
   if (!allowsJointChanges(rules)) return single;
-  const joint = outgoing === undefined ? listJointChanges(rules.members, voters) : [];
+  const joint = outgoing === undefined ? listJointChanges(byMember, voters) : [];
   return [...single, ...joint, { kind: "leaveJoint" }];
 }
 
-const voterExits = ["remove", "addLearner"] as const;
+/** A member is a voter, a learner or neither, and can become either of the other two. */
+function listChangesOfMember(member: NodeId, { voters, learners }: Membership): SingleChange[] {
+  const first = voters.includes(member) ? "remove" : "addVoter";
+  const second = learners.includes(member) ? "remove" : "addLearner";
+  return [
+    { kind: first, member },
+    { kind: second, member },
+  ];
+}
 
-/** Lists the joint changes to every other set of voters. The voters that go are all removed, or all demoted. */
-function listJointChanges(members: readonly NodeId[], voters: readonly NodeId[]): JointChange[] {
-  const subsets = members.reduce<NodeId[][]>(
-    (all, id) => all.flatMap((ids) => [ids, [...ids, id]]),
+/**
+ * Lists the joint changes to every other membership that has a voter, with either way to leave. A sole
+ * voter does not stay the only one: in joint consensus, etcd answers a read only on another member's
+ * response, and that may never come.
+ */
+function listJointChanges(
+  byMember: readonly SingleChange[][],
+  voters: readonly NodeId[],
+): JointChange[] {
+  const mixes = byMember.reduce<SingleChange[][]>(
+    (all, own) => all.flatMap((mix) => [mix, ...own.map((change) => [...mix, change])]),
     [[]],
   );
-  return subsets.flatMap((ids) => {
-    if (ids.length === 0 || ids.join() === voters.join()) return [];
-    const exits = ids.some((id) => voters.includes(id)) ? voterExits : voterExits.slice(0, 1);
-    return exits.flatMap((exit) => {
-      const changes = ids.map((member): SingleChange => ({
-        kind: voters.includes(member) ? exit : "addVoter",
-        member,
-      }));
-      return [true, false].map((autoLeave): JointChange => ({
-        kind: "enterJoint",
-        changes,
-        autoLeave,
-      }));
-    });
-  });
+  function isAllowed(mix: readonly SingleChange[]): boolean {
+    if (mix.some(({ kind }) => kind === "addVoter")) return true;
+    const keepsVoter = voters.some((id) => mix.every(({ member }) => member !== id));
+    return mix.length > 0 && keepsVoter && voters.length > 1;
+  }
+  return mixes
+    .filter(isAllowed)
+    .flatMap((changes) =>
+      [true, false].map((autoLeave): JointChange => ({ kind: "enterJoint", changes, autoLeave })),
+    );
 }

@@ -216,11 +216,23 @@ function listSimplifications(best: Candidate, plain: Scenario, minMembers: numbe
       steps: steps.map((step) => ({ ...step, action: { ...step.action, draw: 0 } })),
     });
   for (const [i, step] of steps.entries()) {
-    const { kind, member, draw } = step.action;
-    const write: Step = { ...step, action: { kind: "propose", member, draw } };
-    if (kind === "change") changes.push({ steps: steps.with(i, write) });
+    for (const action of listSimplerRequests(step.action))
+      changes.push({ steps: steps.with(i, { ...step, action }) });
   }
   return changes;
+}
+
+/** A write is simpler than a membership change, and so is a joint change that affects fewer members. */
+function listSimplerRequests(action: ScheduleAction): ScheduleAction[] {
+  if (action.kind !== "change") return [];
+  const { change, member, draw } = action;
+  const write = { kind: "propose", member, draw } as const;
+  if (change.kind !== "enterJoint") return [write];
+  const smaller = change.changes.map((_, i) => ({
+    ...change,
+    changes: change.changes.toSpliced(i, 1),
+  }));
+  return [write, ...smaller.map((each) => ({ ...action, change: each }))];
 }
 
 function listSimplerScenarios(scenario: Scenario, plain: Scenario): Scenario[] {
