@@ -10,17 +10,18 @@ import {
   faultOrRepairLabels,
   leaderChangeLabels,
 } from "../../model/cluster/edge-labels.ts";
+import type { WriteHistory } from "../../model/cluster/environment.ts";
 import type { ClusterStep, Path } from "../../model/cluster/path.ts";
 import { withoutFaults } from "../../model/cluster/stop-faults.ts";
 import type { ClusterState } from "../../model/cluster/system.ts";
 import type { TraceClaim } from "../../traces/format/documents.ts";
 import { formatCountWithNoun } from "../../traces/util/format.ts";
 import {
+  explainPendingWrite,
   followWrite,
   isOrdinaryAction,
   listUnsubmittedWrites,
   isWritePending,
-  pendingWriteText,
   recordWriteStep,
 } from "../properties/client-write.ts";
 import { repeatCycle } from "../properties/growing-cycle.ts";
@@ -31,7 +32,7 @@ import {
   timeDeadlockText,
 } from "../properties/progress-properties.ts";
 import { dependsOnFairTimeouts, describeExcess, submitsWrite } from "../properties/properties.ts";
-import { isGoalApplicable, mustRecover, type RecoveryGoal } from "../properties/recovery.ts";
+import { isExcused, isGoalOwed, type RecoveryGoal } from "../properties/recovery.ts";
 import {
   userLivenessViolationText,
   type UserLivenessProperty,
@@ -63,9 +64,12 @@ const hasLeader = ({ localStates }: ClusterState): boolean => hasLeaderWithQuoru
 
 function confirm(claim: TraceClaim, property: LivenessProperty, premise?: Premise): Ruling {
   const reason = property?.kind === "progress" ? property.violation : userLivenessViolationText;
-  const ruling = { outcome: "confirmed", claim, reason, isViolation: true } as const;
-  if (premise === "clusterHadSettled") return { ...ruling, reason: pendingWriteText, premise };
-  return { ...ruling, ...(premise && { premise }) };
+  return { outcome: "confirmed", claim, reason, isViolation: true, ...(premise && { premise }) };
+}
+
+function confirmPendingWrite(claim: TraceClaim, write: WriteHistory, { state }: Path): Ruling {
+  const reason = explainPendingWrite(write, state.localStates);
+  return { outcome: "confirmed", claim, reason, isViolation: true, premise: "clusterHadSettled" };
 }
 
 /** Judges an execution that ends with two iterations of a cycle. */
@@ -97,6 +101,8 @@ export function judgeLasso(
     );
   const claim = { kind, property: name, cycle: { start, end } };
   if (premise === "leaderIsUnreachable") return judgeLostLeader(execution, claim, property);
+  if (premise === "clusterHadSettled")
+    return confirmPendingWrite(claim, findPendingWrite(path, shown[1])!, path);
   return confirm(claim, property, premise === true ? undefined : premise);
 }
 
@@ -126,7 +132,7 @@ function findViolation(
         !keepsUp(steps, property.getPosition)
       )
         return true;
-      return submitsWrite(property) && leavesWritePending(path, steps) && "clusterHadSettled";
+      return submitsWrite(property) && findPendingWrite(path, steps) ? "clusterHadSettled" : false;
     case "boundedTime":
       return changesLeader || !states.every(hasLeader) || "leaderIsUnstable";
     case "alwaysReachable":
@@ -143,25 +149,26 @@ function keepsUp(steps: Iteration, getPosition?: (member: Member) => number): bo
 }
 
 /**
- * Tests whether the last write of a path stays pending, with no fault or request after it.
+ * Returns the last write of a path if it stays pending, with no fault or request after it.
  *
  * @param ending - The steps that then repeat forever, or the last one if every member is down.
  */
-function leavesWritePending({ steps }: Path, ending: Iteration): boolean {
+function findPendingWrite({ steps }: Path, ending: Iteration): WriteHistory | undefined {
   const start = steps.findLastIndex(({ action }) => action.kind === "propose");
-  if (start === -1) return false;
+  if (start === -1) return undefined;
   const observed = [...steps.slice(start), ...ending].map(({ action, before, after }) => ({
     isSubmission: action.kind === "propose",
     isOrdinary: isOrdinaryAction(action, before.localStates[action.member - 1]!),
     before: before.localStates[action.member - 1]!.node,
     after: after.localStates[action.member - 1]!.node,
   }));
-  if (!observed.slice(1, steps.length - start).every(({ isOrdinary }) => isOrdinary)) return false;
+  if (!observed.slice(1, steps.length - start).every(({ isOrdinary }) => isOrdinary))
+    return undefined;
   const { before, action } = steps[start]!;
   return listUnsubmittedWrites(before.localStates)
     .filter(({ connected }) => connected.includes(action.member))
     .map((write) => observed.reduce(recordWriteStep, write))
-    .some((write) => ending.every(({ after }) => isWritePending(write, after.localStates)));
+    .find((write) => ending.every(({ after }) => isWritePending(write, after.localStates)));
 }
 
 /** Judges an execution after which time cannot pass. That alone is no violation. */
@@ -176,13 +183,9 @@ export function judgeDeadlock(
     return judgeLostLeader(execution, claim, property);
   const isHalted = path.state.localStates.every(({ up }) => !up);
   if (isHalted && failsWhenHalted(execution, property)) return confirm(claim, property);
-  if (
-    isHalted &&
-    property &&
-    submitsWrite(property) &&
-    leavesWritePending(path, path.steps.slice(-1))
-  )
-    return confirm(claim, property, "clusterHadSettled");
+  const write =
+    isHalted && property && submitsWrite(property) && findPendingWrite(path, path.steps.slice(-1));
+  if (write) return confirmPendingWrite(claim, write, path);
   const found = exploreDeadEnd(createConcreteCluster(setup), path.state, {
     excludedLabels: labels.fault,
     isWayOut: has(labels.time),
@@ -237,13 +240,13 @@ export function judgeTrap({ setup, path }: Execution, name: string, goal: Recove
   if (step === -1) return refute("faults never stop");
   const { after: start } = path.steps[step]!;
   const isFree = ({ localStates, shared }: ClusterState): boolean =>
-    goal.isMet?.(localStates, shared.write) === true || !mustRecover(localStates);
+    goal.isMet?.(localStates, shared.write) === true || isExcused(localStates);
   const isServed = ({ before, after }: ClusterStep): boolean =>
     after.localStates.some((member, i) => goal.isServed?.(before.localStates[i]!, member));
   const noTrap = refute(
     `the state in which faults stop is not shown to be a trap for "${goal.name}"`,
   );
-  if (!isGoalApplicable(goal, start.localStates) || isFree(start)) return noTrap;
+  if (!isGoalOwed(goal, start.localStates) || isFree(start)) return noTrap;
   const cluster = createConcreteCluster(withoutFaults(setup, goal.budgets ?? {}));
   const found = exploreDeadEnd(goal.request === "propose" ? followWrite(cluster) : cluster, start, {
     excludedLabels: labels.repair,

@@ -22,7 +22,7 @@ import {
 } from "../../traces/format/record.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import type { Property } from "../properties/properties.ts";
-import { isGoalApplicable, recoveryGoals } from "../properties/recovery.ts";
+import { isGoalOwed, recoveryGoals } from "../properties/recovery.ts";
 import { withFullStateObservation } from "../properties/user-property.ts";
 import { ensureVariantModuleLoaded } from "../variants/load.ts";
 import { createUnreducedStateMachine, readSetup } from "./exhaustive/concretize.ts";
@@ -68,7 +68,7 @@ function repeatCounterexample(original: Trace, variant: RaftVariant, property: P
   } else if (goal !== undefined) {
     const step = path.steps.findIndex(({ action }) => action.kind === "stopFaults");
     const members = path.steps[step]?.after.localStates;
-    if (!members || !isGoalApplicable(goal, members)) return open;
+    if (!members || !isGoalOwed(goal, members)) return open;
     const search = searchWayOut(setup, members, goal);
     if (search.outcome === "undecided")
       return {

@@ -12,7 +12,7 @@ import { deriveVerdict, type Finding } from "../methods/finding.ts";
 import { listChangedRules } from "../variants/base-rules.ts";
 import type { ModuleStatement } from "../variants/instrument.ts";
 import { findLibrary, listModuleStatements } from "../variants/load.ts";
-import type { Task, MethodRun } from "../methods/method.ts";
+import { isSampledScope, type MethodRun, type Task } from "../methods/method.ts";
 import type { ModuleCoverage } from "../variants/coverage.ts";
 import { isEverydayFault } from "./everyday-faults.ts";
 import type { PlannedTask } from "./planned-task.ts";
@@ -97,13 +97,31 @@ const serverRules: readonly string[] = [
   "repeatedRead",
 ] satisfies (keyof VersionRules)[];
 
+const changesServer = (variant: RaftVariant): boolean =>
+  listChangedRules(variant).some((name) => serverRules.includes(name));
+
+/** Tests whether a run has found nothing, but only in executions in which a variant acts like its base. */
+export function missesChange(task: PlannedTask, finding: Finding, run: MethodRun): boolean {
+  const isUnchanged = run.coverage?.differs === false;
+  if (!isSampledScope(task.scope)) {
+    const isShown = task.checkKind === "customVariant" && !isEverydayFault(task);
+    return isShown && isUnchanged && deriveVerdict(finding) === "holds";
+  }
+  const { variant } = task.setup;
+  const [search] = run.searches;
+  if (search?.stopReason !== null || finding.trace !== undefined || finding.suspected) return false;
+  // A patch to the library may be a refactoring, which runs without changing a step.
+  if (findLibrary(variant) !== null || changesServer(variant)) return false;
+  return search.differingSteps === undefined ? isUnchanged : search.differingSteps === 0;
+}
+
 /** Like a module, a JSON variant has not been checked if none of its steps differed from the base. */
 function findUncheckedRules(
   variant: RaftVariant,
   [sample]: readonly MethodRun[],
 ): UncheckedCode | null {
   if (sample?.searches[0]!.differingSteps !== 0) return null;
-  if (listChangedRules(variant).some((name) => serverRules.includes(name))) return null;
+  if (changesServer(variant)) return null;
   const gap = `no sampled step differed from that of ${variant.base!.name}`;
   return { unreached: [], gap, vacuity: null, notes: [] };
 }

@@ -30,7 +30,7 @@ import { findBest, findRun } from "./answer.ts";
 import { describeAssumptions, describeUnspentBudgets } from "./assumptions.ts";
 import { blameScenario } from "./blame.ts";
 import { mergeSamples, sampleCounts } from "./merge-samples.ts";
-import { addUncheckedCode, findUncheckedCode, type UncheckedCode } from "./module-coverage.ts";
+import { addUncheckedCode, findUncheckedCode, missesChange, type UncheckedCode } from "./module-coverage.ts";
 import { methodTitles } from "./order.ts";
 import { isEverydayFault } from "./everyday-faults.ts";
 import type { PlannedTask } from "./planned-task.ts";
@@ -132,13 +132,6 @@ function conclude(
   return concluded;
 }
 
-/** Tests whether a property holds only in executions in which a custom variant acts like its base. */
-const missesChange = (task: PlannedTask, finding: Finding, run: MethodRun): boolean =>
-  task.checkKind === "customVariant" &&
-  !isEverydayFault(task) &&
-  deriveVerdict(finding) === "holds" &&
-  run.coverage?.differs === false;
-
 /**
  * A trace for one property may violate others, which may matter more. Each of those gets a finding if
  * the check asks about it anywhere. Only the others stay in `alsoViolates`.
@@ -187,9 +180,9 @@ function buildResult(
 ): PropertyResult {
   const basis = describeBasis(finding.property, run);
   if (task.skipped === "stopped" || task.skipped === "quick") basis.isPartial = true;
-  if (missesChange(task, finding, run)) basis.missesChange = true;
   // A sample that has not run all of a module cannot let it pass.
   const missesCode = task.scope.kind === "sample" && unchecked?.gap != null;
+  if (!missesCode && missesChange(task, finding, run)) basis.missesChange = true;
   const assumes =
     deriveVerdict(finding) === "holds" && !basis.missesChange && findTestedAssumption(run);
   return {

@@ -9,6 +9,9 @@
  * A member other than the leader may drop the write, as with etcd's DisableProposalForwarding, provided
  * that it comes to know a leader for the client to try. Writes have no contents in the model, so the
  * write is the next entry that a member appends while it already leads.
+ *
+ * Joint consensus that should end by itself must do so after this write, if not before. etcd may wait
+ * for one, because its leader proposes to leave only when it applies an entry.
  */
 
 import { isEqual, pick } from "es-toolkit";
@@ -20,8 +23,7 @@ import { knowsLeader, type Member } from "../../model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { LogEntryRun, NodeState, RaftLog } from "../../model/raft/node.ts";
 import { isLeaderWithQuorum, listLinkedMembers } from "./invariants.ts";
-
-export const pendingWriteText = "under a stable leader, a write is never committed on every member";
+import { awaitsAutoLeave } from "./membership.ts";
 
 /** A write that has not been submitted, and is meant for no particular leader. */
 export const anyWrite: WriteHistory = {
@@ -109,8 +111,25 @@ export function hasCommitted(
   return index < log.base.last ? (findTerm(earlier) ?? term) === term : findTerm(log) === term;
 }
 
-/** Tests whether the client still waits. The property is violated if that can go on forever. */
-export function isWritePending(
+/** Tests whether a leader has applied a joint change that should end by itself, and not its end. */
+export const hasJointLeader = (members: readonly Member[]): boolean =>
+  members.some(
+    (member, i) =>
+      awaitsAutoLeave(member.node.log, member.node.applied) &&
+      isLeaderWithQuorum(member, i, members),
+  );
+
+/** Tests whether the write has yet to take effect. The property is violated if that can go on forever. */
+export const isWritePending = (write: WriteHistory, members: readonly Member[]): boolean =>
+  isClientWaiting(write, members) || (write.entry !== null && hasJointLeader(members));
+
+/** Says why a write that stays pending is a violation. */
+export const explainPendingWrite = (write: WriteHistory, members: readonly Member[]): string =>
+  isClientWaiting(write, members)
+    ? "under a stable leader, a write is never committed on every member"
+    : "under a stable leader, joint consensus never ends by itself, even after a write";
+
+function isClientWaiting(
   { leader, connected, receiver, entry, committedBy }: WriteHistory,
   members: readonly Member[],
 ): boolean {

@@ -55,6 +55,13 @@ export const viewLaterMemberships = (log: RaftLog, index: number): MembershipVie
     .filter(({ change, last }) => change !== undefined && last > index)
     .map(({ last }) => viewMembershipAt(log, last)!);
 
+/** Tests whether the membership at an index of a log is joint, and should end without a request. */
+export function awaitsAutoLeave({ base, runs }: RaftLog, index = Infinity): boolean {
+  const latest = runs.findLast(({ change, last }) => change !== undefined && last <= index)?.change;
+  if (latest === undefined) return base.membership?.outgoing?.autoLeave === true;
+  return latest.kind === "enterJoint" && latest.autoLeave;
+}
+
 export const isVoterIn = (view: MembershipView | null, id: number): boolean =>
   view?.voterSets.some((voters) => voters.includes(id)) ?? true;
 

@@ -1,14 +1,20 @@
 /** Defines what a cluster must be able to do once faults stop, and when that can be asked of it. */
 
-import { isEqual, maxBy } from "es-toolkit";
+import { isEqual, maxBy, omit } from "es-toolkit";
 
 import type { FaultBudgets } from "../../model/cluster/budgets.ts";
 import type { WriteHistory } from "../../model/cluster/environment.ts";
 import { toObservableMemberState, type Member } from "../../model/cluster/member.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RecoveryGoalName } from "../../traces/format/documents.ts";
-import { hasLeaderWithQuorum, lastEntryOf, listMembersLinkedToLeader } from "./invariants.ts";
 import {
+  followsLeader,
+  hasLeaderWithQuorum,
+  lastEntryOf,
+  listMembersLinkedToLeader,
+} from "./invariants.ts";
+import {
+  awaitsAutoLeave,
   includesQuorum,
   isVoterIn,
   mayBeElected,
@@ -31,6 +37,8 @@ export interface RecoveryGoal {
   readonly name: RecoveryGoalName;
   /** Completes the sentence "The cluster can never ...". */
   readonly task: string;
+  /** Tests whether the goal can be asked of the cluster in which faults stop. Default: of any. */
+  readonly isApplicable?: (members: readonly Member[]) => boolean;
   /** `write` is the history of the request "propose", once that has been made. */
   readonly isMet?: (members: readonly Member[], write?: WriteHistory) => boolean;
   /** The kind of action that makes the request, and the budget that allows it once. */
@@ -51,9 +59,21 @@ export const recoveryGoals: readonly RecoveryGoal[] = [
     isMet: (members) => holdsForSomeLeader(members, hasCommittedLog),
   },
   {
+    name: "apply",
+    task: "apply a leader's whole log on all running members",
+    isApplicable: tracksMembership,
+    isMet: (members) => holdsForSomeLeader(members, hasAppliedLog),
+  },
+  {
     name: "follow",
-    task: "make its leader known to all running members",
-    isMet: (members) => holdsForSomeLeader(members, follows),
+    task: "make all running members follow its leader",
+    isMet: (members) => holdsForSomeLeader(members, followsLeader),
+  },
+  {
+    name: "leaveJoint",
+    task: "leave joint consensus by itself",
+    isApplicable: isDueToLeaveJoint,
+    isMet: (members) => holdsForSomeLeader(members, hasLeftJoint),
   },
   {
     name: "commit",
@@ -61,6 +81,14 @@ export const recoveryGoals: readonly RecoveryGoal[] = [
     request: "propose",
     budgets: { proposals: 1 },
     isMet: (_members, write) => write !== undefined && write.committedBy.length > 0,
+  },
+  {
+    name: "leaveJointAfterWrite",
+    task: "leave joint consensus by itself, even after a write",
+    isApplicable: tracksMembership,
+    request: "propose",
+    budgets: { proposals: 1 },
+    isMet: (members) => holdsForSomeLeader(members, hasLeftJoint),
   },
   {
     name: "read",
@@ -81,19 +109,38 @@ export const recoveryGoals: readonly RecoveryGoal[] = [
   {
     name: "change",
     task: "change its membership",
+    isApplicable: (members) => members.length > 2 && tracksMembership(members),
     request: "change",
     budgets: { reconfigurations: 1 },
     isServed: (before, after) => !isEqual(viewApplied(before.node), viewApplied(after.node)),
   },
 ];
 
-/** Tests whether a goal can be asked of a cluster. A change needs three members whose membership is not fixed. */
-export const isGoalApplicable = ({ request }: RecoveryGoal, members: readonly Member[]): boolean =>
-  request !== "change" || (members.length > 2 && members[0]!.node.applied !== undefined);
+/** Tests whether a cluster must be able to reach a goal, if faults stop now. */
+export const isGoalOwed = (goal: RecoveryGoal, members: readonly Member[]): boolean =>
+  goal.isApplicable?.(members) !== false && mustRecover(members);
+
+/** Only a cluster whose membership can change has an applied index. */
+function tracksMembership(members: readonly Member[]): boolean {
+  return members[0]!.node.applied !== undefined;
+}
+
+/**
+ * Tests whether joint consensus must end even if no client writes. A leader of etcd proposes that when
+ * it applies an entry, and drops the proposal during a transfer. So one that is in a transfer, or has
+ * nothing left to apply, may need a write.
+ */
+function isDueToLeaveJoint(members: readonly Member[]): boolean {
+  const running = members.filter(({ up }) => up);
+  const mayNeedWrite = (member: Member): boolean =>
+    member.node.role === "leader" &&
+    (member.node.leadTransferee > 0 || hasAppliedLog(member, member));
+  return running.some(({ node }) => awaitsAutoLeave(node.log)) && !running.some(mayNeedWrite);
+}
 
 /** Tests whether the leader's members all follow it, and have committed its entire log. */
 export const isCaughtUp = (members: readonly Member[]): boolean =>
-  holdsForSomeLeader(members, (...pair) => follows(...pair) && hasCommittedLog(...pair));
+  holdsForSomeLeader(members, (...pair) => followsLeader(...pair) && hasCommittedLog(...pair));
 
 /** Tests whether there is a leader with a quorum, for which a condition holds on all of its members. */
 function holdsForSomeLeader(
@@ -106,12 +153,16 @@ function holdsForSomeLeader(
   );
 }
 
-function follows({ node }: Member, leader: Member): boolean {
-  return node.lead === leader.node.id;
-}
-
 function hasCommittedLog({ node }: Member, leader: Member): boolean {
   return node.commit >= lastEntryOf(leader).last;
+}
+
+function hasAppliedLog({ node }: Member, leader: Member): boolean {
+  return node.applied! >= lastEntryOf(leader).last;
+}
+
+function hasLeftJoint({ node }: Member, leader: Member): boolean {
+  return !awaitsAutoLeave(leader.node.log) && !awaitsAutoLeave(node.log, node.applied);
 }
 
 function endsRead(before: Member, after: Member): boolean {
@@ -121,41 +172,72 @@ function endsRead(before: Member, after: Member): boolean {
 }
 
 /**
- * Tests the premise of recovery, on the members that are running:
- * - They are a majority of the committed voters, and of the voters after each pending change.
- * - One of them can win an election by its own log and membership. A majority alone does not
- *   guarantee that: the newest log may be that of a member that does not know that it is a voter.
- * - No leader has removed or demoted itself. The library relies on the server to stop such a leader.
- * - Every server applies what is committed.
+ * Tests the premise of recovery, in the state in which faults stop: a majority is running, and the
+ * cluster is in no dead end that etcd has too. A majority that the variant loses later is no excuse.
  */
-export function mustRecover(members: readonly Member[]): boolean {
-  const running = members.filter(({ up }) => up);
-  const newest = maxBy(running, ({ node }) => node.commit)?.node;
-  if (newest === undefined || running.some(({ node }) => isRemovedLeader(node))) return false;
-  if (running.some(({ node }) => node.isApplyPaused)) return false;
-  const canWin = (candidate: Member): boolean => {
-    const end = lastEntryOf(candidate);
-    const isSupporter = (voter: Member): boolean => {
-      const { term, last } = lastEntryOf(voter);
-      return voter.up && (term < end.term || (term === end.term && last <= end.last));
-    };
-    const view = viewMembership(candidate.node);
-    return (
-      mayBeElected(toObservableMemberState(candidate)) && includesQuorum(view, members, isSupporter)
-    );
-  };
-  const pending = running.flatMap(({ node }) => viewLaterMemberships(node.log, newest.commit));
+export const mustRecover = (members: readonly Member[]): boolean =>
+  hasRunningMajority(members) && !isExcused(members);
+
+/**
+ * Tests whether a cluster is in one of the two dead ends of etcd itself, which also end the demand for
+ * recovery if they come after faults have stopped:
+ * - A leader has removed or demoted itself. The library relies on the server to stop it.
+ * - A majority is running, but nobody can win an election by its own log and membership. The newest log
+ *   may be that of a member that does not know that it is a voter, or knows that it no longer is.
+ */
+export function isExcused(members: readonly Member[]): boolean {
+  if (members.some(({ up, node }) => up && isRemovedLeader(node))) return true;
   return (
-    [viewApplied(newest), ...pending].every((view) =>
-      includesQuorum(view, members, ({ up }) => up),
-    ) && running.some(canWin)
+    !members.some((member) => canWin(member, members)) &&
+    hasRunningMajority(members) &&
+    !isLastLeaderAvailable(members)
   );
+}
+
+/** Tests for a majority of the committed voters, and of the voters after each pending change. */
+function hasRunningMajority(members: readonly Member[]): boolean {
+  const running = members.filter(({ up }) => up).map(({ node }) => node);
+  const newest = maxBy(running, ({ commit }) => commit);
+  if (newest === undefined) return false;
+  const pending = running.flatMap(({ log }) => viewLaterMemberships(log, newest.commit));
+  return [viewMembershipAt(newest.log, newest.commit), ...pending].every((view) =>
+    includesQuorum(view, members, ({ up }) => up),
+  );
+}
+
+/** Tests whether a member can win an election once it has applied what it has committed, as it must. */
+function canWin(member: Member, members: readonly Member[]): boolean {
+  const node = { ...omit(member.node, ["isApplyPaused"]), applied: member.node.commit };
+  const isSupporter = (voter: Member): boolean => voter.up && isAsUpToDate(member, voter);
+  return (
+    member.up &&
+    mayBeElected(toObservableMemberState({ ...member, node })) &&
+    includesQuorum(viewMembership(node), members, isSupporter)
+  );
+}
+
+/**
+ * Tests whether all members are running, and those with the newest log are voters. The last leader is
+ * one of them, and in etcd it can then win again. If it cannot, the variant has made it forget.
+ */
+function isLastLeaderAvailable(members: readonly Member[]): boolean {
+  const commit = Math.max(...members.map(({ node }) => node.commit));
+  const newest = members.filter((member) => members.every((other) => isAsUpToDate(member, other)));
+  return (
+    members.every(({ up }) => up) &&
+    newest.every(({ node }) => isVoterIn(viewMembershipAt(node.log, commit), node.id))
+  );
+}
+
+function isAsUpToDate(member: Member, other: Member): boolean {
+  const [end, { term, last }] = [lastEntryOf(member), lastEntryOf(other)];
+  return term < end.term || (term === end.term && last <= end.last);
 }
 
 /** If changes count once appended, a leader that is no longer a voter has to step down by itself. */
 export const isRemovedLeader = (node: NodeState): boolean =>
   node.role === "leader" &&
   node.membership === undefined &&
-  (!node.progress.some(({ id }) => id === node.id) || !isVoterIn(viewMembership(node), node.id));
+  !isVoterIn(viewMembership(node), node.id);
 
 const viewApplied = ({ log, applied }: NodeState) => viewMembershipAt(log, applied ?? 0);

@@ -80,6 +80,14 @@ export function computeMembership({ log, last }: Prefix, size: number): Membersh
   return { voterSets, members: [...voterSets.flat(), ...learners] };
 }
 
+/** Tests whether the last change that a member has applied enters joint consensus with `autoLeave`. */
+export function isInAutomaticJoint({ log, applied }: NodeState): boolean {
+  let isAutomatic = log.base.membership?.outgoing?.autoLeave === true;
+  for (const { change } of log.runs.filter((run) => run.last <= (applied ?? 0)))
+    if (change !== undefined) isAutomatic = change.kind === "enterJoint" && change.autoLeave;
+  return isAutomatic;
+}
+
 /** Lists the sets of voters that a member uses: once they are applied, or else once appended. */
 export function listVoterSets(node: NodeState, size: number): Membership["voterSets"] {
   const last = node.membership === undefined ? (node.applied ?? 0) : Infinity;

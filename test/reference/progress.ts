@@ -16,6 +16,7 @@ import { leads } from "./invariants.ts";
 import {
   committedLogOf,
   computeMembership,
+  isInAutomaticJoint,
   isQuorum,
   lacks,
   lastIndexOf,
@@ -232,7 +233,8 @@ function isWritePending(cluster: ClusterWithWrite): boolean {
   const hasCommitted = ({ node }: Member): boolean =>
     committedLogOf(node).last >= entry.index &&
     (termOf(node.log, entry.index) ?? entry.term) === entry.term;
-  return waiting.length === 0 || !waiting.every(hasCommitted);
+  const staysJoint = listLeaders(cluster).some(({ node }) => isInAutomaticJoint(node));
+  return waiting.length === 0 || !waiting.every(hasCommitted) || staysJoint;
 }
 
 /** Decides that a write that is submitted in one of the states, with no further fault, commits. */

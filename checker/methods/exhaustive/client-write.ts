@@ -89,10 +89,12 @@ export function prepareForWrite({ localStates, shared }: ClusterState): ClusterS
  * {@link prepareForWrite}.
  *
  * @param ordersDeliveries - Whether to deliver messages in only one order, before any other step.
+ * @param goesOn - Whether to go on after that commit, because joint consensus has yet to end.
  */
 export function withClientWrite(
   plain: ClusterTransitionSystem,
   ordersDeliveries: boolean,
+  goesOn = false,
 ): ClusterTransitionSystem {
   const cluster = followWrite(plain);
   return {
@@ -111,7 +113,7 @@ export function withClientWrite(
     guard: (shared, effect) => {
       const { connected, committedBy } = shared.write!;
       if (appendsUnasked(shared.write!, effect)) return { shared: null, refusedBy: "ownEntries" };
-      const isOver = connected.every((id) => committedBy.includes(id));
+      const isOver = !goesOn && connected.every((id) => committedBy.includes(id));
       const isOutsider = connected.every((id) => id !== effect.processIndex + 1);
       return isOver || (effect.spends === "proposals" && isOutsider)
         ? { shared: null, refusedBy: "proposals" }

@@ -19,9 +19,10 @@ import {
 import { explainIncompleteSearch } from "./incompleteness.ts";
 import type { Limits } from "../../explore/limits.ts";
 import {
+  explainPendingWrite,
+  hasJointLeader,
   isRunningLeader,
   isWritePending,
-  pendingWriteText,
 } from "../../properties/client-write.ts";
 import { deriveVerdict, type Finding } from "../finding.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
@@ -66,8 +67,9 @@ export async function searchClientWrite(
   const { abstraction, timeouts } = setup.searchConfig.reductions;
   const ordersDeliveries =
     abstraction !== "none" && timeouts === "lazy" && isReductionApplicable("settledWrite", setup);
-  const cluster = withClientWrite(createCluster(setup), ordersDeliveries);
   const initial = [first, ...others] as const;
+  const goesOn = initial.some(({ localStates }) => hasJointLeader(localStates));
+  const cluster = withClientWrite(createCluster(setup), ordersDeliveries, goesOn);
   const explored = await exploreStateGraph({ ...cluster, initial }, limits);
   const { reductions = [], ...size } = toMethodSearch({ setup, cluster, explored });
   const searches = [
@@ -119,10 +121,13 @@ async function recordWrite(
   const explored = await exploreStateGraph(cluster, limits);
   const { counterexample } = analyzeGoal(explored, isNoWritePending, setup.searchConfig.network);
   if (counterexample === null) return null;
+  const { states } =
+    counterexample.kind === "lasso" ? counterexample.lasso.cycle : counterexample.path;
+  const { localStates, shared } = explored.stateAt(states.at(-1)!);
   return recordProgressTrace(
     { setup, cluster, explored },
     { property: eventuallyCommitted.name },
-    pendingWriteText,
+    explainPendingWrite(shared.write!, localStates),
     counterexample,
     prefix,
   );

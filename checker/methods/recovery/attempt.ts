@@ -9,15 +9,15 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState, SingleChange } from "../../../model/raft/node.ts";
 import { recordWriteStep, anyWrite } from "../../properties/client-write.ts";
 import {
-  isGoalApplicable,
+  isGoalOwed,
   isRemovedLeader,
   mustRecover,
   recoveryGoals,
   type RecoveryGoal,
 } from "../../properties/recovery.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
-import { rarely, sometimes, type Dice } from "../dice.ts";
-import { pickChange } from "../sampling/random.ts";
+import { rarely, sometimes, usually, type Dice } from "../dice.ts";
+import { isVote, pickChange } from "../sampling/random.ts";
 import type { Execution, ScheduleAction, ScheduleRunner } from "../sampling/runner.ts";
 
 /** How long a cluster may take for all goals, in election timeouts. */
@@ -83,36 +83,61 @@ export class RecoveryAttempt {
     for (let rounds = this.dice.roll(3); rounds > 0; rounds -= 1) {
       for (const { id: member, role } of this.listRunning())
         if (role !== "leader") this.#apply({ kind: "timeout", member, draw: this.#draw() });
-      this.#deliverAll(lossPercent);
+      this.#deliverAll(() => lossPercent);
     }
+  }
+
+  /**
+   * Lets the members that are down return, and two of the others campaign in one term. With PreVote,
+   * that needs a silence in which every lease expires. The loser usually misses its refusals.
+   */
+  contestElection(): this {
+    const rivals = this.dice.shuffle(this.listRunning()).slice(0, 2);
+    this.down = [];
+    for (const { id: member } of this.listRunning())
+      for (let left = 2 * this.runner.rules.electionTick; left > 0; left -= 1)
+        this.#apply({ kind: "tick", member, draw: 0 });
+    this.#pending.length = 0;
+    for (const { id: member } of rivals)
+      this.#apply({ kind: "timeout", member, draw: this.#draw() });
+    this.#deliverAll((message) => (isVote(message) && message.reject ? usually : 0));
+    return this;
   }
 
   /**
    * Runs the cluster on a synchronous network, with a client that repeats its request on each tick.
    *
-   * @returns The first goal that was not reached in time, or null.
+   * @returns The first goal that was not reached in time, or null. The attempt is then in a state in
+   *   which the cluster owes that goal: the last one, or else the first.
    */
   run(): RecoveryGoal | null {
     const { rules } = this.runner;
-    const members = listMembers(this.execution, this.down);
+    const { execution: first, down } = this;
+    const members = listMembers(first, down);
     // An execution has reads only if its scenario has a budget for them.
     const goals = new Set(
       recoveryGoals
         .filter(({ request }) => request !== "read" || this.execution.reads !== null)
         .filter(({ request }) => request === undefined || this.runner.allows(request))
-        .filter((goal) => isGoalApplicable(goal, members)),
+        .filter((goal) => goal.isApplicable?.(members) !== false),
     );
     this.#writes = [];
     for (let ticks = 0; ; ticks += 1) {
       this.down = this.down.concat(
-        this.listRunning()
+        this.resumeApplying()
+          .listRunning()
           .filter((node) => isRemovedLeader(node) && this.runner.allows("crash"))
           .map(({ id }) => id),
       );
       const before = listMembers(this.execution, this.down);
       const goal = [...goals].find(({ isMet }) => !isMet?.(before, this.#writes[0]));
       if (goal === undefined || this.execution.violated !== null) return null;
-      if (ticks === maxTimeouts * rules.electionTick) return mustRecover(before) ? goal : null;
+      if (ticks === maxTimeouts * rules.electionTick) {
+        if (isGoalOwed(goal, before)) return goal;
+        if (!mustRecover(before) || !mustRecover(members)) return null;
+        [this.execution, this.down] = [first, down];
+        return goal;
+      }
       if (goal.request !== undefined) this.#request(goal.request, goal.askedRole);
       this.#tickAll();
       const after = listMembers(this.execution, this.down);
@@ -152,15 +177,17 @@ export class RecoveryAttempt {
   ): void {
     for (const node of this.listRunning().filter(({ role }) => role === askedRole)) {
       const common = { member: node.id, draw: this.#draw() };
+      if (kind !== "change") {
+        this.#apply({ kind, ...common });
+        continue;
+      }
       const changes = listArbitraryChanges(node, this.runner.rules).filter((change) =>
         listSingleChanges<SingleChange>(change).every(({ member }) => subjects.includes(member)),
       );
-      if (kind !== "change") this.#apply({ kind, ...common });
-      else if (changes.length > 0)
+      if (changes.length > 0)
         this.#apply({ kind, ...common, change: pickChange(changes, this.dice) });
       // Clients go on writing during a change.
-      if (kind === "change" && this.dice.happens(sometimes))
-        this.#apply({ kind: "propose", ...common });
+      if (this.dice.happens(sometimes)) this.#apply({ kind: "propose", ...common });
     }
     this.#deliverAll();
   }
@@ -177,11 +204,11 @@ export class RecoveryAttempt {
   }
 
   /** Loses a message that returns to an unchanged member, because that exchange may never end. */
-  #deliverAll(lossPercent = 0): void {
+  #deliverAll(getLossPercent = (_: Message) => 0): void {
     let earlier: unknown = null;
     for (let i = 1; i <= maxDeliveries && this.#pending.length > 0; i += 1) {
       const message = this.#pending.shift()!;
-      if (this.down.includes(message.to) || this.dice.happens(lossPercent)) continue;
+      if (this.down.includes(message.to) || this.dice.happens(getLossPercent(message))) continue;
       const delivery = [message, this.execution.nodes[message.to - 1]];
       if (isPlainDataEqual(delivery, earlier)) continue;
       if (i % deliveriesPerComparison === 0) earlier = delivery;

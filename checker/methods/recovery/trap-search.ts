@@ -41,7 +41,7 @@ import type { SamplingOptions } from "../sampling/starts.ts";
 import { RandomSearch } from "../sampling/random-search.ts";
 import { followSchedule } from "../sampling/trace.ts";
 import { listMembers, RecoveryAttempt } from "./attempt.ts";
-import { LeaderWatch } from "./livelocks.ts";
+import { LeaderWatch, minStableElectionTick } from "./livelocks.ts";
 import { recordTrap, searchWayOut } from "./trap.ts";
 import type { Finding } from "../finding.ts";
 
@@ -113,6 +113,10 @@ async function searchTraps(
         let goal = attempt.run();
         const watched = await leaders?.watch(attempt);
         if (goal === null && dice.happens(rarely)) goal = attempt.endOutage().run();
+        // With a shorter timeout, another election soon undoes whatever a contested one leaves behind.
+        const keepsLeaders = runner.rules.electionTick >= minStableElectionTick;
+        if (goal === null && keepsLeaders && dice.happens(rarely))
+          goal = attempt.contestElection().run();
         isUnsafe = sample.collect(watched ?? attempt);
         if (goal !== null && properties.includes(eventuallyRecovers))
           suspicions.push({ attempt, goal });
@@ -162,6 +166,9 @@ async function searchTraps(
       {
         states: sample.steps,
         executions: sample.executions,
+        ...(steps.base && {
+          differingSteps: sample.differingSteps + (leaders?.differingSteps ?? 0),
+        }),
         ...sample.startCounts,
         seed: scope.seed,
         stopReason,

@@ -2,8 +2,8 @@
  * Decides by exhaustive search whether a state is a trap, and records and verifies traces to traps.
  *
  * The search takes every order of ticks and deliveries and every timeout on the synchronous network,
- * with the goal's request at any member and time. Whatever leaves a doubt counts as a way out: a state
- * that breaks the premise, or a goal that is reached only briefly. The only reduction is term
+ * with the goal's request at any member and time. Whatever leaves a doubt counts as a way out: a dead
+ * end that etcd has too, or a goal that is reached only briefly. The only reduction is term
  * normalization, which ignores the members that are down (see model/reductions/canonical.ts).
  */
 
@@ -27,8 +27,8 @@ import type { InvariantProperty } from "../../../model/system/transition-system.
 import { followWrite, anyWrite } from "../../properties/client-write.ts";
 import {
   eventuallyRecovers,
-  isGoalApplicable,
-  mustRecover,
+  isExcused,
+  isGoalOwed,
   type RecoveryGoal,
 } from "../../properties/recovery.ts";
 import { TermNormalizationError } from "../../variants/normalization-audit.ts";
@@ -115,7 +115,7 @@ const staysTrapped = (goal: RecoveryGoal): InvariantProperty<Member, WriteHistor
   ...eventuallyRecovers,
   source: goal.name,
   checkState: ({ localStates, shared }) =>
-    goal.isMet?.(localStates, shared) === true || !mustRecover(localStates) ? goal.task : null,
+    goal.isMet?.(localStates, shared) === true || isExcused(localStates) ? goal.task : null,
   checkTransition: (before, after) => (goal.isServed?.(before, after) ? goal.task : null),
   relevant: () => true,
 });
@@ -132,7 +132,7 @@ function deriveTrapClaim(
   goal: RecoveryGoal,
   step: number,
 ): Pick<Trace, "claim" | "reason"> | null {
-  if (!isGoalApplicable(goal, localStates)) return null;
+  if (!isGoalOwed(goal, localStates)) return null;
   return describeTrap(searchWayOut(setup, localStates, goal), goal, step);
 }
 
@@ -214,6 +214,9 @@ export function recordTrap(
   const trap = rest.state;
   const found = deriveTrapClaim(setup, trap, goal, path.steps.length);
   if (found === null) return null;
+  for (const { up, node } of trap.localStates)
+    if (up && node.isApplyPaused)
+      rest.take(({ action }) => action.kind === "resumeApply" && action.member === node.id);
   let ticks = 2 * setup.scenario.electionTick * trap.localStates.filter(({ up }) => up).length;
   while (rest.steps.length < maxStepsInTrap) {
     const enabled = rest.listEnabled();

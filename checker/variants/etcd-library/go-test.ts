@@ -21,7 +21,7 @@ import {
 } from "../../../model/raft/membership.ts";
 import type { ConfChange, NodeState, SingleChange } from "../../../model/raft/node.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
-import type { Trace, TraceStep } from "../../../traces/format/documents.ts";
+import type { RecoveryGoalName, Trace, TraceStep } from "../../../traces/format/documents.ts";
 import { numberMembers } from "../../../traces/format/member-names.ts";
 import { readScenario } from "../../../traces/format/record.ts";
 import { hashForFileName } from "../../../traces/format/write.ts";
@@ -97,11 +97,11 @@ export function formatTraceAsGoTest(trace: Trace, states: readonly ClusterState[
   const steps = trace.steps.slice(0, last! + 1);
   const rules = resolveSetupRules({ variant: variantOf(trace), scenario: readScenario(trace) });
   const nodes = states.map(({ localStates }) => localStates.map(({ node }) => node));
-  const appliesLate = steps.some(({ action }) => action.kind === "pauseApply");
+  const isAsync = appliesLate({ steps });
   const body = [
     `c := &testCluster{t: t, invariant: (*testMember).${findCheck(trace)}, config: raft.Config{`,
     `\tElectionTick: ${rules.electionTick}, HeartbeatTick: 1, PreVote: ${rules.preVote}, CheckQuorum: ${rules.checkQuorum},`,
-    `\tMaxInflightMsgs: ${rules.maxInflight}, MaxSizePerMsg: ${rules.oneEntryPerAppend ? 0 : "math.MaxUint64"}, AsyncStorageWrites: ${appliesLate},`,
+    `\tMaxInflightMsgs: ${rules.maxInflight}, MaxSizePerMsg: ${rules.oneEntryPerAppend ? 0 : "math.MaxUint64"}, AsyncStorageWrites: ${isAsync},`,
     "}}",
     ...formatSteps({ ...trace, steps }, nodes, rules),
     formatComment(`With the bug, ${trace.reason}.`),
@@ -114,11 +114,14 @@ ${body.map((line) => line && `\t${line}`).join("\n")}
 }`;
   const callbacks = nodes[0]![0]!.applied === undefined ? ["Read"] : ["Read", "Snapshot"];
   // With types of their own, several tests fit into one package.
-  return addHelpers(test, callbacks, appliesLate).replaceAll(
+  return addHelpers(test, callbacks, isAsync).replaceAll(
     /\btest(?=Cluster|Member)/g,
     lowerFirst(name),
   );
 }
+
+const appliesLate = ({ steps }: Pick<Trace, "steps">): boolean =>
+  steps.some(({ action }) => action.kind === "pauseApply");
 
 const formatComment = (text: string): string => `// ${text.replaceAll(/[^!-~]+/g, " ")}`;
 
@@ -239,7 +242,9 @@ function translateStep(trace: Trace, { index, member, action }: TraceStep): [str
     case "restart":
       return act("restarts", "restart()");
     case "stopFaults":
-      return ["Faults stop", ...formatRecovery(trace)];
+      return appliesLate(trace)
+        ? ["Faults stop", "c.resumeApplying()", ...formatRecovery(trace)]
+        : ["Faults stop", ...formatRecovery(trace)];
     default:
       return [`The network changes at member ${id} (${action.kind}), which needs no call`];
   }
@@ -253,10 +258,16 @@ function formatChangeCall(change: ConfChange): string {
   return `changeJointly(pb.${nameTransition(change)}, map[uint64]pb.ConfChangeType{${kinds.join(", ")}})`;
 }
 
+const goalConditions: Partial<Record<RecoveryGoalName, string>> = {
+  elect: "hasQuorum",
+  leaveJoint: "hasLeftJoint",
+};
+
 /** A request is made once, in a healthy cluster, as in the search that has shown the trap. */
 function formatRecovery({ claim }: Trace): string[] {
   const { name, task, request } = recoveryGoals.find((goal) => goal.name === claim.goal)!;
-  const condition = `(*testMember).${name === "elect" ? "hasQuorum" : "hasCaughtUpAll"}`;
+  const method = goalConditions[name] ?? "hasCaughtUpAll";
+  const condition = `(*testMember).${method}`;
   if (request === undefined) return [`c.await("${task}", ${condition})`];
   const settle = `leader := c.await("settle", ${condition})`;
   return [`if ${settle}; leader != nil {`, `\tleader.require${upperFirst(name)}()`, "}"];
@@ -266,11 +277,11 @@ function formatRecovery({ claim }: Trace): string[] {
  * Completes a test with the helpers and imports that it needs.
  *
  * @param callbacks - The methods that are called only through an interface.
- * @param appliesLate - The public API lets entries be applied late only with `AsyncStorageWrites`.
+ * @param isAsync - The public API lets entries be applied late only with `AsyncStorageWrites`.
  */
-function addHelpers(test: string, callbacks: readonly string[], appliesLate: boolean): string {
+function addHelpers(test: string, callbacks: readonly string[], isAsync: boolean): string {
   let source = readFileSync(new URL("driver/export/helpers_test.go", import.meta.url), "utf8");
-  if (appliesLate) source = source.replace("m.advance(", "m.advanceAsync(");
+  if (isAsync) source = source.replace("m.advance(", "m.advanceAsync(");
   const [, header, declarations] = /^(package .*?^\))\n\n(.*)\n/ms.exec(source)!;
   const helpers = declarations!.split("\n\n");
   const findHelper = (name: string) => helpers.find((text) => text.includes(`) ${name}(`)) ?? [];

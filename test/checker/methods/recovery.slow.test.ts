@@ -16,6 +16,7 @@ const unreachableGoals = {
   [`${stuck}/redislabs-49.variant.mjs`]: "catchUp",
   [`${stuck}/refuses-demotion.variant.mjs`]: "catchUp",
   [`${stuck}/sole-voter-keeps-answer.variant.mjs`]: "followerRead",
+  [`${stuck}/ovs-1250116.variant.mjs`]: "follow",
   [`${stuck}/no-resume.variant.mjs`]: "catchUp",
   [`${stuck}/scylladb-10379.variant.mjs`]: "follow",
   [`${stuck}/one-read.variant.mjs`]: "read",
@@ -38,7 +39,17 @@ for (const [variant, goal] of Object.entries(unreachableGoals)) {
   });
 }
 
-for (const variant of ["etcd-3.4+prevote", "etcd-3.5", "etcd-3.6", "etcd-3.7"]) {
+test.for([
+  // A member does not campaign before it has applied a change, so this one may also elect nobody.
+  ["never-applies", /can never (apply|elect)/],
+  ["never-leaves", /can never leave joint consensus by itself/],
+] as const)(`%s has a trap, which replays with seed ${testSeed}`, async ([name, reason]) => {
+  const { trace } = await checkRecovery(`${stuck}/${name}.variant.mjs`);
+  assert.match(trace!.reason, reason);
+  assert.ok(verifyTrace(trace!, null).ok);
+});
+
+for (const variant of ["etcd-3.4+prevote", "etcd-3.5", "etcd-3.6+joint", "etcd-3.6", "etcd-3.7"]) {
   test(`${variant} recovers in every attempt`, async () => {
     const { result } = await checkRecovery(variant, 0.2);
     assert.deepEqual([result.verdict, result.notes], ["unknown", undefined]);

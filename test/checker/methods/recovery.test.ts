@@ -17,7 +17,8 @@ import {
 } from "../../../checker/properties/recovery.ts";
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import type { Member } from "../../../model/cluster/member.ts";
-import { asLogIndex, asTerm } from "../../../model/raft/ids.ts";
+import { asLogIndex, asTerm, type NodeId } from "../../../model/raft/ids.ts";
+import { pauseApply } from "../../../model/raft/membership.ts";
 import type { ConfChange } from "../../../model/raft/node.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
@@ -86,6 +87,28 @@ test("recovery is required only of a majority of the committed and of each pendi
   assert.ok(!mustRecover([first, crash(second), crash(third)]));
   assert.ok(mustRecover([removing(third), second, crash(third)]));
   assert.ok(!mustRecover([removing(second), second, crash(third)]));
+});
+
+test("a server that has not applied its log is no excuse", () => {
+  const paused = fresh.map((each) => ({ ...each, node: pauseApply(each.node)! }));
+  assert.ok(mustRecover(paused));
+});
+
+test("that nobody can win is no excuse if all members run, and voters have the newest log", () => {
+  // The sole voter a has promoted b, which has the newest log and takes itself for a learner.
+  const [a, b, c] = fresh.map(({ node }) => node.id) as [NodeId, NodeId, NodeId];
+  const base = { ...fresh[0]!.node.log.base, membership: { voters: [a], learners: [b, c] } };
+  const runs = [
+    { term: asTerm(1), last: asLogIndex(1), change: { kind: "addVoter", member: b } as const },
+    { term: asTerm(1), last: asLogIndex(2) },
+  ];
+  const members = fresh.map((member): Member => {
+    const commit = asLogIndex(Number(member.node.id === a));
+    const log = { base, runs: member.node.id === b ? runs : runs.slice(0, 1) };
+    return { ...member, node: { ...member.node, log, commit, applied: commit } };
+  });
+  assert.ok(mustRecover(members));
+  assert.ok(!mustRecover(members.with(2, crash(members[2]!))));
 });
 
 test("rejects an option that has no effect on EventuallyRecovers", () => {

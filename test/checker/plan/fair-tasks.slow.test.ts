@@ -127,7 +127,7 @@ test("etcd recovers from each start that meets the premise, also after a later e
   for (const i of range(2)) {
     const setup = buildModel(`etcd-3.${6 + i}`, { electionTick: 3 });
     const search = new StartSearch(setup, [eventuallyStableLeader], new Limits());
-    for (const start of generateStarts(2 * getTestSeed(context) + i, 12))
+    for (const start of generateStarts(2 * getTestSeed(context) + i, 12, "plain"))
       expect((await search.searchAround(start))?.start).toBeUndefined();
     counts.holds += search.count("holds");
     counts.outOfScope += search.count("outOfScope");

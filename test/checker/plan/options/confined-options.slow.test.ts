@@ -251,7 +251,13 @@ test("without compactions, no sample begins with a compacted log", () => {
   expect(new Set(members.map(({ compacted }) => compacted))).toEqual(new Set([0]));
 });
 
-const healthy = { isLearner: false, condition: "up", log: "whole", isAhead: false } as const;
+const healthy = {
+  isLearner: false,
+  condition: "up",
+  log: "whole",
+  isAhead: false,
+  jointEffect: null,
+} as const;
 
 test.for<[BudgetName, Partial<SmallStart>]>([
   ["crashes", { members: [healthy, healthy, { ...healthy, condition: "down" }] }],

@@ -422,6 +422,12 @@ func (m *testMember) checkMembership() {
 	m.require(isRight, "tracks the voters %v and the learners %v, but its log has {%v}", tracked[false], tracked[true], logged)
 }
 
+func (c *testCluster) resumeApplying() {
+	for _, m := range c.listRunning(func(m *testMember) bool { return m.isPaused }) {
+		c.deliverAll(m.step(func() { m.pauseApply(false) }))
+	}
+}
+
 // await runs the cluster without faults until a leader has met a goal for two election timeouts, and
 // returns that leader. If Raft does not promise recovery, it may return nil.
 func (c *testCluster) await(task string, isMet func(leader *testMember) bool) *testMember {
@@ -506,8 +512,18 @@ func (m *testMember) hasQuorum() bool {
 
 func (m *testMember) hasCaughtUpAll() bool {
 	return m.hasQuorum() && !slices.ContainsFunc(m.listRunning(m.tracks), func(peer *testMember) bool {
-		return peer.now.Lead != m.id || peer.now.GetCommit() < m.lastIndex()
+		isFollowing := peer == m || peer.now.Lead == m.id && peer.now.RaftState == raft.StateFollower
+		return !isFollowing || peer.applied < m.lastIndex()
 	})
+}
+
+func (m *testMember) hasLeftJoint() bool {
+	return m.hasCaughtUpAll() && !m.confAt(m.lastIndex()).GetAutoLeave()
+}
+
+func (m *testMember) requireLeaveJointAfterWrite() {
+	m.requireCommit()
+	m.await("leave joint consensus", (*testMember).hasLeftJoint)
 }
 
 func (m *testMember) requireCommit() {

@@ -1,0 +1,23 @@
+import { join } from "node:path";
+
+import { expect, test } from "vitest";
+
+import { describeEvidence, describeVerdict } from "../../../checker/cli/output/result-text.ts";
+import { summarizeCheck } from "../../../checker/cli/output/summary.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
+import { check } from "../../../checker/plan/check.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { scaleSamples } from "../../support/api.ts";
+
+/** It acts only if a server has paused, which neither search allows in these options. */
+const variant = join(import.meta.dirname, "../variants/cases/stuck/never-resumes.variant.mjs");
+
+test.for([
+  ["recovery", "the change never runs in the sample"],
+  ["generated-starts", "the change never runs in the generated starts"],
+])("the row of %s says that it never ran the change", async ([id, text]) => {
+  const plan = resolvePlan(variant, { reconfigurations: 0 }).filter((task) => task.id === id);
+  const { variants } = summarizeCheck(await check(scaleSamples(plan, 0.03), new Limits()));
+  const result = variants[0]!.rows[0]!.evidence[0]!;
+  expect([describeVerdict(result), describeEvidence(result, true)]).toEqual(["not checked", text]);
+});
