@@ -287,7 +287,7 @@ function findStaleRead(moments: readonly Moment[]): Party[] {
   return [
     ...(committer ? [toCommitter(committer, floor)] : []),
     ...(invoked ? [{ ...invoked, text: "gets a client's read" }] : []),
-    { ...last, text, indexes: [floor] },
+    { ...last, text, indexes: index === 0 ? [] : [index] },
   ];
 }
 

@@ -117,7 +117,7 @@ test.for([
     [
       "0 sn-2 commits entry 2603551 of term 151 @2603551",
       "5 mn-0 gets a client's read",
-      "8 mn-0 answers it from index 2603550, without entry 2603551 @2603551",
+      "8 mn-0 answers it from index 2603550, without entry 2603551 @2603550",
     ],
   ],
 ] as const)("%s shows the parties of %s", async ([model, property, options, parties]) => {

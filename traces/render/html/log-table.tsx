@@ -49,11 +49,11 @@ export function LogTable(props: LogTableProps) {
   const marks = rows.flatMap((row) => row.marks);
   const scroller = useRef<HTMLDivElement>(null);
   useLayoutEffect(() => {
-    const mark = scroller.current?.querySelector(".conflict")?.getBoundingClientRect();
-    if (mark === undefined) return;
-    // A wide table starts at its end, which may hide the marks.
-    scroller.current!.scrollLeft +=
-      mark.right + 60 - scroller.current!.getBoundingClientRect().right;
+    const mark = scroller.current?.querySelector(".conflict");
+    if (!mark) return;
+    // A wide table starts at its end, so the first mark may lie behind the members' names.
+    const names = mark.parentElement!.firstElementChild!.getBoundingClientRect();
+    scroller.current!.scrollLeft -= Math.max(0, names.right - mark.getBoundingClientRect().left);
   }, [marks.join()]);
   const runs = rows.flatMap(({ log, old }) => [log.base, ...log.runs, old.base, ...old.runs]);
   const edges = runs.flatMap((run) => ("change" in run ? [run.last - 1, run.last] : [run.last]));
