@@ -63,7 +63,6 @@ export interface ProgressFinding {
   readonly startsTrapped?: boolean;
 }
 
-/** The part of a finding that does not depend on the extent of the search. */
 const nothingFound: ProgressFinding = {
   violation: null,
   incompleteBecause: [],
@@ -72,6 +71,7 @@ const nothingFound: ProgressFinding = {
   execution: null,
 };
 
+/** The part of a finding that does not depend on the extent of the search. */
 type GraphFinding = Partial<ProgressFinding>;
 
 /**
