@@ -214,11 +214,15 @@ test.for([
   expect(new Set(resolvePlan(design, options).map((task) => task.note))).toEqual(new Set([note]));
 });
 
-test("a counterexample that ignores a budget says so", async () => {
-  const plan = resolvePlan("mutant:minority-quorum", { crashes: 1 });
-  const { verdict, screen } = await checkTasks(plan, ["random-search"]);
-  expect(verdict).toBe("fail");
-  expect(screen).toContain("Note --crashes applies only to the scenario");
+test.for([
+  ["a counterexample of a sample", "mutant:minority-quorum", "random-search"],
+  ["a sample that finds nothing", design, "random-search"],
+  ["an everyday fault that holds", design, "mn-0-down"],
+  ["an everyday fault that fails", writeModule("return set({ electionElapsed: 0 })"), "mn-0-down"],
+] as const)("the screen shows the note beside %s", async ([, variant, id]) => {
+  const plan = resolvePlan(variant, { crashes: 1, electionTick: 3, transfers: 0 });
+  const { screen } = await checkTasks(plan, [id], 0.1);
+  expect(screen).toContain("--crashes applies only to the scenario");
 });
 
 test.for(["random-search", "any-network"])(
