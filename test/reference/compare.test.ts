@@ -28,6 +28,17 @@ test.for([
   },
 );
 
+test("both checkers take a write for committed, although it is deleted later", async () => {
+  const variant = "test/reference/cases/deletes-committed-write.mjs";
+  const scenario = "test/reference/cases/follower-removed.json";
+  const comparisons = await compare({ variant, scenario }, 400);
+  assert.deepEqual(listDisagreements(comparisons), []);
+  const write = comparisons
+    .filter(isDecided)
+    .find(({ property }) => property === "EventuallyCommitted");
+  assert.equal(write?.expected.verdict, "holds");
+});
+
 test("another verdict, or a worst case outside the reference's range, is a disagreement", async () => {
   const comparisons = await compare(createPair("etcd-3.6", "entries-behind"), 400);
   assert.deepEqual(listDisagreements(comparisons), []);

@@ -4,6 +4,8 @@
  * find a livelock in which terms grow. It then only knows that the rounds exceed some number.
  */
 
+import { union } from "es-toolkit";
+
 import {
   countOnLongestPath,
   explore,
@@ -196,6 +198,8 @@ interface Write {
   readonly audience: readonly number[];
   readonly mustBeAccepted: boolean;
   readonly entry: { readonly index: number; readonly term: number } | null;
+  /** The members that have ever committed the entry. Losing it later is a matter of safety. */
+  readonly committedBy: readonly number[];
 }
 
 type ClusterWithWrite = Cluster & { readonly write: Write | null };
@@ -208,20 +212,27 @@ function followWrite(from: ClusterWithWrite, { action, before, after }: Step): W
     if (leader === undefined) return null;
     const audience = listAudience(leader, from).map(({ node }) => node.id);
     const mustBeAccepted = member === leader && leader.node.leadTransferee === 0;
-    write = { audience, mustBeAccepted, entry: null };
+    write = { audience, mustBeAccepted, entry: null, committedBy: [] };
   }
   const isOffered =
     action.kind === "propose" || (action.kind === "deliver" && action.message.type === "MsgProp");
   const index = lastIndexOf(before.node.log) + 1;
   const term = termOf(after.node.log, index);
-  if (write === null || write.entry !== null || !isOffered || term === undefined) return write;
-  return { ...write, entry: { index, term } };
+  if (write === null) return null;
+  const entry = write.entry ?? (isOffered && term !== undefined ? { index, term } : null);
+  if (entry === null) return write;
+  const { node } = after;
+  const commits =
+    committedLogOf(node).last >= entry.index &&
+    (termOf(node.log, entry.index) ?? entry.term) === entry.term;
+  const committedBy = commits ? union(write.committedBy, [node.id]).sort() : write.committedBy;
+  return { ...write, entry, committedBy };
 }
 
 function isWritePending(cluster: ClusterWithWrite): boolean {
   const { members, write } = cluster;
   if (write === null) return false;
-  const { audience, mustBeAccepted, entry } = write;
+  const { audience, mustBeAccepted, entry, committedBy } = write;
   if (entry === null) return mustBeAccepted;
   // A leader that leaves joint consensus by itself may remove a member after the write.
   const isServed = (member: Member): boolean =>
@@ -230,9 +241,7 @@ function isWritePending(cluster: ClusterWithWrite): boolean {
   const waiting = members
     .filter(({ node }) => audience.includes(node.id))
     .filter((member) => member.panic !== null || (member.up && isServed(member)));
-  const hasCommitted = ({ node }: Member): boolean =>
-    committedLogOf(node).last >= entry.index &&
-    (termOf(node.log, entry.index) ?? entry.term) === entry.term;
+  const hasCommitted = ({ node }: Member): boolean => committedBy.includes(node.id);
   const staysJoint = listLeaders(cluster).some(({ node }) => isInAutomaticJoint(node));
   return waiting.length === 0 || !waiting.every(hasCommitted) || staysJoint;
 }
