@@ -2,9 +2,9 @@
  * Defines what must become of a client's write, for `EventuallyCommitted`.
  *
  * Raft may lose a write whose leader is deposed, so a client retries. This write is its last try: it
- * comes once the leader is stable, at any member that is connected to the leader, and no fault or
- * request follows it. A leader must append it. That entry, with the same term and index, must then be
- * committed on each of those members, under whichever leader.
+ * comes once the leader is stable and the cluster only repeats itself, at any member that is connected to
+ * the leader, and no fault or request follows it. A leader must append it. That entry, with the same term
+ * and index, must then be committed on each of those members, under whichever leader.
  *
  * A member other than the leader may drop the write, as with etcd's DisableProposalForwarding, provided
  * that it comes to know a leader for the client to try. Writes have no contents in the model, so the

@@ -5,6 +5,7 @@
  */
 
 import assert from "node:assert/strict";
+import { join } from "node:path";
 
 import { without } from "es-toolkit";
 import { test, type TestContext } from "vitest";
@@ -77,3 +78,23 @@ test("check agrees with the reference on every module", async (context) => {
   assert.ok(listProperties(risky, "violated").size >= 10);
   assert.ok(listProperties(risky, "holds").size >= 19);
 });
+
+// The fuzzer found a disagreement like each of these.
+test.for([
+  ["acknowledges-without-storing", "scenarios/entries-behind", "EventuallyCommitted", "violated"],
+  ["forgets-own-vote", "scenarios/removal", "ElectionRounds:0", "violated"],
+  // The write is deleted only after its commit.
+  ["deletes-committed-write", "cases/follower-removed", "EventuallyCommitted", "holds"],
+  // Only a write that comes before the cluster repeats itself is lost.
+  ["deletes-committed-write", "scenarios/older-entry", "EventuallyCommitted", "holds"],
+] as const)(
+  "both checkers agree on %s in %s, where %s: %s",
+  async ([module, file, name, verdict]) => {
+    const variant = join(import.meta.dirname, "cases", `${module}.mjs`);
+    const scenario = join(import.meta.dirname, `${file}.json`);
+    const comparisons = await compare({ variant, scenario }, 400);
+    assert.deepEqual(listDisagreements(comparisons), []);
+    const decided = comparisons.filter(isDecided).find(({ property }) => property === name);
+    assert.equal(decided?.expected.verdict, verdict);
+  },
+);

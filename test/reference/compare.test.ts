@@ -11,13 +11,6 @@ test.for([
   ["etcd-3.6", "no-quorum", "EventuallyStableLeader", "violated"],
   ["etcd-3.4", "stale-tail", "EventuallyCommitted", "holds"],
   ["mutant:two-votes-in-one-term", "second-vote", "ElectionSafety", "violated"],
-  [
-    "test/reference/cases/acknowledges-without-storing.mjs",
-    "entries-behind",
-    "EventuallyCommitted",
-    "violated",
-  ],
-  ["test/reference/cases/forgets-own-vote.mjs", "removal", "ElectionRounds:0", "violated"],
 ] as const)(
   "both checkers agree on %s in %s, where %s: %s",
   async ([variant, scenario, name, verdict]) => {
@@ -27,17 +20,6 @@ test.for([
     assert.equal(decided?.expected.verdict, verdict);
   },
 );
-
-test("both checkers take a write for committed, although it is deleted later", async () => {
-  const variant = "test/reference/cases/deletes-committed-write.mjs";
-  const scenario = "test/reference/cases/follower-removed.json";
-  const comparisons = await compare({ variant, scenario }, 400);
-  assert.deepEqual(listDisagreements(comparisons), []);
-  const write = comparisons
-    .filter(isDecided)
-    .find(({ property }) => property === "EventuallyCommitted");
-  assert.equal(write?.expected.verdict, "holds");
-});
 
 test("another verdict, or a worst case outside the reference's range, is a disagreement", async () => {
   const comparisons = await compare(createPair("etcd-3.6", "entries-behind"), 400);

@@ -358,11 +358,15 @@ export function decideProgress(
 
   function decideCommitment(): Answer {
     if (stability !== "violated") {
-      const write = decideWrite(
-        setup,
-        states.filter((_, i) => stable.has(i)),
-        maxStates,
-      );
+      const submitIn = (numbers: Iterable<number>) =>
+        decideWrite(
+          setup,
+          [...numbers].filter((i) => stable.has(i)).map((i) => states[i]!),
+          maxStates,
+        );
+      // Only a write in a cluster that repeats itself must commit. Most earlier ones do too.
+      let write = submitIn(states.keys());
+      if (write === "violated") write = submitIn(listCycles(edges.filter(isCalm), isTick).flat());
       const isCommitted: Goal = (node, leader) => node.commit >= lastIndexOf(leader.log);
       const log = decideGoal(isCommitted, isCommitted).verdict;
       // A member may drop the write, but the client can only try again if it is told of a leader.
