@@ -66,7 +66,7 @@ export function runPreVoteExperiment(
     const withPreVote = rejoin(moveAtEnd(start, ...choosePreVoteMove(start.branch)), id);
     if (countDepositions(asItWas) < runs || countDepositions(withPreVote) > 0) return null;
     const queries = { asItWas: formatQuery(asItWas), withPreVote: formatQuery(withPreVote) };
-    return { member, leader, runs, queries };
+    return { member, leader, lastStep: trace.steps.length - 1, runs, queries };
   } catch (error) {
     if (error instanceof UsageError) return null;
     throw error;

@@ -320,10 +320,15 @@ describe("HTML report layout", () => {
     const index = await openReport("index.html", 1366);
     const steps = await index.locator("h2:text('Try it') + p").innerText();
     const [run = "", ...moves] = [...steps.matchAll(/“(.*?)”/g)].map(([, name]) => name!).reverse();
+    const link = await index.getByRole("link", { name: "last step" }).getAttribute("href");
+    const [file = "", fragment = ""] = link!.split("#");
     await index.close();
     for (const hasPreVote of [false, true]) {
-      const page = await openReport("incident.html", 1366);
-      await page.keyboard.press("End");
+      const page = await openReport(file, 1366);
+      await page.evaluate((hash) => (location.hash = hash), fragment);
+      await page.waitForFunction(
+        () => document.querySelector<HTMLInputElement>(".what-if [type=number]")?.value === "176",
+      );
       if (hasPreVote) await pressButton(page, "Turn PreVote on");
       const member = page.getByRole("group", { name: "mn-1", exact: true });
       for (const name of moves.toReversed()) await member.getByRole("button", { name }).click();

@@ -556,7 +556,7 @@ function describeLivelock({ asItWas, upgraded }: Columns): string[] {
   const tail = findEstimate(asItWas)?.atLeast[0];
   if (tail !== undefined)
     sentences.push(
-      `Without it, the livelock ends only by chance: ${formatChance(tail.chance)} of such outages last ${tail.ms / 1000} s or more.`,
+      `Without it, only luck ends the livelock: the chance that it lasts ${tail.ms / 1000} s or more is ${formatChance(tail.chance)}.`,
     );
   if (upgraded !== null && verdictOf(upgraded) === "violated")
     sentences.push("An upgrade alone is not enough.");

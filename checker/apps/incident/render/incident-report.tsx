@@ -199,19 +199,24 @@ function Invitation({ traces }: Pick<ReportProps, "traces">) {
   );
 }
 
-function Experiment({ member, leader, runs, queries }: PreVoteExperiment) {
+function Experiment({ member, leader, lastStep, runs, queries }: PreVoteExperiment) {
   const renderResult = (query: string, text: string) => (
     <>
       {renderLink({ text, href: `incident.html${query}` })}
-      {`, as in ${runs} of ${runs} runs.`}
+      {` (in ${runs} of ${runs} runs).`}
     </>
   );
   return (
     <>
       <h2>Try it</h2>
       <p>
+        Open{" "}
+        {renderLink({
+          text: "the trace's last step",
+          href: `incident.html${formatStepUrlHash(lastStep)}`,
+        })}
         <Prose
-          text={`At the last step of the matching trace, choose “is cut off”, “times out” and “reconnects” for ${member}, and then “Run until stable”.`}
+          text={`. Choose “is cut off”, “times out” and “reconnects” for ${member}, and then “Run until stable”.`}
         />
       </p>
       <ul>
