@@ -108,7 +108,7 @@ export function judgeLasso(
 
 /** Tests whether repeating `steps` forever violates a property, or returns the premise that this needs. */
 function findViolation(
-  { cluster: { members }, path }: Execution,
+  { cluster, path }: Execution,
   steps: Iteration,
   property: LivenessProperty,
 ): boolean | Premise {
@@ -119,8 +119,8 @@ function findViolation(
   const states = steps.map(({ after }) => after);
   if (property.kind === "eventually") {
     const shown = path.states.slice(-2 * steps.length - 1);
-    if (states.some(property.createGoal(members))) return false;
-    return repeatCycle(property, shown, members) !== "unconfirmed";
+    if (states.some(property.createGoal(cluster))) return false;
+    return repeatCycle(property, shown, cluster) !== "unconfirmed";
   }
   const changesLeader = steps.some(has(leaderChangeLabels));
   switch (property.expectation) {
@@ -200,7 +200,7 @@ export function judgeDeadlock(
 
 function failsWhenHalted({ cluster, path }: Execution, property: LivenessProperty): boolean {
   if (property === null) return true;
-  if (property.kind === "eventually") return !property.createGoal(cluster.members)(path.state);
+  if (property.kind === "eventually") return !property.createGoal(cluster)(path.state);
   return "goal" in property && !property.goal(path.state.localStates);
 }
 

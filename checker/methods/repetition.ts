@@ -98,8 +98,7 @@ export function createClusterForTrace(trace: Trace): ClusterTransitionSystem {
 /** Creates the model in which the steps of a trace are taken. Only a trap has a `goal`. */
 export function createReplayModel(trace: Trace, property: Property | null) {
   const cluster = createClusterForTrace(trace);
-  const system =
-    property?.kind === "user" ? withFullStateObservation(cluster, cluster.members) : cluster;
+  const system = property?.kind === "user" ? withFullStateObservation(cluster) : cluster;
   const machine = createUnreducedStateMachine(system);
   const goal = recoveryGoals.find(({ name }) => name === trace.claim.goal);
   const timeouts = trace.steps.flatMap(({ action }) =>

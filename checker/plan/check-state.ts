@@ -180,7 +180,10 @@ function listPropertiesToResample(
   sampled: readonly Property[],
 ): Property[] {
   const violated = sampled.filter((each) => findBest(each, runs)?.violation);
-  if (task.scope.kind !== "sample" || violated.length === 0) return [];
+  // A start that violates a module's invariant is searched for nothing else.
+  const hidesOthers = ({ kind }: Property): boolean =>
+    task.scope.kind === "sample" || (task.scope.kind === "starts" && kind === "user");
+  if (!violated.some(hidesOthers)) return [];
   if (listResultsWithAcceptance(task, runs).some(endsCheck)) return [];
   return sampled.filter((each) => intersection(withPremises([each]), violated).length === 0);
 }

@@ -131,16 +131,18 @@ export function listUnexpectedResults<T extends PropertyResult>(results: readonl
         !result.optional &&
         (result.verdict !== "vacuous" || result.expected !== undefined),
     );
-  // Few scenarios exercise every invariant of a module, but one of them must.
-  const holdsElsewhere = (result: PropertyResult): boolean =>
+  // Few scenarios exercise every invariant of a module, but one must, unless a quick check omits it.
+  const mayHoldElsewhere = (result: PropertyResult): boolean =>
     isVacuousClaim(result) &&
     result.expected === undefined &&
     results.some(
-      ({ variant, property, verdict }) =>
-        variant === result.variant && property === result.property && verdict === "holds",
+      ({ variant, property, verdict, notChecked }) =>
+        variant === result.variant &&
+        property === result.property &&
+        (verdict === "holds" || notChecked === "quick"),
     );
   const unexpected = results
-    .filter((result) => !holdsElsewhere(result))
+    .filter((result) => !mayHoldElsewhere(result))
     .filter(
       (result) => !hasExpectedVerdict(result) || !(result.optional ?? hasChecked(result.variant)),
     );

@@ -10,9 +10,13 @@
 
 import { isEqual } from "es-toolkit";
 
-import type { MemberIdentity } from "../../model/cluster/scenarios.ts";
 import type { ClusterState } from "../../model/cluster/system.ts";
-import { toStateView, type StateView, type UserLivenessProperty } from "./user-property.ts";
+import {
+  toStateView,
+  type StateView,
+  type UserLivenessProperty,
+  type ViewedCluster,
+} from "./user-property.ts";
 
 const farIterations = { first: 2 ** 40, count: 10_000 };
 
@@ -28,9 +32,9 @@ export const sampledCycleNote = `the condition reads terms or indexes that grow 
 export function repeatCycle(
   { isTrueOf }: UserLivenessProperty,
   states: readonly ClusterState[],
-  members: readonly MemberIdentity[],
+  cluster: ViewedCluster,
 ): "exact" | "sampled" | "unconfirmed" {
-  const views = states.map((state) => toStateView(state, members));
+  const views = states.map((state) => toStateView(state, cluster));
   if (views.some(isTrueOf)) return "unconfirmed";
   const reads = { linear: 0, irregular: 0 };
   let iteration = 0;

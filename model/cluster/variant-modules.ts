@@ -44,6 +44,8 @@ export interface VariantModuleTransitions {
   ) => readonly TimeoutDrawOutcome[];
   /** Returns the initial state of a member that a scenario describes as having just restarted. */
   readonly restart: (node: NodeState, advance: number, rules: RaftRules) => NodeState;
+  /** The initial value of `node.own`, which a node omits. */
+  readonly own?: NodeState["own"];
 }
 
 const modulesByHash = new Map<string, VariantModuleTransitions>();

@@ -57,7 +57,7 @@ async function search(
   const cluster = createCluster(setup);
   const finished = { setup, cluster, explored: await exploreStateGraph(cluster, limits) };
   const searches = [toMethodSearch(finished)];
-  const isGoal = property.createGoal(cluster.members);
+  const isGoal = property.createGoal(cluster);
   const { counterexample, incompleteBecause } = analyzeGoal(
     finished.explored,
     isGoal,
@@ -71,9 +71,7 @@ async function search(
   if (trace === null) return { findings: [finding], searches };
   const replayed = replayTraceSteps(trace, createUnreducedStateMachine(cluster));
   const iterations = replayed.ok ? replayed.path.states.slice(trace.claim.cycle?.start ?? -1) : [];
-  const repetition = replayed.ok
-    ? repeatCycle(property, iterations, cluster.members)
-    : "unconfirmed";
+  const repetition = replayed.ok ? repeatCycle(property, iterations, cluster) : "unconfirmed";
   if (repetition === "unconfirmed") {
     incompleteBecause.push("the concrete states do not confirm the lasso that was found");
     return { findings: [finding], searches };

@@ -8,7 +8,8 @@ import { sortBy } from "es-toolkit";
 
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import { createMember } from "../../../model/cluster/member.ts";
-import { listScenarioMembers, type Scenario } from "../../../model/cluster/scenarios.ts";
+import { listScenarioMembers } from "../../../model/cluster/scenarios.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
@@ -33,15 +34,15 @@ interface Taken {
  */
 export function createUserMonitor(
   properties: readonly ClusterInvariant[],
-  scenario: Scenario,
+  { scenario, variant }: ModelSetup,
   shared: ClusterEnvironment,
 ) {
   if (!properties.some(isUserProperty)) return null;
-  const identities = listScenarioMembers(scenario);
+  const cluster = { members: listScenarioMembers(scenario), rules: variant.rules };
   const environment = toStrictEnvironmentView(shared);
   function view(node: NodeState, taken: Taken | null, up = true) {
     const getMember = () => ({ ...createMember(node), up, inbox: listUndelivered(taken, node) });
-    return viewLazily(node, up, getMember, identities);
+    return viewLazily(node, up, getMember, cluster);
   }
   return (before: NodeState, after: NodeState, others: readonly NodeState[], taken: Taken) => {
     const members = others.map((node) => view(node.id === after.id ? after : node, taken));

@@ -136,6 +136,33 @@ test("some exhaustive search must exercise an invariant", async () => {
   expect((await search("false")).verdict).toBe("unknown");
 });
 
+test("a quick check does not require what only an omitted search may exercise", async () => {
+  const file = writeDesign(claim(`${neverLeads}, relevant: () => false`));
+  const plan = resolvePlan(file, { electionTick: 3, quick: true });
+  expect((await checkTasks(plan, ["mn-0-down", "scenario-invariants"])).verdict).toBe("pass");
+});
+
+test.for(["random-search", "mn-0-down"])(
+  "the task %s shows `own` at its initial value",
+  async (id) => {
+    const isUnready = `s.members.some((m) => m.role === "leader" && m.own?.isReady === false)`;
+    const functions = `checkState: (s) => ${isUnready} ? "it leads too soon" : null`;
+    const file = writeDesign(`own: { isReady: false }, ${claim(functions)}`);
+    expect((await searchForClaim(file, id)).verdict).toBe("violated");
+  },
+);
+
+test("an expected violation of an invariant hides no livelock of the generated starts", async () => {
+  const file = writeFile(`export const variant = { extends: "etcd-3.6",
+    ${claim(`checkState: () => "it is wrong"`)},
+    step: (node, input, rules, base) =>
+      input.message?.type === "MsgVote" ? { node, sent: [], events: [] } : base(node, input, rules) };`);
+  const plan = acceptExpectedViolations(resolvePlan(file, {}), new Map([["Claim", "violated"]]));
+  const { results } = await checkTasks(plan, ["generated-starts"], 0.2);
+  const violated = results.filter(({ verdict }) => verdict === "violated");
+  expect(violated.map(({ property }) => property)).toContain("EventuallyStableLeader");
+});
+
 test("a check does not pass if no start is left", async () => {
   const file = writeDesign("allowsStart: () => false");
   const { code, report } = await runCheckAndParseReport(file, "--jobs 1 --election-tick 3");
