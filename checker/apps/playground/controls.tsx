@@ -291,7 +291,7 @@ function SingleSteps({ branch, actions, chosen, move }: MovesProps) {
   const losses = actions.filter((action) => action.kind === "lose");
   return (
     <details open={branch.trace.claim.kind === "walk"}>
-      <summary ref={summary}>{`Single deliveries and losses (${losses.length})`}</summary>
+      <summary ref={summary}>{`Single deliveries and losses (${losses.length} in flight)`}</summary>
       {losses.map(({ message }) => {
         const key = messageKey(message);
         const named = toTraceMessage(message, members);

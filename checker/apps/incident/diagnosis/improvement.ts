@@ -452,7 +452,9 @@ function describeBounds(scenario: ScenarioFile, delay = 0): string {
   const { cluster = [], tickMs, electionTick } = scenario;
   const down = cluster.length - countRunning(scenario);
   const delayed =
-    delay <= 0 ? "" : ` or delays up to ${delay * tickMs!} ms (votes split finitely often)`;
+    delay <= 0
+      ? ""
+      : ` unless a row differs (delays: up to ${delay * tickMs!} ms, if split votes end)`;
   return (
     `${cluster.length} members${down > 0 ? `, ${down} of them down or silent` : ""}, ` +
     `no further faults or writes, ` +
