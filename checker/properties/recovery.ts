@@ -60,7 +60,7 @@ export const recoveryGoals: readonly RecoveryGoal[] = [
   },
   {
     name: "apply",
-    task: "apply a leader's whole log on all running members",
+    task: "apply a leader's whole log, and its membership, on all running members",
     isApplicable: tracksMembership,
     isMet: (members) => holdsForSomeLeader(members, hasAppliedLog),
   },
@@ -157,8 +157,12 @@ function hasCommittedLog({ node }: Member, leader: Member): boolean {
   return node.commit >= lastEntryOf(leader).last;
 }
 
+/** No invariant sees the membership in a snapshot, and a wrong one would excuse later dead ends. */
 function hasAppliedLog({ node }: Member, leader: Member): boolean {
-  return node.applied! >= lastEntryOf(leader).last;
+  return (
+    node.applied! >= lastEntryOf(leader).last &&
+    isEqual(viewApplied(node), viewApplied(leader.node))
+  );
 }
 
 function hasLeftJoint({ node }: Member, leader: Member): boolean {
@@ -240,4 +244,8 @@ export const isRemovedLeader = (node: NodeState): boolean =>
   node.membership === undefined &&
   !isVoterIn(viewMembership(node), node.id);
 
-const viewApplied = ({ log, applied }: NodeState) => viewMembershipAt(log, applied ?? 0);
+/** Returns the applied membership, in a form that does not depend on the order of a snapshot's voters. */
+function viewApplied({ log, applied }: NodeState) {
+  const view = viewMembershipAt(log, applied ?? 0);
+  return view && [view.members, ...view.voterSets.map((voters) => voters.toSorted())];
+}

@@ -21,6 +21,7 @@ const unreachableGoals = {
   [`${stuck}/scylladb-10379.variant.mjs`]: "follow",
   [`${stuck}/one-read.variant.mjs`]: "read",
   [`${stuck}/patient.variant.ts`]: "elect",
+  [`${stuck}/snapshot-keeps-members.variant.mjs`]: "apply",
   [`${stuck}/stale-change-flag.variant.mjs`]: "change",
   [`${stuck}/sticky-forever.variant.mjs`]: "elect",
   [`${stuck}/transfer-never-ends.variant.mjs`]: "commit",

@@ -111,6 +111,22 @@ test("that nobody can win is no excuse if all members run, and voters have the n
   assert.ok(!mustRecover(members.with(2, crash(members[2]!))));
 });
 
+test("a member has applied a log only if it has the leader's membership, in any order", () => {
+  const { isMet } = recoveryGoals.find(({ name }) => name === "apply")!;
+  const [a, b, c] = fresh.map(({ node }) => node.id) as [NodeId, NodeId, NodeId];
+  function isAppliedWith(voters: NodeId[], learners: NodeId[]): boolean {
+    const [first, second, third] = fresh as [Member, Member, Member];
+    const base = { ...third.node.log.base, membership: { voters, learners } };
+    return isMet!([
+      { ...first, node: { ...first.node, role: "leader" } },
+      second,
+      { ...third, node: { ...third.node, log: { base, runs: [] } } },
+    ]);
+  }
+  assert.ok(isAppliedWith([c, b, a], []));
+  assert.ok(!isAppliedWith([a, b], [c]));
+});
+
 test("rejects an option that has no effect on EventuallyRecovers", () => {
   assert.throws(
     () => resolvePlan("etcd-3.5", { scenario: "rejoin" }, [eventuallyRecovers]),
