@@ -9,6 +9,7 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState, SingleChange } from "../../../model/raft/node.ts";
 import { recordWriteStep, anyWrite } from "../../properties/client-write.ts";
 import {
+  isExcused,
   isGoalOwed,
   isRemovedLeader,
   mustRecover,
@@ -122,6 +123,7 @@ export class RecoveryAttempt {
         .filter((goal) => goal.isApplicable?.(members) !== false),
     );
     this.#writes = [];
+    let hasAskedForChange = false;
     for (let ticks = 0; ; ticks += 1) {
       this.down = this.down.concat(
         this.resumeApplying()
@@ -134,10 +136,14 @@ export class RecoveryAttempt {
       if (goal === undefined || this.execution.violated !== null) return null;
       if (ticks === maxTimeouts * rules.electionTick) {
         if (isGoalOwed(goal, before)) return goal;
-        if (!mustRecover(before) || !mustRecover(members)) return null;
+        // A majority that is lost is an excuse only if the operator has had a hand in that.
+        const hasIntervened = hasAskedForChange || this.down.length > down.length;
+        if (hasIntervened ? !mustRecover(before) : isExcused(before)) return null;
+        if (!mustRecover(members)) return null;
         [this.execution, this.down] = [first, down];
         return goal;
       }
+      hasAskedForChange ||= goal.request === "change";
       if (goal.request !== undefined) this.#request(goal.request, goal.askedRole);
       this.#tickAll();
       const after = listMembers(this.execution, this.down);

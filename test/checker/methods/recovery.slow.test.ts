@@ -22,6 +22,7 @@ const unreachableGoals = {
   [`${stuck}/one-read.variant.mjs`]: "read",
   [`${stuck}/patient.variant.ts`]: "elect",
   [`${stuck}/snapshot-keeps-members.variant.mjs`]: "apply",
+  [`${stuck}/promotes-when-elected.variant.mjs`]: "elect",
   [`${stuck}/stale-change-flag.variant.mjs`]: "change",
   [`${stuck}/sticky-forever.variant.mjs`]: "elect",
   [`${stuck}/transfer-never-ends.variant.mjs`]: "commit",
