@@ -4,8 +4,6 @@
  * find a livelock in which terms grow. It then only knows that the rounds exceed some number.
  */
 
-import { union } from "es-toolkit";
-
 import {
   countOnLongestPath,
   explore,
@@ -225,7 +223,9 @@ function followWrite(from: ClusterWithWrite, { action, before, after }: Step): W
   const commits =
     committedLogOf(node).last >= entry.index &&
     (termOf(node.log, entry.index) ?? entry.term) === entry.term;
-  const committedBy = commits ? union(write.committedBy, [node.id]).sort() : write.committedBy;
+  const committedBy = commits
+    ? [...new Set([...write.committedBy, node.id])].sort()
+    : write.committedBy;
   return { ...write, entry, committedBy };
 }
 

@@ -210,7 +210,7 @@ export class RecoveryAttempt {
   }
 
   /** Loses a message that returns to an unchanged member, because that exchange may never end. */
-  #deliverAll(getLossPercent = (_: Message) => 0): void {
+  #deliverAll(getLossPercent: (message: Message) => number = () => 0): void {
     let earlier: unknown = null;
     for (let i = 1; i <= maxDeliveries && this.#pending.length > 0; i += 1) {
       const message = this.#pending.shift()!;

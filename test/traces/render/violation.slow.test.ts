@@ -1,6 +1,5 @@
 /** Compares the parties that a page marks with the violations that the judge reports. */
 
-import { range } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { findViolations } from "../../../checker/judge/invariants.ts";
@@ -141,9 +140,9 @@ test.for([3, 5])("in random executions of %i members, the parties are the judge'
       searchConfig: { termNormalization: false },
     });
     const cluster = createUnreducedCluster(setup);
-    for (const _ of range(6)) {
+    for (let walk = 0; walk < 6; walk += 1) {
       const path = startPath(cluster);
-      for (const _ of range(30 * members)) {
+      for (let step = 0; step < 30 * members; step += 1) {
         const enabled = path.listEnabled(dice.pick(cluster.members).node);
         if (enabled.length > 0) path.push(dice.pick(enabled));
       }
