@@ -132,7 +132,9 @@ test("some exhaustive search must exercise an invariant", async () => {
     const file = writeDesign(claim(`${neverLeads}, relevant: ({ members }) => ${relevant}`));
     return checkTasks(resolvePlan(file, { electionTick: 3 }), ["mn-0-down", "mn-1-down"]);
   };
-  expect((await search("members[0].up")).verdict).toBe("pass");
+  const { verdict, screen } = await search("members[0].up");
+  expect(verdict).toBe("pass");
+  expect(screen).toContain("no state exercises Claim if mn-0 stays down");
   expect((await search("false")).verdict).toBe("unknown");
 });
 
