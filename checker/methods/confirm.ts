@@ -89,6 +89,7 @@ function withdraw(finding: Finding, objection: string): Finding {
     ],
     vacuity,
     notes,
+    isWithdrawn: true,
     ...(trace?.claim.kind !== "deadlock" && { suspected: true }),
   };
 }

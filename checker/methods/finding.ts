@@ -44,6 +44,8 @@ export interface Finding {
   readonly alsoViolates?: readonly Trace[];
   /** Marks a violation that a proof or a finite run suggests, and no counterexample has confirmed. */
   readonly suspected?: true;
+  /** Marks a finding whose trace the judge has not confirmed. */
+  readonly isWithdrawn?: true;
   /** Marks a path that a search with term normalization found, and that no execution follows. */
   readonly isSpurious?: true;
   /** The step on which a proof failed, in a few words. `incompleteBecause` says more. */

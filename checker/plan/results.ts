@@ -30,7 +30,12 @@ import { findBest, findRun } from "./answer.ts";
 import { describeAssumptions, describeUnspentBudgets } from "./assumptions.ts";
 import { blameScenario } from "./blame.ts";
 import { mergeSamples, sampleCounts } from "./merge-samples.ts";
-import { addUncheckedCode, findUncheckedCode, missesChange, type UncheckedCode } from "./module-coverage.ts";
+import {
+  addUncheckedCode,
+  findUncheckedCode,
+  missesChange,
+  type UncheckedCode,
+} from "./module-coverage.ts";
 import { methodTitles } from "./order.ts";
 import { isEverydayFault } from "./everyday-faults.ts";
 import type { PlannedTask } from "./planned-task.ts";
@@ -125,11 +130,24 @@ function conclude(
   const concluded = new Map<Finding, MethodRun>();
   for (const property of task.properties) {
     const { run, finding: best } = resolveFinding(property, runs);
-    let finding = addUncheckedCode(addNotes(best, task, runs), task, unchecked);
+    let finding = addUncheckedCode(addNotes(addWithdrawn(best, runs), task, runs), task, unchecked);
     if (missesChange(task, finding, run)) finding = omit(finding, ["trace", "alsoViolates"]);
     concluded.set(task.askedSetup ? noteAskedSettings(finding, task.askedSetup) : finding, run);
   }
   return concluded;
+}
+
+/**
+ * Keeps what the findings that the judge has withdrawn still show, if a later method has replaced them:
+ * the invariants that their traces violate and, unless that method has decided, the suspicion.
+ */
+function addWithdrawn(best: Finding, runs: readonly MethodRun[]): Finding {
+  const withdrawn = runs
+    .flatMap(({ findings }) => findings)
+    .filter((each) => each.property === best.property && each.isWithdrawn);
+  const alsoViolates = uniq([best, ...withdrawn].flatMap((each) => each.alsoViolates ?? []));
+  const isSuspected = deriveVerdict(best) === "unknown" && withdrawn.some((each) => each.suspected);
+  return { ...best, alsoViolates, ...(isSuspected && { suspected: true }) };
 }
 
 /**

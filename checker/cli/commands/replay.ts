@@ -205,16 +205,16 @@ function readUsableTrace(path: string, options: TraceOptions, other: string) {
   const { property: file, variant } = options;
   const trace = readTraceFile(path, variant);
   const { propertyFile } = trace.claim;
-  const property = file === undefined ? findClaimedInvariant(trace) : loadUserProperty(trace, file);
+  const { rules } = resolveVariant(other);
+  const claimed = findClaimedInvariant(trace) ?? findClaimedInvariant({ ...trace, rules });
+  const property = file === undefined ? claimed : loadUserProperty(trace, file);
   if (propertyFile !== undefined && property === null)
     throw new UsageError(
       `--on: ${trace.claim.property} is not built in. Add --property ${quoteForShell(propertyFile)}.`,
     );
   // A module is usually mended in place, so the one that recorded the trace may be gone.
   const isVerifiable =
-    variant !== undefined ||
-    !hasUserModule(trace.rules) ||
-    resolveVariant(other).rules.module === trace.rules.module;
+    variant !== undefined || !hasUserModule(trace.rules) || rules.module === trace.rules.module;
   const verified = isVerifiable ? verifyTrace(trace, property) : null;
   const error = verified?.ok === false ? verified.error : findUnusablePart(trace, property);
   if (error !== null) throw new UsageError(`${path}: ${error}`);

@@ -6,6 +6,9 @@ import { confirmFinding } from "../../../checker/methods/confirm.ts";
 import { completeEvidence } from "../../../checker/methods/finding.ts";
 import { findProperty } from "../../../checker/properties/properties.ts";
 import { check } from "../../support/api.ts";
+import { describeUnstarted } from "../../../checker/plan/answer.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { buildCheckResult } from "../../../checker/plan/results.ts";
 
 const findCase = (name: string): string => join(import.meta.dirname, "../properties/cases", name);
 
@@ -20,4 +23,18 @@ test("a trace whose claim is rejected still shows the invariants that it violate
   const finding = confirmFinding({ ...completeEvidence, property, violation: "made up", trace });
   expect(finding).toMatchObject({ violation: null, suspected: true });
   expect(finding.alsoViolates!.map(({ claim }) => claim)).toContainEqual(real.claim);
+
+  // A later method that decides nothing must not make the check forget either.
+  const scenario = findCase("led-pair.json");
+  const properties = [property, findProperty("LeaderAppendOnly")!];
+  const [task] = resolvePlan(findCase("rewrite.mjs"), { scenario }, properties);
+  const [unfinished] = describeUnstarted(task!);
+  const runs = [
+    { ...unfinished!, method: "repetition", findings: [finding] } as const,
+    unfinished!,
+  ];
+  expect(buildCheckResult(new Map([[task!, runs]])).results).toMatchObject([
+    { property: "TermMonotonic", verdict: "unknown", suspected: true },
+    { property: "LeaderAppendOnly", verdict: "violated" },
+  ]);
 });

@@ -20,6 +20,7 @@ import { resolveWholeSample } from "../../support/plan.ts";
 import { checkTasks, claim, neverLeads, writeDesign } from "./design.support.ts";
 import { writeFile } from "./modules.support.ts";
 import { resolveExampleVariantPath, runCheckAndParseReport } from "./support.ts";
+import { runQuorate } from "../cli/in-process.ts";
 
 test.for([
   ["a role", neverLeads],
@@ -209,4 +210,16 @@ test("the witness passes with its starts, which do not hide its trap", async () 
   ]);
   const claimed = results.filter(({ property }) => property === "WitnessNeverLeads");
   expect(claimed.filter(({ verdict }) => verdict === "holds")).toHaveLength(3);
+});
+
+test("replay --on finds a claim among the invariants of the mended module", async () => {
+  const { traces } = await checkTasks(resolvePlan(writeClaimOnEtcd(neverElected), {}), [
+    "scenario-invariants",
+  ]);
+  const trace = traces["Claim"]!;
+  // The module that recorded the trace is gone.
+  const rules = { ...trace.rules, module: trace.rules.module!.replace(/./g, "0") };
+  const path = writeFile(JSON.stringify({ ...trace, rules }), "mended.trace.json");
+  const mended = writeClaimOnEtcd(`checkTransition: () => null`);
+  expect((await runQuorate("replay", path, "--on", mended)).out).toMatch(/^PASS/);
 });
