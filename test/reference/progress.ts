@@ -280,9 +280,14 @@ const hasLastEntryOf: Goal = ({ log }, other) => {
 };
 
 /** A sole voter asks nobody for a vote, and leads after the same step. */
-const campaigns = ({ before: { node: before }, after: { node }, sent }: Step): boolean =>
-  node.term > before.term &&
-  (node.vote === node.id || node.role === "leader" || sent.some(({ type }) => type === "MsgVote"));
+function campaigns({ before, after: { node }, action, sent }: Step): boolean {
+  if (node.term <= before.node.term) return false;
+  // A member that takes its term from a message may have kept the vote of an earlier one.
+  const adoptsTerm =
+    "message" in action && action.message.term === node.term && node.role === "follower";
+  const votesForItself = node.vote === node.id && !adoptsTerm;
+  return votesForItself || node.role === "leader" || sent.some(({ type }) => type === "MsgVote");
+}
 
 const stepsDown = ({ before, after }: Step): boolean => leads(before) && after.up && !leads(after);
 
