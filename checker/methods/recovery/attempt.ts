@@ -78,6 +78,13 @@ export class RecoveryAttempt {
     return this;
   }
 
+  /** Compacts the logs of the members that do not lead. A leader may then resend what they have dropped. */
+  compactFollowers(): this {
+    for (const { id: member, role } of this.listRunning())
+      if (role !== "leader") this.#apply({ kind: "compact", member, draw: 0 });
+    return this;
+  }
+
   /** May let all timeouts expire together. That splits the vote, which a synchronous network cannot. */
   collideTimeouts(): void {
     const lossPercent = this.dice.pick([0, 0, rarely]);

@@ -35,7 +35,7 @@ import {
   type Task,
 } from "../method.ts";
 import { Dice, rarely } from "../dice.ts";
-import { ScheduleRunner } from "../sampling/runner.ts";
+import { ScheduleRunner, type Execution } from "../sampling/runner.ts";
 import { shrinkFailure, type Failure } from "../sampling/shrink.ts";
 import type { SamplingOptions } from "../sampling/starts.ts";
 import { RandomSearch } from "../sampling/random-search.ts";
@@ -101,6 +101,15 @@ async function searchTraps(
 
   for (let batch = 1; batch <= batches && !isRefuted() && stopReason === null; batch += 1) {
     const suspicions: Suspicion[] = [];
+    const conclude = (
+      attempt: RecoveryAttempt,
+      goal: RecoveryGoal | null,
+      watched?: Pick<Failure, "runner" | "execution"> | null,
+    ) => {
+      isUnsafe = sample.collect(watched ?? attempt);
+      if (goal !== null && properties.includes(eventuallyRecovers))
+        suspicions.push({ attempt, goal });
+    };
     while (sample.steps < batch * stepsPerBatch * scope.effort && !stopReason && !isRefuted()) {
       const { runner, states } = sample.sampleExecution();
       isUnsafe = sample.collect({ runner, execution: states.at(-1)! });
@@ -117,9 +126,13 @@ async function searchTraps(
         const keepsLeaders = runner.rules.electionTick >= minStableElectionTick;
         if (goal === null && keepsLeaders && dice.happens(rarely))
           goal = attempt.contestElection().run();
-        isUnsafe = sample.collect(watched ?? attempt);
-        if (goal !== null && properties.includes(eventuallyRecovers))
-          suspicions.push({ attempt, goal });
+        conclude(attempt, goal, watched);
+      }
+      // Such a state is rare, but its shape does not show that.
+      const outdated = states.findLast(resendsCommittedEntries);
+      if (outdated !== undefined && !isUnsafe) {
+        const attempt = new RecoveryAttempt(runner, new Dice(sample.steps), outdated);
+        conclude(attempt, attempt.resumeApplying().compactFollowers().run());
       }
       stopReason = await limits.poll(sample.steps);
     }
@@ -176,6 +189,15 @@ async function searchTraps(
     ],
   };
 }
+
+/** Tests whether a leader will send entries that their receiver has committed, and so may compact. */
+const resendsCommittedEntries = ({ nodes }: Execution): boolean =>
+  nodes.some(({ id: leader, term, progress }) =>
+    progress.some(({ id, next }) => {
+      const peer = nodes[id - 1]!;
+      return id !== leader && peer.term === term && next <= peer.commit;
+    }),
+  );
 
 /** The size of a search grows with the combinations of the running members' timers. */
 const estimateStates = ({ attempt: { runner, down } }: Suspicion): number =>
