@@ -281,12 +281,13 @@ const hasLastEntryOf: Goal = ({ log }, other) => {
 
 /** A sole voter asks nobody for a vote, and leads after the same step. */
 function campaigns({ before, after: { node }, action, sent }: Step): boolean {
+  if (sent.some(({ type, term }) => type === "MsgVote" && term > before.node.term)) return true;
   if (node.term <= before.node.term) return false;
   // A member that takes its term from a message may have kept the vote of an earlier one.
   const adoptsTerm =
     "message" in action && action.message.term === node.term && node.role === "follower";
   const votesForItself = node.vote === node.id && !adoptsTerm;
-  return votesForItself || node.role === "leader" || sent.some(({ type }) => type === "MsgVote");
+  return votesForItself || node.role === "leader";
 }
 
 const stepsDown = ({ before, after }: Step): boolean => leads(before) && after.up && !leads(after);
