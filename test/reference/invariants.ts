@@ -28,6 +28,8 @@ interface Invariant {
 /** Lists what a member's state, or else a step, establishes. Facts are plain data. */
 interface Facts<Fact> {
   readonly ofMember?: (member: Member) => Fact[];
+  /** Replaces `ofMember` in the initial state. */
+  readonly ofInitial?: (member: Member) => Fact[];
   readonly ofStep?: (step: Step) => Fact[];
 }
 
@@ -73,14 +75,15 @@ type Place = Pick<Edge, "from" | "to">;
 const beginning: Place = { from: -1, to: 0 };
 
 /** Lists each distinct fact, with the edges that establish it. */
-function locateFacts<Fact>({ states, edges }: Graph<Cluster>, { ofMember, ofStep }: Facts<Fact>) {
+function locateFacts<Fact>({ states, edges }: Graph<Cluster>, facts: Facts<Fact>) {
+  const { ofMember, ofInitial = ofMember, ofStep } = facts;
   const located = new Map<string, { fact: Fact; places: Place[] }>();
   function locate(fact: Fact) {
     const key = JSON.stringify(fact);
     if (!located.has(key)) located.set(key, { fact, places: [] });
     return located.get(key)!;
   }
-  for (const fact of states[0]!.members.flatMap((member) => ofMember?.(member) ?? []))
+  for (const fact of states[0]!.members.flatMap((member) => ofInitial?.(member) ?? []))
     locate(fact).places.push(beginning);
   const byStep = new Map<Step, { places: Place[] }[]>();
   for (const edge of edges) {
@@ -113,6 +116,21 @@ const votes = {
       .filter(({ type, reject }) => type === "MsgVoteResp" && !reject)
       .map(({ term, to }) => ({ id: after.node.id, term, vote: to })),
 };
+/** Leaves out a `vote` that a member only carries into a new term, and that no candidate gets. */
+const castVotes = {
+  ofInitial: votes.ofMember,
+  ofStep(step: Step) {
+    const [{ node: before }, { node: after }] = [step.before, step.after];
+    const isNew =
+      after.vote !== before.vote || (after.term > before.term && after.role !== "follower");
+    return [...votes.ofStep(step), ...(isNew ? votes.ofMember(step.after) : [])];
+  },
+};
+
+type Vote = ReturnType<typeof votes.ofMember>[number];
+
+const isSecondVote = (a: Vote, b: Vote): boolean =>
+  a.id === b.id && a.term === b.term && a.vote !== b.vote;
 
 /**
  * Matches a leader that appends an entry with the index and term of an earlier one. The model's
@@ -200,15 +218,20 @@ export const invariants: Readonly<Record<string, Invariant>> = {
   },
   VoteOncePerTerm: {
     isViolated: either(
-      someTwoFacts(votes, votes, (a, b) => a.id === b.id && a.term === b.term && a.vote !== b.vote),
+      someTwoFacts(castVotes, castVotes, isSecondVote),
       someStep(
         ({ before: { node: a }, after: { node: b } }) =>
-          a.term === b.term && a.vote !== 0 && b.vote === 0,
+          a.term === b.term && a.vote !== 0 && b.vote !== a.vote,
       ),
     ),
-    // A vote that is sent but not stored is as good as lost.
-    isDoubtful: someStep((step) =>
-      votes.ofStep(step).some(({ term }) => term === step.after.node.term && !step.after.node.vote),
+    isDoubtful: either(
+      someTwoFacts(votes, votes, isSecondVote),
+      // A vote that is sent but not stored is as good as lost.
+      someStep((step) =>
+        votes
+          .ofStep(step)
+          .some(({ term }) => term === step.after.node.term && !step.after.node.vote),
+      ),
     ),
   },
   TermMonotonic: {
