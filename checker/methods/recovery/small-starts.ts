@@ -228,7 +228,7 @@ export function isReachable(start: SmallStart): boolean {
     sets.every((voters) => voters.filter(test).length >= quorumSize(voters.length));
   const [leader, subject] = [members[winner]!, members[findSubject(start)]!];
   const isChanged = change !== null && !isPending;
-  const isSoleVoter = new Set(before.flat()).size === 1;
+  const isSoleVoter = members.filter((member) => before.flat().includes(member)).length === 1;
   const flaws = [
     !isMajority(isRunning, isChanged ? after : before),
     !isMajority((voter) => !hasMissedTerm(voter)),
