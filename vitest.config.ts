@@ -77,8 +77,9 @@ export default defineConfig({
     // Loading the sources takes longer than running most files, so files share a process.
     isolate: false,
     maxWorkers: Math.min(availableParallelism(), 8),
-    // The processes occupy every core, so parallel garbage collection would only waste time.
-    execArgv: ["--single-threaded-gc"],
+    // The processes occupy every core, so parallel garbage collection would only waste time. Most
+    // tests search on the main thread, which therefore gets the young generation of a worker (in MB).
+    execArgv: ["--single-threaded-gc", "--min-semi-space-size=64", "--max-semi-space-size=64"],
     setupFiles: "test/support/setup.ts",
     deps: { interopDefault: false },
     // No test may depend on the speed of the machine.
