@@ -34,9 +34,12 @@ test("a step that spoils a module's own state is shown", async (context) => {
 });
 
 test("a check that ends at a livelock suggests one that finds the loss of data", async () => {
-  const first = await runQuorate("check", `${cases}/plan/livelock-and-loss.mjs`);
-  expect(first.out).toMatch(/^FAIL .* livelock[^]*Safety was barely searched/);
-  expect((await follow(first.out)).out).toMatch(/Safety \(10 invariants\) +violated/);
+  // The second module adds a rare loss of data to the first, which an early sample may find by luck.
+  const livelock = `${cases}/everyday/fixed-timeout.variant.mjs`;
+  const { out } = await runQuorate("check", livelock);
+  expect(out).toMatch(/^FAIL .* livelock[^]*Safety was barely searched/);
+  const next = await follow(out.replaceAll(livelock, `${cases}/plan/livelock-and-loss.mjs`));
+  expect(next.out).toMatch(/Safety \(10 invariants\) +violated/);
 });
 
 test("the commands after a replay or an unfinished search find the bug", async (context) => {
