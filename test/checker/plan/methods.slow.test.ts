@@ -43,8 +43,16 @@ for (const [, name, question, verdict] of rows) {
     assert.deepEqual([result?.method, result?.verdict], [name, verdict]);
     // The proof without tick counters never reports a violation, and is slow to give up.
     const disabled = verdict === "violated" ? [name, "untimed"] : [name];
-    for (const method of methodOrder.filter((method) => disabled.includes(method.name)))
-      vi.spyOn(method, "run").mockImplementation(async () => ({ findings: [], searches: [] }));
+    for (const method of methodOrder) {
+      const run = method.run.bind(method);
+      // A search for other properties cannot decide this one.
+      vi.spyOn(method, "run").mockImplementation(async (task, ...rest) =>
+        disabled.includes(method.name) ||
+        !task.properties.some(({ name }) => name === result!.property)
+          ? { findings: [], searches: [] }
+          : run(task, ...rest),
+      );
+    }
     const rival = await decide(`${question} --max-states ${rivalStates}`);
     assert.ok(!["holds", "violated", "estimated"].includes(String(rival?.verdict)), rival?.method);
   });
