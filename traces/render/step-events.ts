@@ -34,6 +34,10 @@ export const isVoteRequest = (message?: TraceMessage): boolean =>
 export const isVoteResponse = (message?: TraceMessage): boolean =>
   message !== undefined && isElectionType(message.type) && isResponseType(message.type);
 
+/** A pre-vote has no term here, because etcd also counts one from an earlier round. */
+const keyOfGrant = (voter: string, candidate: string, term: number | null): string =>
+  `${voter}\n${candidate}\n${term}`;
+
 /**
  * Returns a function that lists the events of a step: its input, and then its effects. It must
  * receive all steps in order, each with the states of its member before and after.
@@ -45,6 +49,12 @@ export function createEventDeriver(trace: Trace) {
   const won = new Set(Object.values(initial.members).map(({ term, lead }) => `${term} ${lead}`));
   const sendTerms = new Map<number, number>();
   const delivered = new Set<number>();
+  /** The votes and pre-votes that have reached their candidates. A faulty one may count others. */
+  const grants = new Set(
+    Object.entries(initial.members).flatMap(([name, { role, term, votes }]) =>
+      votes.map(({ from }) => keyOfGrant(from, name, role === "candidate" ? term : null)),
+    ),
+  );
 
   return function* (step: TraceStep, before: TraceMemberState, after: TraceMemberState): Events {
     const { member, sent, index, timeMs, members } = step;
@@ -52,11 +62,15 @@ export function createEventDeriver(trace: Trace) {
     const transition = { ...step, before, after, message };
     if (after.role === "leader") won.add(`${after.term} ${member}`);
     for (const { id, term = after.term } of sent) sendTerms.set(id!, term);
+    if (isVoteResponse(message) && !message!.reject) {
+      const { type, from, term = 0 } = message!;
+      grants.add(keyOfGrant(from, member, type === "MsgVoteResp" ? term : null));
+    }
     const read = describeReadStep(step, before, after, requests);
     yield read.input ? { kind: "note", member, text: read.input } : deriveInput(transition);
     yield* deriveStepDown(transition);
     yield* deriveResponse(transition, scenarioSettings.electionTick);
-    yield* deriveCampaign(transition);
+    yield* deriveCampaign(transition, grants);
     yield* deriveLogChanges(transition);
     yield* deriveLeader(transition, won);
     yield* deriveOtherEffects(transition);
@@ -157,14 +171,18 @@ function* deriveResponse(transition: Transition, electionTick: number): Events {
   else yield { kind: "ignored", ...request };
 }
 
-function* deriveCampaign({ member, before, after, message, sent }: Transition): Events {
+function* deriveCampaign(transition: Transition, grants: ReadonlySet<string>): Events {
+  const { member, before, after, message, sent } = transition;
   const { role, term } = after;
   const isNew = role !== before.role || term !== before.term;
   const sends = (type: TraceMessage["type"]) => sent.some((request) => request.type === type);
   function listSupporters(response: TraceMessage["type"]): string[] {
     const voters = before.votes.filter(({ granted }) => granted).map(({ from }) => from);
     if (message?.type === response && !message.reject) voters.push(message.from);
-    return without(uniq(voters), member);
+    const voteTerm = response === "MsgVoteResp" ? term : null;
+    return without(uniq(voters), member).filter((voter) =>
+      grants.has(keyOfGrant(voter, member, voteTerm)),
+    );
   }
   if (sends("MsgPreVote") || (isNew && role === "preCandidate"))
     yield { kind: "preCampaign", member, term: term + 1, by: "timeout" };
@@ -178,7 +196,9 @@ function* deriveCampaign({ member, before, after, message, sent }: Transition): 
   }
   if (isNew && role === "leader") {
     const hasVotes = before.role === "candidate" && !winsAtOnce;
-    yield { kind: "elected", member, term, voters: hasVotes ? listSupporters("MsgVoteResp") : [] };
+    const alone = after.vote === member ? [] : null;
+    const voters = hasVotes ? listSupporters("MsgVoteResp") : alone;
+    yield { kind: "elected", member, term, voters };
   }
 }
 

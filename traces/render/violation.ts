@@ -265,7 +265,7 @@ function findMismatch(other: Moment, last: Moment): Party[] | null {
 function findReusedIndex(other: Moment, last: Moment): Party[] | null {
   const before = last.step?.before.get(last.member) as TraceMemberState | undefined;
   const { term } = last.state;
-  if (before === undefined || other === last) return null;
+  if (before === undefined || other === last || ![before, last.state].some(leads)) return null;
   // The first entry of a term is empty, so it is the same whoever appends it.
   const index = before.index + (leads(before) || before.logTerm === term ? 1 : 2);
   if ([other, last].some(({ state }) => findEntry(state, index)?.term !== term)) return null;

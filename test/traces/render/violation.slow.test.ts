@@ -46,6 +46,18 @@ test.for([
     ["0 c leads term 2 by [a,b,c]", "5 a leads term 2 by []"],
   ],
   [
+    "stale-vote.mjs three-equal.json",
+    "ElectionSafety",
+    { network: "async", maxCampaigns: 4 },
+    ["8 a leads term 4 by [a]", "13 b leads term 4 by [b,c]"],
+  ],
+  [
+    "counts-refusal.mjs four-ahead.json",
+    "LeaderCompleteness",
+    {},
+    ["0 b commits entry 2 of term 1 @2", "15 a leads term 3 without that entry by [a] @2"],
+  ],
+  [
     "mutant:leader-overwrites-its-log figure-8",
     "LeaderAppendOnly",
     {},

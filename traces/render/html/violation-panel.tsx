@@ -49,7 +49,7 @@ function Votes({ election, step, shared }: Party & { readonly shared: readonly s
   if (voters.length === 0 && step === undefined) return null;
   return (
     <div class="votes">
-      {voters.length === 0 ? "No other member voted for it" : "Votes:"}
+      {voters.length === 0 ? "No other member voted for it" : step ? "Votes:" : "Known votes:"}
       {voters.map((name) => (
         <span key={name} class={shared.includes(name) ? "vote twice" : "vote"}>
           <Prose text={shared.includes(name) ? `${name}, for both` : name} />
