@@ -6,7 +6,7 @@ import { partition, sortBy, sumBy, uniq, uniqBy } from "es-toolkit";
 
 import { memoizeByObject } from "../../../../model/memoize.ts";
 import type { LoggedWarning, LogStatement } from "../../../../traces/format/incident.ts";
-import type { ServerWarning } from "../history/history.ts";
+import { isExitLine, type ServerWarning } from "../history/history.ts";
 import { isIntervalOngoing, type TimeInterval } from "../history/intervals.ts";
 import { toComparableVersion } from "../history/versions.ts";
 import { formatCountWithNoun, formatList } from "../../../../traces/util/format.ts";
@@ -28,6 +28,11 @@ const countLines = (group: readonly PlacedWarning[]) => sumBy(group, ({ count })
 const placeWarnings = memoizeByObject(
   ({ history, order }: LogAnalysis): readonly PlacedWarning[] => {
     const eventsByFile = groupToMap(order.all, ({ line }) => line.location.file);
+    /** Several members may run on one host, which then stands for itself. */
+    function nameWriter(origin: string | null): string | null {
+      const writers = history.members.filter(({ origins }) => origins.includes(origin!));
+      return writers.length === 1 ? writers[0]!.name : origin;
+    }
     const placed = history.sources.flatMap(({ file, raft, server, serverWarnings }) => {
       const events = sortBy(eventsByFile.get(file) ?? [], [({ line }) => line.location.line]);
       // The file belongs to another cluster.
@@ -39,7 +44,10 @@ const placeWarnings = memoizeByObject(
         while ((events[next + 1]?.line.location.line ?? Infinity) <= location.line) next += 1;
         const anchor = events[next] ?? order.all[0];
         const member =
-          (isShared ? origin : null) ?? events[next]?.member.name ?? origin ?? basename(file);
+          (isShared ? nameWriter(origin) : null) ??
+          events[next]?.member.name ??
+          origin ??
+          basename(file);
         const reference = anchor?.line.timestamp;
         if (timestamp === null || timestamp.basis !== reference?.basis)
           return { ...warning, member, timeMs: events[next]?.timeMs ?? null };
@@ -66,7 +74,12 @@ const maxShutdownMs = 60_000;
  */
 export function findUnloggedRestart(id: string, analysis: LogAnalysis): LogStatement | null {
   const { summaries, downtimes } = analysis;
-  const lastMs = summaries.get(id)?.events.at(-1)?.timeMs;
+  const events = summaries.get(id)?.events ?? [];
+  // Most lines of the server do not state an ID, so a later one may be of the unlogged process.
+  const lastMs = (
+    events.findLast(({ line }) => line.source === "raft" || line.event.kind === "started") ??
+    events.at(-1)
+  )?.timeMs;
   if (lastMs === undefined) return null;
   const down = downtimes.find((any) => any.member === id && isIntervalOngoing(any));
   const member = analysis.nameOf(id);
@@ -95,7 +108,10 @@ export function findUnloggedRestart(id: string, analysis: LogAnalysis): LogState
       warning.timeMs! > (down?.exitMs ?? Infinity) + maxShutdownMs,
   );
   if (first === undefined) return null;
-  const running = `has been running${formatAtTime(first.timeMs!, analysis, "since")}`;
+  const exit = events.find(({ line, timeMs }) => timeMs > first.timeMs! && isExitLine(line));
+  const running = exit
+    ? `ran${formatAtTime(first.timeMs!, analysis, "from")}${formatAtTime(exit.timeMs, analysis, "until")}`
+    : `has been running${formatAtTime(first.timeMs!, analysis, "since")}`;
   let message = `logged again${formatAtTime(first.timeMs!, analysis)}, but its log shows no start`;
   if (foreign !== undefined) message = `${running}, in another cluster`;
   else if (hasOtherId(first)) message = `${running}, under another ID`;

@@ -39,6 +39,8 @@ export interface MemberHistory {
   /** The source of `version`: a log line that states it, or the wording of the log lines. */
   readonly versionFrom: "line" | "wording" | null;
   readonly settings: LoggedServerSettings;
+  /** The pods, containers or hosts that its lines name. */
+  readonly origins: readonly string[];
   /**
    * The member's processes, in chronological order. The first may have started before the log
    * begins.
@@ -101,6 +103,10 @@ export interface ServerLogLine extends CommonLogLineFields {
   readonly source: "server";
   readonly event: ServerLogEvent;
 }
+
+/** Tests whether a process says in this line that it ends. */
+export const isExitLine = (line: RaftLogLine | ServerLogLine): boolean =>
+  line.source === "server" && (line.event.kind === "stopping" || line.event.kind === "panic");
 
 /**
  * The time at which a line was written, which lies in [ms, ms + resolutionMs). Two timestamps can

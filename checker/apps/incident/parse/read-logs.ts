@@ -147,6 +147,7 @@ function buildHistory(logs: readonly ParsedLogFile[], options: LogReadOptions): 
       id,
       ...detectEtcdVersion(records, fileRecords),
       settings: detectEtcdSettings([...fileRecords, ...records]),
+      origins: [...new Set(records.map(({ origin }) => origin))].filter((name) => name !== null),
       ...mergeMemberLogFiles(ownLogs, warn),
     };
   });

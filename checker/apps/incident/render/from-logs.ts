@@ -7,7 +7,7 @@ import { omit, pick, uniqBy } from "es-toolkit";
 
 import { memoizeByObject } from "../../../../model/memoize.ts";
 import type { ParsedRaftLine } from "../../../../traces/format/raft-lines.ts";
-import type { MemberHistory, ServerLogEvent } from "../history/history.ts";
+import { isExitLine, type MemberHistory, type ServerLogEvent } from "../history/history.ts";
 import { isRaftHistoryEvent, type HistoryEvent } from "../history/causal-order.ts";
 import { sliceByTime } from "../history/intervals.ts";
 import type { LogObservations } from "../history/observations.ts";
@@ -25,6 +25,7 @@ import type {
   TimelineEvent,
   TimelineStep,
 } from "../../../../traces/render/timeline.ts";
+import { groupToMap } from "../../../../traces/util/group.ts";
 
 type HistoryLine = HistoryEvent["line"];
 /** Maps a member ID to its name. */
@@ -47,12 +48,14 @@ export function buildLogTimeline(analysis: LogObservations, focusMs = 0): Execut
   const shown = historyEvents.filter(isShown);
   const ordered = orderStepsCausally(groupLines(shown), analysis.order.senderByLine);
   const ends = findProcessEnds(shown);
-  const states = inferInitialStates(historyEvents, analysis);
+  const states = inferFirstStates(historyEvents, analysis);
+  const atStart = selectInitialStates(states);
+  for (const [id, state] of atStart) states.set(id, state);
   // A member that returns under a new ID keeps its name, and its column.
   const initial = new Map<string, PartialMemberState>();
   for (const { id, name } of members)
     initial.set(name, {
-      ...replaceMemberIdsDeeply(states.get(id) ?? {}, nameOf),
+      ...replaceMemberIdsDeeply(atStart.get(id) ?? {}, nameOf),
       ...initial.get(name),
     });
   const lastSteps = new Map(ordered.map(({ group }, index) => [group[0].member.id, index]));
@@ -178,15 +181,18 @@ const isStartupConfiguration = ({ kind }: TimelineEvent, group: LogLinesOfStep):
 const isShown = (historyEvent: HistoryEvent): boolean =>
   isRaftHistoryEvent(historyEvent) || isProcessStart([historyEvent]) || hasNote(historyEvent.line);
 
-/** Returns the last line of each process that is known to have exited. */
+/**
+ * Returns the last line of each process whose exit is logged. Any other process may have run for long
+ * after its last line.
+ */
 function findProcessEnds(historyEvents: readonly HistoryEvent[]): ReadonlySet<HistoryLine> {
-  const last = new Map<string, HistoryEvent>();
-  for (const historyEvent of historyEvents)
-    last.set(`${historyEvent.member.id} ${historyEvent.line.process}`, historyEvent);
-  const ended = [...last.values()].filter(
-    ({ member, line }) => (member.processes[line.process]?.end ?? null) !== null,
-  );
-  return new Set(ended.map(({ line }) => line));
+  const processes = groupToMap(historyEvents, ({ member, line }) => `${member.id} ${line.process}`);
+  const ends = [...processes.values()].flatMap((all) => {
+    const last = all.at(-1)!.line;
+    const isReported = last.source === "server" && last.event.kind === "exitReport";
+    return isReported || all.some(({ line }) => isExitLine(line)) ? last : [];
+  });
+  return new Set(ends);
 }
 
 /** Groups log lines into steps, and returns the steps in the order of their first lines. */
@@ -326,7 +332,7 @@ const inferLeaders = (
   });
 
 /** Infers each member's state before its first line, keyed by member ID. */
-function inferInitialStates(
+function inferFirstStates(
   historyEvents: readonly HistoryEvent[],
   { interpretations }: LogObservations,
 ): Map<string, PartialMemberState> {
@@ -340,8 +346,19 @@ function inferInitialStates(
     if (stateBefore !== undefined && !initial.has(id))
       initial.set(id, completeState(id, stateBefore));
   }
+  return initial;
+}
+
+/**
+ * Keeps the first states that can stand at the start of the timeline, and adds the leaders that they
+ * name. A member in a later term than the first may have reached it before its log begins.
+ */
+function selectInitialStates(first: ReadonlyMap<string, PartialMemberState>) {
+  const firstTerm = [...first.values()].find(({ term }) => term !== undefined)?.term ?? 0;
+  const initial = new Map([...first].filter(([, { term = 0 }]) => term <= firstTerm));
   for (const { lead, term } of [...initial.values()])
-    if (lead != null) initial.set(lead, { ...initial.get(lead), ...describeLeader(lead, term) });
+    if (lead != null && (first.get(lead)?.term ?? term) === term)
+      initial.set(lead, { ...initial.get(lead), ...describeLeader(lead, term) });
   return initial;
 }
 

@@ -123,6 +123,7 @@ const toMemberHistory = (
   version: null,
   versionFrom: null,
   settings: { heartbeatMs: null, electionMs: null, preVote: null, tickAdvance: null },
+  origins: [],
   processes: [],
   raft,
   server: [],

@@ -209,10 +209,20 @@ test("a member in another cluster does not count as a follower, even if it was k
   expect(await show(files)).toMatch("m1 has been running since 01:42:28, in another cluster");
 });
 
+test("a member in another cluster is noticed in a file that the containers share", async () => {
+  const lines = Object.entries(tokenMismatch).flatMap(([name, text]) =>
+    text.replaceAll(/^{/gm, `etcd-${name.slice(0, 2)}-1  | {`),
+  );
+  expect(await show({ "all.log": lines.join("") })).toMatch(/m1 has been running since 01:42:28/);
+});
+
 const stamp = (time: string, rest: string): string =>
   `{"level":"warn","ts":"2026-12-29T01:${time}.5Z","caller":"rafthttp/http.go:500",${rest}}`;
 const slowRequest = '"msg":"apply request took too long"';
 const newId = '"local-member-id":"ed4402e4fdea75ca"';
+const mismatch = `"msg":"request cluster ID mismatch",${newId},"local-member-cluster-id":"eb08"`;
+const inactivePeer =
+  '"msg":"peer became inactive (message send to peer failed)","peer-id":"5783384be9eeae8f"';
 
 test.for([
   [[stamp("42:28", slowRequest)], "was stopped at 01:42:27"],
@@ -228,12 +238,17 @@ test.for([
   [
     [
       stamp("42:28", `"msg":"ed4402e4fdea75ca is starting a new election at term 1"`),
-      stamp(
-        "42:29",
-        `"msg":"request cluster ID mismatch",${newId},"local-member-cluster-id":"eb08"`,
-      ),
+      stamp("42:29", mismatch),
     ],
     "has been running since 01:42:29, in another cluster",
+  ],
+  [
+    [stamp("42:28", mismatch), stamp("42:29", inactivePeer)],
+    "has been running since 01:42:28, in another cluster",
+  ],
+  [
+    [stamp("42:28", mismatch), stamp("45:00", '"msg":"received signal; shutting down"')],
+    "ran from 01:42:28 until 01:45:00, in another cluster",
   ],
 ] as const)("what a member logs after its stop decides its state (%#)", async ([lines, state]) => {
   const untilStop = tokenMismatch["m1.log"]!.split("\n").slice(0, 6);

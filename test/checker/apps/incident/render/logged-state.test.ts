@@ -2,7 +2,10 @@
 
 import { expect, test } from "vitest";
 
+import { analyzeLogHistory } from "../../../../../checker/apps/incident/diagnosis/analysis.ts";
+import { buildLogTimeline } from "../../../../../checker/apps/incident/render/from-logs.ts";
 import { buildIncidentPageData, loadIncidentHistory } from "../../../../traces/render/incident.ts";
+import { readLogHistoryOrThrow } from "../helpers.ts";
 import { compareStatesWithLines } from "./state-oracle.ts";
 
 test("a vote ends with its term, and a candidate votes for itself", async () => {
@@ -30,4 +33,32 @@ test("the oracle notices a vote that has outlived its term", async () => {
   });
   const { errors } = compareStatesWithLines({ ...timeline, steps }, history);
   expect(errors[0]).toMatch("vote of mn-0: sn-2, not null");
+});
+
+const election = [
+  "Jan 10 10:00:00 a etcd[10]: aaaa1111 is starting a new election at term 4",
+  "Jan 10 10:00:00 a etcd[10]: aaaa1111 became candidate at term 5",
+  "Jan 10 10:00:00 a etcd[10]: aaaa1111 received MsgVoteResp from bbbb2222 at term 5",
+  "Jan 10 10:00:00 a etcd[10]: aaaa1111 became leader at term 5",
+];
+
+async function buildTimeline(...files: readonly string[][]) {
+  const logs = files.map((lines, i) => ({ name: `${i}.log`, text: lines.join("\n") }));
+  return buildLogTimeline(analyzeLogHistory(await readLogHistoryOrThrow(...logs)));
+}
+
+test("a member is not down at its last line before a reboot, which may come hours later", async () => {
+  const { steps } = await buildTimeline([
+    ...election,
+    "-- Reboot --",
+    "Jan 10 12:01:00 a etcd[11]: aaaa1111 became follower at term 5",
+  ]);
+  expect(steps.map(({ member, after }) => after.get(member)!.up)).toEqual([true, true, true]);
+});
+
+test("the first line of a log that begins later says nothing about the start", async () => {
+  const { initial } = await buildTimeline(election, [
+    "Jan 10 11:00:00 c etcd[10]: cccc3333 [term 9] received MsgTimeoutNow from aaaa1111 and starts an election to get leadership.",
+  ]);
+  expect([...initial.values()].flatMap(({ term }) => term ?? [])).toEqual([4]);
 });
