@@ -169,7 +169,7 @@ const improvement = strictObject({
   /** The heading of each column, and the variant that it shows. */
   columns: Type.Array(strictObject({ title: text, variant: text })),
   rows: Type.Array(strictObject({ label: text, cells: Type.Array(cell) })),
-  /** The columns in which the search was exhaustive, as a sentence. It is absent if there is none. */
+  /** A sentence on the cells in which all states were explored. It is absent if there is none. */
   search: Type.Optional(text),
   bounds: text,
   /** Why cells are unknown. It is absent if none is. */

@@ -35,7 +35,7 @@ test("counts members without a log as down if their connections closed", async (
   const path = new URL("../../../checker/examples/two-killed/c.log.gz", import.meta.url);
   const log = { name: "c.log", text: gunzipSync(readFileSync(path)).toString() };
   const { improvement } = parseReport((await runIncident(context, [log], "--json")).out);
-  assert.match(improvement!.bounds, /3 members, 2 of them down/);
+  assert.match(improvement!.bounds, /3 members \(2 down/);
 });
 
 test("says so if PreVote is already on", async (context) => {

@@ -698,7 +698,8 @@ function describeUnansweredCampaigns(context: OutageContext): Statement[] {
     const times =
       (hasGap ? "at least " : "") + (failed.length === 1 ? "once" : `${failed.length} times`);
     const result = isAnswered ? "without getting a quorum of votes" : "and logged no answer";
-    const message = `${nameOf(member)} campaigned ${times} ${result}.`;
+    const isPreVote = failed.every(({ kind }) => kind === "preCampaign");
+    const message = `${nameOf(member)} ${isPreVote ? "asked for pre-votes" : "campaigned"} ${times} ${result}.`;
     return [{ message, lines: linesOf(failed) }];
   });
 }

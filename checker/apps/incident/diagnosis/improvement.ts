@@ -33,7 +33,7 @@ import { computeMaxCoveredDelay } from "../../../methods/proofs/any-state/applic
 import { safetyProperties } from "../../../properties/properties.ts";
 import type { Limits } from "../../../explore/limits.ts";
 import { formatCommandHint } from "../../../../traces/util/command-hint.ts";
-import { formatList, formatWithThousandsSeparators } from "../../../../traces/util/format.ts";
+import { formatWithThousandsSeparators } from "../../../../traces/util/format.ts";
 
 export interface ImprovementRequest {
   readonly outage: LoggedOutage;
@@ -356,7 +356,9 @@ function buildTable(comparison: Comparison, request: ImprovementRequest): Improv
       ...drawConclusion(comparison),
       columns: columns.map(({ title, variant }) => ({ title, variant })),
       rows,
-      ...describeSearch(columns),
+      ...(columns.some(({ progress }) => isExhausted(progress)) && {
+        search: '"All" is an exhaustive search of every interleaving of messages and timeouts.',
+      }),
       ...(hasUnknown && { undecided: explainUnknownCells(comparison) }),
       bounds: describeBounds(scenario, harderRows.length > 0 ? selectDelay(scenario) : 0),
     },
@@ -417,17 +419,6 @@ function formatStates(checked: PlannedCheck): ComparisonCell {
   return { text: `${states} (${basis.kind === "exhaustive" ? "partial" : basis.kind})` };
 }
 
-/** Says in which columns every state was explored, if in any. */
-function describeSearch(columns: readonly Column[]): Pick<IncidentImprovement, "search"> {
-  const titles = columns.filter(({ progress }) => isExhausted(progress)).map(({ title }) => title);
-  if (titles.length === 0) return {};
-  const where =
-    titles.length < columns.length ? ` for ${formatList(titles.map((title) => `"${title}"`))}` : "";
-  return {
-    search: `The search${where} was exhaustive, over every interleaving of messages and timeouts.`,
-  };
-}
-
 function formatVerdicts(checked: PlannedCheck, properties: readonly string[]): ComparisonCell {
   const results = properties.map((property) => findResult(checked, property));
   const verdicts = results.map(({ verdict }) => verdict);
@@ -454,12 +445,11 @@ function describeBounds(scenario: ScenarioFile, delay = 0): string {
   const delayed =
     delay <= 0
       ? ""
-      : ` unless a row differs (delays: up to ${delay * tickMs!} ms, if split votes end)`;
+      : `, unless a row differs (delays: up to ${delay * tickMs!} ms, if split votes end)`;
   return (
-    `${cluster.length} members${down > 0 ? `, ${down} of them down or silent` : ""}, ` +
-    `no further faults or writes, ` +
-    `instant messages${delayed}, ` +
-    `times simulated at ${defaultLatencyMs} ms latency, ` +
+    `${cluster.length} members${down > 0 ? ` (${down} down or silent)` : ""}, ` +
+    `instant messages and no further faults or writes${delayed}; ` +
+    `times simulated at ${defaultLatencyMs} ms latency; ` +
     `election timeout ${electionTick} × ${tickMs} ms`
   );
 }

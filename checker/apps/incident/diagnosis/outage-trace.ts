@@ -116,7 +116,15 @@ export class OutageTraceFinder {
     const sentences = [
       `Reproduced: a ${bound === null ? "trace" : "counterexample"} of ${trace.steps.length} model steps matches all ${match.lines} election lines and their timestamps.`,
     ];
+    const ownLines = new Set<object>(campaigns.map(({ event }) => event.line));
+    const others = listEpisodeLines(matched).filter(
+      ({ kind, line }) => kind === "becameCandidate" && !ownLines.has(line),
+    ).length;
     if (bound !== null) sentences.push(`${bound}.`);
+    if (others > 0)
+      sentences.push(
+        `That includes ${formatCountWithNoun(others, "round")} before or after the outage.`,
+      );
     const isPartial = campaigns.some(
       ({ event }) => this.#episodeByLine.get(event.line) !== episode,
     );
@@ -132,11 +140,6 @@ export class OutageTraceFinder {
     const assumptions = listAssumedFaults(trace);
     if (assumptions.length > 0)
       sentences.push(`It assumes that ${assumptions.join(", and that ")}.`);
-    const ownLines = new Set<object>(campaigns.map(({ event }) => event.line));
-    const isLonger = listEpisodeLines(matched).some(
-      ({ kind, line }) => kind === "becameCandidate" && !ownLines.has(line),
-    );
-    if (isLonger) sentences.push("It includes campaigns before or after the outage.");
     return { message: sentences.join(" "), trace, isPartial };
   }
 

@@ -144,7 +144,7 @@ test("a long outage keeps its beginning within the record limit", async () => {
   assert.ok(logs.order.all.length <= 2000);
   assert.ok(outage.durationMs > 1000 * intervalMs);
   assert.match(outage.cause.message, /^kv1 and kv3 were down/);
-  assert.match(course, /campaigned at least \d+ times/);
+  assert.match(course, /asked for pre-votes at least \d+ times/);
 });
 
 test("a healthy log without a Raft line shows no election, unless its Raft lines are cut", async () => {

@@ -83,11 +83,11 @@ for (const name of [
 }
 
 for (const [name, expected] of Object.entries({
-  "all-partitioned-3.5.30": /kv2 had no stable leader for at least 13\.4 s.* campaigned 12 times/,
+  "all-partitioned-3.5.30": /kv2 had no stable leader for at least 13\.4 s.* pre-votes 12 times/,
   "all-stopped-and-back-3.6.6":
     /kv3 had no stable leader for 14\.8 s.* do not show whether the others/,
   "five-split-leader-in-minority-3.6.6": /kv5 had won term 3 by this time, when kv2 heard of it/,
-  "one-pre-campaign": /has had no leader.* campaigned once and logged no answer/,
+  "one-pre-campaign": /has had no leader.* asked for pre-votes once and logged no answer/,
 })) {
   test(`speaks only of the member whose log was read: ${name}`, async () => {
     const { title, findings, analyzed } = await describeLogs(samples[name]!);
