@@ -66,6 +66,15 @@ describe("interactive HTML report", () => {
     });
   });
 
+  test("a key that is typed while the page loads takes effect", async () => {
+    await withPage(await tracePage, {}, async ({ page }) => {
+      await page.addInitScript(`addEventListener("DOMContentLoaded", () =>
+        document.body.dispatchEvent(new KeyboardEvent("keydown", { key: "Home", bubbles: true })))`);
+      await page.reload();
+      await waitForText(page, ".step-panel h2", /^Steps? 1\b/);
+    });
+  });
+
   test("selects a step from the URL or from a link in a row", async () => {
     const stepNumber = await findStepDownNumber();
     const heading = new RegExp(`Step ${stepNumber} `);

@@ -75,14 +75,23 @@ export function useElementWidth() {
   return [ref, width] as const;
 }
 
-/** Reads the data that is embedded in the page, and lets `mount` render it. */
+/** Reads the data that is embedded in the page, lets `mount` render it, and passes on the keys typed meanwhile. */
 export async function startPage(
   mount: (data: ExecutionPageData, container: HTMLElement) => void,
 ): Promise<void> {
+  const early: KeyboardEvent[] = [];
+  const keep = (event: KeyboardEvent): void => void early.push(event);
+  addEventListener("keydown", keep);
   const block = document.getElementById("data")!.textContent;
   const bytes = Uint8Array.from(atob(block.trim()), (character) => character.charCodeAt(0));
   const stream = new Blob([bytes]).stream().pipeThrough(new DecompressionStream("deflate-raw"));
   mount(parsePageData(await new Response(stream).text()), document.getElementById("page")!);
+  removeEventListener("keydown", keep);
+  for (const event of early) {
+    // A key acts on what the one before it has rendered.
+    await new Promise((resolve) => setTimeout(resolve));
+    document.body.dispatchEvent(new KeyboardEvent("keydown", event));
+  }
   document.documentElement.dataset["ready"] = "yes";
 }
 
