@@ -22,7 +22,7 @@ import { createSharedEffect } from "../../model/cluster/member-transition.ts";
 import { knowsLeader, type Member } from "../../model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { LogEntryRun, NodeState, RaftLog } from "../../model/raft/node.ts";
-import { isLeaderWithQuorum, listLinkedMembers } from "./invariants.ts";
+import { isLeaderWithQuorum, listLinkedMembers, lastRunOf } from "./invariants.ts";
 import { awaitsAutoLeave } from "./membership.ts";
 
 /** A write that has not been submitted, and is meant for no particular leader. */
@@ -78,7 +78,7 @@ export function recordWriteStep(
   const { id } = after;
   const receiver = write.receiver ?? (isSubmission ? id : null);
   if (receiver === null) return write;
-  const { term, last } = endOf(after.log);
+  const { term, last } = lastRunOf(after.log);
   const entry = write.entry ?? (appendsAsLeader({ before, after }) ? { term, last } : null);
   if (entry === null) return { ...write, receiver };
   const commits = !write.committedBy.includes(id) && hasCommitted(after, entry, before.log);
@@ -88,11 +88,9 @@ export function recordWriteStep(
 }
 
 function appendsAsLeader({ before, after }: Pick<ObservedStep, "before" | "after">): boolean {
-  const { term, last } = endOf(after.log);
-  return before.role === "leader" && term === before.term && last > endOf(before.log).last;
+  const { term, last } = lastRunOf(after.log);
+  return before.role === "leader" && term === before.term && last > lastRunOf(before.log).last;
 }
-
-const endOf = ({ base, runs }: RaftLog): LogEntryRun => runs.at(-1) ?? base;
 
 /**
  * Tests whether a member has committed an entry. A snapshot does not say which entries it replaced, so

@@ -157,10 +157,11 @@ export const progressProperties: readonly ProgressProperty[] = [
   {
     kind: "progress",
     name: "EventuallyFollowed",
-    description: "Every running member that can reach the leader eventually follows it.",
+    description:
+      "There is a leader with a quorum, and every running member that can reach it eventually follows it.",
     expectation: "alwaysEventually",
     goal: isLeaderFollowedByAll,
-    violation: "a member never follows the leader",
+    violation: "no leader is followed by every member that can reach it",
     hasLassoSearch: true,
     followsFromUnchangedLeader: false,
   },
@@ -168,11 +169,11 @@ export const progressProperties: readonly ProgressProperty[] = [
     kind: "progress",
     name: "EventuallyCaughtUp",
     description:
-      "Every running member that can reach the leader eventually catches up with its log.",
+      "There is a leader with a quorum, and every running member that can reach it eventually catches up with its log.",
     expectation: "alwaysEventually",
     goal: isLogReplicatedToAll,
     getPosition: (member) => lastEntryOf(member).last,
-    violation: "a member never catches up with the leader's log",
+    violation: "no leader has its log on every member that can reach it",
     hasLassoSearch: false,
     followsFromUnchangedLeader: false,
   },
