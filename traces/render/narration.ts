@@ -169,7 +169,7 @@ function describeEvent(event: TimelineEvent, events: readonly TimelineEvent[], i
     case "follows":
       return `${event.lead === null ? "has no leader" : `follows ${refer(event.lead)}`}${inTerm(event.term)}`;
     case "falseLead":
-      return `wrongly follows ${refer(event.lead)}${inTerm(event.term)}`;
+      return `mistakes ${refer(event.lead)} for the leader${inTerm(event.term)}`;
     case "forgotVote":
       return `forgets its vote for ${event.vote}`;
     case "lowered":

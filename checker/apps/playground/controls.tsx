@@ -11,6 +11,7 @@ import { escapeInvisibleCharacters } from "../../../traces/render/html/page-data
 import { Prose, useKeyboardShortcuts } from "../../../traces/render/html/page-helpers.tsx";
 import { nameMessage } from "../../../traces/render/narration.ts";
 import { formatChange } from "../../../traces/render/values.ts";
+import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
 import { cutBranch, getTip, hasSwitch, type Branch } from "./branch.ts";
 import { moveKeys, withKey } from "./keys.tsx";
@@ -137,7 +138,7 @@ export function Controls({ position, selected, rowEnd, show, reveal }: ControlsP
           One tick
         </button>
         <button {...withKey("p")} onClick={() => move("partition", group.join(""))}>
-          Part marked members
+          Split off the marked
         </button>
         <button {...withKey("h")} onClick={() => move("heal")}>
           Heal
@@ -291,7 +292,9 @@ function SingleSteps({ branch, actions, chosen, move }: MovesProps) {
   const losses = actions.filter((action) => action.kind === "lose");
   return (
     <details open={branch.trace.claim.kind === "walk"}>
-      <summary ref={summary}>{`Single deliveries and losses (${losses.length} in flight)`}</summary>
+      <summary
+        ref={summary}
+      >{`Single steps (${formatCountWithNoun(losses.length, "message")} in flight)`}</summary>
       {losses.map(({ message }) => {
         const key = messageKey(message);
         const named = toTraceMessage(message, members);

@@ -13,7 +13,7 @@ export const moveKeys = {
   a: "The member's next message arrives",
   l: "The member's next message is lost",
   m: "Mark the member for a partition",
-  p: "Part the marked members from the others",
+  p: "Split the marked members off from the others",
   h: "Heal every link",
   d: "Deliver everything",
   n: "Next tick",

@@ -112,7 +112,7 @@ export function listStarts(
     },
     {
       title: "A leader in the minority",
-      hint: "This start has five members: mark S1 and S2 and part them, give S1 a write, let S3 time out and deliver everything; then heal, and run until stable to see what becomes of the write.",
+      hint: "This start has five members: mark S1 and S2 and split them off, give S1 a write, let S3 time out and deliver everything; then heal, and run until stable to see what becomes of the write.",
       trace: record(buildCluster(variant, listHealthyMembers(5))),
     },
     {

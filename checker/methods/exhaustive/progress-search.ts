@@ -10,7 +10,7 @@ import type { Member } from "../../../model/cluster/member.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterState } from "../../../model/cluster/system.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
-import { formatCountWithNoun } from "../../../traces/util/format.ts";
+import { formatCountWithNoun, formatDuration } from "../../../traces/util/format.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { analyzeProgressProperties, type ProgressFinding } from "./progress-analysis.ts";
 import { explainIncompleteSearch, type ClusterSearchResult } from "./incompleteness.ts";
@@ -428,8 +428,10 @@ function toFinding(
   let reached = {};
   if (typeof largest === "number" && isWorstCase(property)) {
     reached = { count: largest, unit: property.unit };
-    const amount = formatCountWithNoun(largest, property.unit);
-    violation = describeExcess(property, largest, search.setup.scenario.tickMs);
+    const { tickMs } = search.setup.scenario;
+    let amount = formatCountWithNoun(largest, property.unit);
+    if (property.unit === "tick" && largest > 0) amount += ` (${formatDuration(largest * tickMs)})`;
+    violation = describeExcess(property, largest, tickMs);
     summary = violation ?? `${incompleteBecause.length > 0 ? "at least" : "at most"} ${amount}`;
     if (largestWithCollisions !== undefined) summary += " with no collision";
   }

@@ -103,7 +103,7 @@ describe("a teacher's lessons", () => {
       await waitForText(
         page,
         ".step-panel",
-        /Differs from the base[^]*Step 9: S1 .* commits entry 2/,
+        /differs from its base[^]*Step 9: S1 .* commits entry 2/,
       );
       await pressKeys(page, "1c 2l 3l 5t d");
       await waitForText(page, "[role=alert]", /LeaderCompleteness, StateMachineSafety/);

@@ -23,13 +23,16 @@ export async function renderIncidentFiles(
   const { report, logs, traces } = content;
   const links = [{ text: "← Incident report", href: "index.html" }];
   const files = new Map<string, string>();
-  for (const { name, trace } of traces) {
+  for (const { name, title, trace } of traces) {
     const jsonName = `${name}.trace.json`;
     files.set(jsonName, serializeQuorateDocument(trace, directory));
-    files.set(
-      `${name}.html`,
-      await renderTracePage(trace, { links, jsonPath: join(directory, jsonName) }),
-    );
+    // The title of a trace that matches the logs says how well it does.
+    const options = {
+      links,
+      jsonPath: join(directory, jsonName),
+      ...(!trace.history && { title }),
+    };
+    files.set(`${name}.html`, await renderTracePage(trace, options));
   }
   files.set("logs.html", await renderInteractivePage({ ...logs, options: { links } }));
   const body = <IncidentReportView {...content} />;
