@@ -57,6 +57,9 @@ function writeLicenses(dist: string, { inputs }: Metafile): void {
   writeFileSync(join(dist, "LICENSES"), texts.join(`\n${"-".repeat(80)}\n\n`));
 }
 
+/** Two packages provide `tsc`, and npm may link either. */
+const compiler = join(root, "node_modules/typescript-7/bin/tsc");
+
 /** Rebuilds `dist/` from the sources. */
 export async function buildPackage(dist = join(root, "dist")): Promise<void> {
   if (existsSync(dist)) rmSync(dist, { recursive: true });
@@ -64,8 +67,8 @@ export async function buildPackage(dist = join(root, "dist")): Promise<void> {
   // Ship the sample log as a file, because `quorate incident` reads it at run time.
   cpSync(join(root, "traces/examples/incident.txt"), join(dist, "incident.txt"));
   execFileSync(
-    "npx",
-    ["tsc", "--project", ".ci/tsconfig.types.json", "--outDir", join(dist, "types")],
+    process.execPath,
+    [compiler, "--project", ".ci/tsconfig.types.json", "--outDir", join(dist, "types")],
     {
       cwd: root,
       stdio: "inherit",
