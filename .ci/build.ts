@@ -13,6 +13,7 @@ import type { Metafile } from "esbuild";
 import { hashSourceFiles } from "../checker/cli/sweep/store.ts";
 import { writeViewerBundles } from "../traces/render/html/page.tsx";
 import { bundleSources } from "../checker/cli/bundle.js";
+import { playgroundScript } from "../checker/apps/playground/page.ts";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 
@@ -20,7 +21,7 @@ const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 export async function bundleEntryPoints(outdir: string): Promise<Metafile> {
   const define = { QUORATE_RULES_VERSION: JSON.stringify(hashSourceFiles()) };
   const metafile = await bundleSources({ outdir, define });
-  await writeViewerBundles(outdir);
+  await writeViewerBundles(outdir, [playgroundScript]);
   return metafile;
 }
 

@@ -3,12 +3,15 @@
 import type { ClusterStep } from "../../model/cluster/path.ts";
 import type { ClusterState, ClusterTransitionSystem } from "../../model/cluster/system.ts";
 import type { Trace } from "../../traces/format/documents.ts";
+import type { Party } from "../../traces/format/party.ts";
+import { formatBreach, type Breach } from "../properties/breach.ts";
 import { History } from "../properties/history.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 
 /** The first violation of an invariant. `claim.step` is null if the initial state violates it. */
 export interface Violation extends Pick<Trace, "claim" | "reason"> {
   readonly invariant: ClusterInvariant;
+  readonly parties: readonly Party[];
 }
 
 /**
@@ -33,11 +36,11 @@ export function findViolations(
       const { checkState, checkTransition, history: rule } = invariant;
       const fromPast = rule && history.violations.get(rule);
       // If the present state shows the same conflict, name the members in which one can see it.
-      let text = rule && fromPast === undefined ? null : (checkState?.(present) ?? null);
+      let breach = rule && fromPast === undefined ? null : (checkState?.(present) ?? null);
       for (const [i, after] of observed.entries())
-        if (after !== earlier[i]) text ??= checkTransition?.(earlier[i]!, after) ?? null;
-      text ??= fromPast ?? null;
-      if (text !== null) violations.push(describeViolation(cluster, invariant, step, text));
+        if (after !== earlier[i]) breach ??= checkTransition?.(earlier[i]!, after) ?? null;
+      breach ??= fromPast ?? null;
+      if (breach !== null) violations.push(describeViolation(cluster, invariant, step, breach));
     }
   }
 
@@ -65,16 +68,16 @@ function describeViolation(
   cluster: Pick<ClusterTransitionSystem, "members">,
   invariant: ClusterInvariant,
   step: number | null,
-  text: string,
+  breach: Breach | string,
 ): Violation {
   const claim = { kind: "counterexample", property: invariant.name, step } as const;
-  if (invariant.kind === "user") return { invariant, claim, reason: text };
-  // Built-in invariants know no names, so they write "member 2" for the second member.
   const members = new Set<string>();
-  const reason = text.replaceAll(/\bmember (\d)\b/g, (_, number: string) => {
-    const { name } = cluster.members[Number(number) - 1]!;
+  const reason = formatBreach(breach, (id) => {
+    const { name } = cluster.members[id - 1]!;
     members.add(name);
     return name;
   });
-  return { invariant, claim: { ...claim, members: [...members].sort() }, reason };
+  const parties = typeof breach === "string" ? [] : breach.parties;
+  if (invariant.kind === "user") return { invariant, claim, reason, parties };
+  return { invariant, claim: { ...claim, members: [...members].sort() }, reason, parties };
 }

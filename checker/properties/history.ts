@@ -8,6 +8,7 @@ import type { ObservableMemberState } from "../../model/cluster/member.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type { NodeId } from "../../model/raft/ids.ts";
 import type { NodeState } from "../../model/raft/node.ts";
+import type { Breach } from "./breach.ts";
 
 /** One member's step, as an invariant sees it. */
 export interface ObservedStep<State = ObservableMemberState> {
@@ -25,12 +26,12 @@ export interface HistoryRule<Fact extends object = object> {
   /** Lists the facts that a step establishes. */
   note(step: ObservedStep, past: readonly Fact[]): readonly Fact[];
   /** Describes how two facts violate the invariant, or returns null. */
-  conflict(earlier: Fact, later: Fact): string | null;
+  conflict(earlier: Fact, later: Fact): Breach | null;
   /** Tests whether a new fact makes an earlier one obsolete, which is then forgotten. */
   supersedes(later: Fact, earlier: Fact): boolean;
 }
 
-const noViolations: ReadonlyMap<HistoryRule, string> = new Map();
+const noViolations: ReadonlyMap<HistoryRule, Breach> = new Map();
 
 /** The facts that some rules have noted. It is immutable, so executions share their common past. */
 export class History {
@@ -78,8 +79,8 @@ export class History {
         for (const fact of rule.note(step, facts[i]!)) {
           const kept: object[] = [];
           for (const earlier of facts[i]!) {
-            const reason = rule.conflict(earlier, fact);
-            if (reason !== null) violations = new Map([[rule, reason], ...violations]);
+            const breach = rule.conflict(earlier, fact);
+            if (breach !== null) violations = new Map([[rule, breach], ...violations]);
             if (!rule.supersedes(fact, earlier)) kept.push(earlier);
           }
           kept.push(fact);

@@ -126,7 +126,7 @@ export interface StateObserver<LocalState, Shared, Observation, SharedObservatio
 }
 
 /** An invariant of states or of steps. It reads only the observations that the system provides. */
-export interface InvariantProperty<Observation, SharedObservation> {
+export interface InvariantProperty<Observation, SharedObservation, Report = string | object> {
   readonly name: string;
   readonly description: string;
   readonly source: string;
@@ -135,9 +135,9 @@ export interface InvariantProperty<Observation, SharedObservation> {
    * property constrains only steps.
    */
   readonly checkState:
-    ((state: GlobalState<Observation, SharedObservation>) => string | null) | null;
+    ((state: GlobalState<Observation, SharedObservation>) => Report | null) | null;
   /** Describes how one process's step violates the property, or returns null. */
-  readonly checkTransition: ((before: Observation, after: Observation) => string | null) | null;
+  readonly checkTransition: ((before: Observation, after: Observation) => Report | null) | null;
   /** Tests whether a state exercises the property. If none does, the result is vacuous. */
   readonly relevant: (state: GlobalState<Observation, SharedObservation>) => boolean;
 }

@@ -81,7 +81,7 @@ function assertCounterexample(
       property.checkTransition?.(before, observeMembers(after)[processIndex] ?? before),
     ),
   );
-  assert.ok([stateViolation, ...reasons].some((reason) => typeof reason === "string"));
+  assert.ok([stateViolation, ...reasons].some((reason) => reason != null));
 }
 
 test("every invariant except NoPanic catches some mutant", () => {

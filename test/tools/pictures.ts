@@ -10,7 +10,7 @@ import type { Page } from "playwright-core";
 
 import { resolveVariant } from "../../checker/plan/options/setup.ts";
 import { listStarts } from "../../checker/apps/playground/starts.ts";
-import { renderTracePage } from "../../traces/render/html/page.tsx";
+import { renderTracePage } from "../../checker/apps/playground/page.ts";
 import { repositoryRoot } from "../support/repository.ts";
 import { closeBrowser, openHtmlInBrowser } from "../integration/viewer/browser.ts";
 import { generateIncidentCaseStudyFiles } from "../traces/render/report.ts";

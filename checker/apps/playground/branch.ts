@@ -14,7 +14,7 @@ import { computeMaxElectionTimeout } from "../../../model/raft/election.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { diffStates, recordsAction } from "../../../traces/format/record.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
-import { findViolations } from "../../judge/invariants.ts";
+import { findViolations, type Violation } from "../../judge/invariants.ts";
 import { readSetup } from "../../methods/exhaustive/concrete-steps.ts";
 import { linearizableReadsInvariant } from "../../properties/invariants.ts";
 import { safetyProperties } from "../../properties/properties.ts";
@@ -223,9 +223,8 @@ export function switchVariant(
 }
 
 /** Returns the first violation of each safety invariant, earliest first. */
-export function listViolations({ stages, steps }: Branch): Pick<Trace, "claim" | "reason">[] {
+export function listViolations({ stages, steps }: Branch): Violation[] {
   const { cluster, start } = stages[0]!;
   const invariants = [...safetyProperties, linearizableReadsInvariant];
-  const violations = findViolations(cluster, { initial: start, steps }, invariants);
-  return violations.map(({ claim, reason }) => ({ claim, reason }));
+  return findViolations(cluster, { initial: start, steps }, invariants);
 }

@@ -149,7 +149,7 @@ export function WhatIfViewer(props: ViewerProps) {
 
 function present({ branch }: Position, original: ViewerProps["data"]) {
   const { trace, timeline, violations } = presentBranch(branch);
-  const data = { ...original, trace };
+  const data = { ...original, trace, violations };
   const variants = branch.stages
     .flatMap(({ change, setup }) => (change === "network" ? [] : setup.variant.name))
     .join(", then ");
@@ -173,5 +173,5 @@ function present({ branch }: Position, original: ViewerProps["data"]) {
     header.subtitle = `Network: ${Network}. Clocks: ${Clocks}.`;
     if (violated === "") paragraphs.push(start.hint);
   }
-  return { data, timeline, violated, header, claims: violations.map(({ claim }) => claim) };
+  return { data, timeline, violated, header };
 }

@@ -31,7 +31,7 @@ export function addPlayCommand(program: Command, { out }: CommandContext): void 
         const { out: file = join("traces-out", "play", fileName), ...model } = options;
         const starts = listStarts(variant, model);
         const script = findModuleScript(variant.rules.module);
-        const { renderTracePage } = await import("../../../traces/render/html/page.tsx");
+        const { renderTracePage } = await import("../../apps/playground/page.ts");
         saveExport(file, await renderTracePage(starts[0]!.trace, { starts }, script));
         const note = script === null ? "" : " It contains the module's code.";
         out(`Open ${file} in a browser.${note}`);

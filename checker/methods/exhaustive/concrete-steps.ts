@@ -15,7 +15,7 @@ export function describeStepViolation(
   { checkState, checkTransition }: ClusterInvariant,
   before: ClusterState,
   after: ClusterState,
-): string | null {
+) {
   const localStates = after.localStates.map((localState, processIndex) =>
     cluster.observe(processIndex, localState),
   );

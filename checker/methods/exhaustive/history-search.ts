@@ -19,6 +19,7 @@ import * as invariants from "../../properties/invariants.ts";
 import { findMissingEntry, type ClusterInvariant } from "../../properties/invariants.ts";
 import type { ClusterSearchResult } from "./incompleteness.ts";
 import * as rules from "./step-rules.ts";
+import { formatBreach } from "../../properties/breach.ts";
 
 /**
  * Returns a cluster that tests every step against the rules of step-rules.ts, and a function that
@@ -162,7 +163,9 @@ export function withHistory(
     history: History.begin(properties, observed, cluster.pastNodes),
   };
   const listViolations = ({ violations }: History) =>
-    properties.map(({ history }) => violations.get(history!) ?? null);
+    properties.map(({ history }) =>
+      violations.has(history!) ? formatBreach(violations.get(history!)!) : null,
+    );
   const numberText = createNumbering();
   const numberFact = memoizeByObject((fact: object) => numberText(JSON.stringify(fact)));
   const historyKey = memoizeByObject((history: History) =>

@@ -24,6 +24,7 @@ import { asLogIndex, asNodeId, asTerm } from "../../../model/raft/ids.ts";
 import type { RaftLog } from "../../../model/raft/node.ts";
 import type { ObservableMemberState } from "../../../model/cluster/member.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
+import { toReason } from "../../support/breach.ts";
 
 /** Builds a log that is compacted up to index `base` and has one entry for each of `terms`. */
 function buildLog(terms: readonly number[], base = 0, baseTerm = 0): RaftLog {
@@ -66,17 +67,19 @@ const checkMembers = (
   { checkState }: ClusterInvariant,
   ...members: readonly MemberOverrides[]
 ): string | null =>
-  checkState?.({
-    localStates: members.map((overrides, index) => buildObservation(index + 1, overrides)),
-    shared: { campaigns: 0, stepDowns: 0 },
-  }) ?? null;
+  toReason(
+    checkState?.({
+      localStates: members.map((overrides, index) => buildObservation(index + 1, overrides)),
+      shared: { campaigns: 0, stepDowns: 0 },
+    }),
+  );
 
 const checkStep = (
   { checkTransition }: ClusterInvariant,
   before: MemberOverrides,
   after: MemberOverrides,
 ): string | null =>
-  checkTransition?.(buildObservation(1, before), buildObservation(1, after)) ?? null;
+  toReason(checkTransition?.(buildObservation(1, before), buildObservation(1, after)));
 
 const asLeader = { role: "leader" } as const;
 

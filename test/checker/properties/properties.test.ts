@@ -45,6 +45,7 @@ import {
   type FixtureOverrides,
   type MemberFixtureOverrides,
 } from "../../support/builders.ts";
+import { toReason } from "../../support/breach.ts";
 
 const leader = buildLeader();
 const observe = (
@@ -102,7 +103,8 @@ test("a property that bounds a counter is violated once the counter exceeds the 
     ["StepDowns:0", "stepDowns", /1 time$/, /2 times$/],
   ] as const) {
     const property = findInvariant(name)!;
-    const check = (count: number) => property.checkState!(observe([], { [counter]: count }));
+    const check = (count: number) =>
+      toReason(property.checkState!(observe([], { [counter]: count })));
     assertFieldsEqual(property, { kind: "counter", bound: { counter, max: 0 } });
     assert.equal(check(0), null);
     assert.match(check(1)!, singular);
@@ -180,7 +182,7 @@ test("an invariant's relevant() returns true only for the states that exercise t
 
 test("the violation message of a state invariant names the members and entries involved", () => {
   const check = ({ checkState }: ClusterInvariant, ...members: MemberFixtureOverrides[]) =>
-    checkState!(observe(members)) ?? "holds";
+    toReason(checkState!(observe(members))) ?? "holds";
   assert.match(check(electionSafetyInvariant, leader, {}, leader), /member 1.*member 3.*term 5/);
   assert.match(
     check(logMatchingInvariant, withLog("1244"), withLog("1344")),
@@ -209,16 +211,18 @@ test("the violation message of a state invariant names the members and entries i
   assert.equal(check(linearizableReadsInvariant), "holds");
   const reads = { hasRead: true, stale: { processIndex: 1, index: 3, floor: 4 } };
   assert.match(
-    linearizableReadsInvariant.checkState!(observe([], { reads }))!,
+    toReason(linearizableReadsInvariant.checkState!(observe([], { reads })))!,
     /member 2.*index 3.*index 4/,
   );
 });
 
 test("the violation message of a transition invariant includes the old and new values", () => {
   const check = ({ checkTransition }: ClusterInvariant, after: MemberFixtureOverrides) =>
-    checkTransition!(
-      toObservableMemberState(buildMember(leader)),
-      toObservableMemberState(buildMember({ ...leader, ...after })),
+    toReason(
+      checkTransition!(
+        toObservableMemberState(buildMember(leader)),
+        toObservableMemberState(buildMember({ ...leader, ...after })),
+      ),
     ) ?? "holds";
   for (const property of [leaderAppendOnlyInvariant, committedEntriesSurviveInvariant]) {
     assert.match(check(property, withLog("44455")), /member 1.*last index decreased from 6 to 5/);

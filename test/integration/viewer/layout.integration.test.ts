@@ -7,7 +7,7 @@ import type { Page } from "playwright-core";
 import { afterAll, describe, test } from "vitest";
 
 import type { ScenarioFile, UserProperty } from "../../../checker/api.ts";
-import { renderTracePage } from "../../../traces/render/html/page.tsx";
+import { renderTracePage } from "../../../checker/apps/playground/page.ts";
 import { check } from "../../support/api.ts";
 import { closeBrowser, openHtmlInBrowser, pressButton, waitForText } from "./browser.ts";
 import { generateIncidentCaseStudyFiles } from "../../traces/render/report.ts";

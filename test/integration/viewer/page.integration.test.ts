@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { once } from "es-toolkit";
 import { afterAll, describe, test } from "vitest";
 
-import { renderTracePage } from "../../../traces/render/html/page.tsx";
+import { renderTracePage } from "../../../checker/apps/playground/page.ts";
 import { assertAccessible, saveAndReplay, withPage } from "./assertions.ts";
 import {
   branchAfter,

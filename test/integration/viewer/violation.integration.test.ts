@@ -7,7 +7,7 @@ import { afterAll, test } from "vitest";
 
 import type { UserProperty } from "../../../checker/api.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import { renderTracePage } from "../../../traces/render/html/page.tsx";
+import { renderTracePage } from "../../../checker/apps/playground/page.ts";
 import { findViolation } from "../../traces/render/counterexamples.ts";
 import { assertAccessible, withPage } from "./assertions.ts";
 import { closeBrowser } from "./browser.ts";

@@ -8,7 +8,7 @@ import { readTraceFile, runReplayCommand } from "../../../checker/cli/commands/r
 import type { Trace } from "../../../traces/format/documents.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
-import { renderTracePage } from "../../../traces/render/html/page.tsx";
+import { renderTracePage } from "../../../checker/apps/playground/page.ts";
 import { summarizeStepRanges } from "../../../traces/render/summarize.ts";
 import { formatLog, formatValue } from "../../../traces/render/values.ts";
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { renderTracePage } from "../../../traces/render/html/page.tsx";
+import { renderTracePage } from "../../../checker/apps/playground/page.ts";
 import { toyLassoTrace } from "../format/toy-traces.ts";
 
 /** Matches the source expressions that cannot refer to a remote location. */

@@ -14,9 +14,10 @@ import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
 import { explainViolation } from "../../../traces/render/violation.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import { findViolation } from "./counterexamples.ts";
+import { findParties } from "../../../checker/apps/playground/page.ts";
 
-const listParties = (trace: Trace, claim = trace.claim) =>
-  explainViolation(trace, buildTraceTimeline(trace), claim).parties;
+const listParties = (trace: Trace, violation = findParties(trace)) =>
+  explainViolation(trace, buildTraceTimeline(trace), violation).parties;
 
 /** Writes each party as its step, its words, its votes and its marked indexes. */
 const describeParties = (trace: Trace): string[] =>
@@ -159,9 +160,13 @@ test.for([3, 5])("in random executions of %i members, the parties are the judge'
         if (enabled.length > 0) path.push(dice.pick(enabled));
       }
       const machine = { members: cluster.members, initial: path.initial, hashOf: () => "" };
-      for (const { claim, reason } of findViolations(cluster, path, safetyProperties)) {
+      for (const violation of findViolations(cluster, path, safetyProperties)) {
+        const { claim, reason } = violation;
         const steps = path.steps.slice(0, claim.step! + 1);
-        const parties = listParties(recordTrace({ ...setup, claim, reason }, machine, steps));
+        const parties = listParties(
+          recordTrace({ ...setup, claim, reason }, machine, steps),
+          violation,
+        );
         const context = `${name}: ${reason}: ${parties.map(({ member, text }) => `${member} ${text}`).join("; ")}`;
         met.add(claim.property);
         expect.soft(parties.length, context).toBe(claim.property === "NoPanic" ? 1 : 2);

@@ -7,7 +7,7 @@ import type { TraceMemberState } from "../../format/model-schema.ts";
 import { groupToMap } from "../../util/group.ts";
 import type { TimelineStep } from "../timeline.ts";
 import { formatChange } from "../values.ts";
-import type { Party } from "../violation.ts";
+import type { DatedParty } from "../violation.ts";
 import { termCssClassOf } from "./icons.tsx";
 import { Prose } from "./page-helpers.tsx";
 
@@ -16,7 +16,7 @@ const maxRepeatedBoxes = 3;
 
 interface LogTableProps extends Pick<TimelineStep, "before" | "after"> {
   /** The parties of a violation, whose entries are marked. */
-  readonly parties?: readonly Party[];
+  readonly parties?: readonly DatedParty[];
 }
 
 /** Lists a row for each member, after one for each of its parties that its log no longer shows. */
@@ -29,7 +29,7 @@ function listRows({ before, after, parties = [] }: LogTableProps) {
       own,
       (party) => party.state === state || party.isShownBy?.(state as TraceMemberState) === true,
     );
-    const listMarks = (some: Party[]) => some.flatMap(({ indexes }) => indexes!);
+    const listMarks = (some: DatedParty[]) => some.flatMap(({ indexes }) => indexes!);
     const pastRows = [...groupToMap(past, ({ step }) => step)].map(([step, group]) => {
       const { log, commit } = group[0]!.state;
       const label = `${name}, ${step ? `step ${step.index + 1}` : "earlier"}`;

@@ -7,7 +7,7 @@ import { groupToMap } from "../../util/group.ts";
 import { computeMembership } from "../step-events.ts";
 import type { MemberStatesByName } from "../timeline.ts";
 import { formatVoters } from "../values.ts";
-import type { ExplainedViolation, Party } from "../violation.ts";
+import type { ExplainedViolation, DatedParty } from "../violation.ts";
 import { EventIcon } from "./icons.tsx";
 import { Prose, formatStepUrlHash } from "./page-helpers.tsx";
 
@@ -42,7 +42,7 @@ export function ViolationPanel({ property, parties }: ExplainedViolation) {
 }
 
 /** `shared` are the members that voted for both of two leaders. */
-function Votes({ election, step, shared }: Party & { readonly shared: readonly string[] }) {
+function Votes({ election, step, shared }: DatedParty & { readonly shared: readonly string[] }) {
   if (election === undefined) return null;
   const { voters, among } = election;
   // An initial state has lost the votes of the members that have left the term.

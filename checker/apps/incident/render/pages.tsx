@@ -3,12 +3,9 @@
 import { join } from "node:path";
 
 import { serializeQuorateDocument } from "../../../../traces/format/write.ts";
-import {
-  renderDocument,
-  renderInteractivePage,
-  renderTracePage,
-} from "../../../../traces/render/html/page.tsx";
+import { renderDocument, renderInteractivePage } from "../../../../traces/render/html/page.tsx";
 import { IncidentReportView, type ReportProps } from "./incident-report.tsx";
+import { renderTracePage } from "../../playground/page.ts";
 
 /**
  * Renders the report on an incident for `directory`: index.html, logs.html, and each trace as JSON and

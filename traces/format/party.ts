@@ -1,0 +1,20 @@
+import type { NodeId } from "../../model/raft/ids.ts";
+import type { RaftLog } from "../../model/raft/node.ts";
+
+/** The entry at an index of a log. */
+interface Entry {
+  readonly log: RaftLog;
+  readonly index: number;
+}
+
+/** One side of a violation: what a member does, or has done. An invariant names it, and a page marks it. */
+export type Party = { readonly member: NodeId } & (
+  | { readonly kind: "leads" | "isInTerm" | "fallsBack" | "losesVote"; readonly term: number }
+  | { readonly kind: "votes"; readonly term: number; readonly vote: NodeId }
+  | { readonly kind: "holds"; readonly log: RaftLog; readonly indexes: readonly number[] }
+  | ({ readonly kind: "commits" } & Entry)
+  | ({ readonly kind: "leadsWith" | "leadsWithout"; readonly term: number } & Entry)
+  | { readonly kind: "loses" | "appendsAgain" | "uncommits"; readonly index: number }
+  | { readonly kind: "readsStale"; readonly index: number; readonly floor: number }
+  | { readonly kind: "panics" }
+);
