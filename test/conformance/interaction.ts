@@ -51,7 +51,7 @@ import {
 } from "../../model/raft/peer-progress.ts";
 import { createNode } from "../../model/raft/restart.ts";
 import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
-import { stepNode } from "../../model/raft/step.ts";
+import { stepNodeWithoutApplying, stepNode } from "../../model/raft/step.ts";
 import { formatRaftEventAsLogLine } from "../../traces/format/raft-lines.ts";
 
 /** Output lines, keyed by member or by command. */
@@ -358,7 +358,9 @@ class SimulatedCluster {
 
   /** Steps a member. Committed entries are applied later, in `#processReady`. */
   #step(id: number, input: NodeInput): void {
-    this.#runOnServer(this.#getServer(id), (node, rules) => stepNode(node, input, rules, true));
+    this.#runOnServer(this.#getServer(id), (node, rules) =>
+      stepNodeWithoutApplying(node, input, rules),
+    );
   }
 
   #runHandler(server: Server, act: (raft: RaftHandlerContext) => void): void {
@@ -493,11 +495,10 @@ function createServer(
     runs: [],
   };
   const disk = { term: noTerm, vote: noNode, commit: last, log };
-  const { node, events } = stepNode(
+  const { node, events } = stepNodeWithoutApplying(
     createNode(id, disk, rules, 5),
     { kind: "restart", advance: 0, draws },
     rules,
-    true,
   );
   const ignoresForgetLeader = options["read-only"]?.[0] === "lease-based";
   return {

@@ -26,7 +26,7 @@ import { compactLog } from "../../model/raft/membership.ts";
 import type { Message } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
-import { createSnapshotStatusMessage, stepNode } from "../../model/raft/step.ts";
+import { createSnapshotStatusMessage } from "../../model/raft/step.ts";
 import { formatRaftEventAsLogLine } from "../../traces/format/raft-lines.ts";
 import { findJsonDifference } from "../../traces/util/json-diff.ts";
 import {
@@ -37,6 +37,7 @@ import {
   type RecordedNodeAction,
   type RecordedTrace,
 } from "./recording.ts";
+import { stepOrDefer } from "../support/deferring-step.ts";
 
 interface ReplaySummary {
   readonly traces: number;
@@ -69,7 +70,7 @@ export function replayRecordingFiles(files: readonly string[]): ReplaySummary {
 export function replayTrace(
   { header, actions }: RecordedTrace,
   rules: RaftRules = deriveRulesFromRecordingHeader(header),
-  step = stepNode,
+  step = stepOrDefer,
 ): string | null {
   const nodes = header.initial.map((recorded) => fromRecordedNodeState(recorded, rules));
   for (const [i, node] of nodes.entries()) {
@@ -109,7 +110,7 @@ interface RecordingMismatch {
 
 /** The state of the replayed cluster. Message IDs start at 1. */
 interface ReplayState {
-  readonly step: typeof stepNode;
+  readonly step: typeof stepOrDefer;
   readonly nodes: Map<number, NodeState>;
   readonly inFlight: Map<number, Message>;
   lastMessageId: number;

@@ -19,7 +19,7 @@ import { readRecordedTraces, type RecordedTrace } from "./recording.ts";
 import { deriveRulesFromRecordingHeader, replayTrace } from "./replay.ts";
 import { mutantVariants } from "../../checker/variants/mutants.ts";
 import { createMutantStep } from "../support/mutants.ts";
-import { stepNode } from "../../model/raft/step.ts";
+import { stepOrDefer } from "../support/deferring-step.ts";
 
 /** The server implements these rules, so no recording of the library exercises them. */
 const serverRules: readonly string[] = ["restartTicks", "repeatedRead"];
@@ -86,8 +86,8 @@ test("every mutant and every changed rule makes at least one recording fail to r
     }
     for (const { name } of mutantVariants) {
       tried.add(name);
-      const step: typeof stepNode = (node, input, rules, defersApply) =>
-        createMutantStep(name, (...args) => stepNode(...args, defersApply))(node, input, rules);
+      const step: typeof stepOrDefer = (node, input, rules, defersApply) =>
+        createMutantStep(name, (...args) => stepOrDefer(...args, defersApply))(node, input, rules);
       if (!caught.has(name) && replayTrace(trace, undefined, step) !== null) caught.add(name);
     }
   }

@@ -16,7 +16,7 @@ import {
   requiredRuleDefinitions,
   type RaftRules,
 } from "../../../model/raft/rules.ts";
-import { stepNode, stepNodeUnfrozen } from "../../../model/raft/step.ts";
+import { stepNode, stepNodeUnfrozen, stepNodeWithoutApplying } from "../../../model/raft/step.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
 import {
   buildLeader,
@@ -351,6 +351,6 @@ test("stepNodeUnfrozen matches stepNode, and errors other than library panics ar
     stepNodeUnfrozen(node, input, buildRules()),
     stepNode(node, input, buildRules()),
   );
-  assert.equal(stepNode(node, input, buildRules(), true).node.applied, 3);
+  assert.equal(stepNodeWithoutApplying(node, input, buildRules()).node.applied, 3);
   assert.throws(() => applyInputToNode({}, { kind: "unknown" } as never), /unhandled case/);
 });

@@ -13,7 +13,7 @@ import type { NodeInput } from "../../../../../model/raft/inputs.ts";
 import type { Message } from "../../../../../model/raft/message.ts";
 import type { RaftRules } from "../../../../../model/raft/rules.ts";
 import { compactLog } from "../../../../../model/raft/membership.ts";
-import { createSnapshotStatusMessage, stepNode } from "../../../../../model/raft/step.ts";
+import { createSnapshotStatusMessage } from "../../../../../model/raft/step.ts";
 import {
   formatRaftEventAsLogLine,
   parseRaftLine,
@@ -25,13 +25,14 @@ import type {
 import { getVariantByName } from "../helpers.ts";
 import { createMutantStep } from "../../../../support/mutants.ts";
 import { Dice } from "../../../../../checker/methods/dice.ts";
+import { stepOrDefer } from "../../../../support/deferring-step.ts";
 
 const ids = ["a1", "b2", "c3", "d4", "e5"];
 const electionTick = 5;
 
 interface SimulatedCluster {
   readonly rules: RaftRules;
-  readonly step: typeof stepNode;
+  readonly step: typeof stepOrDefer;
   readonly nodes: NodeState[];
   readonly inboxes: Message[][];
   readonly isolated: boolean[];
@@ -158,7 +159,7 @@ function createCluster(variant: string, size: 3 | 5): SimulatedCluster {
   const advance = rules.restartTicks === "electionTickLess1AtOnce" ? electionTick - 1 : 0;
   return {
     rules,
-    step: version.module === undefined ? stepNode : createMutantStep(variant),
+    step: version.module === undefined ? stepOrDefer : createMutantStep(variant),
     nodes: members.map((id) => ({
       ...createNode(id, id > 3 ? joiningMemberState : initialVoterState, rules, "open"),
       electionElapsed: advance,
