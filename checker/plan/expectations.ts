@@ -41,7 +41,8 @@ export function followsFromLivelock(
   const property = findProperty(name);
   if (verdict !== "violated" || !property || !presupposesStableLeader(property)) return false;
   if (cause !== undefined) return true;
-  // A counterexample of its own counts only if it cannot occur under a lasting leader.
+  // If the property has its own counterexample, a livelock explains that only if no execution with a
+  // stable leader could violate the property.
   const needsElections = property.kind === "progress" && property.followsFromUnchangedLeader;
   const isSameScope = (other: PropertyResult) =>
     other.variant === variant && other.question === question;

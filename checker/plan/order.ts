@@ -31,7 +31,7 @@ import type { Finding } from "../methods/finding.ts";
 
 /** Each method is given the properties that those before it have left undecided. */
 export const methodOrder: readonly Method[] = [
-  // Most bugs show at once. The whole search runs only if there is no proof.
+  // A short sample finds most bugs. The full sample is taken only if the proof then fails.
   limitEffortBeforeProof(randomSearch, 0.015),
   termByTermProof,
   randomSearch,
@@ -41,7 +41,8 @@ export const methodOrder: readonly Method[] = [
   anyStateProof,
   // A small model is left to the exhaustive search, which finds shorter lassos than the next two
   // methods. It is worth a longer try for exact worst cases, where a proof could give upper bounds.
-  // Only that proof decides invariants, so their first try is left out where it does not apply.
+  // Of the methods that follow, only the untimed proof can spare a full search for invariants. Where it
+  // does not apply, a limited try would only be repeated, so it gets no states.
   limitStates(invariantSearch, ({ setup }) =>
     listUncoveredFeatures(setup, untimedFeatures).length === 0 ? 100_000 : 0,
   ),
@@ -97,7 +98,7 @@ function limitEffortBeforeProof(
   };
 }
 
-/** A search with a wider level seldom ends within the limits above, and shows that much sooner. */
+/** A first try gives up once this many states await expansion, because it would seldom finish. */
 const maxFrontier = 4000;
 
 /** The proofs that follow run a module at every timer value, so its first tries may take longer. */

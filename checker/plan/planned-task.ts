@@ -23,7 +23,7 @@ export interface PlannedTask extends Task {
   readonly scopeName: string;
   readonly role: TaskRole;
   readonly checkKind: CheckKind | "replay";
-  /** Stage 0 has what a user came to ask, and the later stages hunt for further bugs. */
+  /** Tasks start in the order of their stages. Stage 0 has the main ones, and the others look for further bugs. */
   readonly stage: number;
   /** What makes the check skip or end this task. */
   readonly stoppedBy: readonly Discovery[];
