@@ -44,6 +44,7 @@ import {
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { toFlagName } from "../../traces/format/options.ts";
 import { guaranteesOf } from "../../model/cluster/guarantees.ts";
+import { summarySeparator } from "../../traces/format/documents.ts";
 
 const fairnessDescriptions = {
   delivery:
@@ -150,7 +151,7 @@ function noteExclusions(
   const events = excluded.map((name) => getBudgetDefinition(name).nouns[1]);
   return {
     ...assumptions,
-    summary: [assumptions.summary, ...events.map((event) => `no ${event}`)].join("; "),
+    summary: [assumptions.summary, ...events.map((event) => `no ${event}`)].join(summarySeparator),
     excludedFaults: [...events, ...assumptions.excludedFaults],
   };
 }
@@ -178,7 +179,7 @@ function describeScenario(task: Task, names: readonly string[]): Omit<CheckAssum
   const unfair = setup.searchConfig.network.fairTimeouts === false && explainUnfairTimeouts(setup);
   if (unfair) summary.push(`timeouts may collide forever, because ${unfair}`);
   return {
-    summary: summary.join("; "),
+    summary: summary.join(summarySeparator),
     scenario: `${scenario.name}: ${scenario.description}`,
     network: describeNetwork(setup),
     clocks: describeClocks(setup),
@@ -208,7 +209,7 @@ function describeSimulation(
     ...faults,
   ];
   return {
-    summary: [...summary, "no further faults or requests", ...bounds].join("; "),
+    summary: [...summary, "no further faults or requests", ...bounds].join(summarySeparator),
     scenario: `${name}: ${description}`,
     network,
     clocks,

@@ -53,6 +53,19 @@ export function formatValue(value: unknown): string {
   return `{${fields.join(", ")}}`;
 }
 
+/** Reads the notation above, which is all that a trace keeps of a differing value, and spells it out. */
+export const spellOutValue = (value: string): string =>
+  value
+    .replace(/^[[{](.*)[\]}]$/, "$1")
+    .replace(/\breject (true|false)\b/, (_, is) => (is === "true" ? "rejected" : "accepted"))
+    .replaceAll(
+      /\{from (\S+?)(, granted)?\}/g,
+      (_, name, yes) => `${yes ? "yes" : "no"} from ${name}`,
+    )
+    .replace(/\(sx(\d+)\)/, "(snapshot up to $1)")
+    .replaceAll(/\((\d+)x(\d+)\)/g, "($1, $2 times)")
+    .replaceAll(/(?<=^|[ [])(\d+)c\b/g, "$1 (change)") || "none";
+
 /** Formats the voters of a membership, as in "a, b" or "a, b jointly with a, b, c". */
 export const formatVoters = ({ voters, outgoing }: Named<Membership>): string =>
   `${voters.join(", ")}${outgoing ? ` jointly with ${outgoing.voters.join(", ")}` : ""}`;

@@ -55,6 +55,9 @@ export function wrapText(
   return lines;
 }
 
+/** Adds a period to a text, unless it has a final mark, as one that a user wrote may. */
+export const endSentence = (text: string): string => (/[.?!]$/.test(text) ? text : `${text}.`);
+
 /** Splits a shell command before each option that is not within quotes. */
 export function splitAtOptions(command: string): string[] {
   const parts: string[] = [];

@@ -15,7 +15,7 @@ import {
   formatStepUrlHash,
   useKeyboardShortcuts,
 } from "../../../traces/render/html/page-helpers.tsx";
-import { formatCountWithNoun } from "../../../traces/util/format.ts";
+import { endSentence, formatCountWithNoun } from "../../../traces/util/format.ts";
 import { getTip, openBranch } from "./branch.ts";
 import { Controls, describeFailure } from "./controls.tsx";
 import { Help } from "./keys.tsx";
@@ -155,7 +155,7 @@ function present({ branch }: Position, original: ViewerProps["data"]) {
     .join(", then ");
   const paragraphs = violations.map(
     ({ claim, reason }) =>
-      `Step ${(claim.step ?? -1) + 1} violates ${claim.property}: ${reason.replace(/(?<![.?!])$/, ".")}`,
+      `Step ${(claim.step ?? -1) + 1} violates ${claim.property}: ${endSentence(reason)}`,
   );
   const violated = violations.map(({ claim }) => claim.property).join(", ");
   const { name: variant, rules } = getTip(branch).setup.variant;

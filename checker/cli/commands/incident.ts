@@ -147,7 +147,7 @@ export async function runIncidentCommand(
   function formatRemainder(report: IncidentReport): string {
     if (options.format === "json") return serializeQuorateDocument(report).trimEnd();
     const retry = formatRetryCommand(paths, options);
-    return formatModelResults(report, retry).split("\n").slice(printedLines).join("\n");
+    return formatModelResults(report, retry).slice(printedLines).join("\n");
   }
   function showProgress(known: IncidentAnalysis): void {
     const report = buildIncidentReport(known, null);

@@ -28,11 +28,17 @@ import {
 } from "./options.ts";
 import { nameBriefly } from "../output/bounds.ts";
 import { createInterruptSignal, createProgressReporter } from "../output/supervisor.ts";
-import { formatCsvTable, formatSplitTable, type TextTable } from "../output/table.ts";
+import { formatCsvTable, formatSplitTable, type Cell, type TextTable } from "../output/table.ts";
 import { exitCodes, decideVerdict } from "../../plan/verdict.ts";
 import { summarizeCheck, type ScopedResult } from "../output/summary.ts";
 import { describeRow } from "../output/check-report.ts";
-import { describeResult, formatAssumptions, listQualifications } from "../output/result-text.ts";
+import {
+  toVerdictCell,
+  describeResult,
+  formatAssumptions,
+  listQualifications,
+} from "../output/result-text.ts";
+import { summarySeparator } from "../../../traces/format/documents.ts";
 
 interface SweepCommandOptions {
   readonly jobs?: number;
@@ -223,9 +229,9 @@ function formatSweepBounds({ cells }: SweepReport): string[] {
   );
   return Object.entries(groups).flatMap(([title, group]) => {
     const shared = group
-      .map(({ assumptions }) => assumptions.summary.split("; "))
+      .map(({ assumptions }) => assumptions.summary.split(summarySeparator))
       .reduce(intersection);
-    return wrapText(`${title}: ${shared.join("; ")}`, "", "  ");
+    return wrapText(`${title}: ${shared.join(summarySeparator)}`, "", "  ");
   });
 }
 
@@ -284,7 +290,7 @@ function formatStates(cells: readonly SweepCell[]): string {
 }
 
 /** Returns the columns of one row. If several of its checks have a column, that shows the worst result. */
-function listMeasurements(cells: readonly SweepCell[], isCsv: boolean): [string, string][] {
+function listMeasurements(cells: readonly SweepCell[], isCsv: boolean): [string, Cell][] {
   const rows = cells.flatMap(({ result }) =>
     result ? summarizeCheck(result).variants[0]!.rows : [],
   );
@@ -294,23 +300,29 @@ function listMeasurements(cells: readonly SweepCell[], isCsv: boolean): [string,
     if (row.topic === "property" && !row.evidence[0]!.optional)
       return listResultCells(row.evidence[0]!, isCsv);
     const title = row.topic === "safety" ? "safety" : row.title;
-    return [[title, describeRow(row, false)[0]!.verdict] satisfies [string, string]];
+    return [[title, describeRow(row, false)[0]!] satisfies [string, Cell]];
   });
   const missing = cells.find(({ result }) => result === null);
   if (missing === undefined) return measured;
-  return [...measured, ["job", missing.error === undefined ? "not run" : "failed"]];
+  const failure = { text: "failed", verdict: "violated" } as const;
+  return [...measured, ["job", missing.error === undefined ? "not run" : failure]];
 }
 
 /** Returns the title and text of each column of a result. In CSV, a value without conditions stands alone. */
-function listResultCells(result: ScopedResult, isCsv: boolean): [string, string][] {
+function listResultCells(result: ScopedResult, isCsv: boolean): [string, Cell][] {
   const { property, verdict, worst, recovery } = result;
   const isPlain =
     listQualifications(result).length === 0 && !result.basis?.missesChange && !result.assumes;
   if (isCsv && isPlain && verdict === "holds" && worst !== undefined)
     return [[property, String(worst)]];
   if (recovery !== undefined && recovery.unrecovered.value > 0)
-    return [[property, `${verdict}, ${formatChance(recovery.unrecovered)} do not recover`]];
-  if (verdict !== "estimated") return [[property, describeResult(result)]];
+    return [
+      [
+        property,
+        { verdict, text: `${verdict}, ${formatChance(recovery.unrecovered)} do not recover` },
+      ],
+    ];
+  if (verdict !== "estimated") return [[property, toVerdictCell(result, describeResult(result))]];
   const { atLeast, meanMs, p99Ms } = recovery!;
   if (atLeast[0] !== undefined) return [[property, formatChance(atLeast[0].chance)]];
   return [

@@ -2,7 +2,7 @@
 
 import { compact, uniq } from "es-toolkit";
 
-import { formatList } from "../../../traces/util/format.ts";
+import { endSentence, formatList } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import {
   isExpectedNotToHold,
@@ -30,7 +30,7 @@ function explainOutcomes({ variants, culprit }: CheckSummary): string {
   if (variants.length === 1) {
     const [only] = variants;
     const text = culprit ? explainCulprit(culprit, only!.results) : explainPass(only!);
-    return `${text}.`.replace(/\?\.$/, "?");
+    return endSentence(text);
   }
   const first = variants.filter(({ name }) => name === culprit?.variant);
   const groups = groupToMap([...new Set([...first, ...variants])], (each) => describeVariant(each));
@@ -111,7 +111,7 @@ export function explainCulprit(
   if (cured !== undefined && cause === "livelock" && isSharedWithBase(culprit))
     return `${variant} cures the livelock in ${cured}, but ${describeWhere(culprit, "can still livelock")}`;
   const text = `${variant} ${describeWhere(culprit)}`;
-  return reason === undefined ? text : `${text}: ${reason.replace(/^livelock: |\.$/g, "")}`;
+  return reason === undefined ? text : `${text}: ${reason.replace(/^livelock: /, "")}`;
 }
 
 export const findCuredLivelock = (results: readonly ScopedResult[]): ScopedResult | undefined =>

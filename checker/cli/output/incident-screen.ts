@@ -250,7 +250,7 @@ const formatReproduction = (report: IncidentReport): readonly string[] =>
  *
  * @param retry - The command that repeats the analysis with more time.
  */
-export function formatModelResults(report: IncidentReport, retry: string): string {
+export function formatModelResults(report: IncidentReport, retry: string): string[] {
   const { improvement } = report;
   const blocks: (readonly string[])[] = [];
   if (improvement !== undefined && improvement.rows.length > 0) {
@@ -269,7 +269,7 @@ export function formatModelResults(report: IncidentReport, retry: string): strin
   return [
     ...formatReproduction(report),
     ...blocks.flatMap((lines) => (lines.length === 0 ? [] : ["", ...lines])),
-  ].join("\n");
+  ];
 }
 
 /** Lists the outages, preferably the longest. A single outage is described by the title. */

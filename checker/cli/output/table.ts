@@ -3,27 +3,38 @@
 import { sum } from "es-toolkit";
 
 import { terminalColors } from "./terminal.ts";
+import type { Verdict } from "../../../traces/format/documents.ts";
+
+/** A text, and the verdict whose color it has on a terminal. */
+export interface VerdictCell {
+  readonly text: string;
+  readonly verdict?: Verdict | undefined;
+}
+
+export type Cell = string | VerdictCell;
+
+const textOf = (cell: Cell): string => (typeof cell === "string" ? cell : cell.text);
 
 export interface TextTable {
   readonly head: readonly string[];
-  readonly rows: readonly (readonly string[])[];
+  readonly rows: readonly (readonly Cell[])[];
 }
 
 const columnGap = "  ";
 
 const measureColumns = ({ head, rows }: TextTable): number[] =>
-  head.map((title, i) => Math.max(title.length, ...rows.map((row) => row[i]?.length ?? 0)));
+  head.map((title, i) => Math.max(title.length, ...rows.map((row) => textOf(row[i] ?? "").length)));
 
 /** Formats a table with aligned columns, coloring the verdicts if the output is a terminal. */
 export function formatTerminalTable(table: TextTable): string[] {
   const widths = measureColumns(table);
-  const formatRow = (cells: readonly string[], paint: (cell: string) => string): string =>
+  const formatRow = (cells: readonly Cell[], paint: (cell: Cell) => string): string =>
     cells
-      .map((cell, i) => paint(cell) + " ".repeat(widths[i]! - cell.length))
+      .map((cell, i) => paint(cell) + " ".repeat(widths[i]! - textOf(cell).length))
       .join(columnGap)
       .trimEnd();
   return [
-    formatRow(table.head, terminalColors.bold),
+    formatRow(table.head, (title) => terminalColors.bold(textOf(title))),
     ...table.rows.map((row) => formatRow(row, colorVerdict)),
   ];
 }
@@ -42,15 +53,20 @@ export function formatSplitTable(table: TextTable, keys: number): string[] {
   return [...formatTerminalTable(omitColumns(end, widths.length)), "", ...rest];
 }
 
-export function colorVerdict(cell: string): string {
-  if (/^(violated|unbounded|failed)\b/.test(cell)) return terminalColors.red(cell);
-  if (/^(holds|at most)\b/.test(cell)) return terminalColors.green(cell);
-  return /^(unknown|vacuous)\b/.test(cell) ? terminalColors.yellow(cell) : cell;
+const colors = { violated: "red", holds: "green", unknown: "yellow", vacuous: "yellow" } as const;
+
+export function colorVerdict(cell: Cell): string {
+  if (typeof cell === "string" || !cell.verdict || cell.verdict === "estimated")
+    return textOf(cell);
+  return terminalColors[colors[cell.verdict]](cell.text);
 }
 
 export const formatCsvTable = ({ head, rows }: TextTable): string =>
   [head, ...rows]
     .map((row) =>
-      row.map((cell) => (/[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell)).join(","),
+      row
+        .map(textOf)
+        .map((cell) => (/[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell))
+        .join(","),
     )
     .join("\n");

@@ -19,7 +19,7 @@ export function createOptionsValidator(
   label: string,
   properties: Readonly<Record<string, object>>,
   required: readonly string[] = [],
-  formatName = (name: string): string => name,
+  formatName?: (name: string) => string,
 ): <Options extends object>(options: Options) => Options {
   let validate: ValidateFunction | undefined;
   return (options) => {
@@ -35,12 +35,8 @@ export function createOptionsValidator(
     });
     validate(options);
     const error = validate.errors?.at(-1);
-    if (error !== undefined) {
-      const message = describeSchemaError(error, options, label);
-      throw new UsageError(
-        error.instancePath === "" ? message : message.replace(/^\w+/, formatName),
-      );
-    }
+    if (error !== undefined)
+      throw new UsageError(describeSchemaError(error, options, label, formatName));
     return omitBy(options, isUndefined) as typeof options;
   };
 }

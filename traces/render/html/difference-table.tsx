@@ -4,6 +4,7 @@ import type { TraceStep } from "../../format/documents.ts";
 import { groupToMap } from "../../util/group.ts";
 import { nameMessageType } from "../narration.ts";
 import { Prose } from "./page-helpers.tsx";
+import { spellOutValue } from "../values.ts";
 
 /** The words for those fields of a member whose names are not plain. */
 const fieldWords: Readonly<Record<string, string>> = {
@@ -24,19 +25,6 @@ const fieldWords: Readonly<Record<string, string>> = {
 const wordField = (field: string): string =>
   Object.hasOwn(fieldWords, field) ? fieldWords[field]! : field.replace(/^Msg\w+/, nameMessageType);
 
-/** Spells out the notation of values.ts, in which a trace has the values. */
-const wordValue = (value: string): string =>
-  value
-    .replace(/^[[{](.*)[\]}]$/, "$1")
-    .replace(/\breject (true|false)\b/, (_, is) => (is === "true" ? "rejected" : "accepted"))
-    .replaceAll(
-      /\{from (\S+?)(, granted)?\}/g,
-      (_, name, yes) => `${yes ? "yes" : "no"} from ${name}`,
-    )
-    .replace(/\(sx(\d+)\)/, "(snapshot up to $1)")
-    .replaceAll(/\((\d+)x(\d+)\)/g, "($1, $2 times)")
-    .replaceAll(/(?<=^|[ [])(\d+)c\b/g, "$1 (change)") || "none";
-
 /** Fields with the same two values share a row. An older trace has only the names of the fields. */
 export function DifferenceTable({ differs = [], differences }: TraceStep) {
   const all = differences ?? differs.map((field) => ({ field, value: "differs", base: "?" }));
@@ -54,9 +42,9 @@ export function DifferenceTable({ differs = [], differences }: TraceStep) {
             <th scope="row">
               <Prose text={group.map(({ field }) => wordField(field)).join(", ")} />
             </th>
-            {key.split("\n").map((value) => (
+            {[group[0]!.value, group[0]!.base].map((value) => (
               <td>
-                <Prose text={wordValue(value)} />
+                <Prose text={spellOutValue(value)} />
               </td>
             ))}
           </tr>
