@@ -75,10 +75,6 @@ export async function buildPackage(dist = join(root, "dist")): Promise<void> {
       stdio: "inherit",
     },
   );
-  // The etcd-library variant compiles these sources on the user's machine.
-  cpSync(join(root, "checker/variants/etcd-library/driver"), join(dist, "driver"), {
-    recursive: true,
-  });
   cpSync(join(root, "traces/schema"), join(dist, "schema"), { recursive: true });
 }
 

@@ -14,6 +14,7 @@ import { addSweepCommand } from "./commands/sweep.ts";
 import { addValidateLogsCommand } from "./commands/validate.ts";
 import { escapeControlCharacters } from "./output/terminal.ts";
 import { UsageError } from "../../traces/util/usage-error.ts";
+import { rejectRetiredName } from "../../traces/util/retired.ts";
 
 export interface OutputStreams {
   readonly out: (line: string) => void;
@@ -121,6 +122,7 @@ export async function runCli(
   for (const command of quorate.commands)
     command.showHelpAfterError(`Run "quorate ${command.name()} --help" for usage.`);
   try {
+    for (const argument of args) rejectRetiredName("option", argument);
     await quorate.parseAsync([...args], { from: "user" });
     return exitCode;
   } catch (error) {

@@ -9,7 +9,6 @@ import {
   type SearchLimitOptions,
 } from "../../traces/format/options.ts";
 import { Limits, type PortableLimits, type MemoryLimit } from "../explore/limits.ts";
-import { getVariantTraits } from "../variants/traits.ts";
 import { createOptionsValidator } from "./options/options-validator.ts";
 import { computeMemoryLimitBytes } from "./threads/worker-entry.ts";
 import type { Plan } from "./planned-task.ts";
@@ -34,12 +33,9 @@ export function getDefaultMaxSeconds(plan: Plan): number {
   const searches = plan.filter(({ scope }) => scope.kind === "scenario");
   if (searches.length > 0 && searches.every(({ maxStates }) => maxStates !== undefined))
     return Infinity;
-  const variantFactor = Math.max(
-    ...plan.map(({ setup }) => getVariantTraits(setup.variant).timeFactor),
-  );
   // The long samples of a custom variant come last, so its searches must not use up their time.
   const sampleFactor = plan.some(({ stage }) => stage === lastStage) ? 3 : 1;
-  return variantFactor * sampleFactor * defaultMaxSeconds;
+  return sampleFactor * defaultMaxSeconds;
 }
 
 /**

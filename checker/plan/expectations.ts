@@ -9,6 +9,7 @@ import {
 } from "../properties/properties.ts";
 import { UsageError } from "../../traces/util/usage-error.ts";
 import type { Plan } from "./planned-task.ts";
+import { rejectRetiredName } from "../../traces/util/retired.ts";
 
 export type ExpectedVerdicts = ReadonlyMap<string, Verdict>;
 
@@ -73,6 +74,7 @@ export function parseExpectedVerdicts(
       );
     }
     if (!properties.some((property) => listNamed(name).includes(property))) {
+      rejectRetiredName("property", name, `--expect ${text}: `);
       const known = [...new Set(properties)].join(", ");
       throw new UsageError(
         `--expect ${text}: "${name}" is not one of the checked properties; expected one of ${known}.`,

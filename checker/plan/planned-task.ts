@@ -8,7 +8,7 @@ import type { Task } from "../methods/method.ts";
 
 /**
  * A check is "explicit" if the user has named a property or a scenario. Otherwise it is the default
- * check of a built-in variant, or of a custom one: a module, a JSON variant, a mutant or a checkout.
+ * check of a built-in variant, or of a custom one: a module, a JSON variant or a mutant.
  */
 export type CheckKind = "explicit" | "builtInVariant" | "customVariant";
 

@@ -120,19 +120,6 @@ export const progressProperties: readonly ProgressProperty[] = [
   },
   {
     kind: "progress",
-    name: "PreVoteRounds",
-    description:
-      "A leader becomes stable, and the number of pre-vote rounds is bounded. Reports the exact worst case.",
-    expectation: "boundedCount",
-    label: edgeLabelFlags.preVote,
-    unit: "pre-vote round",
-    violation: "the number of pre-vote rounds is unbounded",
-    hasLassoSearch: true,
-    // A member that is cut off keeps asking for pre-votes.
-    followsFromUnchangedLeader: false,
-  },
-  {
-    kind: "progress",
     name: "StepDowns",
     description:
       "A leader becomes stable, and the number of step-downs is bounded. Reports the exact worst case.",

@@ -5,9 +5,9 @@ import type { Trace } from "../../traces/format/documents.ts";
 import { findClosestVariant } from "../../traces/render/configuration.ts";
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { findProperty } from "../properties/properties.ts";
-import { isLibraryVariant } from "../variants/load.ts";
 import { hasUserModule, mutantVariants } from "../variants/mutants.ts";
 import { findBuiltInVariant } from "../plan/options/user-files.ts";
+import { rejectRetiredName } from "../../traces/util/retired.ts";
 
 /** What neither an option nor a search changes in a built-in scenario. A replay prints the rest. */
 const definingFields = ["start", "cluster", "memberOverrides", "voters", "learners"] as const;
@@ -27,6 +27,12 @@ export function findMisusedName({ variant, rules, scenarioSettings, claim }: Tra
   return null;
 }
 
+/** Throws a `UsageError` if a trace is about a built-in property that no longer exists. */
+export function rejectRetiredClaim({ claim }: Trace, location = "the trace"): void {
+  if (claim.propertyFile === undefined)
+    rejectRetiredName("property", claim.property, `${location} cannot be replayed: `);
+}
+
 /** Matches the letters and digits of a name that reads as a built-in one, such as "etcd 3.6.14". */
 const builtInLookalike =
   /^etcdlibrary|^((etcd)?v?3\d{1,3}|etcd|raftbasic)((no|late)?(prevote|tickadvance|checkquorum|leasereads|leadfix))*$/;
@@ -37,8 +43,6 @@ const builtInLookalike =
  */
 export function nameVariant({ variant: name, rules }: Trace): string {
   if (isJsonEqual(findBuiltInVariant(name)?.rules, rules)) return name;
-  if (isLibraryVariant({ name, rules, description: "" }) && name.startsWith("etcd-library"))
-    return name;
   const mutant = mutantVariants.find((known) => known.rules.module === rules.module);
   if (mutant !== undefined)
     return isJsonEqual(mutant.rules, rules) ? mutant.name : `a change of ${mutant.name}`;

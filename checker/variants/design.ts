@@ -18,23 +18,14 @@ import { freeze } from "../user-code/freeze.ts";
 import type { InspectableModule } from "../user-code/purity.ts";
 import { runWithoutCoverage } from "./coverage.ts";
 import type { VariantModule } from "./types.ts";
+import { findLoadedModule, type Design } from "./loaded-module.ts";
 
-interface Design {
-  readonly invariants: readonly AdaptedUserProperty[];
-  readonly allowsStart: ((setup: ModelSetup) => boolean) | undefined;
-}
-
-/** The designs that have been loaded on this thread, keyed by module hash. */
-const designs = new Map<string | undefined, Design>();
-
-/** Keeps the first design of a hash, because tasks compare properties by identity. */
-export function registerDesign(
+/** Wraps a module's claims in the guards for a user's code. */
+export function createDesign(
   file: string,
-  hash: string,
   module: VariantModule<unknown>,
   evaluated: InspectableModule,
-): void {
-  if (designs.has(hash)) return;
+): Design {
   // Code that only a claim has run is not a checked part of the protocol.
   const source = { ...evaluated, runCall: runWithoutCoverage };
   const { invariants = [], own = {} } = module;
@@ -46,10 +37,10 @@ export function registerDesign(
     const nodes = freeze(initial.localStates.map(({ node }) => ({ ...node, own })));
     return runTest("allowsStart", () => module.allowsStart!(nodes, freeze(rules)));
   }
-  designs.set(hash, {
+  return {
     invariants: invariants.map((each) => adaptUserInvariant(each, file, source)),
     allowsStart: module.allowsStart && allowsStart,
-  });
+  };
 }
 
 /**
@@ -59,14 +50,14 @@ export function registerDesign(
  * @throws UsageError if the module's function throws, is impure or returns no boolean.
  */
 export const isStartAllowed = (setup: ModelSetup): boolean =>
-  designs.get(setup.variant.rules.module)?.allowsStart?.(setup) ?? true;
+  findLoadedModule(setup.variant.rules.module)?.design.allowsStart?.(setup) ?? true;
 
 /** Ends a sample of which the module allows no start. */
 export class NoStartError extends Error {}
 
 /** Lists the invariants of a loaded module. Any other variant has none. */
 export const listModuleInvariants = ({ rules }: Pick<RaftVariant, "rules">) =>
-  designs.get(rules.module)?.invariants ?? [];
+  findLoadedModule(rules.module)?.design.invariants ?? [];
 
 /** Returns the invariant that a trace is about, if its own module is loaded and defines that. */
 export const findClaimedInvariant = (trace: Trace): AdaptedUserProperty | null =>

@@ -27,7 +27,7 @@ const indexName = /applied|commit|hint|index|inflights|last|match|next|snapshot/
 const maxConstant = 2 ** 45;
 
 /**
- * Returns n - 1, n and n + 1 for each integer constant n in JavaScript or Go source code.
+ * Returns n - 1, n and n + 1 for each integer constant n in JavaScript source code.
  *
  * @param values - Values that the module computed while it was being loaded. The integers among
  *   them are also treated as constants.

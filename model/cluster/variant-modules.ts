@@ -48,6 +48,7 @@ export interface VariantModuleTransitions {
   readonly own?: NodeState["own"];
 }
 
+/** The one table of this thread's modules. The model reads only the transitions of each. */
 const modulesByHash = new Map<string, VariantModuleTransitions>();
 
 export function registerVariantModuleTransitions(
@@ -56,6 +57,10 @@ export function registerVariantModuleTransitions(
 ): void {
   modulesByHash.set(hash, transitions);
 }
+
+/** Returns what has been registered under a hash, if anything. */
+export const findRegisteredModule = (hash = ""): VariantModuleTransitions | undefined =>
+  modulesByHash.get(hash);
 
 /**
  * Returns the transitions of the module that `rules` refer to, or null for built-in rules.

@@ -100,7 +100,7 @@ export interface RaftVariant {
   readonly name: string;
   readonly description: string;
   readonly rules: VersionRules;
-  /** For a module, a JSON variant, a mutant or a checkout, the built-in variant that it changes. */
+  /** For a module, a JSON variant or a mutant, the built-in variant that it changes. */
   readonly base?: RaftVariant;
 }
 

@@ -38,8 +38,7 @@ const exceptions: Readonly<Record<string, string>> = {
   "snapshotEnds=onceHeld": "the library's interaction tests cover it",
   "mutant:reconfigures-before-committing": "its bug is to follow etcd where its base does not",
   "jointChanges=appendsLeave": "the interaction tests of 3.5 cover it, with QUORATE_RAFT_TESTDATA",
-  "jointChanges=proposesLeave":
-    "integration/etcd-raft/library-variant.integration.test.ts covers it",
+  "jointChanges=proposesLeave": "integration/etcd-raft/agreement.integration.test.ts covers it",
   "tally=atLeast":
     "with three or five voters, both values end a campaign as soon as the grants or the rejections reach a quorum",
 };

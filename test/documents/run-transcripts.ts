@@ -23,7 +23,7 @@ import {
  */
 function selectSuite(block: readonly ShownCommand[]): "slow" | "integration" | null {
   if (block.every(({ line }) => line.startsWith("npm ci && "))) return null;
-  const needsMoreThanBundle = /\bjq |etcd-library|--worker|npm run (-s )?build/;
+  const needsMoreThanBundle = /\bjq |--worker|npm run (-s )?build/;
   return block.some(({ line }) => needsMoreThanBundle.test(line)) ? "integration" : "slow";
 }
 

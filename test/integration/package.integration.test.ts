@@ -26,12 +26,9 @@ const source = mkdtempSync(join(tmpdir(), "quorate-"));
 afterAll(() => [directory, source].forEach((path) => rmSync(path, { recursive: true })));
 const modules = join(directory, "node_modules");
 
-// The CLI gets an empty cache directory, in which Go would compile its standard library again.
-const goCache = execFileSync("go", ["env", "GOCACHE"], { encoding: "utf8" }).trim();
-
 /** Runs the installed CLI and returns its exit code and output. */
 function quorate(...args: readonly string[]): string {
-  const env = { ...process.env, NO_COLOR: "1", XDG_CACHE_HOME: directory, GOCACHE: goCache };
+  const env = { ...process.env, NO_COLOR: "1", XDG_CACHE_HOME: directory };
   const bin = join(modules, ".bin", "quorate");
   // A verdict must not depend on the speed of the machine.
   const hasTimeLimit = ["check", "incident", "validate"].includes(args[0] ?? "");
@@ -138,9 +135,12 @@ test("a saved trace names the installed schema", () => {
   assert.match(readFileSync(join(directory, $schema), "utf8"), /"title": "quorate-trace"/);
 });
 
-test("builds the driver for etcd's Raft library from the installed package", () => {
-  const options = ["--scenario", "partition", "--election-tick", "3", "--quiet"];
-  assert.match(quorate("check", "etcd-library", ...options), /^exit 0\n/);
+test("the package has no Go sources", () => {
+  const files = readdirSync(join(modules, "quorate"), { recursive: true, encoding: "utf8" });
+  assert.deepEqual(
+    files.filter((name) => /\.go$|go\.mod$/.test(name)),
+    [],
+  );
 });
 
 const programs = readdirSync(join(repositoryRoot, "checker", "examples"))

@@ -1,6 +1,5 @@
-/** Runs the documents' commands that need jq, Go, Redis or the built package. */
+/** Runs the documents' commands that need jq, Redis or the built package. */
 
-import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,9 +13,6 @@ import { requireProgram } from "../support/programs.ts";
 requireProgram("jq", "jq");
 requireProgram("redis-server", "redis-server");
 
-// The commands get an empty cache directory, in which Go would compile its standard library again.
-const goCache = execFileSync("go", ["env", "GOCACHE"], { encoding: "utf8" }).trim();
-
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
 const redis = await startRedisServer(directory);
 afterAll(async () => {
@@ -26,6 +22,6 @@ afterAll(async () => {
 
 for (const document of listDocumentCommands("integration")) {
   test(`the commands in ${document.path} do what it shows`, (context) => {
-    assertCommandsMatch(context, document, { QUORATE_QUEUE: redis.url, GOCACHE: goCache });
+    assertCommandsMatch(context, document, { QUORATE_QUEUE: redis.url });
   });
 }

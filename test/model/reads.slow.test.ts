@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { exportTrace } from "../../checker/api.ts";
 import { validateHistories } from "../support/api.ts";
 import { checkReads, verdictOf, withRules } from "./reads.support.ts";
+import { formatClientHistory } from "../support/client-history.ts";
 
 test("retrying a ReadIndex request with the same ID is safe if there is only one read", async () => {
   assert.equal(verdictOf(await checkReads("etcd-3.4.41", { reads: 1 })), "holds");
@@ -26,8 +26,8 @@ test("in 3.4.41, a delayed response to a retried ReadIndex request causes a late
     steps: trace.steps.slice(0, -1),
   } as const;
   const { histories } = await validateHistories([
-    { name: "stale", text: await exportTrace(trace, "edn") },
-    { name: "prefix", text: await exportTrace(prefix, "edn") },
+    { name: "stale", text: formatClientHistory(trace) },
+    { name: "prefix", text: formatClientHistory(prefix) },
   ]);
   assert.deepEqual(
     histories.map(({ verdict }) => verdict),

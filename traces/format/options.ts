@@ -129,11 +129,19 @@ export interface OptionDefinition {
   readonly schema: TSchema;
   readonly help: string;
   /**
-   * The form of the flag's argument. A "switch" has none, and is negated with `--no-`. A
+   * The form of the flag's argument. A "flag" has none. A "switch" can also be negated with `--no-`. A
    * "negation" has only the negated form. A "duration" is in milliseconds, but need not be whole.
    */
   readonly syntax:
-    "n" | "name" | "list" | "milliseconds" | "duration" | "seconds" | "switch" | "negation";
+    | "n"
+    | "name"
+    | "list"
+    | "milliseconds"
+    | "duration"
+    | "seconds"
+    | "flag"
+    | "switch"
+    | "negation";
 }
 
 const positiveInteger = createIntegerSchema("a positive integer", 1);
@@ -276,8 +284,8 @@ const boundOptions = {
   ),
   quick: {
     schema: Type.Boolean(),
-    syntax: "switch",
-    help: "a quick check of a change: only its first searches, in a few seconds",
+    syntax: "flag",
+    help: "run a quick check of a change: only its first searches, in a few seconds",
   },
   noReduction: {
     schema: listOf(stringEnum(...reductionSwitchNames), "reductions"),
@@ -291,7 +299,7 @@ const limitOptions: Record<keyof SearchLimitOptions, OptionDefinition> = {
   maxSeconds: {
     schema: Type.Number({ description: "a positive number of seconds", exclusiveMinimum: 0 }),
     syntax: "seconds",
-    help: "stop after this time, such as 90s or 10m; default: no limit for a default check, otherwise 60s (etcd-library: 3m)",
+    help: "stop after this time, such as 90s or 10m; default: no limit for a default check, otherwise 60s",
   },
 };
 
@@ -340,6 +348,7 @@ export const toCliArguments = (options: object): readonly string[] =>
   Object.entries(options).flatMap(([name, value]): readonly string[] => {
     const flag = name === "delay" && typeof value === "string" ? "network" : toFlagName(name);
     if (value === undefined || (value === true && name === "fairTimeouts")) return [];
+    if (value === false && name === "quick") return [];
     return typeof value === "boolean"
       ? [value ? `--${flag}` : `--no-${flag}`]
       : [`--${flag}`, String(value)];

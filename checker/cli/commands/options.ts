@@ -92,6 +92,8 @@ function addFlags(command: Command, flag: string, { syntax, help }: OptionDefini
       );
     case "seconds":
       return command.option(`--${flag} <time>`, help, parseDurationSeconds);
+    case "flag":
+      return command.option(`--${flag}`, help);
     case "switch":
       return command
         .option(`--${flag}`, `enable ${help}`)

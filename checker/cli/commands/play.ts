@@ -7,8 +7,7 @@ import type { Command } from "commander";
 import { sanitizeFileName } from "../../../traces/format/write.ts";
 import { resolveVariant } from "../../plan/options/setup.ts";
 import { listStarts } from "../../apps/playground/starts.ts";
-import { UsageError } from "../../../traces/util/usage-error.ts";
-import { findModuleScript, isLibraryVariant } from "../../variants/load.ts";
+import { findModuleScript } from "../../variants/load.ts";
 import { saveExport } from "./export.ts";
 import { createIntegerParser, type CommandContext } from "./options.ts";
 
@@ -23,10 +22,6 @@ export function addPlayCommand(program: Command, { out }: CommandContext): void 
     .action(
       async (name: string, options: { members?: number; scenario?: string; out?: string }) => {
         const variant = resolveVariant(name);
-        if (isLibraryVariant(variant))
-          throw new UsageError(
-            `${name}: Go code cannot run in a page; expected a release or a module.`,
-          );
         const fileName = `${sanitizeFileName(variant.name)}.html`;
         const { out: file = join("traces-out", "play", fileName), ...model } = options;
         const starts = listStarts(variant, model);

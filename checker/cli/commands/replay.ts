@@ -29,7 +29,7 @@ import { buildCheckReport } from "../../plan/results.ts";
 import { exitCodes } from "../../plan/verdict.ts";
 import { findProperty, type Property } from "../../properties/properties.ts";
 import { compareSteps, planForVariant } from "../../replay/other-variant.ts";
-import { findMisusedName } from "../../replay/trace-names.ts";
+import { findMisusedName, rejectRetiredClaim } from "../../replay/trace-names.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "../../replay/verify.ts";
 import { UsageError, unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
 import { findExceededBudget, findUnfoundedSetting } from "../../replay/asked-settings.ts";
@@ -47,7 +47,7 @@ import {
 } from "./options.ts";
 import { findKindMismatch } from "../../judge/judge.ts";
 
-export const variantHelp = "the variant module, or etcd-library, with which the trace was recorded";
+export const variantHelp = "the variant module with which the trace was recorded";
 
 interface TraceOptions {
   /** The file that defines the trace's property, if it is a user-defined property. */
@@ -322,6 +322,7 @@ export function readTraceFile(path: string, variant?: string): Trace {
     parseQuorateDocument("quorate-trace", readTextFile(path)),
     path,
   );
+  rejectRetiredClaim(trace, path);
   if (variant !== undefined) assertTraceUsesVariantModule(trace, resolveVariant(variant));
   return trace;
 }

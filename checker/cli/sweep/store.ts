@@ -91,12 +91,13 @@ declare const QUORATE_RULES_VERSION: string | undefined;
 export const getQuorateSourceHash = (): string =>
   typeof QUORATE_RULES_VERSION === "string" ? QUORATE_RULES_VERSION : hashSourceFiles();
 
-/** Hashes the sources of the model and the checker, ignoring line endings. */
-export function hashSourceFiles(): string {
-  const root = fileURLToPath(new URL("../../../", import.meta.url));
-  const texts = ["model", "checker"].flatMap((directory) =>
+/** Hashes the sources on which a result or its trace can depend, ignoring line endings. */
+export function hashSourceFiles(
+  root = fileURLToPath(new URL("../../../", import.meta.url)),
+): string {
+  const texts = ["model", "checker", "traces"].flatMap((directory) =>
     readdirSync(join(root, directory), { recursive: true, encoding: "utf8" })
-      .filter((name) => /\.(ts|go)$/.test(name) && !name.includes("node_modules"))
+      .filter((name) => /\.(tsx?|js)$/.test(name) && !name.includes("node_modules"))
       .sort()
       .map((name) => readFileSync(join(root, directory, name), "latin1").replaceAll("\r\n", "\n")),
   );

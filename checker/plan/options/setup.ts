@@ -49,11 +49,10 @@ import {
   parseVariantDocument,
   findBuiltInVariant,
 } from "./user-files.ts";
-import {
-  isModuleOrLibraryVariantName,
-  loadModuleOrEtcdLibraryVariant,
-} from "../../variants/load.ts";
+import { loadVariantModuleFile } from "../../variants/load.ts";
 import { mutantVariants } from "../../variants/mutants.ts";
+import { isModulePath } from "../../variants/compile.ts";
+import { rejectRetiredName } from "../../../traces/util/retired.ts";
 
 export const variantsAndMutants: readonly RaftVariant[] = [...etcdVariants, ...mutantVariants];
 
@@ -166,13 +165,13 @@ export function resolveVariant(name: string): RaftVariant {
     return withLeaseReads(resolveVariant(name.slice(0, -leaseReadsSuffix.length)));
   const found = findBuiltInVariant(name);
   if (found !== null) return found;
-  if (isModuleOrLibraryVariantName(name))
-    return loadModuleOrEtcdLibraryVariant(name, resolveVariant);
+  if (isModulePath(name)) return loadVariantModuleFile(name, resolveVariant);
   if (isJsonFile(name)) return readVariantFile(name);
-  if (isModuleOrLibraryVariantName(name.replace(/\+[\w+-]+$/, "")))
+  if (isModulePath(name.replace(/\+[\w+-]+$/, "")))
     throw new UsageError(
       `${name}: unknown suffix for a variant module. Use --pre-vote or --no-pre-vote, or set variant.extends in the module.`,
     );
+  rejectRetiredName("variant", name);
   const unknown = formatUnknownNameError("variant", name, variantsAndMutants);
   throw new UsageError(
     `${unknown} Run "quorate list variants" to see the built-in variants. To use a custom variant, specify a .json file or a .ts or .mjs module.`,

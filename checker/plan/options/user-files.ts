@@ -53,6 +53,7 @@ import { ensureVariantModuleLoaded } from "../../variants/load.ts";
 import { mutantVariants } from "../../variants/mutants.ts";
 import { listNestedObjectValues } from "../../user-code/purity.ts";
 import { describeSystemError } from "../../../traces/util/format.ts";
+import { rejectRetiredName } from "../../../traces/util/retired.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
 
@@ -172,8 +173,10 @@ function buildScenario(text: string, where: string): Scenario {
   const ids = cluster && listScenarioMembers({ members: size, cluster }).map(({ id }) => id);
   rejectDuplicate(ids ?? [], `${where}: cluster: the ID`);
   const unknown = file.properties?.find((name) => !propertyGroups.has(name) && !findProperty(name));
-  if (unknown !== undefined)
+  if (unknown !== undefined) {
+    rejectRetiredName("property", unknown, `${where}: properties: `);
     throw new UsageError(`${where}: properties: "${unknown}" is not a built-in property or group.`);
+  }
 
   const { description, term, budgets, targets } = file;
   const highest = cluster === null ? base.term : Math.max(...cluster.map((member) => member.term));
@@ -451,6 +454,7 @@ function findBase<Item extends { readonly name: string }>(
 ): Item {
   const found = items.find((item) => item.name === name);
   if (found !== undefined) return found;
+  if (noun === "variant") rejectRetiredName(noun, name, `${where}: extends: `);
   throw new UsageError(`${where}: extends: ${formatUnknownNameError(noun, name, items)}`);
 }
 
@@ -502,6 +506,7 @@ export function resolveProperties(given: readonly string[]): Property[] {
       throw new UsageError(
         `${name}: expected a positive duration with a unit, as in RecoveryTime:3s.`,
       );
+    rejectRetiredName("property", name);
     const known = [...propertyGroups.keys(), ...propertyCatalog];
     throw new UsageError(
       `${formatUnknownNameError("property", name, known)} Run "quorate list properties" to see the built-in properties. To use a custom property, specify a .ts or .mjs file.`,

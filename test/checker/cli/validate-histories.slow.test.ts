@@ -13,6 +13,7 @@ import { check, validateHistories } from "../../support/api.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
+import { formatClientHistory } from "../../support/client-history.ts";
 
 const samples = join(repositoryRoot, "test/checker/apps/jepsen/clients");
 const [good, stale] = [join(samples, "linearizable.edn"), join(samples, "stale-read.edn")];
@@ -105,15 +106,15 @@ test("checks each key on its own, and escapes a compressed history's text", asyn
   assert.doesNotMatch(html, /<script|<img/);
 });
 
-test("a stale read in an exported history returns a value that was written", async () => {
+test("a stale read in a trace's client history returns a value that was written", async () => {
   const { traces } = await check({ variant: "etcd-3.1.1" }, { properties: ["LinearizableReads"] });
-  const text = await exportTrace(traces["LinearizableReads"]!, "edn");
+  const text = formatClientHistory(traces["LinearizableReads"]!);
   const { histories } = await validateHistories([{ name: "stale", text }]);
   const { operation, involved } = histories[0]!.violations[0]!;
   assert.ok(involved.some(({ written }) => written === operation.expected));
 });
 
-test("exports a lasso in ITF, but has no client history for it", async () => {
+test("exports a lasso in ITF", async () => {
   const file = join(repositoryRoot, "traces/examples/livelock.trace.json");
   const trace = parseTrace(readFileSync(file, "utf8"));
   const text = await exportTrace(trace, "itf");
@@ -131,5 +132,4 @@ test("exports a lasso in ITF, but has no client history for it", async () => {
     { "#bigint": String(term) },
   ]);
   assert.deepEqual(states[0]!["term"], { "#map": terms });
-  await assert.rejects(exportTrace(trace, "edn"), /no client reads/);
 });

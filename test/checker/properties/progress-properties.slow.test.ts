@@ -76,7 +76,7 @@ test("a user's invariant holds only within a bound on campaigns that the user ch
 
 test("the search without collisions finds the worst cases of the full search", async () => {
   const config = { variant: "etcd-3.5", scenario: afterLeaderCrash, delay: 1 };
-  const properties = ["ElectionRounds", "PreVoteRounds", "StepDowns", "TimeToStableLeader"];
+  const properties = ["ElectionRounds", "StepDowns", "TimeToStableLeader"];
   const pruned = await check(config, { properties });
   const full = await check({ ...config, collisions: 2 }, { properties });
   for (const [i, { property, worst, withCollisions, basis }] of pruned.results.entries()) {

@@ -1,6 +1,6 @@
 /**
  * Runs etcd's Raft library on steps that random executions rarely or never reach, and on which
- * versions differ. The library's step function throws if its result differs from the model's.
+ * versions differ.
  */
 
 import assert from "node:assert/strict";
@@ -8,7 +8,6 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { resolveVariant } from "../../../checker/plan/options/setup.ts";
-import { loadStepFunction } from "../../../checker/variants/load.ts";
 import type { InputWithChosenTimeouts } from "../../../checker/variants/step-call.ts";
 import type { InputWithoutTimeoutDraws } from "../../../model/raft/inputs.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
@@ -23,6 +22,7 @@ import {
   buildRules,
   type Unbranded,
 } from "../../support/builders.ts";
+import { libraryModel, stepAndCompare } from "./oracle.ts";
 
 const deliver = (...message: Parameters<typeof buildMessage>) =>
   ({ kind: "deliver", message: buildMessage(...message) }) as const;
@@ -86,14 +86,18 @@ const steps: readonly {
 
 for (const { name, node: open, input: request, earlier } of steps) {
   test(name, () => {
-    const variant = resolveVariant("etcd-library");
+    const variant = resolveVariant(libraryModel);
     const rules = buildRules(variant.rules);
     const node = { ...open, timeoutOpen: false };
     const input = { ...request, draws: [] } as InputWithChosenTimeouts;
-    assert.equal(loadStepFunction(variant)(node, input, rules).panic, null);
+    assert.equal(stepAndCompare(node, input, rules).panic, null);
     assert.notDeepEqual(
       { ...stepNode(node, input, { ...rules, ...earlier }), events: [] },
       { ...stepNode(node, input, rules), events: [] },
+    );
+    assert.throws(
+      () => stepAndCompare(node, input, { ...rules, ...earlier }),
+      /differs from the model/,
     );
   });
 }

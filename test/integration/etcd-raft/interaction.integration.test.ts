@@ -9,7 +9,7 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { downloadEtcdRaft } from "../../../checker/variants/etcd-library/build.ts";
+import { downloadEtcdRaft } from "./build.ts";
 import {
   etcd3_4RaftRules,
   etcd3_5RaftRules,

@@ -12,7 +12,6 @@ import type { NodeState } from "../../../../model/raft/node.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import { StepRuleMonitor, type NodeStep } from "../../exhaustive/step-rules.ts";
 import { countEdgesWithLabel, findWorstCasePath } from "../../exhaustive/worst-case.ts";
-import { isLibraryVariant } from "../../../variants/load.ts";
 import type { Limits } from "../../../explore/limits.ts";
 import { RowTable } from "../../../explore/row-table.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
@@ -66,7 +65,6 @@ export async function proveWithoutTickCounters(
 ): Promise<UntimedProof> {
   const setup = avoidTermZero(requested);
   assertCovered(setup, untimedFeatures);
-  if (isLibraryVariant(setup.variant)) throw new ProofFailure("it does not cover etcd's library");
   if (setup.scenario.members < 2) throw new ProofFailure("it needs two or more members");
   const cluster = createCluster(setup);
   const nodes = cluster.initial[0].localStates.map(({ node }) => node);

@@ -1,7 +1,7 @@
 /** Tests sweep plans, the result cache, and failures of worker threads. */
 
 import assert from "node:assert/strict";
-import { writeFileSync } from "node:fs";
+import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { test } from "vitest";
@@ -13,6 +13,7 @@ import type { SweepPlan } from "../../../../traces/format/sweep.ts";
 import { repositoryRoot } from "../../../support/repository.ts";
 import { createTempDirectory } from "../../../support/temp-directory.ts";
 import { createFinishedJob, createPlan } from "./sweep.support.ts";
+import { hashSourceFiles } from "../../../../checker/cli/sweep/store.ts";
 
 test("rejects a result from Redis that is invalid or belongs to another variant", async () => {
   const { cell, result } = await createFinishedJob();
@@ -176,4 +177,15 @@ test("reports the location of an error in a plan", () => {
     }
   };
   for (const [invalid, expected] of cases) assert.match(errorOf(invalid), expected);
+});
+
+test("a change in any source directory invalidates the cache", (context) => {
+  const root = createTempDirectory(context);
+  const directories = ["model", "checker", "traces"].map((name) => join(root, name));
+  for (const directory of directories) mkdirSync(directory);
+  for (const directory of directories) {
+    const before = hashSourceFiles(root);
+    writeFileSync(join(directory, "source.ts"), "export {};");
+    assert.notEqual(hashSourceFiles(root), before, directory);
+  }
 });

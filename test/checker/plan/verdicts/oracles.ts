@@ -44,7 +44,6 @@ export const oraclePropertyGroups: Readonly<Record<"safety" | "progress", Proper
   progress: {
     properties: [
       "ElectionRounds",
-      "PreVoteRounds",
       "StepDowns",
       "TimeToStableLeader",
       "EventuallyStableLeader",

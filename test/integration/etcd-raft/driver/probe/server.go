@@ -10,7 +10,6 @@ import (
 	"runtime"
 	"strings"
 
-	ran "go.etcd.io/raft/v3/quorate_ran"
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
@@ -19,8 +18,6 @@ type ProbeRequest struct {
 	Node  probeNode
 	Input probeInput
 	Rules probeRules
-	// Quiet omits the log lines, which take half the time of a step.
-	Quiet bool
 }
 
 type probeInput struct {
@@ -49,8 +46,6 @@ type probeResult struct {
 	Error      *string          `json:"error"`
 	Panic      *string          `json:"panic"`
 	ReadStates []map[string]any `json:"readStates,omitempty"`
-	// Forbidden is set if the panic comes from forbidden.go.
-	Forbidden probeCause `json:"forbidden,omitempty"`
 	// Refused says why the driver could not compute the step. The other fields are then meaningless.
 	Refused string `json:"refused,omitempty"`
 }
@@ -60,7 +55,6 @@ type probeServer struct {
 	*MemoryStorage
 	raw              *RawNode
 	rules            probeRules
-	isQuiet          bool
 	tracksMembership bool
 	isApplyPaused    bool
 	applied          uint64
@@ -73,7 +67,7 @@ var probeCurrent *probeServer
 
 // ProbeStep restores a node and passes one input to it.
 func ProbeStep(request ProbeRequest) probeResult {
-	s := &probeServer{rules: request.Rules, isQuiet: request.Quiet}
+	s := &probeServer{rules: request.Rules}
 	return s.run(&request.Node, request.Input)
 }
 
@@ -90,10 +84,9 @@ func (s *probeServer) run(node *probeNode, input probeInput) (result probeResult
 		}
 		result = s.result
 	}()
-	if ran.BeginStep(); node != nil {
+	if node != nil {
 		s.restore(*node)
 	}
-	ran.BeginStep()
 	s.draws, s.result = input.Draws, probeResult{Sent: []probeMessage{}, Refused: s.result.Refused}
 	// The run loop in node.go silently drops responses from unknown peers.
 	if err := s.handle(input); err != nil && err != ErrStepPeerNotFound {
@@ -211,7 +204,7 @@ func (s *probeServer) Snapshot() (*pb.Snapshot, error) {
 func probeDraw(n int) int {
 	s := probeCurrent
 	if n != s.rules.ElectionTick {
-		s.result.Refused = fmt.Sprintf("globalRand.Intn(%d): expected ElectionTick (%d); for other timeouts, write a variant module", n, s.rules.ElectionTick)
+		s.result.Refused = fmt.Sprintf("globalRand.Intn(%d): expected ElectionTick (%d)", n, s.rules.ElectionTick)
 	}
 	if s.result.Drawn++; s.result.Drawn > len(s.draws) {
 		return 0
@@ -236,9 +229,7 @@ func probeCheck(err error) {
 }
 
 func (s *probeServer) Infof(format string, v ...any) {
-	if !s.isQuiet {
-		s.result.Lines = append(s.result.Lines, fmt.Sprintf(format, v...))
-	}
+	s.result.Lines = append(s.result.Lines, fmt.Sprintf(format, v...))
 }
 
 func (s *probeServer) Info(v ...any)               { s.Infof("%s", fmt.Sprint(v...)) }

@@ -10,14 +10,14 @@
  * therefore a second, independent test of a stale read.
  */
 
-import type { ClientReadEffect } from "../../../model/cluster/environment.ts";
-import type { ClusterState } from "../../../model/cluster/system.ts";
-import { lastIndex } from "../../../model/raft/log.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
-import { recordsAction } from "../../../traces/format/record.ts";
-import { computeSuccessors } from "../../../model/system/successors.ts";
-import { UsageError } from "../../../traces/util/usage-error.ts";
-import { createClusterForTrace } from "../../methods/repetition.ts";
+import type { ClientReadEffect } from "../../model/cluster/environment.ts";
+import type { ClusterState } from "../../model/cluster/system.ts";
+import { lastIndex } from "../../model/raft/log.ts";
+import type { Trace } from "../../traces/format/documents.ts";
+import { recordsAction } from "../../traces/format/record.ts";
+import { computeSuccessors } from "../../model/system/successors.ts";
+import { createClusterForTrace } from "../../checker/methods/repetition.ts";
+import { verifyTrace } from "../../checker/replay/verify.ts";
 
 type EventValue = number | string | null | (number | null)[];
 
@@ -31,16 +31,12 @@ const faultKinds = ["crash", "restart", "isolate", "cut", "heal", "pause", "resu
 /**
  * Formats one event per line. The clients of the members are the processes 0, 1 and so on, and each
  * write has a process of its own.
- *
- * @param states - The result of replaying the trace.
- * @throws UsageError if the trace has no read.
  */
-export function formatClientHistory(trace: Trace, states: readonly ClusterState[]): string {
+export function formatClientHistory(trace: Trace): string {
   const { steps, members } = trace;
-  if (!steps.some(({ action }) => action.kind === "read"))
-    throw new UsageError(
-      "the trace has no client reads, so it has no client history. Expected a trace such as a counterexample to LinearizableReads.",
-    );
+  const verified = verifyTrace(trace);
+  if (!verified.ok) throw new Error(verified.error);
+  const { states } = verified.path;
   const lines: string[] = [];
   const emit = (process: number | ":nemesis", type: string, f: string, value: EventValue): void => {
     lines.push(

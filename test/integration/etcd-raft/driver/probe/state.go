@@ -4,37 +4,33 @@
 package raft
 
 import (
-	"encoding/json"
 	"maps"
 	"reflect"
 	"slices"
-	"strings"
-	"unsafe"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 )
 
 type probeNode struct {
-	ID               uint64                     `json:"id"`
-	Term             uint64                     `json:"term"`
-	Vote             uint64                     `json:"vote"`
-	Lead             uint64                     `json:"lead"`
-	Role             string                     `json:"role"`
-	ElectionElapsed  int                        `json:"electionElapsed"`
-	HeartbeatElapsed int                        `json:"heartbeatElapsed"`
-	Timeout          int                        `json:"timeout"`
-	TimeoutOpen      bool                       `json:"timeoutOpen"`
-	Votes            []probeVote                `json:"votes"`
-	LeadTransferee   uint64                     `json:"leadTransferee"`
-	PendingConfIndex uint64                     `json:"pendingConfIndex"`
-	Commit           uint64                     `json:"commit"`
-	Applied          *uint64                    `json:"applied,omitempty"`
-	IsApplyPaused    bool                       `json:"isApplyPaused,omitempty"`
-	Log              probeLog                   `json:"log"`
-	Progress         []probeProgress            `json:"progress"`
-	Reads            *probeReads                `json:"reads,omitempty"`
-	Own              map[string]json.RawMessage `json:"own,omitempty"`
+	ID               uint64          `json:"id"`
+	Term             uint64          `json:"term"`
+	Vote             uint64          `json:"vote"`
+	Lead             uint64          `json:"lead"`
+	Role             string          `json:"role"`
+	ElectionElapsed  int             `json:"electionElapsed"`
+	HeartbeatElapsed int             `json:"heartbeatElapsed"`
+	Timeout          int             `json:"timeout"`
+	TimeoutOpen      bool            `json:"timeoutOpen"`
+	Votes            []probeVote     `json:"votes"`
+	LeadTransferee   uint64          `json:"leadTransferee"`
+	PendingConfIndex uint64          `json:"pendingConfIndex"`
+	Commit           uint64          `json:"commit"`
+	Applied          *uint64         `json:"applied,omitempty"`
+	IsApplyPaused    bool            `json:"isApplyPaused,omitempty"`
+	Log              probeLog        `json:"log"`
+	Progress         []probeProgress `json:"progress"`
+	Reads            *probeReads     `json:"reads,omitempty"`
 }
 
 type probeVote struct {
@@ -83,22 +79,6 @@ var (
 	probeProgressStates = []string{"probe", "replicate", "snapshot"}
 )
 
-var probeReleasedFields = strings.Fields(`id Term Vote readStates raftLog maxMsgSize maxUncommittedSize trk
-	state isLearner msgs msgsAfterAppend lead leadTransferee pendingConfIndex disableConfChangeValidation
-	uncommittedSize readOnly electionElapsed heartbeatElapsed checkQuorum preVote heartbeatTimeout electionTimeout
-	randomizedElectionTimeout disableProposalForwarding stepDownOnRemoval tick step logger
-	pendingReadIndexMessages traceLogger`)
-
-// probeAddedFields are the fields that a patch has added to the raft struct. They are saved in Own.
-var probeAddedFields = slices.DeleteFunc(reflect.VisibleFields(reflect.TypeFor[raft]()), func(field reflect.StructField) bool {
-	return slices.Contains(probeReleasedFields, field.Name)
-})
-
-// probeField returns a pointer to a field of r. Reflection alone cannot set unexported fields.
-func probeField(r *raft, field reflect.StructField) any {
-	return reflect.NewAt(field.Type, unsafe.Add(unsafe.Pointer(r), field.Offset)).Interface()
-}
-
 func (s *probeServer) save() probeNode {
 	r := s.raw.raft
 	node := probeNode{
@@ -106,7 +86,7 @@ func (s *probeServer) save() probeNode {
 		ElectionElapsed: r.electionElapsed, HeartbeatElapsed: r.heartbeatElapsed, Timeout: r.randomizedElectionTimeout,
 		LeadTransferee: r.leadTransferee, PendingConfIndex: r.pendingConfIndex, Commit: r.raftLog.committed,
 		Log:   probeLog{s.encodeSnapshot(s.snapshot), probeEncodeEntries(r.raftLog.allEntries())},
-		Votes: []probeVote{}, Progress: []probeProgress{}, Reads: probeSaveReads(r), Own: make(map[string]json.RawMessage, len(probeAddedFields)),
+		Votes: []probeVote{}, Progress: []probeProgress{}, Reads: probeSaveReads(r),
 	}
 	if s.tracksMembership {
 		node.Applied, node.IsApplyPaused = new(r.raftLog.applied), s.isApplyPaused
@@ -118,9 +98,6 @@ func (s *probeServer) save() probeNode {
 		r.trk.Visit(func(id uint64, pr *tracker.Progress) {
 			node.Progress = append(node.Progress, probeSaveProgress(id, pr))
 		})
-	}
-	for _, field := range probeAddedFields {
-		node.Own[field.Name], _ = json.Marshal(probeField(r, field))
 	}
 	return node
 }
@@ -186,7 +163,7 @@ func (node probeNode) lastApplied() uint64 {
 }
 
 // deriveConfig returns the membership after the applied changes. It does not use the package
-// confchange, which a patch may have broken.
+// confchange, which is a part of what is compared.
 func (node probeNode) deriveConfig(members uint64) (config tracker.Config) {
 	membership := node.Log.Base.Membership
 	kinds := make([]string, members+1)
@@ -257,7 +234,7 @@ func probeFindStanding(config tracker.Config, id uint64) int {
 // probeTemplates has a new node for each set of rules. Copying it is much faster than NewRawNode.
 var probeTemplates = map[probeRules]*RawNode{}
 
-// restore sets every field that a step can change, so that no bug of a patch distorts the state.
+// restore sets every field that a step can change.
 func (s *probeServer) restore(node probeNode) {
 	s.MemoryStorage, s.tracksMembership = NewMemoryStorage(), node.Applied != nil
 	if probeTemplates[s.rules] == nil {
@@ -267,10 +244,7 @@ func (s *probeServer) restore(node probeNode) {
 	base := node.Log.Base
 	s.hardState, s.snapshot = &pb.HardState{Term: &node.Term, Vote: &node.Vote, Commit: &node.Commit}, s.decodeSnapshot(base)
 	s.ents = append([]*pb.Entry{{Term: &base.Term, Index: &base.Last}}, probeDecodeEntries(node.Log.Runs, base.Last)...)
-	// In an initial state, the fields that a patch adds have the values of a restart.
-	if s.raw = probeTemplates[s.rules]; len(probeAddedFields) > 0 && node.Own == nil {
-		s.start(node.ID, node.Commit)
-	}
+	s.raw = probeTemplates[s.rules]
 
 	r := new(*s.raw.raft)
 	s.raw, s.applied, s.isApplyPaused = new(*s.raw), node.lastApplied(), node.IsApplyPaused
@@ -287,11 +261,6 @@ func (s *probeServer) restore(node probeNode) {
 	s.restoreTracker(node)
 	if node.Reads != nil {
 		s.restoreReads(*node.Reads)
-	}
-	for _, field := range probeAddedFields {
-		if text, ok := node.Own[field.Name]; ok {
-			probeCheck(json.Unmarshal(text, probeField(r, field)))
-		}
 	}
 }
 

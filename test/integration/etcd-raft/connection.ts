@@ -14,42 +14,33 @@ import { pick } from "es-toolkit";
 import { memoizeByObject } from "../../../model/memoize.ts";
 import type { RaftStepResult } from "../../../model/raft/inputs.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
-import { addCoverage } from "../coverage.ts";
-import type { StepFunctionCall } from "../step-call.ts";
-import type { BuiltDriver } from "./build.ts";
-import type { ForbiddenStateCause } from "./forbidden-state.ts";
+import type { StepFunctionCall } from "../../../checker/variants/step-call.ts";
 
-/** A quiet request gets no log lines. */
-export type EtcdDriverRequest = Omit<StepFunctionCall, "result"> & { readonly quiet: boolean };
+export type EtcdDriverRequest = Omit<StepFunctionCall, "result">;
 
 /** The result of a step, with the library's log lines. After a panic, `node` is meaningless. */
 export type EtcdDriverResult = Omit<RaftStepResult, "events"> & {
   readonly lines?: readonly string[];
-  readonly forbidden?: ForbiddenStateCause;
 };
 
 type EtcdDriverResponse = EtcdDriverResult | { readonly refused: string };
 
-/** Computes each step, or says why it cannot. A step adds to the coverage when its result is taken. */
+/** Computes each step, or says why it cannot. */
 export type EtcdDriver = (requests: readonly EtcdDriverRequest[]) => Iterable<EtcdDriverResponse>;
 
 /**
  * Starts the driver and connects to it through named pipes, which Node can read with blocking
  * calls. The driver exits when the current thread ends.
  */
-export function connectToEtcdDriver({ binary, statements }: BuiltDriver): EtcdDriver {
-  const probes = JSON.stringify(statements.map(({ probe }) => probe));
+export function connectToEtcdDriver(binary: string): EtcdDriver {
   const directory = mkdtempSync(join(tmpdir(), "quorate-pipes-"));
   const pipes = [join(directory, "requests"), join(directory, "responses")] as const;
   execFileSync("mkfifo", pipes);
   // Opening a named pipe blocks until its other end is opened. The shell opens both pipes even if
-  // the binary cannot start, so the `openSync` calls below do not block forever. The driver is
-  // detached so that it survives Ctrl-C, because an interrupted search still needs it to record
-  // traces.
-  spawn("/bin/sh", ["-c", 'exec "$0" "$1" 3<"$2" 4>"$3"', binary, probes, ...pipes], {
+  // the binary cannot start, so the `openSync` calls below do not block forever.
+  spawn("/bin/sh", ["-c", 'exec "$0" "$1" 3<"$2" 4>"$3"', binary, "serve", ...pipes], {
     stdio: ["ignore", "ignore", "inherit"],
     env: { GOMAXPROCS: "1", GOGC: "800" },
-    detached: true,
   }).unref();
   const requests = openSync(pipes[0], "w");
   const responses = openSync(pipes[1], "r");
@@ -78,13 +69,7 @@ export function connectToEtcdDriver({ binary, statements }: BuiltDriver): EtcdDr
     const selected = batch.map((request) => ({ ...request, rules: selectOptions(request.rules) }));
     const line = exchange(`${JSON.stringify(selected)}\n`);
     if (line === null) return yield* batch.map(() => ({ refused: "the driver has exited" }));
-    for (const { result, ran } of JSON.parse(line) as {
-      result: EtcdDriverResponse;
-      ran: number[];
-    }[]) {
-      for (const i of ran) addCoverage(statements[i]!.bit);
-      yield result;
-    }
+    yield* JSON.parse(line) as EtcdDriverResponse[];
   };
 }
 

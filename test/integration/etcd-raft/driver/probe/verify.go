@@ -26,7 +26,7 @@ func ProbeVerify() error {
 			// Member 3 needs a snapshot.
 			base := probeRun{Term: 1, Last: 4 - id/3, Membership: &probeMembership{Voters: voters}}
 			node := probeNode{ID: id, Term: 1, Role: "follower", Timeout: electionTick, Commit: base.Last, Applied: &base.Last, Log: probeLog{Base: base}}
-			servers[id] = &probeServer{rules: rules, isQuiet: true}
+			servers[id] = &probeServer{rules: rules}
 			if servers[id].run(&node, probeInput{Kind: "restart"}).Panic != nil {
 				return nil
 			}
@@ -50,7 +50,7 @@ func ProbeVerify() error {
 					continue
 				}
 			}
-			restored := ProbeStep(ProbeRequest{servers[id].save(), input, rules, true})
+			restored := ProbeStep(ProbeRequest{servers[id].save(), input, rules})
 			live := servers[id].run(nil, input)
 			if live.Refused != "" {
 				return errors.New(live.Refused)

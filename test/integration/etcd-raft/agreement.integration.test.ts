@@ -1,0 +1,145 @@
+/** Compares every step of some searches and samples with etcd's Raft library. */
+
+import assert from "node:assert/strict";
+import { fileURLToPath } from "node:url";
+
+import { omit } from "es-toolkit";
+import { test } from "vitest";
+
+import { replay, type VariantModule } from "../../../checker/api.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
+import { RandomSearch } from "../../../checker/methods/sampling/random-search.ts";
+import { generateExecutions } from "../../../checker/methods/sampling/random.ts";
+import type { ConcreteTimeoutStepFunction } from "../../../checker/variants/step-call.ts";
+import { listUnappliedConfChanges, membershipOf } from "../../../model/raft/membership.ts";
+import { stepNode } from "../../../model/raft/step.ts";
+import { check } from "../../support/api.ts";
+import { resolveWholeSample, type SampleTask } from "../../support/plan.ts";
+import { getTestSeed } from "../../support/seeded.ts";
+import { libraryModel, stepAndCompare } from "./oracle.ts";
+import type { Task } from "../../../checker/methods/method.ts";
+import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
+
+const withoutPreVote = "etcd-3.7+no-prevote+joint";
+
+/** Returns a module with the steps of a variant, so that a search compares each one that it takes. */
+function createComparingModule(variant: string): VariantModule {
+  function step(
+    ...[node, input, rules, base]: [
+      ...Parameters<ConcreteTimeoutStepFunction>,
+      ConcreteTimeoutStepFunction,
+    ]
+  ) {
+    const result = base(node, input, rules);
+    // The search branches on each draw that is read, so the library gets only those that are used.
+    const draws = input.draws.slice(0, result.drawn);
+    stepAndCompare(omit(node, ["own"]), { ...input, draws }, rules);
+    return result;
+  }
+  return { extends: variant, step } as unknown as VariantModule;
+}
+
+/** What a complete search without a violation says of a module that changes no step. */
+const unviolated = "vacuous";
+
+test("without PreVote, the library has a replayable livelock when a member rejoins", async () => {
+  const variant = createComparingModule(withoutPreVote);
+  const { results, traces } = await check({ variant, scenario: "rejoin", electionTick: 3 });
+  const result = (name: string) => results.find(({ property }) => property === name)!;
+  assert.equal(result("ElectionSafety").verdict, unviolated);
+  assert.equal(result("ElectionRounds").worst, "unbounded");
+  assert.ok(replay(traces["EventuallyStableLeader"]!, null, variant).ok);
+});
+
+for (const variant of [libraryModel, withoutPreVote]) {
+  test(`the library agrees with ${variant} on random executions, including their log lines`, async () => {
+    const { setup, scope, properties } = resolveWholeSample(variant) as Task<
+      ClusterInvariant,
+      "sample"
+    >;
+    const executions = generateExecutions({ ...scope, setup }, stepAndCompare);
+    for (let actions = 0; actions < 8000;) actions += executions.next().value.states.at(-1)!.length;
+    const steps = { checked: stepAndCompare, unchecked: stepAndCompare, base: null };
+    const request = { ...scope, setup, properties, steps, accepted: [], maxSteps: 50_000 };
+    const search = new RandomSearch(request, new Limits());
+    assert.equal(await search.run(), null);
+    assert.equal(search.counterexamples.size, 0);
+  });
+}
+
+/** Returns a random search of a default check in which every execution may apply entries late. */
+function withLateApplication(question: SampleTask): typeof question {
+  const scenario = { ...question.setup.scenario, appliesLate: true } as const;
+  return { ...question, setup: { ...question.setup, scenario } };
+}
+
+test("the library agrees with etcd-3.7 while membership changes wait to be applied", () => {
+  const question = resolveWholeSample(libraryModel);
+  const { setup, scope } = withLateApplication(question);
+  const met = new Set<string>();
+  const executions = generateExecutions({ ...scope, setup }, (node, input, rules) => {
+    if (!node.isApplyPaused) return stepNode(node, input, rules);
+    const result = stepAndCompare(node, input, rules);
+    if (listUnappliedConfChanges(node).length > 0)
+      for (const { kind } of [input, ...result.events]) met.add(`${node.role} ${kind}`);
+    return result;
+  });
+  const risky = [
+    ...["follower changeNotApplied", "follower restart", "follower resumeApply"],
+    ...["follower castVote", "leader refusedChange", "leader resumeApply"],
+  ];
+  const listUnmet = (): string[] => risky.filter((name) => !met.has(name));
+  for (let left = 2000; left > 0 && listUnmet().length > 0; left -= 1) executions.next();
+  assert.deepEqual(listUnmet(), []);
+});
+
+test("the library agrees with etcd-3.7+joint in joint consensus, including its log lines", (context) => {
+  const question = resolveWholeSample(libraryModel, { seed: getTestSeed(context) });
+  const { setup, scope } = withLateApplication(question);
+  const met = new Set<string>();
+  let compared = 0;
+  const executions = generateExecutions({ ...scope, setup }, (node, input, rules) => {
+    const predicted = stepNode(node, input, rules);
+    const [before, after] = [node, predicted.node].map((state) => membershipOf(state, rules));
+    const outgoing = before!.outgoing ?? after!.outgoing;
+    const isAboutChange = input.kind === "propose" && input.change !== undefined;
+    if (outgoing === undefined && !isAboutChange) return predicted;
+    const result = stepAndCompare(node, input, rules);
+    compared += 1;
+    for (const { kind } of result.events) met.add(kind);
+    if (outgoing && !after!.outgoing)
+      met.add(`left ${outgoing.autoLeave ? "alone" : "on request"}`);
+    if (outgoing?.learners.length && !after!.outgoing) met.add("demoted");
+    return result;
+  });
+  const risky = [
+    ...["switchedToJoint", "leavingJoint", "left alone", "left on request", "demoted"],
+    ...["refusedChange", "refusedInJoint", "refusedLeave", "becameLeader", "quorumNotActive"],
+    ...["newRaft", "restoredSnapshot", "sentTimeoutNowAtOnce"],
+  ];
+  const listUnmet = (): string[] => risky.filter((name) => !met.has(name));
+  const wanted = Number(process.env["QUORATE_JOINT_STEPS"] ?? 10_000);
+  while (compared < wanted || (compared < 100_000 && listUnmet().length > 0)) executions.next();
+  assert.deepEqual(listUnmet(), []);
+  void context.annotate(`${compared} steps compared`);
+});
+
+async function searchScenario(path: string, property: string): Promise<string> {
+  const scenario = fileURLToPath(new URL(path, import.meta.url));
+  const variant = createComparingModule(libraryModel);
+  return (await check({ variant, scenario }, { properties: [property] })).results[0]!.verdict;
+}
+
+test("a learner that hears nothing does not make the search infinite", async () => {
+  assert.equal(await searchScenario("idle-learner.json", "EventuallyStableLeader"), unviolated);
+});
+
+test("known bug: a leader of two that has removed itself serves a stale read", async () => {
+  const scenario = "../../../checker/examples/bugs/removed-leader-reads.scenario.json";
+  assert.equal(await searchScenario(scenario, "LinearizableReads"), "violated");
+});
+
+test("known bug: a follower that has lost the end of its log panics", async () => {
+  const scenario = "../../../checker/examples/bugs/lost-tail.scenario.json";
+  assert.equal(await searchScenario(scenario, "NoPanic"), "violated");
+});

@@ -1,0 +1,94 @@
+/**
+ * Compares steps of the model with etcd's Raft library 3.7. For each step, the Go driver restores a
+ * node and applies one input to it.
+ */
+
+import assert from "node:assert/strict";
+
+import { isPlainDataEqual } from "../../../checker/variants/plain-data.ts";
+import {
+  describeFirstDifference,
+  type ConcreteTimeoutStepFunction,
+} from "../../../checker/variants/step-call.ts";
+import {
+  createOffsetPreservingRenumbering,
+  listDistinctNumbersInFields,
+  logIndexFieldNames,
+  mapNumericFields,
+  respaceSortedNumbers,
+} from "../../../model/cluster/numbered-fields.ts";
+import { lastIndex } from "../../../model/raft/log.ts";
+import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
+import { formatRaftEventAsLogLine } from "../../../traces/format/raft-lines.ts";
+import { buildDriver } from "./build.ts";
+import {
+  connectToEtcdDriver,
+  type EtcdDriverRequest,
+  type EtcdDriverResult,
+} from "./connection.ts";
+
+/** The variant that models the library, whose users may make joint changes. */
+export const libraryModel = "etcd-3.7+joint";
+
+const driver = connectToEtcdDriver(buildDriver());
+
+/**
+ * Returns the model's step.
+ *
+ * @throws If the library's state, messages, reads, draws, log lines or panic differ from it.
+ */
+export const stepAndCompare: ConcreteTimeoutStepFunction = (node, input, rules) => {
+  const request = shortenLogs({ node, input, rules });
+  const actual = [...driver([request])][0]!;
+  if ("refused" in actual) assert.fail(actual.refused);
+  const expected = predictResult(request);
+  if (
+    actual.panic === null ? !isPlainDataEqual(actual, expected) : actual.panic !== expected.panic
+  ) {
+    const difference = describeFirstDifference(actual, expected);
+    assert.fail(`the library differs from the model: ${difference}, in ${JSON.stringify(request)}`);
+  }
+  return stepNodeUnfrozen(node, input, rules);
+};
+
+/**
+ * The largest distance between log indexes that is passed to the library unchanged. Term
+ * normalization can produce logs with millions of entries, and the library stores every entry, so
+ * larger gaps are reduced to `shortenedGap`.
+ */
+const maxExactGap = 256;
+const shortenedGap = 5;
+
+function shortenLogs({ node, input, rules }: EtcdDriverRequest): EtcdDriverRequest {
+  const { entries = [], index = 0 } = input.kind === "deliver" ? input.message : {};
+  const lengths = [lastIndex(node.log) - node.log.base.last, (entries.at(-1)?.last ?? 0) - index];
+  if (Math.max(...lengths) <= maxExactGap) return { node, input, rules };
+  const indexes = listDistinctNumbersInFields({ node, input }, logIndexFieldNames);
+  const shortIndexes = respaceSortedNumbers(indexes, 0, (gap) =>
+    gap > maxExactGap ? shortenedGap : gap,
+  );
+  const shorten = createOffsetPreservingRenumbering(indexes, shortIndexes);
+  return { ...mapNumericFields({ node, input }, logIndexFieldNames, shorten), rules };
+}
+
+/** Returns the result of the model's step, with the progress that the driver would report. */
+const predictStep: ConcreteTimeoutStepFunction = (node, input, rules) => {
+  const result = stepNodeUnfrozen(node, input, rules);
+  // The driver cannot tell a `sentCommit` of 0 from an absent one, and marks a leader as active.
+  if (result.node.progress.length === 0) return result;
+  const progress = result.node.progress.map(({ sentCommit, ...peer }) => ({
+    ...peer,
+    recentActive: peer.recentActive || peer.id === node.id,
+    ...(sentCommit !== undefined && sentCommit !== 0 && { sentCommit }),
+  }));
+  return { ...result, node: { ...result.node, progress } };
+};
+
+function predictResult({ node, input, rules }: EtcdDriverRequest): EtcdDriverResult {
+  const { events, ...result } = predictStep(node, input, rules);
+  const lines = events.flatMap((event) => {
+    const line = formatRaftEventAsLogLine(event, rules.wording, String);
+    return line?.source === "raft" ? [line.text] : [];
+  });
+  return lines.length === 0 ? result : { ...result, lines };
+}
