@@ -16,7 +16,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22]
+        node: [20, 22, 24]
     container: node:${{ matrix.node }}-bookworm
     timeout-minutes: 15
     steps:
@@ -28,7 +28,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22]
+        node: [20, 22, 24]
     container: node:${{ matrix.node }}-bookworm
     timeout-minutes: 45
     steps:
@@ -40,7 +40,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22]
+        node: [20, 22, 24]
     container:
       # Debian 12 packages the etcd 3.4 server. Partitions of real servers need network namespaces.
       image: node:${{ matrix.node }}-bookworm
