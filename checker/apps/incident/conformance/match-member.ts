@@ -4,7 +4,7 @@
  * states that assume the fewest missing lines.
  */
 
-import { stepNodeWithoutApplying, stepNode } from "../../../../model/raft/step.ts";
+import { stepNodeWithoutApplying, stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import type { RaftEvent } from "../../../../model/raft/events.ts";
 import type { NodeState } from "../../../../model/raft/node.ts";
 import { noNode, type NodeId, type Term } from "../../../../model/raft/ids.ts";
@@ -305,7 +305,7 @@ function tryStep(
   if (typeof prepared === "string") return reject(prepared);
   const { node } = prepared;
   const fullInput = completeInput(input, node);
-  const takeStep = precondition.hasUnappliedChange ? stepNodeWithoutApplying : stepNode;
+  const takeStep = precondition.hasUnappliedChange ? stepNodeWithoutApplying : stepNodeUnfrozen;
   const result = takeStep(node, fullInput, rules);
   if (result.panic !== null) return reject(`the library panics: ${result.panic}`);
   const match = matchEventsToLines(result.events, lines, lineIndex, context);

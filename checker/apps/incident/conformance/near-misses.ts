@@ -3,7 +3,7 @@
  * printing it.
  */
 
-import { stepNode } from "../../../../model/raft/step.ts";
+import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import type { RaftEvent } from "../../../../model/raft/events.ts";
 import { requiredRuleDefinitions, type VersionRules } from "../../../../model/raft/rules.ts";
 import { formatRaftEventAsLogLine } from "../../../../traces/format/raft-lines.ts";
@@ -69,7 +69,7 @@ function findBlockingRule(
     const current = rules[rule as keyof VersionRules];
     for (const value of values) {
       if (value === current) continue;
-      const { events } = stepNode(node, input, { ...rules, [rule]: value });
+      const { events } = stepNodeUnfrozen(node, input, { ...rules, [rule]: value });
       if (matchEventsToLines(events, lines, from, context).agreementEnd <= to) continue;
       return `the line requires the rule ${rule} to be ${JSON.stringify(value)}, but the variant has ${JSON.stringify(current)}`;
     }
