@@ -13,7 +13,11 @@ import {
   type SearchConfigOverrides,
 } from "../../model/cluster/config.ts";
 import { createMember, type Member } from "../../model/cluster/member.ts";
-import { builtInScenarios, type Scenario } from "../../model/cluster/scenarios.ts";
+import {
+  builtInScenarios,
+  type InitialMemberSpec,
+  type Scenario,
+} from "../../model/cluster/scenarios.ts";
 import { etcd3_4RaftRules } from "../../model/cluster/variants.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { Message, MessageType } from "../../model/raft/message.ts";
@@ -181,6 +185,7 @@ const serverFields = [
   "up",
   "isolated",
   "broken",
+  "paused",
   "pendingAdvanceTicks",
   "advancing",
   "panic",
@@ -207,3 +212,23 @@ export const buildMembers = (list: readonly MemberFixtureOverrides[]) =>
 export const buildMemberBrokenLinkFields = (...peers: number[]) => ({
   broken: peers.map((to) => ({ to, oneWay: false })),
 });
+
+export type MemberSpecOverrides = FixtureOverrides<Omit<InitialMemberSpec, "log">> & {
+  log?: string;
+};
+
+/** Builds the initial members of a scenario, which by default know no leader. */
+export const buildMemberSpecs = (list: readonly MemberSpecOverrides[]) =>
+  list.map(({ log = "444555", ...fields }, i) => ({
+    ...{
+      name: `m${i + 1}`,
+      term: 5,
+      vote: 0,
+      lead: 0,
+      role: "follower",
+      commit: 3,
+      condition: "up",
+    },
+    ...fields,
+    log: buildLog(log).runs,
+  })) as InitialMemberSpec[];

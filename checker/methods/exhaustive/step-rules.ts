@@ -142,7 +142,7 @@ export const needsMajorityOfVotes: StepRule = {
 };
 
 /** An initial state need not record the votes that have elected a leader. */
-const refusesLedTerm: StepRule = {
+export const refusesLedTerm: StepRule = {
   otherwise: "a member may vote in a term of which it has had an entry",
   isObeyed(step) {
     const { before, after } = step;
@@ -185,7 +185,7 @@ export const followsLeader: StepRule = {
   },
 };
 
-const votesForLaterLog: StepRule = {
+export const votesForLaterLog: StepRule = {
   otherwise: "a member votes for a candidate whose log may be behind its own",
   isObeyed(step) {
     const { log } = step.after;
@@ -199,7 +199,7 @@ const votesForLaterLog: StepRule = {
   },
 };
 
-const reportsTruly: StepRule = {
+export const reportsTruly: StepRule = {
   otherwise: "a member claims more than it knows to be replicated or committed",
   isObeyed(step) {
     const { after, sent } = step;
@@ -221,7 +221,7 @@ const reportsTruly: StepRule = {
   },
 };
 
-const commitsByMajority: StepRule = {
+export const commitsByMajority: StepRule = {
   otherwise: "a member commits an entry that no majority of the initial voters has acknowledged",
   isObeyed(step, voters) {
     const { commit, log, term } = step.after;

@@ -1,0 +1,201 @@
+/** Specifies which cycles can repeat forever, in models of a line or two. Member 1 starts in term 5. */
+
+import assert from "node:assert/strict";
+
+import { expect, test, vi } from "vitest";
+
+import { repeatForever } from "../../../checker/judge/cycle.ts";
+import * as ruling from "../../../checker/judge/ruling.ts";
+import { startPath } from "../../../model/cluster/path.ts";
+import { buildFixtureSetup, buildInFlightMessage, buildMessage } from "../../support/builders.ts";
+import {
+  buildState,
+  buildToyModel,
+  countForever,
+  type Fields,
+  type Move,
+  type ToyRules,
+} from "../../support/executions.ts";
+import { specify } from "../../support/specify.ts";
+
+type Node = Parameters<ToyRules>[0];
+
+interface Cycle {
+  /** The first two iterations take the last step that these rules list. */
+  readonly rules: ToyRules;
+  /** Says where the rules allow no step. */
+  readonly stops?: (node: Node) => boolean;
+  readonly members?: readonly Fields[];
+  /** The number of steps in an iteration. */
+  readonly length?: number;
+}
+
+function repeat({ rules, stops, members = [{}], length = 1 }: Cycle) {
+  const model = buildToyModel((node) => (stops?.(node) ? [] : rules(node)));
+  vi.spyOn(ruling, "createConcreteCluster").mockReturnValue(model);
+  const path = startPath(model, buildState(members));
+  while (path.steps.length < 2 * length) path.push(path.listEnabled().at(-1)!);
+  return repeatForever(buildFixtureSetup(), [
+    path.steps.slice(0, length),
+    path.steps.slice(length),
+  ]);
+}
+
+function describeRepetition(cycle: Cycle): string {
+  const found = repeat(cycle);
+  return found.outcome === "ends" ? `ends after ${found.iterations}` : found.outcome;
+}
+
+const atTerm = (last: number) => (node: Node) => node.term === last;
+const fromTerm = (last: number) => (node: Node) => node.term >= last;
+const withRuns = (...runs: [term: number, last: number][]): Fields => ({
+  log: { base: { term: 0, last: 0 }, runs: runs.map(([term, last]) => ({ term, last })) },
+});
+
+specify(
+  "a cycle that raises a term",
+  (cycle: Partial<Cycle>) => describeRepetition({ rules: countForever, ...cycle }),
+  {
+    endless: {
+      "nothing stops it": {},
+      "it has several steps": { length: 3 },
+      "it leaves another member behind": { members: [{}, {}] },
+      "it overtakes a distant member": { members: [{}, { term: 1e9 }] },
+    },
+    "ends after 2": { "only the iterations that were shown are possible": { stops: atTerm(7) } },
+    "ends after 5": { "it stops at a short distance from its log's term": { stops: atTerm(10) } },
+    "ends after 25": {
+      "it stops at another member's term": { members: [{}, { term: 30 }], stops: atTerm(30) },
+      "it stops just before that term": { members: [{}, { term: 33 }], stops: atTerm(30) },
+      "it stops just after that term": { members: [{}, { term: 27 }], stops: atTerm(30) },
+      "it stops at the nearer of two terms": {
+        members: [{}, { term: 90 }, { term: 30 }],
+        stops: atTerm(30),
+      },
+      "it gains two terms each time": { members: [{}, { term: 56 }], stops: atTerm(56), length: 2 },
+      "it stops just before the term of an entry that no index is near": {
+        members: [{}, { term: 60, ...withRuns([1, 10], [31, 20], [60, 30]) }],
+        stops: atTerm(30),
+      },
+    },
+    "ends after 999999995": {
+      "it stops at a distant member's term": { members: [{}, { term: 1e9 }], stops: atTerm(1e9) },
+    },
+    undecided: {
+      "it stops at a term that only the rules know": { stops: fromTerm(100_000) },
+      "it stops at the term of a member that is down": {
+        members: [{}, { term: 30, up: false }],
+        stops: fromTerm(30),
+      },
+    },
+  },
+);
+
+const countTicks: ToyRules = ({ electionElapsed }) => [{ electionElapsed: electionElapsed + 1 }];
+
+specify("a cycle that changes something else", describeRepetition, {
+  endless: { "the state returns": { rules: ({ vote }) => [{ vote: 1 - vote }], length: 2 } },
+  "ends after 20": {
+    "a timer runs out": { rules: countTicks, stops: (node) => node.electionElapsed === 20 },
+    "a term grows ever faster": {
+      rules: ({ term }) => [{ term: 2 * term }],
+      stops: atTerm(5 * 2 ** 20),
+    },
+    "a commit index reaches the end of the log while a term catches up": {
+      members: [withRuns([1, 23]), { term: 1000, ...withRuns([1, 23]) }],
+      rules: ({ term, commit }) => [{ term: term + 1, commit: commit + 1 }],
+      stops: ({ commit }) => commit === 23,
+    },
+    "an index that only the middle of the cycle shows reaches the end of the log": {
+      members: [withRuns([1, 25])],
+      rules: ({ term, commit }) => [
+        commit === 3 ? { commit: term } : { commit: 3, term: term + 1 },
+      ],
+      stops: ({ commit }) => commit === 25,
+      length: 2,
+    },
+  },
+  "ends after 4": {
+    "the third iteration changes a role, on which the fifth depends": {
+      members: [{ term: 20 }],
+      rules: ({ term, role }) => [{ term: term + 1, role: term === 22 ? "candidate" : role }],
+      stops: atTerm(24),
+    },
+  },
+});
+
+/** Starts a term, and commits an entry in it. */
+function lead({ term, log }: Node, contents = {}) {
+  const entry = { term: term + 1, last: log.runs.at(-1)!.last + 1, ...contents };
+  return { term: entry.term, commit: entry.last, log: { ...log, runs: [...log.runs, entry] } };
+}
+
+specify("a cycle that adds a term to the log", describeRepetition, {
+  endless: {
+    "the entries are plain": { rules: (node) => [lead(node)] },
+    "another member stays behind": { rules: (node) => [lead(node)], members: [{}, {}] },
+    "a message carries the entries too": {
+      rules: (node) => [
+        { ...lead(node), inbox: [buildInFlightMessage("MsgApp", { entries: node.log.runs })] },
+      ],
+    },
+  },
+  "ends after 35": {
+    "the entries change the membership, so the rules can count them": {
+      rules: (node) => [lead(node, { change: { kind: "leaveJoint" } })],
+      stops: atTerm(40),
+    },
+  },
+});
+
+const receive = (fields = {}): Move => ({
+  kind: "deliver",
+  message: buildMessage("MsgVote", fields),
+});
+
+specify(
+  "a cycle whose third iteration has another step",
+  (later: Move) =>
+    describeRepetition({
+      rules: ({ term }) => [{ term: term + 1, ...receive(), ...(term >= 7 && later) }],
+    }),
+  {
+    endless: { "its message has another term": receive({ term: 9 }) },
+    "ends after 2": {
+      "it is another action": { kind: "lose" },
+      "it has other labels": { labels: ["fault"] },
+      "its message has another type": receive({ type: "MsgApp" }),
+      "its message has another sender": receive({ from: 3 }),
+    },
+  },
+);
+
+specify(
+  "a cycle that takes the second of two similar steps, where the first leads nowhere",
+  describeRepetition,
+  {
+    endless: {
+      "they differ in their results": {
+        rules: ({ term }) => [{ term: 0 }, { term: term + 1 }],
+        stops: atTerm(0),
+      },
+      "they receive two terms, of which one gains a digit": {
+        rules: ({ term }) => [
+          { ...receive({ term }), term: 0 },
+          { ...receive({ term: term + 1 }), term: term + 1 },
+        ],
+        stops: atTerm(0),
+      },
+    },
+  },
+);
+
+test("an endless cycle is also run in the far future, where only what grows has moved", () => {
+  const found = repeat({ rules: countForever, members: [{}, {}, { term: 20, up: false }] });
+  assert.ok(found.outcome === "endless");
+  const terms = found.later.map(([step]) => step!.after.localStates.map(({ node }) => node.term));
+  expect(terms).toEqual([
+    [11, 5, 20],
+    [1_000_012, 5, 20],
+  ]);
+});

@@ -1,0 +1,115 @@
+/** Specifies what must become of a write. Member 1 leads term 5, and all have committed the log 444555. */
+
+import { expect, test } from "vitest";
+
+import {
+  isOrdinaryAction,
+  isWritePending,
+  listUnsubmittedWrites,
+  recordWriteStep,
+} from "../../../checker/properties/client-write.ts";
+import { clusterActionKinds, type ClusterAction } from "../../../model/cluster/actions.ts";
+import { buildMember, buildNodeMembershipFields } from "../../support/builders.ts";
+import { buildPath, buildState, type Fields, type Move } from "../../support/executions.ts";
+import { specify } from "../../support/specify.ts";
+
+const leader = { role: "leader" } as const;
+
+function isPendingAfter(moves: Move[]): boolean {
+  const path = buildPath(
+    [leader, {}, {}].map((fields) => ({ ...fields, commit: 6 })),
+    moves,
+  );
+  const observed = path.steps.map(({ action: { kind, member }, before, after }) => ({
+    isSubmission: kind === "propose",
+    before: before.localStates[member - 1]!.node,
+    after: after.localStates[member - 1]!.node,
+  }));
+  const [write] = listUnsubmittedWrites(path.initial.localStates);
+  return isWritePending(observed.reduce(recordWriteStep, write!), path.state.localStates);
+}
+
+const submit = (at: number): Move => ({ kind: "propose", at });
+const append: Move = { log: "4445555" };
+const commit = (at: number, log = "4445555"): Move => ({ at, log, commit: 7 });
+const onTwo = [submit(1), append, commit(1), commit(2)];
+const onAll = [...onTwo, commit(3)];
+const joint = {
+  ...buildNodeMembershipFields([1, 2, 3], [], { kind: "enterJoint", changes: [], autoLeave: true }),
+  applied: 6,
+};
+
+specify("a write is pending", isPendingAfter, {
+  yes: {
+    "the leader drops it": [submit(1)],
+    "the leader only commits an earlier entry": [
+      append,
+      submit(1),
+      commit(1),
+      commit(2),
+      commit(3),
+    ],
+    "only a follower appends an entry": [
+      submit(1),
+      commit(2),
+      commit(3),
+      { role: "follower" },
+      commit(1),
+    ],
+    "the leader only copies an entry of a later term": [
+      submit(1),
+      ...[1, 2, 3].map((id) => commit(id, "4445556")),
+    ],
+    "a follower that knows no leader drops it": [submit(2), { at: 2, lead: 0 }],
+    "it is forwarded and appended": [submit(2), append],
+    "the third member has only appended it": [...onTwo, { ...append, at: 3 }],
+    "the third commits its index without an entry": [...onTwo, { at: 3, commit: 7 }],
+    "the third commits another entry there": [...onTwo, commit(3, "4445556")],
+    "the third has a snapshot that ends with another entry there": [
+      ...onTwo,
+      commit(3, "4445556|"),
+    ],
+    "the third compacts another entry as it commits it": [
+      ...onTwo,
+      { at: 3, log: "4445556" },
+      commit(3, "44455566|"),
+    ],
+    "the third panics": [...onTwo, { at: 3, up: false, panic: "bug" }],
+    "all commit it, but the leader stays in joint consensus": [...onAll, joint],
+  },
+  no: {
+    "it was never submitted": [append],
+    "all commit it": onAll,
+    "a later entry is not committed": [...onAll, { log: "44455555" }],
+    "a member forgets that it has committed it": [...onAll, { at: 3, commit: 0 }],
+    "the third installs a snapshot that ends with it": [...onTwo, commit(3, "4445555|")],
+    "the third installs a later snapshot": [...onTwo, commit(3, "44455556|")],
+    "the third stops because it was removed": [...onTwo, { at: 3, up: false }],
+    "only a follower stays in joint consensus": [...onAll, { ...joint, at: 2 }],
+    "a follower that knows a leader drops it": [submit(2)],
+  },
+});
+
+specify(
+  "the members on which a write must commit",
+  (members: Fields[]) =>
+    listUnsubmittedWrites(buildState(members).localStates)
+      .map(({ leader, connected }) => `${connected.join()} under ${leader}`)
+      .join("; ") || "none",
+  {
+    "1,2 under 1": {
+      "the third is down": [leader, {}, { up: false }],
+      "the third leads without a quorum": [leader, {}, { ...leader, isolated: true }],
+    },
+    "3 under 3": { "the only leader has no quorum": [{}, {}, { ...leader, isolated: true }] },
+    "1,2 under 1; 1,2 under 2": { "two leaders have a quorum": [leader, leader] },
+    none: { "the leader is down": [{ ...leader, up: false }, {}, {}] },
+  },
+);
+
+test("no fault, repair or request may follow the write", () => {
+  const ordinary = clusterActionKinds.filter((kind) =>
+    isOrdinaryAction({ kind } as ClusterAction, buildMember()),
+  );
+  expect(ordinary).toEqual(["tick", "deliver", "peersConnect", "advance", "reportSnapshot"]);
+});
