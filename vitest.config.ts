@@ -20,7 +20,7 @@ const longFiles = [
   "test/reference/compare.slow.test.ts",
   "test/checker/cli/incident-logs.slow.test.ts",
   "test/checker/plan/{fair-tasks,methods,plan}.slow.test.ts",
-  "test/checker/plan/verdicts/{false-verdicts,initial-states,metamorphic.slow}.test.ts",
+  "test/checker/plan/verdicts/{false-verdicts.slow,initial-states,metamorphic.slow}.test.ts",
   "test/checker/explore/memory.slow.test.ts",
   "test/checker/apps/incident/diagnosis/{incidents,recorded-traces}.slow.test.ts",
   "test/checker/methods/proofs/{any-state-edits,async-safety,untimed}.slow.test.ts",
@@ -33,7 +33,7 @@ const longFiles = [
 /** Real servers miss heartbeats under CPU contention. */
 const exclusiveFiles = "test/integration/{etcd-cluster/*,redis/*,incidents}.integration.test.ts";
 
-/** The files of the fast suite that have larger sizes for the slow one. */
+/** The files of the fast suite that have larger sizes or more tests for the slow one. */
 const sizedFiles = readdirSync(join(import.meta.dirname, "test"), {
   recursive: true,
   encoding: "utf8",
@@ -41,7 +41,7 @@ const sizedFiles = readdirSync(join(import.meta.dirname, "test"), {
   .map((name) => `test/${name.replaceAll(sep, "/")}`)
   .filter((path) => /(?<!\.slow|\.integration)\.test\.ts$/.test(path))
   .filter((path) =>
-    readFileSync(join(import.meta.dirname, path), "utf8").includes("selectBySuite"),
+    /selectBySuite|slowTest/.test(readFileSync(join(import.meta.dirname, path), "utf8")),
   );
 
 /**
@@ -80,6 +80,8 @@ export default defineConfig({
     // The processes occupy every core, so parallel garbage collection would only waste time. Most
     // tests search on the main thread, which therefore gets the young generation of a worker (in MB).
     execArgv: ["--single-threaded-gc", "--min-semi-space-size=64", "--max-semi-space-size=64"],
+    // Keeps the transformed sources, by the hash of their text, in node_modules.
+    experimental: { fsModuleCache: true },
     setupFiles: "test/support/setup.ts",
     deps: { interopDefault: false },
     // No test may depend on the speed of the machine.

@@ -18,7 +18,7 @@ import { playgroundScript } from "../checker/apps/playground/page.ts";
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 
 /** Bundles the entry points for the package, and the script and style sheet of the HTML reports. */
-export async function bundleEntryPoints(outdir: string): Promise<Metafile> {
+async function bundleEntryPoints(outdir: string): Promise<Metafile> {
   const define = { QUORATE_RULES_VERSION: JSON.stringify(hashSourceFiles()) };
   const metafile = await bundleSources({ outdir, define });
   await writeViewerBundles(outdir, [playgroundScript]);

@@ -25,7 +25,7 @@ import { exploreWithTestDefaults } from "../checker/explore/search-helpers.ts";
 import { check } from "../support/api.ts";
 import { buildModelSetup } from "../support/model.ts";
 import { withoutModule } from "../support/mutants.ts";
-import { selectBySuite } from "../support/suite.ts";
+import { selectBySuite, slowTest } from "../support/suite.ts";
 
 type ObservedInvariant = InvariantProperty<ObservableMemberState, ObservableEnvironmentState>;
 type State = ClusterTransitionSystem["initial"][number];
@@ -90,14 +90,16 @@ test("every invariant except NoPanic catches some mutant", () => {
   assert.deepEqual(uncaught, ["NoPanic"]);
 });
 
-const costlyMutants = ["mutant:commits-older-term-by-counting", "mutant:two-votes-in-one-term"];
+const costlyMutants = [
+  "mutant:commits-older-term-by-counting",
+  "mutant:two-votes-in-one-term",
+  "mutant:reconfigures-before-committing",
+];
 
 const { mutants, checkedVariants, maxStates } = selectBySuite({
   fast: {
     mutants: mutantVariants.filter(({ name }) => !costlyMutants.includes(name)),
-    checkedVariants: etcdVariants.filter(({ name }) =>
-      ["etcd-3.1.4", "etcd-3.4+prevote", "etcd-3.6"].includes(name),
-    ),
+    checkedVariants: etcdVariants.filter(({ name }) => name === "etcd-3.6"),
     maxStates: 300,
   },
   slow: {
@@ -159,7 +161,7 @@ for (const variant of checkedVariants) {
   });
 }
 
-test("a mutant's trace replays without its module, and not as a trace of etcd", async () => {
+slowTest("a mutant's trace replays without its module, and not as a trace of etcd", async () => {
   const { traces } = await check(
     { variant: "mutant:minority-quorum" },
     { properties: ["ElectionSafety"] },

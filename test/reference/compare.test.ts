@@ -6,6 +6,7 @@ import { test } from "vitest";
 
 import { compare, isDecided, listDisagreements } from "./compare.support.ts";
 import { createPair } from "./pairs.support.ts";
+import { slowTest } from "../support/suite.ts";
 
 test.for([
   ["etcd-3.6", "no-quorum", "EventuallyStableLeader", "violated"],
@@ -21,17 +22,20 @@ test.for([
   },
 );
 
-test("another verdict, or a worst case outside the reference's range, is a disagreement", async () => {
-  const comparisons = await compare(createPair("etcd-3.6", "entries-behind"), 400);
-  assert.deepEqual(listDisagreements(comparisons), []);
-  const rounds = comparisons.find(({ property }) => property === "ElectionRounds")!;
-  const altered = [{ verdict: "violated" }, { worst: 0 }, { worst: 2 }] as const;
-  const lines = listDisagreements(
-    altered.map((each) => ({ ...rounds, actual: { ...rounds.actual!, ...each } })),
-  );
-  assert.equal(lines.length, altered.length);
-  assert.match(
-    lines[1]!,
-    /^quorate check etcd-3.6 --scenario \S+ --property ElectionRounds: holds \(0\), .*\(1 to 1\)$/,
-  );
-});
+slowTest(
+  "another verdict, or a worst case outside the reference's range, is a disagreement",
+  async () => {
+    const comparisons = await compare(createPair("etcd-3.6", "entries-behind"), 400);
+    assert.deepEqual(listDisagreements(comparisons), []);
+    const rounds = comparisons.find(({ property }) => property === "ElectionRounds")!;
+    const altered = [{ verdict: "violated" }, { worst: 0 }, { worst: 2 }] as const;
+    const lines = listDisagreements(
+      altered.map((each) => ({ ...rounds, actual: { ...rounds.actual!, ...each } })),
+    );
+    assert.equal(lines.length, altered.length);
+    assert.match(
+      lines[1]!,
+      /^quorate check etcd-3.6 --scenario \S+ --property ElectionRounds: holds \(0\), .*\(1 to 1\)$/,
+    );
+  },
+);

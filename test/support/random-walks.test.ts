@@ -9,6 +9,7 @@ import type { ClusterStep } from "../../model/cluster/path.ts";
 import { createCluster } from "../../model/reductions/compose.ts";
 import { listRandomWalkActions } from "../checker/explore/search-helpers.ts";
 import { createSeededRandom } from "./random-walks.ts";
+import { slowTest } from "./suite.ts";
 
 test("createSeededRandom returns uniform numbers that depend on the seed", () => {
   const { below } = createSeededRandom(7);
@@ -38,7 +39,7 @@ const manyFaults = {
   searchConfig: { delay: "async", skew: "async", order: "any", loss: 99, dup: 99 },
 } as const;
 
-test("random walks are determined by their seed and cover every kind of enabled action", () => {
+slowTest("random walks are determined by their seed and cover every kind of enabled action", () => {
   const options = { scenario: "bootstrap", electionTick: 4, ...manyFaults };
   const machine = createUnreducedStateMachine(createCluster(buildModelSetup("etcd-3.4", options)));
   const walks = Array.from({ length: 16 }, (_, seed) => listRandomWalkActions(machine, seed, 120));

@@ -1,6 +1,6 @@
 /** Lets the suite set the size of a test. */
 
-import { inject } from "vitest";
+import { inject, test, type TestFunction } from "vitest";
 
 declare module "vitest" {
   interface ProvidedContext {
@@ -14,4 +14,9 @@ declare module "vitest" {
  */
 export function selectBySuite<T>({ fast, slow }: { fast: T; slow: T }): T {
   return inject("suite") === "fast" ? fast : slow;
+}
+
+/** Defines a test that only the slow suite runs. Its file then runs in both suites too. */
+export function slowTest(title: string, run: TestFunction): void {
+  if (inject("suite") !== "fast") test(title, run);
 }

@@ -23,7 +23,7 @@ test.for([
   ["etcd-3.4 --expect EventuallyStableLeader=violated", "pass", 0],
   ["etcd-3.5 --expect EventuallyStableLeader=violated", "fail", 1],
   ["etcd-3.4 --max-states 1", "unknown", 3],
-  ["etcd-3.5 etcd-3.4 etcd-3.1.4", "fail", 1],
+  ["etcd-3.5 etcd-3.4 etcd-3.6", "fail", 1],
 ] as const)("the first line, exit code and JSON of %s say %s", async ([args, verdict, code]) => {
   const command = `check ${args} ${question}`.split(" ");
   const [text, json] = [await runQuorate(...command), await runQuorate(...command, "--json")];

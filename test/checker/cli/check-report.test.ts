@@ -12,8 +12,9 @@ import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { check } from "../../support/api.ts";
 import { runQuorate } from "./in-process.ts";
+import { slowTest } from "../../support/suite.ts";
 
-test("reports the bounds of an incomplete search in every output format", async () => {
+slowTest("reports the bounds of an incomplete search in every output format", async () => {
   const args = [
     "check",
     "etcd-3.5",

@@ -4,13 +4,16 @@ import assert from "node:assert/strict";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
+import { build } from "esbuild";
 import { test } from "vitest";
 
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { runQuorate } from "./in-process.ts";
-import { bundledInputs, spawnQuorate } from "./sweep/processes.ts";
+import { spawnQuorate } from "./sweep/processes.ts";
+import { repositoryRoot } from "../../support/repository.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
+import { slowTest } from "../../support/suite.ts";
 
 test("an invalid argument prints one error and exits with 2", async () => {
   const cases = [
@@ -124,11 +127,22 @@ test("help lists the commands and documents the exit codes", async () => {
   );
 });
 
-test("loads no log parser and no HTML renderer until a command needs them", () => {
+test("loads no log parser and no HTML renderer until a command needs them", async () => {
   const loaded = new Set(["checker/cli/main.ts", "checker/cli/command-worker.ts"]);
+  const { metafile } = await build({
+    absWorkingDir: repositoryRoot,
+    entryPoints: [...loaded],
+    outdir: "unused",
+    write: false,
+    bundle: true,
+    metafile: true,
+    format: "esm",
+    platform: "node",
+    packages: "external",
+  });
   for (const file of loaded) {
-    for (const { path, kind, external } of bundledInputs[file]!.imports)
-      if (kind === "import-statement" && external !== true) loaded.add(path);
+    for (const { path, kind } of metafile.inputs[file]?.imports ?? [])
+      if (kind === "import-statement") loaded.add(path);
   }
   assert.ok(loaded.has("checker/explore/bfs.ts"));
   assert.deepEqual(
@@ -202,7 +216,7 @@ test("an incomplete search reports unknown and exits with 3", async () => {
     "--skew",
     "3",
     "--max-states",
-    "5000",
+    "300",
     "--format",
     "json",
     "--quiet",
@@ -231,7 +245,7 @@ const checkState = signalAfter(500);
 export const property = { name: "SignalsStart", description: "Always holds.", checkState };
 `;
 
-test("Ctrl-C prints a partial report", async (context) => {
+slowTest("Ctrl-C prints a partial report", async (context) => {
   const path = join(createTempDirectory(context), "signals-start.mjs");
   writeFileSync(path, signalingProperty);
   const args = [
@@ -257,8 +271,7 @@ test("checks a valid variant file and rejects an invalid one", async (context) =
   const { code, out } = await runQuorate(
     "check",
     path,
-    "--network",
-    "sync",
+    "--election-tick=3",
     "--property",
     "TimeToStableLeader:10",
   );

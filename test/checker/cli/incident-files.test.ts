@@ -13,6 +13,7 @@ import { createTempDirectory } from "../../support/temp-directory.ts";
 import type { RecordedLogFile } from "../../tools/incidents/recording.ts";
 import { runQuorate } from "./in-process.ts";
 import { spawnQuorate } from "./sweep/processes.ts";
+import { slowTest } from "../../support/suite.ts";
 
 const twoKilled = join(repositoryRoot, "checker/examples/two-killed");
 const withoutSearch = ["--quiet", "--max-seconds", "0.001"];
@@ -20,27 +21,30 @@ const preload = createRequire(import.meta.url).resolve("./await-signal.cjs");
 const awaitsSignal = { NODE_OPTIONS: `--require ${JSON.stringify(preload)}` };
 
 for (const signal of ["SIGINT", "SIGTERM"] as const) {
-  test(`${signal} stops the search for a trace, and the report is still written`, async (context) => {
-    const [logs, directory] = [createTempDirectory(context), createTempDirectory(context)];
-    const path = join(
-      repositoryRoot,
-      "test/checker/apps/incident/diagnosis/samples/current.json.br",
-    );
-    const samples = JSON.parse(String(brotliDecompressSync(readFileSync(path)))) as Record<
-      string,
-      RecordedLogFile[]
-    >;
-    for (const { name, text } of samples["all-partitioned-3.5.30"]!)
-      writeFileSync(join(logs, name), text);
-    const { child, ended, out } = spawnQuorate(
-      ["incident", logs, "--out", directory],
-      awaitsSignal,
-    );
-    child.stdout!.once("data", () => child.kill(signal));
-    assert.equal(await ended, 3);
-    assert.match(out(), /Cause: .*Not reproduced: the search was interrupted/s);
-    assert.deepEqual(readdirSync(directory), ["index.html", "logs.html"]);
-  });
+  slowTest(
+    `${signal} stops the search for a trace, and the report is still written`,
+    async (context) => {
+      const [logs, directory] = [createTempDirectory(context), createTempDirectory(context)];
+      const path = join(
+        repositoryRoot,
+        "test/checker/apps/incident/diagnosis/samples/current.json.br",
+      );
+      const samples = JSON.parse(String(brotliDecompressSync(readFileSync(path)))) as Record<
+        string,
+        RecordedLogFile[]
+      >;
+      for (const { name, text } of samples["all-partitioned-3.5.30"]!)
+        writeFileSync(join(logs, name), text);
+      const { child, ended, out } = spawnQuorate(
+        ["incident", logs, "--out", directory],
+        awaitsSignal,
+      );
+      child.stdout!.once("data", () => child.kill(signal));
+      assert.equal(await ended, 3);
+      assert.match(out(), /Cause: .*Not reproduced: the search was interrupted/s);
+      assert.deepEqual(readdirSync(directory), ["index.html", "logs.html"]);
+    },
+  );
 }
 
 test("a report replaces the files of an earlier one, and no others", async (context) => {

@@ -1,4 +1,4 @@
-/** Shared by incident.test.ts and incident.slow.test.ts. */
+/** Shared by incident.test.ts and incident-example.test.ts. */
 
 import { join } from "node:path";
 

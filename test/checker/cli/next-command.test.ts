@@ -5,6 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { runQuorate } from "./in-process.ts";
+import { slowTest } from "../../support/suite.ts";
 
 async function suggest(options: string): Promise<string | undefined> {
   const { code, out } = await runQuorate("check", "etcd-3.5", ...options.split(" "));
@@ -20,7 +21,7 @@ test("keeps every option that makes the question, and a time limit that was not 
   );
 });
 
-test("shortens the logs on any network, unless the user chose their length", async () => {
+slowTest("shortens the logs on any network, unless the user chose their length", async () => {
   const safety = "--property safety --max-states 10 --max-seconds 1h";
   assert.equal(
     await suggest(`--network async ${safety}`),
@@ -32,7 +33,7 @@ test("shortens the logs on any network, unless the user chose their length", asy
   );
 });
 
-test("offers faults for a user's property, unless the user chose the model", async () => {
+slowTest("offers faults for a user's property, unless the user chose the model", async () => {
   const args = ["check", "etcd-3.5", "--property", "checker/examples/no-false-lead.mjs"];
   assert.match((await runQuorate(...args)).out, /check etcd-3.5 .* --scenario partition$/m);
   assert.doesNotMatch((await runQuorate(...args, "--election-tick", "3")).out, /partition/);

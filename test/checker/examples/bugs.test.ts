@@ -15,7 +15,7 @@ const readme = readFileSync(new URL("README.md", directory), "utf8");
 
 /** The fast suite checks the rows with these scenarios, and the slow suite checks the others. */
 const smallScenarios =
-  /longest-log-lowest-term|voter-terms-behind|leader-crashed|promoted-learner|deaf-member|torn-vote|swapped-roles|uncommitted-removal|two-voters-replaced/;
+  /longest-log-lowest-term|voter-terms-behind|leader-crashed|deaf-member|torn-vote|swapped-roles|uncommitted-removal|two-voters-replaced/;
 
 /** Runs `quorate check` with `args`, and asserts the verdict of the property that they name. */
 async function assertVerdict(args: readonly string[], verdict: string): Promise<void> {

@@ -20,7 +20,7 @@ import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { buildModelSetup, type ModelSetupOptions } from "../../support/model.ts";
 import { assertForRandomSetups } from "../../support/random-config.ts";
-import { selectBySuite } from "../../support/suite.ts";
+import { selectBySuite, slowTest } from "../../support/suite.ts";
 import { computeReducedSuccessors, runPlainSearch } from "../../../checker/explore/plain-search.ts";
 import { exploreWithTestDefaults, listOutgoingEdges, pickSearchCounts } from "./search-helpers.ts";
 
@@ -123,9 +123,9 @@ const settings: Readonly<Record<string, Options>> = {
   },
 };
 
-const { runs, statesPerSetup, maxStates } = selectBySuite({
-  fast: { runs: 3, statesPerSetup: 200, maxStates: 20 },
-  slow: { runs: 8, statesPerSetup: 1200, maxStates: 100 },
+const { runs, statesPerSetup } = selectBySuite({
+  fast: { runs: 3, statesPerSetup: 200 },
+  slow: { runs: 8, statesPerSetup: 1200 },
 });
 
 test("the explorer agrees with the naive search on random setups", (context) =>
@@ -139,14 +139,14 @@ async function assertGraphMatches(
   options: Options,
 ): Promise<void> {
   const system = createCluster(buildModelSetup(variant, { scenario, ...options }));
-  const limits = { maxStates };
+  const limits = { maxStates: 100 };
   const explored = await exploreWithTestDefaults(system, { limits, keepsGraph: true });
   assert.ok(explored.graph !== null && explored.graph.states > 0);
   assertEdgesMatchNaiveSuccessors(system, explored, Infinity);
 }
 
 for (const [name, options] of Object.entries(settings)) {
-  test(`the explorer and the naive search compute the same successors ${name}`, async () => {
+  slowTest(`the explorer and the naive search compute the same successors ${name}`, async () => {
     for (const scenario of scenarioNames) {
       for (const variant of ["etcd-3.1.4", "etcd-3.4+prevote"]) {
         await assertGraphMatches(variant, scenario, options);

@@ -12,7 +12,7 @@ import type { SearchResult } from "../../../checker/explore/explore.ts";
 import { canonicalizeState } from "../../../model/system/successors.ts";
 import type { InvariantProperty, GlobalState } from "../../../model/system/transition-system.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
-import { selectBySuite } from "../../support/suite.ts";
+import { selectBySuite, slowTest } from "../../support/suite.ts";
 import {
   globalStateKey,
   runPlainSearch,
@@ -145,20 +145,23 @@ test("the explorer and the naive search report the same statistics", async (cont
   });
 });
 
-test("the explorer and the naive search agree when a state has two canonical forms", async (context) => {
-  let affectedSystems = 0;
-  await forRandomTables(context, 15, async (tables) => {
-    const system = withAmbiguousCanonicalForm(createSystemFromTables(tables, true));
-    const actual = pickSearchCounts(await exploreWithTestDefaults(system));
-    assert.deepEqual(actual, pickSearchCounts(runPlainSearch(system)));
-    if (actual.transitions > runPlainSearch(createSystemFromTables(tables, true)).transitions)
-      affectedSystems += 1;
-  });
-  void context.annotate(
-    `the second canonical form added transitions in ${affectedSystems} systems`,
-  );
-  assert.ok(affectedSystems > 0, "the second canonical form never added a transition");
-});
+slowTest(
+  "the explorer and the naive search agree when a state has two canonical forms",
+  async (context) => {
+    let affectedSystems = 0;
+    await forRandomTables(context, 15, async (tables) => {
+      const system = withAmbiguousCanonicalForm(createSystemFromTables(tables, true));
+      const actual = pickSearchCounts(await exploreWithTestDefaults(system));
+      assert.deepEqual(actual, pickSearchCounts(runPlainSearch(system)));
+      if (actual.transitions > runPlainSearch(createSystemFromTables(tables, true)).transitions)
+        affectedSystems += 1;
+    });
+    void context.annotate(
+      `the second canonical form added transitions in ${affectedSystems} systems`,
+    );
+    assert.ok(affectedSystems > 0, "the second canonical form never added a transition");
+  },
+);
 
 test("the explorer and the naive search take each kind of action equally often", async (context) => {
   await forRandomTables(context, 15, async (tables, isReduced) => {

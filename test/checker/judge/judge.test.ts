@@ -257,7 +257,7 @@ specifyRulings(
     },
     refuted: {
       "a campaign only precedes it": { steps: [campaign], cycle: [tick] },
-      "it has only pre-votes": { cycle: [tick, labeled("preVote")] },
+      "it has only a timeout": { cycle: [tick, timeout] },
     },
   },
 );

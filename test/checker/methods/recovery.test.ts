@@ -24,6 +24,7 @@ import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { checkRecovery } from "./recovery.support.ts";
+import { slowTest } from "../../support/suite.ts";
 
 const findTrap = once(async () => (await checkRecovery("etcd-3.1.4+prevote", 0.1)).trace!);
 
@@ -38,7 +39,7 @@ test("a trace to a trap has one stop of faults, replays, and says what the clust
   assert.match(formatCounterexample(trace).join("\n"), /faults stop, but there is no way out/);
 });
 
-test("a sample without a trap is unknown", async () => {
+slowTest("a sample without a trap is unknown", async () => {
   const { result } = await checkRecovery("etcd-3.4", 0.03);
   assert.deepEqual([result.verdict, result.notes], ["unknown", undefined]);
 });

@@ -7,6 +7,7 @@ import type { NodeId } from "../../../model/raft/ids.ts";
 import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
 import { resolveWholeSample } from "../../support/plan.ts";
 import { getTestSeed } from "../../support/seeded.ts";
+import { selectBySuite } from "../../support/suite.ts";
 
 // Shrinking and recording rely on this.
 test("the schedule of a random execution repeats it", (context) => {
@@ -19,7 +20,7 @@ test("the schedule of a random execution repeats it", (context) => {
     const sent = result.sent.map((m) => (m.type === "MsgProp" ? { ...m, from: m.to } : m));
     return { ...result, sent };
   });
-  for (let left = 50; left > 0; left -= 1) {
+  for (let left = selectBySuite({ fast: 10, slow: 50 }); left > 0; left -= 1) {
     const { runner, states } = executions.next().value;
     const { schedule, length, nodes } = states.at(-1)!;
     const again = runner.run(schedule);

@@ -11,10 +11,11 @@ import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { Limits } from "../../../checker/explore/limits.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { scaleSamples } from "../../support/api.ts";
+import { slowTest } from "../../support/suite.ts";
 
 const small = { members: 2, maxEntries: 1, electionTick: 3 };
 
-test("the result is the same for any number of runners", async () => {
+slowTest("the result is the same for any number of runners", async () => {
   const tasks = scaleSamples(resolvePlan("etcd-3.6", small), 0.1);
   const runners = [answerTask, answerTask, answerTask];
   assert.deepEqual(await check(tasks, new Limits(), runners), await check(tasks, new Limits()));
@@ -31,7 +32,7 @@ test("only the proof that a default check of seven members adds is bounded to on
   assert.equal(nameProof({ members: 7 }, ["safety"]), full);
 });
 
-test("no search for lassos runs once a stable leader is proved", async () => {
+slowTest("no search for lassos runs once a stable leader is proved", async () => {
   const properties = resolveProperties(["ElectionRounds"]);
   const tasks = resolvePlan("etcd-3.6", { delay: 1, loss: 1 }, properties);
   const runs = await answerTask(tasks[0]!, new Limits({ maxStates: 2000 }));

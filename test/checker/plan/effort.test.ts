@@ -9,6 +9,7 @@ import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { Limits } from "../../../checker/explore/limits.ts";
 import type { Plan } from "../../../checker/plan/planned-task.ts";
 import { repositoryRoot } from "../../support/repository.ts";
+import { slowTest } from "../../support/suite.ts";
 
 const variant = join(repositoryRoot, "checker/examples/variants/keep-timer.variant.ts");
 
@@ -18,21 +19,24 @@ const listSmallSamples = (): Plan =>
     scope.kind === "sample" ? [{ ...task, scope: { ...scope, effort: 0.0005 } }] : [],
   );
 
-test("the repetitions of a sample differ, and add up to one result with any number of runners", async () => {
-  const tasks = listSmallSamples();
-  const report = await check(tasks, new Limits());
-  const runners = range(4).map(() => answerTask);
-  expect(await check(tasks, new Limits(), runners)).toEqual(report);
+slowTest(
+  "the repetitions of a sample differ, and add up to one result with any number of runners",
+  async () => {
+    const tasks = listSmallSamples();
+    const report = await check(tasks, new Limits());
+    const runners = range(4).map(() => answerTask);
+    expect(await check(tasks, new Limits(), runners)).toEqual(report);
 
-  const ofSafety = tasks.filter(({ id }) => id === "random-search");
-  const parts = await Promise.all(ofSafety.map((each) => check([each], new Limits())));
-  const searches = parts.flatMap(({ explorations }) => explorations);
-  expect(new Set(ofSafety.map(({ scope }) => "seed" in scope && scope.seed)).size).toBe(3 * 4);
-  expect(new Set(searches.map(({ states }) => states)).size).toBeGreaterThan(8);
-  expect(report.results[0]!.basis!.states).toBe(sumBy(searches, ({ states }) => states));
-  expect(report.results).toHaveLength(parts[0]!.results.length + 2);
-  expect(report.checks).toHaveLength(2);
-});
+    const ofSafety = tasks.filter(({ id }) => id === "random-search");
+    const parts = await Promise.all(ofSafety.map((each) => check([each], new Limits())));
+    const searches = parts.flatMap(({ explorations }) => explorations);
+    expect(new Set(ofSafety.map(({ scope }) => "seed" in scope && scope.seed)).size).toBe(3 * 4);
+    expect(new Set(searches.map(({ states }) => states)).size).toBeGreaterThan(8);
+    expect(report.results[0]!.basis!.states).toBe(sumBy(searches, ({ states }) => states));
+    expect(report.results).toHaveLength(parts[0]!.results.length + 2);
+    expect(report.checks).toHaveLength(2);
+  },
+);
 
 test("a sample is incomplete if a later repetition is stopped", async () => {
   const tasks = listSmallSamples()

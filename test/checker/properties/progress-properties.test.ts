@@ -15,7 +15,7 @@ import { buildModel, resolveVariant } from "../../../checker/plan/options/setup.
 import { loadVariantModuleObject } from "../../../checker/variants/load.ts";
 import type { ScenarioFile } from "../../../traces/format/documents.ts";
 import { check } from "../../support/api.ts";
-import { selectBySuite } from "../../support/suite.ts";
+import { selectBySuite, slowTest } from "../../support/suite.ts";
 import {
   defineEventually,
   healthy,
@@ -81,10 +81,13 @@ for (const [name, variant] of variants) {
   });
 }
 
-test("EventuallyCommitted holds without forwarding, because the client tries the leader", async () => {
-  const config = { variant: neverForwardsWrites, ...healthy };
-  assert.deepEqual(await listVerdicts(config, "EventuallyCommitted"), ["holds"]);
-});
+slowTest(
+  "EventuallyCommitted holds without forwarding, because the client tries the leader",
+  async () => {
+    const config = { variant: neverForwardsWrites, ...healthy };
+    assert.deepEqual(await listVerdicts(config, "EventuallyCommitted"), ["holds"]);
+  },
+);
 
 test("EventuallyCommitted exempts a member that is not connected to the leader", async () => {
   const config = { variant: "etcd-3.5", ...healthy, broken: ["mn-0->sn-2"] };
@@ -227,7 +230,7 @@ test("no member has to restart, even if all are down", async () => {
   );
 });
 
-test("time passes although the leader ignores the report of a failed snapshot", async () => {
+slowTest("time passes although the leader ignores the report of a failed snapshot", async () => {
   const variant: VariantModule = {
     extends: "etcd-3.5",
     step: (node, input, rules, base) =>

@@ -27,7 +27,7 @@ import { buildModelSetup } from "../../support/model.ts";
 import { createMutantStep } from "../../support/mutants.ts";
 import { arbitraryModelSetup } from "../../support/random-config.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
-import { selectBySuite } from "../../support/suite.ts";
+import { slowTest } from "../../support/suite.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
 
@@ -126,9 +126,9 @@ const referenceInvariants: Readonly<Record<string, ViolationCheck>> = {
 const lacksEntryUpTo = (log: RaftLog, source: RaftLog, to: number): boolean =>
   conflictUpTo(log, source, to) || lastIndexOf(log) < Math.min(to, lastIndexOf(source));
 
-const runs = selectBySuite({ fast: 8, slow: 80 });
+const runs = 80;
 
-test("each invariant agrees with its reference implementation on random walks", (context) => {
+slowTest("each invariant agrees with its reference implementation on random walks", (context) => {
   const assertAgreement = (system: ClusterTransitionSystem, before: State, after: State): void => {
     for (const property of safetyProperties) {
       const isViolated = describeStepViolation(system, property, before, after) !== null;

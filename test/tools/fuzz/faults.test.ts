@@ -12,7 +12,7 @@ import { test } from "vitest";
 import { ensureDirectory, writeFileAtomic } from "../../../traces/format/write.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
 import { spawnTypeScriptSnippet } from "../../checker/cli/sweep/processes.ts";
-import { selectBySuite } from "../../support/suite.ts";
+import { slowTest } from "../../support/suite.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { toyLassoTrace } from "../../traces/format/toy-traces.ts";
 import { bash } from "./faults.support.ts";
@@ -31,7 +31,7 @@ const failingCheck = [
 
 const writeErrorPattern = /^quorate: [^\n]+: cannot be written \([^\n]+\)\. Choose [^\n]+\.\n$/;
 
-test("reports a full disk and leaves no partial file", (context) => {
+slowTest("reports a full disk and leaves no partial file", (context) => {
   const out = createTempDirectory(context);
   // Simulate a full disk by limiting the file size and ignoring SIGXFSZ.
   const limited = bash(`trap '' XFSZ; ulimit -f 1; $quorate ${failingCheck.join(" ")} ${out}`);
@@ -42,7 +42,7 @@ test("reports a full disk and leaves no partial file", (context) => {
 
 // Only Linux has /dev/full.
 if (process.platform === "linux") {
-  test("reports an error if standard output is redirected to a full disk", () => {
+  slowTest("reports an error if standard output is redirected to a full disk", () => {
     const { status, stderr } = bash("$quorate list > /dev/full");
     assert.match(stderr, /^quorate: cannot write to standard output \(ENOSPC[^\n]+\n$/);
     assert.equal(status, 2);
@@ -69,7 +69,7 @@ test("output directories are created recursively, but not through a dangling sym
   assert.ok(!writeFileAtomic(join(parent, "link"), "x", "x").ok);
 });
 
-test("reports an unwritable output path once", async (context) => {
+slowTest("reports an unwritable output path once", async (context) => {
   const path = join(createTempDirectory(context), "taken");
   writeFileSync(path, "kept");
   for (const out of [path, join(path, "below")]) {
@@ -80,9 +80,9 @@ test("reports an unwritable output path once", async (context) => {
   assert.equal(readFileSync(path, "utf8"), "kept");
 });
 
-const killDelayRounds = selectBySuite({ fast: [1, 4], slow: [0, 1, 2, 3, 4] });
+const killDelayRounds = [0, 1, 2, 3, 4];
 
-test("an atomic write is never torn by SIGKILL", async (context) => {
+slowTest("an atomic write is never torn by SIGKILL", async (context) => {
   const out = createTempDirectory(context);
   const text = JSON.stringify(toyLassoTrace);
   const script = `import { writeFileAtomic } from "./traces/format/write.ts"; import { readFileSync } from "node:fs";

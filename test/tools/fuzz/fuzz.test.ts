@@ -14,20 +14,21 @@ import { analyzeLogHistory } from "../../../checker/apps/incident/diagnosis/anal
 import { collectLogFindings } from "../../../checker/apps/incident/diagnosis/findings.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
 import { findJsonDepthOrProtoKeyError } from "../../../traces/format/parse-json.ts";
-import { selectBySuite } from "../../support/suite.ts";
+import { slowTest } from "../../support/suite.ts";
 import {
   becameFollowerLine,
   readHistoryFromTexts,
   sampleMemberId,
   formatZapLine,
 } from "../../checker/apps/incident/parse/fixtures.ts";
-import { createFuzzRootDirectory, runFuzzCase } from "./run.ts";
 
 const seed = 4711;
 
-const cases = selectBySuite({ fast: 30, slow: 80 });
+const cases = 80;
 
-test("fuzzed inputs cause no crashes and cannot inject content into the output", async () => {
+slowTest("fuzzed inputs cause no crashes and cannot inject content into the output", async () => {
+  // Loading the fuzzer builds its inputs, which the fast suite does not need.
+  const { createFuzzRootDirectory, runFuzzCase } = await import("./run.ts");
   const root = createFuzzRootDirectory();
   for (let number = 0; number < cases; number += 1) {
     const failure = await runFuzzCase(seed, number, root);

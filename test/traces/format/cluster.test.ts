@@ -35,7 +35,7 @@ import { replayTraceSteps, type TraceReplayResult } from "../../../traces/format
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { formatTraceAsLogLines } from "../../../traces/render/text-export.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
-import { selectBySuite } from "../../support/suite.ts";
+import { slowTest } from "../../support/suite.ts";
 import { adaptClusterToStateMachine } from "./cluster-machine.ts";
 
 type Setup = Pick<TraceHeader, "variant" | "scenario" | "searchConfig">;
@@ -112,9 +112,9 @@ function assertIdsFollowInboxes(trace: Trace, states: readonly ClusterState[]): 
   }
 }
 
-const runs = selectBySuite({ fast: 12, slow: 40 });
+const runs = 40;
 
-test("random walks of the cluster model can be parsed, replayed and exported", (context) => {
+slowTest("random walks of the cluster model can be parsed, replayed and exported", (context) => {
   const anyVariant = fc.constantFrom(...etcdVariants.map(({ name }) => name));
   const anyScenario = fc.constantFrom(...builtInScenarios.map(({ name }) => name));
   const choices = fc.array(fc.nat(), { minLength: 30, maxLength: 120 });
@@ -136,33 +136,36 @@ test("random walks of the cluster model can be parsed, replayed and exported", (
   );
 });
 
-test("the messages that a reduction drops are the lost ones, and older traces still replay", () => {
-  const config = overrideSearchConfig(defaultSearchConfig, {
-    delay: "async",
-    skew: "async",
-    order: "any",
-    timers: "free",
-    por: false,
-  });
-  const setup = createSetup("etcd-3.4", "reads", config);
-  const wereMisjudged = [1, 2, 3, 4, 5, 6].map((stride) => {
-    const trace = recordWalk(
-      setup,
-      Array.from({ length: 30 }, (_, i) => i * stride),
-      false,
-    );
-    const replayed = replay(trace);
-    assert.ok(replayed.ok);
-    assertIdsFollowInboxes(trace, replayed.path.states);
-    const link = createMessageLinker();
-    const steps = trace.steps.map((step) =>
-      link(omit(step, ["lost", "action.message.id"]) as TraceStep),
-    );
-    assert.ok(replay({ ...trace, steps }).ok);
-    return steps.some(({ lost }, i) => String(lost) !== String(trace.steps[i]!.lost));
-  });
-  assert.ok(wereMisjudged.includes(true));
-});
+slowTest(
+  "the messages that a reduction drops are the lost ones, and older traces still replay",
+  () => {
+    const config = overrideSearchConfig(defaultSearchConfig, {
+      delay: "async",
+      skew: "async",
+      order: "any",
+      timers: "free",
+      por: false,
+    });
+    const setup = createSetup("etcd-3.4", "reads", config);
+    const wereMisjudged = [1, 2, 3, 4, 5, 6].map((stride) => {
+      const trace = recordWalk(
+        setup,
+        Array.from({ length: 30 }, (_, i) => i * stride),
+        false,
+      );
+      const replayed = replay(trace);
+      assert.ok(replayed.ok);
+      assertIdsFollowInboxes(trace, replayed.path.states);
+      const link = createMessageLinker();
+      const steps = trace.steps.map((step) =>
+        link(omit(step, ["lost", "action.message.id"]) as TraceStep),
+      );
+      assert.ok(replay({ ...trace, steps }).ok);
+      return steps.some(({ lost }, i) => String(lost) !== String(trace.steps[i]!.lost));
+    });
+    assert.ok(wereMisjudged.includes(true));
+  },
+);
 
 /** Choices that always select the first enabled step, so that the execution is deterministic. */
 const firstChoices = new Array<number>(60).fill(0);
@@ -246,7 +249,7 @@ test("names the members in a scenario's settings, and rejects an unknown name", 
   });
 });
 
-test("message IDs follow the inboxes through crashes, partitions and open-ended pauses", () => {
+slowTest("message IDs follow the inboxes through crashes, partitions and open-ended pauses", () => {
   const setup = createSetup("etcd-3.4+prevote", "leader-crash", withoutPor);
   const budgets = { ...setup.scenario.budgets, crashes: 3, restarts: 3, partitions: 3, heals: 3 };
   const scenario: Scenario = { ...setup.scenario, budgets, openEndedPauses: true };

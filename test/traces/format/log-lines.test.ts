@@ -16,6 +16,7 @@ import {
 } from "../../../traces/format/raft-lines.ts";
 import { wordingVersions } from "../../../traces/format/line-template.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
+import { slowTest } from "../../support/suite.ts";
 
 const nodes = fc.integer({ min: 1, max: 5 }).map(asNodeId);
 const anyNode = fc.integer({ min: 0, max: 5 }).map(asNodeId);
@@ -123,35 +124,39 @@ const idFormatters = fc
 
 const wordings = fc.constantFrom(...wordingVersions);
 
-test("every formatted line matches exactly one template and parses back to its event", (context) => {
-  const printed = new Set<string>();
-  const property = fc.property(events, wordings, idFormatters, (event, wording, anyId) => {
-    // The hexadecimal lists of 3.7 can be told from decimal ones only if they contain a letter.
-    const formatId = (node: NodeId) => (wording < "3.7" ? anyId(node) : `a${anyId(node).slice(1)}`);
-    const line = formatRaftEventAsLogLine(event, wording, formatId);
-    if (line === null) {
-      assert.ok(absentLines.includes(`${event.kind} ${wording}`));
-      return;
-    }
-    printed.add(`${event.kind} ${wording}`);
-    const matches = matchRaftLineTemplates(line.text);
-    assert.equal(matches.length, 1, line.text);
-    const [match] = matches;
-    assert.equal(match?.kind, event.kind);
-    assert.deepEqual(parseRaftLine(line.text), match, line.text);
-    assert.ok(match?.wordings.includes(wording));
-    assert.equal(match?.level, line.level);
-    assert.equal(match?.source, line.source);
-    const omitsCount = event.kind === "changeNotApplied" && wording >= "3.6";
-    assertRoundTrip(match?.fields ?? {}, omitsCount ? { ...event, count: 0 } : event, formatId);
-  });
-  fc.assert(property, createSeededFastCheckOptions(context, 4000));
-  assert.equal(
-    printed.size,
-    wordingVersions.length * kinds.length - absentLines.length,
-    "every kind of event should be formatted for each etcd version",
-  );
-});
+slowTest(
+  "every formatted line matches exactly one template and parses back to its event",
+  (context) => {
+    const printed = new Set<string>();
+    const property = fc.property(events, wordings, idFormatters, (event, wording, anyId) => {
+      // The hexadecimal lists of 3.7 can be told from decimal ones only if they contain a letter.
+      const formatId = (node: NodeId) =>
+        wording < "3.7" ? anyId(node) : `a${anyId(node).slice(1)}`;
+      const line = formatRaftEventAsLogLine(event, wording, formatId);
+      if (line === null) {
+        assert.ok(absentLines.includes(`${event.kind} ${wording}`));
+        return;
+      }
+      printed.add(`${event.kind} ${wording}`);
+      const matches = matchRaftLineTemplates(line.text);
+      assert.equal(matches.length, 1, line.text);
+      const [match] = matches;
+      assert.equal(match?.kind, event.kind);
+      assert.deepEqual(parseRaftLine(line.text), match, line.text);
+      assert.ok(match?.wordings.includes(wording));
+      assert.equal(match?.level, line.level);
+      assert.equal(match?.source, line.source);
+      const omitsCount = event.kind === "changeNotApplied" && wording >= "3.6";
+      assertRoundTrip(match?.fields ?? {}, omitsCount ? { ...event, count: 0 } : event, formatId);
+    });
+    fc.assert(property, createSeededFastCheckOptions(context, 4000));
+    assert.equal(
+      printed.size,
+      wordingVersions.length * kinds.length - absentLines.length,
+      "every kind of event should be formatted for each etcd version",
+    );
+  },
+);
 
 /**
  * Asserts that each parsed field equals the event's field. Member IDs are compared in hexadecimal.

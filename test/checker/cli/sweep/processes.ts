@@ -2,31 +2,26 @@
 
 import { spawn, type ChildProcess, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
 import { connect, createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
 
 import { build } from "esbuild";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { bundleEntryPoints } from "../../../../.ci/build.ts";
+import { useBundle } from "../../../../checker/cli/bundle-cache.js";
 import { repositoryRoot } from "../../../support/repository.ts";
 
-/**
- * The directory for the bundled CLI. It is inside node_modules so that the bundle can resolve
- * external packages.
- */
-const directory = mkdtempSync(join(repositoryRoot, "node_modules", ".quorate-"));
-process.once("exit", () => rmSync(directory, { recursive: true }));
-
-/** The imports of each source file, keyed by its path in the repository. */
-export const { inputs: bundledInputs } = await bundleEntryPoints(directory);
+// A child may be unable to build the bundle, as on a full disk.
+await useBundle();
 
 /**
  * The command that runs the bundled CLI, which starts much faster than running the TypeScript
  * sources.
  */
-export const bundledCliCommand = [process.execPath, join(directory, "cli.js")] as const;
+export const bundledCliCommand = [
+  process.execPath,
+  join(repositoryRoot, "checker/cli/launch.js"),
+] as const;
 
 export async function findFreePort(): Promise<number> {
   const server = createServer().listen(0, "127.0.0.1");
@@ -124,17 +119,16 @@ export function spawnQuorate(
 export async function spawnTypeScriptSnippet(
   contents: string,
 ): Promise<ChildProcessWithoutNullStreams> {
-  const outfile = join(directory, "script.mjs");
   const stdin = { contents, resolveDir: repositoryRoot, loader: "ts" } as const;
-  await build({
+  const { outputFiles } = await build({
     stdin,
-    outfile,
+    write: false,
     bundle: true,
     format: "esm",
     platform: "node",
     logLevel: "warning",
   });
-  return spawn(process.execPath, [outfile]);
+  return spawn(process.execPath, ["--input-type=module", "--eval", outputFiles[0]!.text]);
 }
 
 /** Polls a condition, and throws if it is not true within `seconds`. */

@@ -17,10 +17,15 @@ export const createPlan = (
 
 /** Returns a cheap job, and the report that running it gives. */
 export async function createFinishedJob() {
-  const matrix = { variant: ["etcd-3.5"], electionTick: [2], property: ["ElectionRounds"] };
+  const matrix = {
+    variant: ["etcd-3.5"],
+    members: [2],
+    electionTick: [3],
+    property: ["ElectionRounds"],
+  };
   const [cell] = expandSweepPlan(createPlan({ matrix }), repositoryRoot);
   const checked = await check(
-    { variant: "etcd-3.5", electionTick: 2 },
+    { variant: "etcd-3.5", members: 2, electionTick: 3 },
     { properties: matrix.property },
   );
   return { cell: cell!, result: buildCheckReport([checked]) };

@@ -18,8 +18,9 @@ import { findProgressProperty } from "../../../../checker/properties/properties.
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import { check } from "../../../support/api.ts";
 import { buildModelSetup } from "../../../support/model.ts";
+import { slowTest } from "../../../support/suite.ts";
 
-test("the cycle of a counterexample shows the leader being lost", async () => {
+slowTest("the cycle of a counterexample shows the leader being lost", async () => {
   const { traces } = await check(
     {
       variant: "etcd-3.5",

@@ -21,33 +21,37 @@ import { noTerm } from "../../../../model/raft/ids.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { check, scaleSamples } from "../../../support/api.ts";
 import { isVerified, search } from "./async-safety.support.ts";
+import { slowTest } from "../../../support/suite.ts";
 
-test("a check of safety on the async network runs only the random search and the proof, and reports maxEntries and the seed", async () => {
-  const { checks, results, explorations } = await check(
-    {
-      variant: "etcd-3.5",
-      network: "async",
-      maxEntries: 1,
-      seed: 7,
-    },
-    { properties: ["safety"] },
-  );
-  assert.deepEqual(
-    explorations.map(({ method, seed }) => [method, seed]),
-    [
-      ["random-search", 7],
-      ["term-by-term", undefined],
-    ],
-  );
-  assert.deepEqual(
-    checks.map(({ scope, maxEntries, complete }) => [scope, maxEntries, complete]),
-    [["any network, 1 entry", 1, true]],
-  );
-  assert.deepEqual(
-    results.map(({ verdict }) => verdict),
-    safetyProperties.map(() => "holds"),
-  );
-});
+slowTest(
+  "a check of safety on the async network runs only the random search and the proof, and reports maxEntries and the seed",
+  async () => {
+    const { checks, results, explorations } = await check(
+      {
+        variant: "etcd-3.5",
+        network: "async",
+        maxEntries: 1,
+        seed: 7,
+      },
+      { properties: ["safety"] },
+    );
+    assert.deepEqual(
+      explorations.map(({ method, seed }) => [method, seed]),
+      [
+        ["random-search", 7],
+        ["term-by-term", undefined],
+      ],
+    );
+    assert.deepEqual(
+      checks.map(({ scope, maxEntries, complete }) => [scope, maxEntries, complete]),
+      [["any network, 1 entry", 1, true]],
+    );
+    assert.deepEqual(
+      results.map(({ verdict }) => verdict),
+      safetyProperties.map(() => "holds"),
+    );
+  },
+);
 
 test("reports unknown when the state limit is reached", async () => {
   const { results, explorations } = await check(

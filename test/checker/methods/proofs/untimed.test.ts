@@ -49,7 +49,7 @@ import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { checkSetup } from "../../../support/model.ts";
 import { generateRandomWalk } from "../../../support/random-walks.ts";
 import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
-import { selectBySuite } from "../../../support/suite.ts";
+import { selectBySuite, slowTest } from "../../../support/suite.ts";
 import {
   ask,
   listFindings,
@@ -104,7 +104,7 @@ const replaceRules = (setup: ModelSetup, stepNode: typeof stepNodeUnfrozen): Unt
     step: (node, input, rules) => stepNode(node, withTimeoutDraws(input, "open"), rules),
   });
 
-test("proves no stable leader for a livelock, and no liveness for a deadlock", async () => {
+slowTest("proves no stable leader for a livelock, and no liveness for a deadlock", async () => {
   assert.deepEqual(await listProved("etcd-3.4", {}), ["EventuallyCommitted", "StepDowns"]);
   assert.deepEqual(await listProved("etcd-3.1.4+prevote", { loss: 1 }), [
     "EventuallyCommitted",

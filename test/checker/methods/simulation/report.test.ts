@@ -9,6 +9,7 @@ import { formatJunitReport } from "../../../../checker/cli/output/junit.ts";
 import { parseQuorateDocument } from "../../../../traces/format/read.ts";
 import { formatChance, formatEstimate } from "../../../../traces/render/estimate.ts";
 import { checkRecovery } from "./report.support.ts";
+import { slowTest } from "../../../support/suite.ts";
 
 test("rejects faults and networks that have no probabilities, and a latency without effect", async () => {
   for (const [options, problem] of [
@@ -28,29 +29,32 @@ test("rejects faults and networks that have no probabilities, and a latency with
   }
 });
 
-test("an estimate exits with 0, bounds what it did not see, and never says that something holds", async () => {
-  const { code, out } = await checkRecovery(
-    "--property RecoveryTime,RecoveryTime:0.8s,RecoveryTime:1h --scenario bootstrap --crashes 0 " +
-      "--restarts 0 --members 2 --election-tick 3 --heartbeat-interval 300 --latency 0.5ms --seed 7 --format json",
-  );
-  const parsed = parseQuorateDocument("quorate-report", out);
-  assert.ok(parsed.ok && code === 0);
-  const { results, explorations } = parsed.value;
-  assert.deepEqual(new Set(results.map(({ verdict }) => verdict)), new Set(["estimated"]));
-  assert.deepEqual([results[0]?.recovery?.latencyMs, explorations[0]?.seed], [0.5, 7]);
-  const unseen = results[2]!.recovery!.atLeast[0]!.chance;
-  assert.ok(unseen.value === 0 && unseen.high > 0 && unseen.high < 0.001);
+slowTest(
+  "an estimate exits with 0, bounds what it did not see, and never says that something holds",
+  async () => {
+    const { code, out } = await checkRecovery(
+      "--property RecoveryTime,RecoveryTime:0.8s,RecoveryTime:1h --scenario bootstrap --crashes 0 " +
+        "--restarts 0 --members 2 --election-tick 3 --heartbeat-interval 300 --latency 0.5ms --seed 7 --format json",
+    );
+    const parsed = parseQuorateDocument("quorate-report", out);
+    assert.ok(parsed.ok && code === 0);
+    const { results, explorations } = parsed.value;
+    assert.deepEqual(new Set(results.map(({ verdict }) => verdict)), new Set(["estimated"]));
+    assert.deepEqual([results[0]?.recovery?.latencyMs, explorations[0]?.seed], [0.5, 7]);
+    const unseen = results[2]!.recovery!.atLeast[0]!.chance;
+    assert.ok(unseen.value === 0 && unseen.high > 0 && unseen.high < 0.001);
 
-  const lines = formatCheckReport(parsed.value, () => undefined, false);
-  assert.match(lines[2]!, /mean 0\.90\d? s, p99 1\.4\d? s +in a simulated/);
-  assert.match(lines[3]!, / 6[01] % take 0\.8 s or more/);
-  assert.match(lines.join("\n"), / < 1 in [\d,]+ take 3600 s or more/);
-  assert.match(lines.join("\n"), /latency 0\.25 to 0\.75 ms/);
-  for (const line of lines) assert.ok(line.length <= 80, line);
-  const junit = formatJunitReport(parsed.value);
-  assert.match(junit, /<skipped message="estimated: mean 0\.9/);
-  for (const text of [out, lines.join("\n"), junit]) assert.doesNotMatch(text, /holds|never/);
-});
+    const lines = formatCheckReport(parsed.value, () => undefined, false);
+    assert.match(lines[2]!, /mean 0\.90\d? s, p99 1\.4\d? s +in a simulated/);
+    assert.match(lines[3]!, / 6[01] % take 0\.8 s or more/);
+    assert.match(lines.join("\n"), / < 1 in [\d,]+ take 3600 s or more/);
+    assert.match(lines.join("\n"), /latency 0\.25 to 0\.75 ms/);
+    for (const line of lines) assert.ok(line.length <= 80, line);
+    const junit = formatJunitReport(parsed.value);
+    assert.match(junit, /<skipped message="estimated: mean 0\.9/);
+    for (const text of [out, lines.join("\n"), junit]) assert.doesNotMatch(text, /holds|never/);
+  },
+);
 
 test("reports no estimate if a limit stops the first batches", async () => {
   const { code, out } = await checkRecovery("--property RecoveryTime --max-states 5 --format json");

@@ -27,6 +27,7 @@ import { check } from "../../../support/api.ts";
 import { buildModelSetup } from "../../../support/model.ts";
 import { createTempDirectory } from "../../../support/temp-directory.ts";
 import { syncRejoin, rejoinCopy } from "./user-files.support.ts";
+import { slowTest } from "../../../support/suite.ts";
 
 const createUserProperty = (
   name: string,
@@ -69,7 +70,7 @@ async function findsViolation(
   return explored.violations[0] !== null;
 }
 
-test("finds a violation of a user property that a reduction would hide", async () => {
+slowTest("finds a violation of a user property that a reduction would hide", async () => {
   const { searchConfig } = buildModelSetup(syncRejoin.variant, {
     searchConfig: { delay: syncRejoin.delay },
   });

@@ -6,9 +6,11 @@ import { test } from "vitest";
 
 import { check } from "../../../support/api.ts";
 import { compareWithUnreduced } from "./cluster-sizes.support.ts";
+import { slowTest } from "../../../support/suite.ts";
 
-test("reductions change no verdict for two members", () =>
-  compareWithUnreduced("etcd-3.4", "rejoin", 2));
+slowTest("reductions change no verdict for two members", () =>
+  compareWithUnreduced("etcd-3.4", "rejoin", 2),
+);
 
 test("two members lose their quorum when the leader crashes", async () => {
   const { results } = await check(

@@ -20,6 +20,7 @@ import { reductionRegistry } from "../../../../model/reductions/registry.ts";
 import { check, computeCheckExitCode } from "../../../support/api.ts";
 import { runQuorate } from "../../cli/in-process.ts";
 import { scenarioFile, verdicts } from "./configuration.support.ts";
+import { slowTest } from "../../../support/suite.ts";
 
 const downMembers = ["mn-0", "mn-1", "sn-2"].map(
   (name) =>
@@ -238,7 +239,7 @@ test("every registered reduction is used by some search, and its option disables
   }
 });
 
-test("a flag that disables a reduction never narrows what is checked", async () => {
+slowTest("a flag that disables a reduction never narrows what is checked", async () => {
   const flags = ["symmetry", "abstraction", "term-normalization", "partial-order"].map(
     (name) => `--no-reduction=${name}`,
   );
@@ -257,7 +258,7 @@ test("a flag that disables a reduction never narrows what is checked", async () 
   assert.equal(await verdicts(config, "ElectionRounds:5"), "violated");
 });
 
-test("a violation of safety skips the other properties, unless it is expected", async () => {
+slowTest("a violation of safety skips the other properties, unless it is expected", async () => {
   const args = [
     "check",
     "mutant:minority-quorum",

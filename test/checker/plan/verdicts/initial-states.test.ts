@@ -27,7 +27,7 @@ import {
   type RandomModelConfig,
 } from "../../../support/random-config.ts";
 import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
-import { selectBySuite } from "../../../support/suite.ts";
+import { selectBySuite, slowTest } from "../../../support/suite.ts";
 import { simulateRecovery } from "../../methods/simulation/simulate.support.ts";
 import { createReducedVsUnreducedOracle, oraclePropertyGroups } from "./oracles.ts";
 
@@ -162,7 +162,7 @@ async function compareInvariants(setup: ModelSetup): Promise<("holds" | "violate
   });
 }
 
-test("disabling all reductions does not change any safety verdict", async (context) => {
+slowTest("disabling all reductions does not change any safety verdict", async (context) => {
   const compared = { holds: 0, violated: 0 };
   for (const { runs, configs } of Object.values(families)) {
     await assertForAll(context, configs, runs, async (config) => {
@@ -175,33 +175,43 @@ test("disabling all reductions does not change any safety verdict", async (conte
   assert.ok(compared.holds >= 100 * scale && compared.violated >= 10 * scale, summary);
 });
 
-test("disabling all reductions does not change the progress of a random cluster", async (context) => {
-  const { progress } = oraclePropertyGroups;
-  const properties = [...progress.properties, "EventuallyCommitted"];
-  const compare = createReducedVsUnreducedOracle({ ...progress, properties }, 1000);
-  let compared = 0;
-  await assertForAll(context, arbitraryConfig(arbitraryCluster(two)), 3, async (config) => {
-    compared += await compare(config);
-  });
-  await context.annotate(`${compared} results compared`);
-  assert.ok(compared >= 9 * scale);
-});
+slowTest(
+  "disabling all reductions does not change the progress of a random cluster",
+  async (context) => {
+    const { progress } = oraclePropertyGroups;
+    const properties = [...progress.properties, "EventuallyCommitted"];
+    const compare = createReducedVsUnreducedOracle({ ...progress, properties }, 1000);
+    let compared = 0;
+    await assertForAll(context, arbitraryConfig(arbitraryCluster(two)), 3, async (config) => {
+      compared += await compare(config);
+    });
+    await context.annotate(`${compared} results compared`);
+    assert.ok(compared >= 9 * scale);
+  },
+);
 
-test("the proof without tick counters ends even if a leader and a follower exchange appends forever", (context) => {
-  // The survivor rejects every append, and a leader may answer each rejection with another.
-  const clusters = arbitraryRestore(({ log }, { commit }) => log.at(-1)!.last + 1 === commit);
-  return assertForAll(context, arbitraryConfig(clusters), 8, async (config) => {
-    const goals = { invariants: [], hasWrite: true };
-    const setup = tryResolveModel(config)!;
-    const proof = await tryProof(
-      proveWithoutTickCounters(setup, goals, new Limits({ maxStates: 1000 })),
-    );
-    if (proof?.commitsWrite !== true) return;
-    const exact = withSearchOverrides(setup, { abstraction: "none" });
-    const { results } = await checkSetup(exact, ["EventuallyCommitted"], new Limits({ maxStates }));
-    assert.ok(results.every(({ verdict }) => verdict !== "violated"));
-  });
-});
+slowTest(
+  "the proof without tick counters ends even if a leader and a follower exchange appends forever",
+  (context) => {
+    // The survivor rejects every append, and a leader may answer each rejection with another.
+    const clusters = arbitraryRestore(({ log }, { commit }) => log.at(-1)!.last + 1 === commit);
+    return assertForAll(context, arbitraryConfig(clusters), 8, async (config) => {
+      const goals = { invariants: [], hasWrite: true };
+      const setup = tryResolveModel(config)!;
+      const proof = await tryProof(
+        proveWithoutTickCounters(setup, goals, new Limits({ maxStates: 1000 })),
+      );
+      if (proof?.commitsWrite !== true) return;
+      const exact = withSearchOverrides(setup, { abstraction: "none" });
+      const { results } = await checkSetup(
+        exact,
+        ["EventuallyCommitted"],
+        new Limits({ maxStates }),
+      );
+      assert.ok(results.every(({ verdict }) => verdict !== "violated"));
+    });
+  },
+);
 
 test("a state that Raft has reached is not taken for a damaged one", (context) =>
   assertForAll(
@@ -225,7 +235,7 @@ const withPermutation = (configs: fc.Arbitrary<RandomModelConfig>) =>
       .map((cluster) => [config, { ...config, scenario: { ...config.scenario, cluster } }]);
   });
 
-test("no verdict and no worst case depends on the order of the members", async (context) => {
+slowTest("no verdict and no worst case depends on the order of the members", async (context) => {
   const names = ["safety", ...progressProperties.map(({ name }) => name)];
   const clusters = fc.oneof(arbitraryCluster(two), arbitraryCluster(three));
   let compared = 0;

@@ -18,6 +18,7 @@ import type { ClusterState } from "../../../../model/cluster/system.ts";
 import { recordTrace } from "../../../../traces/format/record.ts";
 import { simulateRecovery } from "../../methods/simulation/simulate.support.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
+import { slowTest } from "../../../support/suite.ts";
 
 type Cluster = NonNullable<ScenarioFile["cluster"]>;
 
@@ -127,20 +128,23 @@ test("symmetry reduction does not swap two members if only one has a flapping li
   assert.deepEqual(await checkAndReplay(config, "StepDowns:0"), { "StepDowns:0": "holds" });
 });
 
-test("falls back to concrete terms when term normalization yields a spurious counterexample", async () => {
-  const cluster = [member("mn-0"), member("mn-1", { term: 6 }), leader];
-  const custom = scenario({
-    extends: "leader-crash",
-    electionTick: 2,
-    cluster,
-    broken: ["mn-1--mn-0"],
-    budgets: { restarts: 1 },
-  });
-  const config = { variant: "etcd-3.4", scenario: custom, maxCampaigns: 2 };
-  assert.deepEqual(await checkAndReplay(config, "ElectionRounds:1"), {
-    "ElectionRounds:1": "violated",
-  });
-});
+slowTest(
+  "falls back to concrete terms when term normalization yields a spurious counterexample",
+  async () => {
+    const cluster = [member("mn-0"), member("mn-1", { term: 6 }), leader];
+    const custom = scenario({
+      extends: "leader-crash",
+      electionTick: 2,
+      cluster,
+      broken: ["mn-1--mn-0"],
+      budgets: { restarts: 1 },
+    });
+    const config = { variant: "etcd-3.4", scenario: custom, maxCampaigns: 2 };
+    assert.deepEqual(await checkAndReplay(config, "ElectionRounds:1"), {
+      "ElectionRounds:1": "violated",
+    });
+  },
+);
 
 test("unlimited pauses make the recovery time unbounded", async () => {
   const targets = ["mn-0", "mn-1", "sn-2"];
@@ -158,7 +162,7 @@ test("TimeToStableLeader does not count ticks during which the leader is stable"
   assert.deepEqual(await checkAndReplay(config, "TimeToStableLeader"), { TimeToStableLeader: 1 });
 });
 
-test("a lasso replays on a network that loses and reorders messages", async () => {
+slowTest("a lasso replays on a network that loses and reorders messages", async () => {
   const behind = member("mn-0", { log: [{ term: 4, last: 7 }], commit: 7 });
   const custom = scenario({
     cluster: [behind, member("mn-1", { condition: "restarted" }), leader],

@@ -6,8 +6,9 @@ import { test } from "vitest";
 
 import type { ScenarioFile } from "../../../../checker/api.ts";
 import { checkWithOverrides, healthy } from "./link-faults.support.ts";
+import { slowTest } from "../../../support/suite.ts";
 
-test("a follower cut off from the leader campaigns forever, but cannot depose it", async () => {
+slowTest("a follower cut off from the leader campaigns forever, but cannot depose it", async () => {
   const overrides = { broken: ["mn-0--sn-2"] };
   const found = await checkWithOverrides("etcd-3.4", overrides, [
     "StepDowns",
@@ -42,18 +43,21 @@ test("one-way link failures toward and away from the leader have different outco
   assert.deepEqual(outboundBroken, { ElectionRounds: 0 });
 });
 
-test("with an election timeout of 5 ticks, a pause of 3 ticks can depose the leader but a pause of 2 cannot", async () => {
-  const paused = (pauseTicks: number): Partial<ScenarioFile> => ({
-    electionTick: 5,
-    pauseTicks,
-    targets: ["sn-2"],
-    budgets: { ...healthy.budgets, partitions: 1 },
-  });
-  const checkPause = async (ticks: number) =>
-    await checkWithOverrides("etcd-3.4+prevote", paused(ticks), ["StepDowns"]);
-  assert.deepEqual(await checkPause(2), { StepDowns: 0 });
-  assert.deepEqual(await checkPause(3), { StepDowns: 1 });
-});
+slowTest(
+  "with an election timeout of 5 ticks, a pause of 3 ticks can depose the leader but a pause of 2 cannot",
+  async () => {
+    const paused = (pauseTicks: number): Partial<ScenarioFile> => ({
+      electionTick: 5,
+      pauseTicks,
+      targets: ["sn-2"],
+      budgets: { ...healthy.budgets, partitions: 1 },
+    });
+    const checkPause = async (ticks: number) =>
+      await checkWithOverrides("etcd-3.4+prevote", paused(ticks), ["StepDowns"]);
+    assert.deepEqual(await checkPause(2), { StepDowns: 0 });
+    assert.deepEqual(await checkPause(3), { StepDowns: 1 });
+  },
+);
 
 test("rejects a malformed link and shows an example", async () => {
   const checkLink = async (broken: string) =>

@@ -6,6 +6,7 @@ import { test } from "vitest";
 
 import { check } from "../../../../checker/api.ts";
 import { findCase, createScenario } from "./operations.support.ts";
+import { slowTest } from "../../../support/suite.ts";
 
 test("a sequence that returns to an earlier membership runs exactly once", async () => {
   const changes = [
@@ -38,12 +39,15 @@ test("rejects a membership change that can never be made", async () => {
   }
 });
 
-test("the exact search gives a module's restart step the state from before the crash", async () => {
-  const scenario = createScenario({ budgets: { proposals: 1, crashes: 1, restarts: 1 } });
-  const variant = findCase("unsafe/ack-before-sync");
-  const { results } = await check(
-    { variant, scenario, targets: ["b"] },
-    { properties: ["NoPanic"] },
-  );
-  assert.equal(results[0]?.verdict, "violated");
-});
+slowTest(
+  "the exact search gives a module's restart step the state from before the crash",
+  async () => {
+    const scenario = createScenario({ budgets: { proposals: 1, crashes: 1, restarts: 1 } });
+    const variant = findCase("unsafe/ack-before-sync");
+    const { results } = await check(
+      { variant, scenario, targets: ["b"] },
+      { properties: ["NoPanic"] },
+    );
+    assert.equal(results[0]?.verdict, "violated");
+  },
+);

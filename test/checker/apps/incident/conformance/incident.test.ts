@@ -16,6 +16,7 @@ import type {
 import { parseRaftLine } from "../../../../../traces/format/raft-lines.ts";
 import { readHistoryFromTexts } from "../parse/fixtures.ts";
 import { validateAgainstVariant, readLogHistoryOrThrow } from "../helpers.ts";
+import { slowTest } from "../../../../support/suite.ts";
 
 const incident = await readLogHistoryOrThrow(
   join(dirname(fileURLToPath(import.meta.url)), "incident.txt"),
@@ -95,7 +96,7 @@ test("accepts a seven-line excerpt that begins at any line", () => {
   }
 });
 
-test("accepts the logs with any single line missing", () => {
+slowTest("accepts the logs with any single line missing", () => {
   const { length } = incident.members[0]?.raft ?? [];
   for (let omitted = 0; omitted < length; omitted += 1) {
     const result = validateAgainstVariant(

@@ -16,7 +16,7 @@ import type {
   LogHistory,
   RaftLogLine,
 } from "../../../../../checker/apps/incident/history/history.ts";
-import { selectBySuite } from "../../../../support/suite.ts";
+import { selectBySuite, slowTest } from "../../../../support/suite.ts";
 import { validateAgainstVariant, readLogHistoryOrThrow } from "../helpers.ts";
 import { generateMembershipChangeLogs } from "./random-history.ts";
 
@@ -24,7 +24,7 @@ const recorded = await readLogHistoryOrThrow(
   join(dirname(fileURLToPath(import.meta.url)), "members"),
 );
 
-test("matches every line of a history with membership changes and snapshots", async () => {
+slowTest("matches every line of a history with membership changes and snapshots", async () => {
   const { variant, verdict, lines } = await validateLogsAgainstVariants(
     recorded,
     { variant: "auto" },

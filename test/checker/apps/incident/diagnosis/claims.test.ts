@@ -9,6 +9,7 @@ import { test, type TestContext } from "vitest";
 
 import type { Trace } from "../../../../../traces/format/documents.ts";
 import { runQuorate } from "../../../cli/in-process.ts";
+import { slowTest } from "../../../../support/suite.ts";
 
 const read = (path: string): string => readFileSync(new URL(path, import.meta.url), "utf8");
 const incidentLines = read("../../../../../traces/examples/incident.txt").split("\n");
@@ -54,22 +55,25 @@ test("replay reports the violating step and lists what it did not check", async 
   );
 });
 
-test("replay rejects a trace whose recorded log lines or times contradict its steps", async (context) => {
-  const trace = readExample("incident");
-  const history = trace.history!;
-  const retime = (change: (ms: number) => number | null) => ({
-    steps: trace.steps.map((step) => ({ ...step, timeMs: change(step.timeMs!) })),
-  });
-  const lines = history.lines.map((line) => ({ ...line, step: 9999 }));
-  for (const [edit, expected] of [
-    [{ history: { ...history, matchedLines: 9999 } }, /matchedLines: expected 125 .*, got 9999/],
-    [{ history: { ...history, lines } }, /no such step/],
-    [retime(() => null), /timeMs: expected at least 0, got null/],
-    [retime((ms) => 20_000 - ms), /timeMs: expected at least 20000/],
-    [retime((ms) => ms * 10), /does not tick every 300 ms/],
-  ] as const) {
-    const { code, out } = await replay(context, { ...trace, ...edit });
-    assert.equal(code, 1);
-    assert.match(out, expected);
-  }
-});
+slowTest(
+  "replay rejects a trace whose recorded log lines or times contradict its steps",
+  async (context) => {
+    const trace = readExample("incident");
+    const history = trace.history!;
+    const retime = (change: (ms: number) => number | null) => ({
+      steps: trace.steps.map((step) => ({ ...step, timeMs: change(step.timeMs!) })),
+    });
+    const lines = history.lines.map((line) => ({ ...line, step: 9999 }));
+    for (const [edit, expected] of [
+      [{ history: { ...history, matchedLines: 9999 } }, /matchedLines: expected 125 .*, got 9999/],
+      [{ history: { ...history, lines } }, /no such step/],
+      [retime(() => null), /timeMs: expected at least 0, got null/],
+      [retime((ms) => 20_000 - ms), /timeMs: expected at least 20000/],
+      [retime((ms) => ms * 10), /does not tick every 300 ms/],
+    ] as const) {
+      const { code, out } = await replay(context, { ...trace, ...edit });
+      assert.equal(code, 1);
+      assert.match(out, expected);
+    }
+  },
+);

@@ -20,7 +20,7 @@ import {
   pickWorstGrade,
 } from "../../../../tools/incidents/score.ts";
 import { shiftLogClock } from "../../../../tools/incidents/timed-lines.ts";
-import { assertCorrectForAllLogLayouts, corpus, findRecording } from "./incidents.support.ts";
+import { corpus, findRecording } from "./incidents.support.ts";
 
 for (const { truth, logs } of corpus) {
   const faults = truth.faults.map(({ fault }) => fault.kind).join(", ") || "no fault";
@@ -31,9 +31,6 @@ for (const { truth, logs } of corpus) {
     assert.equal(pickWorstGrade(score), "right", details);
   });
 }
-
-test("explains an incident correctly regardless of how its logs were collected", () =>
-  assertCorrectForAllLogLayouts(findRecording(1041)));
 
 test("reports clock skew only if one log's timestamps are shifted by 45 s", async () => {
   const { logs } = findRecording(1024);

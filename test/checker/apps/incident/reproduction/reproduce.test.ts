@@ -15,6 +15,7 @@ import type {
 import { runQuorate } from "../../../cli/in-process.ts";
 import { readLogHistoryOrThrow } from "../helpers.ts";
 import { listDisruptions, recording, reproduce } from "./reproduce.support.ts";
+import { slowTest } from "../../../../support/suite.ts";
 
 const shiftTimestamps = (
   history: LogHistory,
@@ -30,18 +31,21 @@ const shiftTimestamps = (
   })),
 });
 
-test("reproduces a 13-second recovery after a member rejoins, without assuming any faults", async () => {
-  const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
-  assert.equal(listDisruptions(history).length, 4);
-  const { match, trace } = await reproduce(history, { episode: 3 });
-  assert.deepEqual([match.matchedLines, match.stopReason], [148, null]);
-  const { steps, network, scenarioSettings } = trace!;
-  const electedAt = steps.findLastIndex(({ log }) => log.join().includes("became leader"));
-  assert.equal(Math.round(steps[electedAt]!.timeMs! / 1000), 13);
-  assert.deepEqual([network.delay, scenarioSettings.targets], ["sync", []]);
-});
+slowTest(
+  "reproduces a 13-second recovery after a member rejoins, without assuming any faults",
+  async () => {
+    const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
+    assert.equal(listDisruptions(history).length, 4);
+    const { match, trace } = await reproduce(history, { episode: 3 });
+    assert.deepEqual([match.matchedLines, match.stopReason], [148, null]);
+    const { steps, network, scenarioSettings } = trace!;
+    const electedAt = steps.findLastIndex(({ log }) => log.join().includes("became leader"));
+    assert.equal(Math.round(steps[electedAt]!.timeMs! / 1000), 13);
+    assert.deepEqual([network.delay, scenarioSettings.targets], ["sync", []]);
+  },
+);
 
-test("infers a constant clock offset", async () => {
+slowTest("infers a constant clock offset", async () => {
   const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
   const { match, trace } = await reproduce(
     shiftTimestamps(history, (member) => (member === "mn-0" ? 7000 : 0)),
@@ -76,7 +80,7 @@ test("reproduces a step-down without the log of the member that caused it", asyn
   assert.deepEqual([trace?.scenarioSettings.targets, trace?.network.loss], [[], 0]);
 });
 
-test("stops at a vote for a request that the candidate did not send", async () => {
+slowTest("stops at a vote for a request that the candidate did not send", async () => {
   const forge = (text: string) => text.replace(/(cast MsgVote.*index: )\d+/, "$12699999");
   const history = await readIncidentExcerpt(118, forge);
   const { match, trace } = await reproduce(history, { maxStates: 700 });

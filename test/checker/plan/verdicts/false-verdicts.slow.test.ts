@@ -6,17 +6,13 @@ import {
   arbitraryModelConfig,
   runComparisonOnGeneratedInputs,
 } from "../../../support/random-config.ts";
-import { selectBySuite } from "../../../support/suite.ts";
 import {
   oraclePropertyGroups,
   createOddsOracle,
   createReducedVsUnreducedOracle,
 } from "./oracles.ts";
 
-const { numRuns, maxStates, simulationRuns } = selectBySuite({
-  fast: { numRuns: 2, maxStates: 200, simulationRuns: 60 },
-  slow: { numRuns: 6, maxStates: 600, simulationRuns: 400 },
-});
+const [numRuns, maxStates, simulationRuns] = [6, 600, 400];
 
 for (const [name, group] of Object.entries(oraclePropertyGroups)) {
   test(`disabling all reductions changes no ${name} result that a small search decides, on any kind of network`, (context) =>

@@ -1,0 +1,44 @@
+/** Runs the README's three uses from end to end. The slow suite compares their whole output. */
+
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { expect, test } from "vitest";
+
+import { parseTrace } from "../../checker/api.ts";
+import { runQuorate } from "../checker/cli/in-process.ts";
+import { repositoryRoot } from "../support/repository.ts";
+import { createTempDirectory } from "../support/temp-directory.ts";
+
+test("the README's variant fails, and its counterexample is saved as JSON that replays", async (context) => {
+  const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8");
+  const variant = join(createTempDirectory(context), "forget-vote.mjs");
+  writeFileSync(variant, /file=forget-vote\.mjs\n(.*?)```/s.exec(readme)![1]!);
+  const directory = createTempDirectory(context);
+  const { code, out } = await runQuorate("check", variant, "--out", directory, "--quiet");
+  expect(out).toMatch(/^FAIL {2}forget-vote violates ElectionSafety/);
+  expect(code).toBe(1);
+
+  const file = join(
+    directory,
+    readdirSync(directory).find((name) => /ElectionSafety.*json$/.test(name))!,
+  );
+  expect(parseTrace(readFileSync(file, "utf8")).steps.some(({ changes }) => changes.leader)).toBe(
+    true,
+  );
+  const replayed = await runQuorate("replay", file, "--variant", variant);
+  expect(replayed.out).toMatch(/every state, message and log line matches/);
+});
+
+test("PreVote fixes liveness", async () => {
+  const { code, out } = await runQuorate(
+    "check",
+    "etcd-3.4+prevote",
+    "--property",
+    "EventuallyStableLeader,ElectionRounds",
+    "--quiet",
+  );
+  expect(out).toMatch(/EventuallyStableLeader +holds +proved/);
+  expect(out).toMatch(/ElectionRounds +at most 1 /);
+  expect(code).toBe(0);
+});
