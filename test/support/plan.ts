@@ -8,12 +8,13 @@ import { resolvePlan } from "../../checker/plan/plan.ts";
 import type { Task } from "../../checker/methods/method.ts";
 import type { Property } from "../../checker/properties/properties.ts";
 import type { ModelOptions } from "../../traces/format/options.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
 
 export type SampleTask = Omit<PlannedTask, "scope"> & Task<Property, "sample">;
 
 /** Returns a sample of a default check as one task, with the size of all its parts and the given seed. */
 export function resolveWholeSample(
-  variant: string,
+  variant: string | RaftVariant,
   options: ModelOptions = {},
   id: "random-search" | "recovery" = "random-search",
 ): SampleTask {

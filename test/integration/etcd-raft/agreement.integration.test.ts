@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { omit } from "es-toolkit";
 import { test } from "vitest";
 
-import { replay, type VariantModule } from "../../../checker/api.ts";
+import { replay, type VariantModule, type ModelOptions } from "../../../checker/api.ts";
 import { Limits } from "../../../checker/explore/limits.ts";
 import { RandomSearch } from "../../../checker/methods/sampling/random-search.ts";
 import { generateExecutions } from "../../../checker/methods/sampling/random.ts";
@@ -19,6 +19,8 @@ import { getTestSeed } from "../../support/seeded.ts";
 import { libraryModel, stepAndCompare } from "./oracle.ts";
 import type { Task } from "../../../checker/methods/method.ts";
 import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
+import { loadVariantModuleObject } from "../../../checker/variants/load.ts";
+import { resolveVariant } from "../../../checker/plan/options/setup.ts";
 
 const withoutPreVote = "etcd-3.7+no-prevote+joint";
 
@@ -39,6 +41,13 @@ function createComparingModule(variant: string): VariantModule {
   return { extends: variant, step } as unknown as VariantModule;
 }
 
+/** Unlike built-in rules, a module is given every request in every role, even those that it drops. */
+const resolveSample = (variant: string, options: ModelOptions = {}): SampleTask =>
+  resolveWholeSample(
+    loadVariantModuleObject(createComparingModule(variant), resolveVariant),
+    options,
+  );
+
 /** What a complete search without a violation says of a module that changes no step. */
 const unviolated = "vacuous";
 
@@ -53,10 +62,7 @@ test("without PreVote, the library has a replayable livelock when a member rejoi
 
 for (const variant of [libraryModel, withoutPreVote]) {
   test(`the library agrees with ${variant} on random executions, including their log lines`, async () => {
-    const { setup, scope, properties } = resolveWholeSample(variant) as Task<
-      ClusterInvariant,
-      "sample"
-    >;
+    const { setup, scope, properties } = resolveSample(variant) as Task<ClusterInvariant, "sample">;
     const executions = generateExecutions({ ...scope, setup }, stepAndCompare);
     for (let actions = 0; actions < 8000;) actions += executions.next().value.states.at(-1)!.length;
     const steps = { checked: stepAndCompare, unchecked: stepAndCompare, base: null };
@@ -74,7 +80,7 @@ function withLateApplication(question: SampleTask): typeof question {
 }
 
 test("the library agrees with etcd-3.7 while membership changes wait to be applied", () => {
-  const question = resolveWholeSample(libraryModel);
+  const question = resolveSample(libraryModel);
   const { setup, scope } = withLateApplication(question);
   const met = new Set<string>();
   const executions = generateExecutions({ ...scope, setup }, (node, input, rules) => {
@@ -94,7 +100,7 @@ test("the library agrees with etcd-3.7 while membership changes wait to be appli
 });
 
 test("the library agrees with etcd-3.7+joint in joint consensus, including its log lines", (context) => {
-  const question = resolveWholeSample(libraryModel, { seed: getTestSeed(context) });
+  const question = resolveSample(libraryModel, { seed: getTestSeed(context) });
   const { setup, scope } = withLateApplication(question);
   const met = new Set<string>();
   let compared = 0;
