@@ -25,7 +25,7 @@ import {
 
 /** It is violated by a trap: a state from which no execution without faults reaches some goal. */
 export const eventuallyRecovers = {
-  kind: "trap",
+  kind: "recovery",
   name: "EventuallyRecovers",
   description:
     "Once faults stop with a majority connected, the cluster can elect a leader, catch up, commit a write, answer a read and change its membership.",

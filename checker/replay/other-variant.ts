@@ -18,7 +18,7 @@ import { findProperty, type Property } from "../properties/properties.ts";
 import { UnsupportedModuleError } from "../variants/step-call.ts";
 
 /**
- * Returns the question for `variant`, or null if the trace raises none. A match of logs without a
+ * Returns the task for `variant`, or null if the trace raises none. A match of logs without a
  * claim asks for a stable leader.
  *
  * @param given - The trace's property, if that is a user's.
@@ -33,10 +33,10 @@ export function planForVariant(
   const { kind, property: name } = trace.claim;
   if (kind === "walk" && trace.history === undefined) return null;
   const property = kind === "walk" ? eventuallyStableLeader : (given ?? findProperty(name)!);
-  const question = askAboutTrace(trace, variant, property);
-  rejectImpossibleChanges(question.setup);
+  const task = askAboutTrace(trace, variant, property);
+  rejectImpossibleChanges(task.setup);
   rejectUnofferedChanges(trace, variant);
-  return { ...planAlone(question), checkKind: "replay" };
+  return { ...planAlone(task), checkKind: "replay" };
 }
 
 /**

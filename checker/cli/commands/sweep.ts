@@ -225,7 +225,7 @@ function formatSweepBounds({ cells }: SweepReport): string[] {
     .filter(({ kind }) => kind !== "everydayFault");
   const groups = groupBy(
     checks,
-    (check) => `${check.kind === "latency" ? "Simulation of" : "Bounds of"} ${nameBriefly(check)}`,
+    (task) => `${task.kind === "latency" ? "Simulation of" : "Bounds of"} ${nameBriefly(task)}`,
   );
   return Object.entries(groups).flatMap(([title, group]) => {
     const shared = group

@@ -28,7 +28,7 @@ export function nameBriefly({ kind, scenarioSettings }: CheckConfigurationSummar
 
 /** Returns the distinct bounds of some scopes. */
 export const formatBriefBounds = (checks: readonly CheckConfigurationSummary[]): string[] =>
-  uniq(checks.map((check) => `${nameBriefly(check)}: ${check.assumptions.summary}`));
+  uniq(checks.map((task) => `${nameBriefly(task)}: ${task.assumptions.summary}`));
 
 /**
  * Returns one paragraph for each scope of a report.

@@ -89,10 +89,10 @@ function describeOutcome(culprit: ScopedResult, count = 1): string {
 
 /** Returns an outcome with its circumstances, and with what the base does in them. */
 function describeWhere(result: ScopedResult, outcome = describeOutcome(result)): string {
-  const { verdict, scope, check, base, cause, start } = result;
+  const { verdict, scope, task, base, cause, start } = result;
   const where = [
     outcome,
-    check?.kind === "everydayFault" && `if ${scope}`,
+    task?.kind === "everydayFault" && `if ${scope}`,
     start && `with ${start}`,
   ];
   const text = compact(where).join(" ");
@@ -107,7 +107,7 @@ export function explainCulprit(
   results: readonly ScopedResult[] = [],
 ): string {
   const { variant, reason, cause } = culprit;
-  const cured = findCuredLivelock(results)?.check!.scenarioSettings.name;
+  const cured = findCuredLivelock(results)?.task!.scenarioSettings.name;
   if (cured !== undefined && cause === "livelock" && isSharedWithBase(culprit))
     return `${variant} cures the livelock in ${cured}, but ${describeWhere(culprit, "can still livelock")}`;
   const text = `${variant} ${describeWhere(culprit)}`;
@@ -136,6 +136,6 @@ function explainPass({ name, rows, results }: VariantSummary): string {
     : "no violation found";
   const fixed = findCuredLivelock(results);
   if (fixed === undefined) return `${name}: ${finding}`;
-  const scenario = fixed.check!.scenarioSettings.name;
+  const scenario = fixed.task!.scenarioSettings.name;
   return `${name}: ${finding}; ${fixed.base!.variant}'s livelock is gone from ${scenario}`;
 }

@@ -20,14 +20,14 @@ import {
   sortByImportance,
 } from "../../plan/verdict.ts";
 
-/** A result, and its scope unless it was not checked. */
+/** A result, and what the report says about its task, unless it was not checked. */
 export interface ScopedResult extends PropertyResult {
-  readonly check: CheckConfigurationSummary | undefined;
+  readonly task: CheckConfigurationSummary | undefined;
   /** Whether a violation, or `--quick`, ended the check before this was decided. */
   readonly isStopped: boolean;
 }
 
-/** What is known about one question of the user. */
+/** What is known about one property, or one group of them. */
 export interface SummaryRow {
   readonly topic: "safety" | "everydayFaults" | "property";
   readonly title: string;
@@ -35,7 +35,7 @@ export interface SummaryRow {
   readonly evidence: readonly ScopedResult[];
   /** The results of the other scopes that were planned for it, and that say nothing about it. */
   readonly omitted: readonly ScopedResult[];
-  /** All results about the question. */
+  /** All results about it. */
   readonly results: readonly ScopedResult[];
 }
 
@@ -54,7 +54,7 @@ export interface CheckSummary extends Pick<VariantSummary, "verdict" | "culprit"
 
 type Subject = Pick<PropertyResult, "variant" | "question">;
 
-/** Joins the results, scopes and searches of a report. */
+/** Joins the results, tasks and searches of a report, in which `question` is the ID of a task. */
 export const isSameTask = (a: Subject, b: Subject): boolean =>
   a.variant === b.variant && a.question === b.question;
 
@@ -76,7 +76,7 @@ export function summarizeCheck({
     );
   const scoped = results.map((result) => ({
     ...result,
-    check: checks.find((check) => isSameTask(check, result)),
+    task: checks.find((task) => isSameTask(task, result)),
     isStopped: result.notChecked === "stopped" || isLeftToFullCheck(result) || endedEarly(result),
   }));
   const variants = [...groupToMap(scoped, ({ variant }) => variant)].map(([name, own]) => ({
@@ -141,11 +141,11 @@ const selectOnePerTask = (group: readonly ScopedResult[]): ScopedResult[] =>
       results[0]!,
   );
 
-const saysNothing = ({ isStopped, notChecked, basis, check, verdict }: ScopedResult): boolean =>
+const saysNothing = ({ isStopped, notChecked, basis, task, verdict }: ScopedResult): boolean =>
   isStopped ||
   notChecked !== undefined ||
   basis?.missesChange === true ||
-  (check?.kind === "anyState" && verdict !== "holds");
+  (task?.kind === "anyState" && verdict !== "holds");
 
 /**
  * Orders the results about a property without a violation. It drops those that a proof implies and,
@@ -156,12 +156,12 @@ function selectSupport(
   all: readonly ScopedResult[],
 ): ScopedResult[] {
   const isProved = results.some(
-    ({ verdict, check }) => verdict === "holds" && check?.kind !== "scenario",
+    ({ verdict, task }) => verdict === "holds" && task?.kind !== "scenario",
   );
-  const isPlainScenario = ({ check }: ScopedResult): boolean =>
-    check?.kind === "scenario" &&
-    check.network.delay === "sync" &&
-    check.assumptions.faults.length === 0;
+  const isPlainScenario = ({ task }: ScopedResult): boolean =>
+    task?.kind === "scenario" &&
+    task.network.delay === "sync" &&
+    task.assumptions.faults.length === 0;
   const isShownElsewhere = (result: ScopedResult): boolean =>
     result.basis?.kind === "sample" &&
     !isSafetyResult(result) &&
@@ -171,6 +171,6 @@ function selectSupport(
     needed.every(isShownElsewhere)
       ? needed.slice(0, 1)
       : needed.filter((result) => !isShownElsewhere(result)),
-    [({ verdict }) => verdict !== "holds", ({ check }) => !check || !isSampledScope(check)],
+    [({ verdict }) => verdict !== "holds", ({ task }) => !task || !isSampledScope(task)],
   );
 }

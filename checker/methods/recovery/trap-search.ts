@@ -59,7 +59,7 @@ export const trapSearch: Method<Sampled, "sample"> = {
   scopes: ["sample"],
   plan: (task) =>
     stopsFaults(task)
-      ? [selectProperties(task, "trap", "progress", "safety", "reads", "user")]
+      ? [selectProperties(task, "recovery", "progress", "safety", "reads", "user")]
       : [],
   run: (task, limits) =>
     searchWithFastSteps(loadVariantSteps(task.setup.variant), (steps) =>
@@ -168,7 +168,7 @@ async function searchTraps(
     };
   return {
     findings: [
-      ...selectProperties(task, "trap", "progress").map((property): Finding => ({
+      ...selectProperties(task, "recovery", "progress").map((property): Finding => ({
         ...open,
         property,
         ...(property === eventuallyRecovers ? recovery : leaders!.finding),

@@ -39,7 +39,7 @@ export const recoverySimulation: Method<RecoveryTimeProperty, "latency"> = {
   kind: "sample",
   scopes: ["latency"],
 
-  plan: (task) => [selectProperties(task, "recovery")],
+  plan: (task) => [selectProperties(task, "recoveryTime")],
 
   async run({ setup, scope: { latencyMs, seed, effort }, properties }, limits) {
     const simulator = new Simulator(

@@ -121,7 +121,7 @@ function rejectOptionsUnusedByProperties(request: Omit<CheckRequest, "kind">): v
   const { options, properties } = request;
   const { maxEntries, latency, fairTimeouts } = options;
   const asksAnyNetwork = request.provable.length > 0;
-  const asksRecoveryTime = properties.some(({ kind }) => kind === "recovery");
+  const asksRecoveryTime = properties.some(({ kind }) => kind === "recoveryTime");
   const asksRecovery = properties.includes(eventuallyRecovers);
   if (asksRecovery && properties.length === 1) rejectOptionsWithoutEffectOnRecovery(options);
   const anyNetwork =

@@ -41,7 +41,11 @@ export const untimedProof: Method = {
 /** Returns the finding that a property holds, or null if the proof does not show that. */
 function deriveFinding(property: Property, proof: UntimedProof): Finding | null {
   const holds = { property, ...completeEvidence };
-  if (property.kind === "recovery" || property.kind === "eventually" || property.kind === "trap")
+  if (
+    property.kind === "recoveryTime" ||
+    property.kind === "eventually" ||
+    property.kind === "recovery"
+  )
     return null;
   if (property.kind !== "progress") {
     const { bound } = property;
