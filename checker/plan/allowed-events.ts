@@ -9,6 +9,7 @@ import { scenarioHasLateApplication, type Scenario } from "../../model/cluster/s
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { MethodSearch } from "../methods/method.ts";
 import { findUnusableBudgets } from "./options/ineffective-options.ts";
+import { modelsStorage } from "./power-losses.ts";
 
 /** Lists the faults and requests that can occur, each with its limit, which may be infinite. */
 export function listAllowedEvents(setup: ModelSetup) {
@@ -49,10 +50,9 @@ export const hasTargetedFaults = ({
 export const lateApplication = "late application";
 
 /** Names the kinds of fault and request that cannot occur. */
-export function listExcludedFaults(
-  { scenario, searchConfig: { network } }: ModelSetup,
-  { hasLatency = false } = {},
-): string[] {
+export function listExcludedFaults(setup: ModelSetup, { hasLatency = false } = {}): string[] {
+  const { scenario } = setup;
+  const { network } = setup.searchConfig;
   const {
     budgets,
     targets,
@@ -75,6 +75,8 @@ export function listExcludedFaults(
     reordering: network.order === "any",
   };
   for (const { name, nouns } of [...listBudgets("request"), ...listBudgets("fault")]) {
+    // If writes take no time, a power loss is a crash.
+    if (name === "powerLosses" && !modelsStorage(setup)) continue;
     // Compaction is never listed as excluded, because logs may be compacted from the start.
     if (name !== "compactions") isIncluded[nouns[1]] ??= (budgets[name] ?? 0) > 0;
   }

@@ -9,9 +9,10 @@ import {
   listScenarioMembers,
   scenarioHasLateApplication,
   scenarioHasMembershipChanges,
+  hasUnappliedEntries,
+  hasPowerLosses,
   type FaultyLinkWithBothEnds,
   type Scenario,
-  hasUnappliedEntries,
 } from "../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { nameMembers } from "../../traces/format/member-names.ts";
@@ -45,6 +46,7 @@ import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { toFlagName } from "../../traces/format/options.ts";
 import { guaranteesOf } from "../../model/cluster/guarantees.ts";
 import { summarySeparator } from "../../traces/format/documents.ts";
+import { modelsStorage } from "./power-losses.ts";
 
 const fairnessDescriptions = {
   delivery:
@@ -111,6 +113,12 @@ export function describeUnspentBudgets(
 
 /** Describes the model, network, bounds and faults of a task. */
 export function describeAssumptions(task: Task): CheckAssumptions {
+  const assumptions = describeScope(task);
+  if (!modelsStorage(task.setup)) return assumptions;
+  return { ...assumptions, hasPowerLosses: hasPowerLosses(task.setup.scenario) };
+}
+
+function describeScope(task: Task): CheckAssumptions {
   const { setup, scope } = task;
   const names = listScenarioMembers(setup.scenario).map(({ name }) => name);
   const rules = describeRules(setup, names);

@@ -1,6 +1,6 @@
 /** The plan of a check: a list of tasks for each kind of check. README.md explains the lists. */
 
-import { range, sortBy } from "es-toolkit";
+import { compact, range, sortBy } from "es-toolkit";
 
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { VariantFile } from "../../traces/format/documents.ts";
@@ -16,12 +16,15 @@ import {
 } from "./options/request.ts";
 import type { CheckKind, Discovery, PlannedTask } from "./planned-task.ts";
 import * as tasks from "./tasks.ts";
+import { describeUntestedStorage } from "./power-losses.ts";
 
 interface PlanEntry extends Pick<PlannedTask, "stage" | "runsAside"> {
   /** Returns the tasks, or none if they concern none of the request's properties. */
   readonly build: (request: CheckRequest) => tasks.UnplacedTask[];
   /** The fraction of a sample to take, if other entries take the rest. */
   readonly fraction?: number;
+  /** Sets the seed apart from that of a fraction which another function builds. */
+  readonly seedShift?: number;
   /** The share of that fraction in which the cluster is under load, unless it is the usual one. */
   readonly loadShare?: number;
   /** What stops the tasks, besides what stops their whole stage. */
@@ -41,6 +44,7 @@ const plans: Readonly<Record<CheckKind, readonly PlanEntry[]>> = {
     { stage: 0, build: tasks.omitUntimedProgress },
     { stage: 0, build: tasks.estimateRecoveryTime },
     { stage: 0, build: tasks.sampleRecovery },
+    { stage: 6, build: tasks.samplePowerLosses },
   ],
   builtInVariant: [
     { stage: 0, build: tasks.proveSafety },
@@ -50,6 +54,8 @@ const plans: Readonly<Record<CheckKind, readonly PlanEntry[]>> = {
     { stage: 1, build: tasks.sampleSafety, fraction: 0.03 },
     { stage: 1, build: tasks.sampleRecovery, fraction: 1 / 6 },
     { stage: 3, build: tasks.sampleRecovery, fraction: 5 / 6, stoppedBy: "livenessProof" },
+    { stage: 6, build: tasks.samplePowerLosses, fraction: 0.97, seedShift: 1, runsAside: true },
+    { stage: 6, build: tasks.searchPowerLoss },
   ],
   customVariant: [
     { stage: 1, build: tasks.sampleSafety, fraction: 0.03 },
@@ -93,8 +99,11 @@ export function resolvePlan(
       .flatMap((task) => applyEffort(task, options.effort));
   });
   rejectOptionsUnusedBySearches(options, plan);
-  const note = describeConfinedOptions(options, plan);
-  return sortBy(plan, ["stage"]).map((task) => (note === undefined ? task : { ...task, note }));
+  const note = compact([
+    describeConfinedOptions(options, plan),
+    describeUntestedStorage(plan),
+  ]).join("; ");
+  return sortBy(plan, ["stage"]).map((task) => (note === "" ? task : { ...task, note }));
 }
 
 /**
@@ -128,7 +137,7 @@ const shiftSeed = (seed: number, offset: number): number => (seed + offset) % 2 
 function takeFraction(task: PlannedTask, entry: PlanEntry, laterFractions: number): PlannedTask {
   const { scope } = task;
   if (entry.fraction === undefined || scope.kind !== "sample") return task;
-  const seed = shiftSeed(scope.seed, laterFractions * fractionStride);
+  const seed = shiftSeed(scope.seed, (entry.seedShift ?? laterFractions) * fractionStride);
   const effort = entry.fraction * scope.effort;
   return {
     ...task,

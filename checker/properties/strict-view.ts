@@ -12,6 +12,7 @@ import type {
   Membership,
   LogEntryRun,
   PeerProgress,
+  StoredState,
 } from "../../model/raft/node.ts";
 import type { TraceMemberState } from "../../traces/format/model-schema.ts";
 import { findNearestName } from "../../traces/util/suggest.ts";
@@ -29,12 +30,14 @@ const listOptional = <T>(fields: Record<OptionalField<T>, 0>): string[] => Objec
 const optionalFields: Readonly<Record<string, readonly string[]>> = {
   members: listOptional<TraceMemberState>({
     ...{ applied: 0, isApplyPaused: 0, reads: 0, own: 0, maxTimeout: 0, serverReads: 0 },
-    ...{ membership: 0, broken: 0, paused: 0, snapshotTicks: 0, isInStableCluster: 0 },
+    ...{ membership: 0, disk: 0, broken: 0, paused: 0, snapshotTicks: 0, isInStableCluster: 0 },
   }),
   inbox: listOptional<Partial<Omit<Message, "type" | "from" | "to">>>({
     ...{ term: 0, logTerm: 0, index: 0, commit: 0, entries: 0 },
     ...{ reject: 0, rejectHint: 0, context: 0, membership: 0 },
   }),
+  synced: listOptional<StoredState>({ applied: 0, own: 0 }),
+  torn: listOptional<StoredState>({ applied: 0, own: 0 }),
   progress: listOptional<PeerProgress>({ sentCommit: 0, pendingSnapshot: 0 }),
   base: listOptional<CompactionPoint>({ membership: 0 }),
   membership: listOptional<Membership>({ outgoing: 0 }),

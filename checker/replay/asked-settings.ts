@@ -8,7 +8,11 @@ import { readAskedSetup } from "../methods/exhaustive/asked-settings.ts";
 import { isRepeatable } from "../methods/repetition.ts";
 import { explainUnfairTimeouts } from "../plan/fair-timeouts.ts";
 import { eventuallyCommitted } from "../properties/progress-properties.ts";
-import { budgetDefinitions } from "../../model/cluster/budgets.ts";
+import {
+  budgetDefinitions,
+  type BudgetName,
+  type BudgetNameWith,
+} from "../../model/cluster/budgets.ts";
 
 /** Measures a network, so that no field is smaller for one that has more executions. */
 const measure = (network: NetworkModel) => ({
@@ -51,11 +55,16 @@ export function findExceededBudget({
   scenarioSettings: { budgets, steps: planned },
 }: Trace): string | null {
   const faulty = takeWhile(steps, ({ action }) => action.kind !== "stopFaults");
-  // A new member starts, and a planned change is requested, without a budget.
+  const isAlwaysSpent: Partial<Record<BudgetName, boolean>> = {
+    // A new member starts, and a planned change is requested, without a budget.
+    restarts: false,
+    reconfigurations: planned === undefined,
+    ...{ crashes: true, powerLosses: true, transfers: true, compactions: true },
+    ...{ proposals: true, reads: true, readRetries: true },
+  } satisfies Record<BudgetNameWith<"action">, boolean>;
   const exceeded = budgetDefinitions.find(({ name, action }) => {
     const count = faulty.filter((step) => step.action.kind === action).length;
-    const isFree = action === "restart" || (action === "change" && planned !== undefined);
-    return !isFree && count > (budgets[name] ?? 0);
+    return isAlwaysSpent[name] && count > (budgets[name] ?? 0);
   });
   return exceeded
     ? `scenarioSettings.budgets.${exceeded.name}: the trace's own steps exceed it; expected the settings with which the trace was found.`

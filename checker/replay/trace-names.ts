@@ -35,7 +35,7 @@ export function rejectRetiredClaim({ claim }: Trace, location = "the trace"): vo
 
 /** Matches the letters and digits of a name that reads as a built-in one, such as "etcd 3.6.14". */
 const builtInLookalike =
-  /^etcdlibrary|^((etcd)?v?3\d{1,3}|etcd|raftbasic)((no|late)?(prevote|tickadvance|checkquorum|leasereads|leadfix))*$/;
+  /^etcdlibrary|^((etcd)?v?3\d{1,3}|etcd|raftbasic)((no|late|parallel)?(fsync|prevote|tickadvance|checkquorum|leasereads|leadfix))*$/;
 
 /**
  * Returns the name under which to show a trace's variant. If the file's name hides a mutant, or

@@ -19,10 +19,18 @@ import type {
   InputWithChosenTimeouts,
   StepFunctionCall,
 } from "./step-call.ts";
-import type { VariantModule } from "./types.ts";
+import type { VariantModule, ModuleWithStep } from "./types.ts";
+import { withStorage } from "./storage.ts";
+
+/** Returns a module whose `step` also does what its fields `extends`, `durable` and `storage` say. */
+export function completeModule(module: VariantModule<unknown>): ModuleWithStep {
+  const step =
+    module.step?.bind(module) ?? ((node, input, rules, base) => base(node, input, rules));
+  return withStorage(extendBase({ ...module, step }));
+}
 
 /** Gives a module a `base` that has the bug of the mutant it extends, and that keeps its durable fields. */
-export function extendBase(module: VariantModule<unknown>): VariantModule<unknown> {
+function extendBase(module: ModuleWithStep): ModuleWithStep {
   const extended = mutantVariants.find(({ name }) => name === module.extends.split("+")[0]);
   const mutant = extended && findMutantModule(extended.hash);
   const { durable = [] } = module;
@@ -53,6 +61,9 @@ export function createOwnStateCodec(variant: VariantModule<unknown>) {
     node.timeoutOpen = false;
     if (own !== initialOwn) node.own = sortKeys(own);
     if (own !== initialOwn && JSON.stringify(node.own) !== initialOwnKey) return node;
+    // A trace must show how the durable fields differ from those on disk.
+    if (node.disk?.synced.own && node.disk.status !== "idle")
+      return copyNode(node, { own: initialOwn });
     // A copy omits an undefined field. `delete` would slow down all code that reads nodes.
     Object.assign(node, { own: undefined });
     return copyNode(node);

@@ -28,9 +28,9 @@ import { findQuorumMatchIndex, quorumSizeOf } from "../../model/raft/quorum.ts";
 import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
 import { isMessage, update } from "./helpers.ts";
 import type { ConcreteTimeoutStepFunction, InputWithChosenTimeouts } from "./step-call.ts";
-import type { VariantModule } from "./types.ts";
+import type { ModuleWithStep } from "./types.ts";
 
-/** The `step` of a {@link VariantModule}, with the model's own types. */
+/** The `step` of a module, with the model's own types. */
 type MutantStep = (
   node: NodeState,
   input: InputWithChosenTimeouts,
@@ -267,7 +267,7 @@ export const mutantVariants: readonly Mutant[] = definitions.map(
 );
 
 /** Returns the module of the mutant with this hash, if there is one. */
-export function findMutantModule(hash: string): VariantModule<unknown> | undefined {
+export function findMutantModule(hash: string): ModuleWithStep | undefined {
   const mutant = definitions.find((definition) => definition.hash === hash);
   if (mutant === undefined) return undefined;
   const step: MutantStep = (node, input, rules, base) => {
@@ -277,7 +277,7 @@ export function findMutantModule(hash: string): VariantModule<unknown> | undefin
     return result.node.commit > commit ? update(result, { commit }) : result;
   };
   // Its rules are in `mutantVariants`, so this name only stands for the built-in step.
-  return { extends: "etcd-3.4", step: step as unknown as VariantModule<unknown>["step"] };
+  return { extends: "etcd-3.4", step: step as unknown as ModuleWithStep["step"] };
 }
 
 /** Tests whether the rules refer to a module that is not a mutant, of which nothing is known. */

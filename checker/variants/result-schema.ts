@@ -3,6 +3,7 @@
 import { inspect } from "node:util";
 
 import { Ajv2020, type ErrorObject, type ValidateFunction } from "ajv/dist/2020.js";
+import { pick } from "es-toolkit";
 
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { ReadIndexResult, RaftStepResult } from "../../model/raft/inputs.ts";
@@ -21,6 +22,8 @@ import type {
   PeerProgress,
   ReadRequest,
   ReadIndexQueue,
+  StalledDisk,
+  StoredState,
 } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { formatRaftEventAsLogLine, raftLineTemplates } from "../../traces/format/raft-lines.ts";
@@ -113,6 +116,7 @@ export function createResultSchemas(members: number) {
       applied: count,
       membership,
       isApplyPaused: { const: true },
+      disk: {},
       log: closedObjectSchema<RaftLog>({ base, runs }),
       progress: array(progress),
       reads,
@@ -122,6 +126,7 @@ export function createResultSchemas(members: number) {
     "applied",
     "membership",
     "isApplyPaused",
+    "disk",
     "reads",
     "own",
   );
@@ -161,10 +166,50 @@ export function createResultSchemas(members: number) {
     "panic",
     "readStates",
   );
-  return { result, node, message };
+  const stored = closedObjectSchema<StoredState>(
+    pick(node.properties, ["term", "vote", "commit", "log", "applied", "own"]),
+    "applied",
+    "own",
+  );
+  return { result, node, message, stored };
 }
 
 const validatorsBySize: ValidateFunction<RaftStepResult>[] = [];
+const storedValidatorsBySize: ValidateFunction[] = [];
+
+const createAjv = () =>
+  new Ajv2020({
+    verbose: true,
+    allowUnionTypes: true,
+    validateSchema: false,
+    meta: false,
+    code: { optimize: false },
+  });
+
+/** Describes the first malformed value that a module's writes have put on a disk, or returns null. */
+export function findWriteProblem(
+  { synced, torn }: StalledDisk,
+  { members: { length } }: RaftRules,
+): string | null {
+  for (const state of torn) {
+    const validate = (storedValidatorsBySize[length] ??= createAjv().compile(
+      createResultSchemas(length).stored,
+    ));
+    if (!validate(state)) return describeInvalidField(validate.errors![0]!, state);
+    const { log, applied, own } = state;
+    if (!hasAscendingIndexes(log.base.last, log.runs))
+      return "log.runs: expected ascending indexes";
+    if (
+      [applied, log.base.membership].some(
+        (each) => (each === undefined) !== (synced.applied === undefined),
+      )
+    )
+      return "applied and log.base.membership: must be present if and only if the node has them";
+    const ownProblem = findModuleCustomStateProblem(own);
+    if (ownProblem !== null) return ownProblem;
+  }
+  return null;
+}
 
 /**
  * Describes the first problem in the result of a step, or returns null if the result is valid.
@@ -179,13 +224,9 @@ export function findStepResultProblem(
   if (typeof result !== "object" || result === null) {
     return `expected { node, sent, events }, got ${String(result)}`;
   }
-  const validate = (validatorsBySize[rules.members.length] ??= new Ajv2020({
-    verbose: true,
-    allowUnionTypes: true,
-    validateSchema: false,
-    meta: false,
-    code: { optimize: false },
-  }).compile<RaftStepResult>(createResultSchemas(rules.members.length).result));
+  const validate = (validatorsBySize[rules.members.length] ??= createAjv().compile<RaftStepResult>(
+    createResultSchemas(rules.members.length).result,
+  ));
   if (!validate(result)) return describeInvalidField(validate.errors![0]!, result);
 
   const { node, sent } = result;
@@ -199,6 +240,8 @@ export function findStepResultProblem(
     if ((node[field] === undefined) !== (before[field] === undefined))
       return `node.${field}: must be present if and only if the input node has it`;
   }
+  if (node.disk !== undefined && before.disk === undefined)
+    return "node.disk: only the checker may set it";
   for (const [i, { type, from, index, entries }] of sent.entries()) {
     // A forwarded message may keep its original sender.
     if (messageTraits[type].kind === "forwarded") continue;

@@ -1,9 +1,11 @@
 /** The public types for writing a variant module. */
 
 import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
-import type { NodeState, VariantModuleState } from "../../model/raft/node.ts";
+import type { NodeState, VariantModuleState, StoredState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import type { UserProperty } from "../properties/user-property.ts";
+import type { Storage } from "../../model/raft/disk.ts";
+import type { Message } from "../../model/raft/message.ts";
 
 /** Replaces the model's branded numbers by plain ones, so that modules need no casts. */
 type Unbranded<T> = T extends number ? number : { readonly [Key in keyof T]: Unbranded<T[Key]> };
@@ -35,6 +37,12 @@ export type VariantStepResult<Own = VariantModuleState> = {
     Partial<Pick<RaftStepResult, "panic" | "error" | "readStates">>
 >;
 
+/** The new values of the fields that one atomic write stores. Of `own`, those are the durable ones. */
+type VariantWrite<Own> = Partial<Unbranded<Omit<StoredState, "own" | "applied">>> & {
+  readonly applied?: number | undefined;
+  readonly own?: Partial<Own>;
+};
+
 /**
  * A modification of the Raft protocol. A module exports it under the name `variant`.
  *
@@ -61,6 +69,8 @@ export interface VariantModule<Own = VariantModuleState> {
   readonly own?: Own;
   /** The fields of `own` that are on disk, and that `base` therefore keeps across a restart. */
   readonly durable?: readonly string[];
+  /** When and in which order the server writes. With this field, a default check has power losses. */
+  readonly storage?: Storage<VariantNode<Own>, VariantWrite<Own>, Unbranded<Message>>;
   /** The design's own invariants. They join Raft's in every check that names no property. */
   readonly invariants?: readonly Omit<UserProperty, "eventually">[];
   /**
@@ -70,9 +80,9 @@ export interface VariantModule<Own = VariantModuleState> {
   allowsStart?(nodes: readonly VariantNode<Own>[], rules: VariantRules): boolean;
   /**
    * Applies one input to one member. It must be a pure function. `base` is the step function of the
-   * built-in variant.
+   * built-in variant. Only a module with `storage` may omit it.
    */
-  step(
+  step?(
     node: VariantNode<Own>,
     input: VariantStepInput,
     rules: VariantRules,
@@ -83,3 +93,7 @@ export interface VariantModule<Own = VariantModuleState> {
     ) => VariantStepResult<Own>,
   ): VariantStepResult<Own>;
 }
+
+/** A module that has a step, as each one does once it is loaded. */
+export type ModuleWithStep<Own = unknown> = VariantModule<Own> &
+  Required<Pick<VariantModule<Own>, "step">>;

@@ -120,6 +120,13 @@ const table = {
     nouns: ["periodic heartbeat", "periodic heartbeats"],
     help: "periodic heartbeats (only with --expiries); default: 0",
   },
+  powerLosses: {
+    role: "fault",
+    nouns: ["power loss", "power losses"],
+    help: "crashes that lose unsynced writes (safety only)",
+    action: "stallDisk",
+    isTargeted: true,
+  },
 } as const satisfies Record<string, BudgetDefinition>;
 
 export type BudgetName = keyof typeof table;

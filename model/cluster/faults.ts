@@ -21,12 +21,14 @@ import {
 } from "./member.ts";
 import { expandStep, type TransitionContext } from "./transition-context.ts";
 import { guaranteesOf } from "./guarantees.ts";
+import { listRestartStates, stallDisk } from "./power-loss.ts";
 
 /** Lists the faults of a running member and of its links, and their repairs. */
 export function listFaults(member: Member, context: TransitionContext): ModelMemberTransition[] {
   return [
     ...listPeerConnections(member),
     ...listCrashes(member, context),
+    ...listDiskStalls(member, context),
     ...listApplyPauses(member, context),
     ...listPartitions(member, context),
     ...listLinkFaults(member, context),
@@ -65,12 +67,22 @@ function listApplyPauses(member: Member, context: TransitionContext): ModelMembe
   return [{ ...createTransitionWithoutRaftStep(action, { ...member, node }), edgeLabels }];
 }
 
-function listCrashes(member: Member, context: TransitionContext): ModelMemberTransition[] {
-  if (!context.isTarget(member) || !context.hasBudget("crashes")) return [];
-  const action = { kind: "crash", member: member.node.id } as const;
+function listDiskStalls(member: Member, context: TransitionContext): ModelMemberTransition[] {
+  if (!context.isTarget(member) || !context.hasBudget("powerLosses")) return [];
+  const node = stallDisk(member.node, context.rulesOf(member));
+  if (node === null) return [];
+  const action = { kind: "stallDisk", member: node.id } as const;
+  return [createTransitionWithoutRaftStep(action, { ...member, node }, { spends: "powerLosses" })];
+}
+
+/** A member whose disk has stalled loses power instead. The stall has spent the budget for that. */
+export function listCrashes(member: Member, context: TransitionContext): ModelMemberTransition[] {
+  const isStalled = member.node.disk !== undefined;
+  if (!isStalled && !(context.isTarget(member) && context.hasBudget("crashes"))) return [];
+  const action = { kind: isStalled ? "losePower" : "crash", member: member.node.id } as const;
   const effects = {
     clock: "stops",
-    spends: "crashes",
+    spends: isStalled ? null : "crashes",
     removedMessages: member.inbox.length,
   } as const;
   const inbox = context.scenario.messagesOutliveCrashes ? member.inbox : [];
@@ -90,8 +102,8 @@ function crashBeforeRestart(member: Member, { rulesOf, steps }: TransitionContex
   const input = { kind: "restart", advance: countImmediateRestartTicks(rules) } as const;
   const describeRestart = (node: Member["node"]): string =>
     JSON.stringify(
-      steps
-        .outcomes(node, input)
+      listRestartStates(node, rules)
+        .flatMap((read) => steps.outcomes(read, input))
         .map(({ step }) => [nodeStateKey(step.node), step.sent, step.panic]),
     );
   const { own } = member.node;
@@ -114,7 +126,10 @@ export function listRestarts(member: Member, context: TransitionContext): ModelM
   const up = { ...member, up: true, panic: null, pendingAdvanceTicks };
   const action = { kind: "restart", member: member.node.id, advance } as const;
   const effects = { clock: "starts", spends: isFirstStart ? null : "restarts" } as const;
-  return expandStep(up, { kind: "restart", advance }, action, effects, context);
+  return listRestartStates(member.node, rules).flatMap((node, writes) => {
+    const chosen = writes === 0 ? action : { ...action, writes };
+    return expandStep({ ...up, node }, { kind: "restart", advance }, chosen, effects, context);
+  });
 }
 
 /** Lets a restarted member reach its peers, which starts the fast-forward of its election timer. */

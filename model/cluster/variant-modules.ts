@@ -46,6 +46,8 @@ export interface VariantModuleTransitions {
   readonly restart: (node: NodeState, advance: number, rules: RaftRules) => NodeState;
   /** The initial value of `node.own`, which a node omits. */
   readonly own?: NodeState["own"];
+  /** The fields of `own` that are written to disk. */
+  readonly durable?: readonly string[] | undefined;
 }
 
 /** The one table of this thread's modules. The model reads only the transitions of each. */

@@ -103,7 +103,7 @@ export const requiredRuleDefinitions = {
  * The rules that changed after etcd 3.4. The first value of each rule is the default, and matches
  * etcd 3.4.
  */
-const ruleDefinitionsAfterEtcd34 = {
+export const ruleDefinitionsAfterEtcd34 = {
   rejectionHint: rule(
     "The hint in a rejected append: the last index or, from 3.5 on, the last index at which the terms of the logs may match.",
     "lastIndex",
@@ -223,6 +223,14 @@ export const optionalRuleDefinitions = {
   ...ruleDefinitionsAfterEtcd34,
   ...readRuleDefinitions,
   ...membershipRuleDefinitions,
+  fsync: rule(
+    "When a server waits for its disk. Writes take no time; or it waits before it sends; or a leader sends first (+parallel-fsync; dissertation §10.2.1); or a sole voter also commits first (etcd#14370); or it never waits (+no-fsync).",
+    "instant",
+    "beforeSend",
+    "parallel",
+    "parallelWithCommit",
+    "never",
+  ),
 };
 
 type ValuesOf<Rules extends Readonly<Record<string, RaftRuleDefinition>>> = {

@@ -106,7 +106,7 @@ export function relabelNode(node: NodeState, relabeling: Relabeling): NodeState 
   }
   const copy: Copy<
     NodeState,
-    "applied" | "membership" | "isApplyPaused" | "reads" | "own" | "maxTimeout"
+    "applied" | "membership" | "isApplyPaused" | "disk" | "reads" | "own" | "maxTimeout"
   > = {
     id: mapId(node.id, relabeling),
     term: asTerm(relabeling.termOf?.(node.term) ?? node.term),
@@ -127,6 +127,7 @@ export function relabelNode(node: NodeState, relabeling: Relabeling): NodeState 
   if (node.own !== undefined) copy.own = node.own;
   if (node.applied !== undefined) copy.applied = mapIndex(node.applied, relabeling);
   if (node.membership !== undefined) copy.membership = node.membership;
+  if (node.disk !== undefined) throw new Error("no reduction covers a stalled disk");
   if (node.isApplyPaused) copy.isApplyPaused = true;
   if (node.reads !== undefined) copy.reads = relabelReads(node.reads, relabeling);
   if (node.maxTimeout !== undefined) copy.maxTimeout = node.maxTimeout;

@@ -269,7 +269,8 @@ type ComparedField =
   | ("electionElapsed" | "heartbeatElapsed" | "timeout")
   | ("id" | "leadTransferee" | "pendingConfIndex" | "reads");
 /** The fields that have no counterpart in the library. */
-type UnrecordedField = "timeoutOpen" | "maxTimeout" | "own" | "isApplyPaused" | "membership";
+type UnrecordedField =
+  "timeoutOpen" | "maxTimeout" | "own" | "isApplyPaused" | "membership" | "disk";
 
 /** Converts a node to the recording format of etcd 3.4. */
 export function toRecordedNodeState(

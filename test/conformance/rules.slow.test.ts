@@ -22,7 +22,7 @@ import { createMutantStep } from "../support/mutants.ts";
 import { stepOrDefer } from "../support/deferring-step.ts";
 
 /** The server implements these rules, so no recording of the library exercises them. */
-const serverRules: readonly string[] = ["restartTicks", "repeatedRead"];
+const serverRules: readonly string[] = ["restartTicks", "repeatedRead", "fsync"];
 
 const comparedWithLibrary = "integration/etcd-raft/differences.integration.test.ts covers it";
 

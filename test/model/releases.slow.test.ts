@@ -22,11 +22,8 @@ import type {
   ConcreteTimeoutStepFunction,
   StepFunctionCall,
 } from "../../checker/variants/step-call.ts";
-import {
-  etcdVariants,
-  latestKnownPatchVersions,
-  type RaftVariant,
-} from "../../model/cluster/variants.ts";
+import { latestKnownPatchVersions } from "../../model/cluster/releases.ts";
+import { etcdVariants, type RaftVariant } from "../../model/cluster/variants.ts";
 import { noIndex } from "../../model/raft/ids.ts";
 import { stepWithoutOutput } from "../../model/raft/inputs.ts";
 import { termAt } from "../../model/raft/log.ts";

@@ -44,6 +44,8 @@ import type {
   ReadIndexQueue,
   ReadRequest,
   ReceivedVote,
+  StalledDisk,
+  StoredState,
 } from "../../model/raft/node.ts";
 import { defaultSearchConfig } from "../../model/cluster/config.ts";
 import { zeroFaultBudgets, budgetDefinitions } from "../../model/cluster/budgets.ts";
@@ -110,6 +112,10 @@ const pendingReads = vary<PendingRead>(
   { ...otherRequests, index: [2], acks: toLists([1, 2]), number: [1] },
 );
 
+const [stored, ...otherStored] = vary<StoredState>(
+  { term: 1, vote: 0, commit: 0, log: { base, runs: [] } },
+  { term: [2], vote: [1], commit: [1], log: [buildNode().log], applied: [0], own: [{ a: 1 }] },
+);
 const [node, ...otherNodes] = vary<NodeState>(buildNode(), {
   id: [2],
   term: [2],
@@ -129,6 +135,10 @@ const [node, ...otherNodes] = vary<NodeState>(buildNode(), {
   applied: [0, 1],
   membership: memberships,
   isApplyPaused: [true],
+  disk: vary<StalledDisk>(
+    { synced: stored, torn: [], status: "idle" },
+    { synced: otherStored, torn: [[stored], otherStored], status: ["behind", "awaited"] },
+  ),
   log: vary<RaftLog>({ base, runs: [] }, { base: otherBases, runs: toLists(runs) }),
   progress: toLists(peers),
   reads: vary<ReadIndexQueue>(

@@ -97,6 +97,19 @@ function locateFacts<Fact>({ states, edges }: Graph<Cluster>, facts: Facts<Fact>
 
 export const leads = ({ up, node }: Member): boolean => up && node.role === "leader";
 
+/** Returns a member with what it has on stable storage, which a stalled disk leaves behind its memory. */
+const onDisk = (member: Member): Member => ({
+  ...member,
+  node: { ...member.node, ...member.node.disk?.synced },
+});
+
+const someStepOnDisk = (test: (before: Member["node"], after: Member["node"]) => boolean) =>
+  someStep(({ before, after }) => test(onDisk(before).node, onDisk(after).node));
+
+const factsOnDisk = <Fact>({ ofMember }: { ofMember: (member: Member) => Fact[] }) => ({
+  ofMember: (member: Member) => ofMember(onDisk(member)),
+});
+
 const logs = {
   ofMember: ({ node }: Member) => [{ id: node.id, log: wholeLogOf(node) }],
 };
@@ -110,7 +123,10 @@ const leaders = {
   },
 };
 const votes = {
-  ofMember: ({ node: { id, term, vote } }: Member) => (vote === 0 ? [] : [{ id, term, vote }]),
+  ofMember: (member: Member) => {
+    const { id, term, vote } = onDisk(member).node;
+    return vote === 0 ? [] : [{ id, term, vote }];
+  },
   ofStep: ({ sent, after }: Step) =>
     sent
       .filter(({ type, reject }) => type === "MsgVoteResp" && !reject)
@@ -120,7 +136,7 @@ const votes = {
 const castVotes = {
   ofInitial: votes.ofMember,
   ofStep(step: Step) {
-    const [{ node: before }, { node: after }] = [step.before, step.after];
+    const [{ node: before }, { node: after }] = [onDisk(step.before), onDisk(step.after)];
     const isNew =
       after.vote !== before.vote || (after.term > before.term && after.role !== "follower");
     return [...votes.ofStep(step), ...(isNew ? votes.ofMember(step.after) : [])];
@@ -219,10 +235,7 @@ export const invariants: Readonly<Record<string, Invariant>> = {
   VoteOncePerTerm: {
     isViolated: either(
       someTwoFacts(castVotes, castVotes, isSecondVote),
-      someStep(
-        ({ before: { node: a }, after: { node: b } }) =>
-          a.term === b.term && a.vote !== 0 && b.vote !== a.vote,
-      ),
+      someStepOnDisk((a, b) => a.term === b.term && a.vote !== 0 && b.vote !== a.vote),
     ),
     isDoubtful: either(
       someTwoFacts(votes, votes, isSecondVote),
@@ -235,13 +248,17 @@ export const invariants: Readonly<Record<string, Invariant>> = {
     ),
   },
   TermMonotonic: {
-    isViolated: isTermLowered,
+    isViolated: someStepOnDisk((before, after) => after.term < before.term),
   },
   CommitMonotonic: {
     isViolated: someStep((step) => step.action.kind !== "restart" && isCommitLowered(step)),
   },
   CommittedEntriesSurvive: {
-    isViolated: someTwoFacts(commits, logs, (a, b) => a.id === b.id && lacks(b.log, a.log)),
+    isViolated: someTwoFacts(
+      factsOnDisk(commits),
+      factsOnDisk(logs),
+      (a, b) => a.id === b.id && lacks(b.log, a.log),
+    ),
     isDoubtful: isEntryCreatedTwice,
   },
   NoPanic: {

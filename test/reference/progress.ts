@@ -62,6 +62,8 @@ const isCalmAction: Readonly<Record<ClusterAction["kind"], boolean>> = {
   change: false,
   compact: false,
   pauseApply: false,
+  stallDisk: false,
+  losePower: false,
   crash: false,
   restart: false,
   isolate: false,

@@ -13,7 +13,8 @@ import { decideProgress, toVerdict, type Answer } from "./progress.ts";
 export function decide(setup: ModelSetup, maxStates: number): Record<string, Answer> {
   const { initial, keyOf, listSuccessors } = createModel(setup);
   const graph = explore([initial], keyOf, listSuccessors, maxStates);
-  const answers = decideProgress(setup, graph, maxStates);
+  // The guide defines no progress with power losses.
+  const answers = setup.scenario.budgets.powerLosses ? {} : decideProgress(setup, graph, maxStates);
   for (const [name, { isViolated, isDoubtful }] of Object.entries(invariants)) {
     if (name === "LinearizableReads" && !setup.scenario.budgets.reads) continue;
     const holds = graph.open.length === 0 && !isDoubtful?.(graph);

@@ -15,6 +15,7 @@ import {
 import { createMember, type Member } from "../../model/cluster/member.ts";
 import {
   builtInScenarios,
+  hasPowerLosses,
   type InitialMemberSpec,
   type Scenario,
 } from "../../model/cluster/scenarios.ts";
@@ -28,6 +29,11 @@ import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
 export type Unbranded<T> = T extends number ? number : { [Key in keyof T]: Unbranded<T[Key]> };
 /** The fields in which a built value differs from the default. */
 export type FixtureOverrides<T> = Partial<Unbranded<T>>;
+
+/** The built-in scenarios that suit every variant and property. */
+export const generalScenarioNames = builtInScenarios
+  .filter((scenario) => !hasPowerLosses(scenario))
+  .map(({ start }) => start);
 
 export const buildRules = (fields: FixtureOverrides<RaftRules> = {}) =>
   ({

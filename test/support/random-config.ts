@@ -11,8 +11,7 @@ import { resolveModelOptions } from "../../checker/plan/options/setup.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { UsageError } from "../../traces/util/usage-error.ts";
 import { overrideSearchConfig, type SearchConfigOverrides } from "../../model/cluster/config.ts";
-import { scenarioNames } from "../../model/cluster/scenarios.ts";
-import { etcdVariants } from "../../model/cluster/variants.ts";
+import { etcdVariants, withSetting } from "../../model/cluster/variants.ts";
 import {
   optionalRuleDefinitions,
   requiredRuleDefinitions,
@@ -23,6 +22,7 @@ import { arbitraryCluster } from "./random-cluster.ts";
 import { createSeededFastCheckOptions } from "./seeded.ts";
 import { mutantVariants } from "../../checker/variants/mutants.ts";
 import { withoutModule } from "./mutants.ts";
+import { generalScenarioNames } from "./builders.ts";
 
 /**
  * A generated configuration. It is plain data that the public API accepts, so a failing case can be
@@ -147,7 +147,7 @@ const scenario = fc
     fc.constant({ format: "quorate-scenario", version: 2, name: "random" }),
     initialState,
     fc.record({
-      extends: fc.constantFrom(...scenarioNames),
+      extends: fc.constantFrom(...generalScenarioNames),
       electionTick: fc.constantFrom(2, 2, 3, 3, 3, 4),
       budgets,
       targets: rarely(fc.subarray([...memberNames]), 1),
@@ -222,7 +222,7 @@ export const withSearchOverrides = (
 
 /**
  * Generates a model setup that allows at most two campaigns, for tests of the explorer and the
- * reductions. Unlike `arbitraryModelConfig`, it may also use unbounded message delay or count
+ * reductions. Unlike `arbitraryModelConfig`, it may also use unbounded message delay or power losses, or count
  * step-downs. It has no mutants, because most reductions decline modules.
  */
 export const arbitraryModelSetup: fc.Arbitrary<ModelSetup> = fc
@@ -238,13 +238,20 @@ export const arbitraryModelSetup: fc.Arbitrary<ModelSetup> = fc
       maxCampaigns: fc.constantFrom(0, 1, 1, 1, 2, 2),
       countedStepDowns: fc.constantFrom(null, 1, 2),
     }),
+    rarely(fc.constantFrom("parallel", "never"), 9),
   )
-  .map(([{ variant, ...options }, network, bounds]) => {
+  .map(([{ variant, ...options }, network, bounds, fsync]) => {
     const setup = withSearchOverrides(resolveModelOptions(variant, options), {
       ...network,
       ...bounds,
     });
-    return withoutModule(setup);
+    if (fsync === undefined) return withoutModule(setup);
+    const budgets = { ...setup.scenario.budgets, powerLosses: 1, restarts: 1 };
+    return withoutModule({
+      ...setup,
+      variant: withSetting(setup.variant, "+fsync", { fsync }),
+      scenario: { ...setup.scenario, budgets },
+    });
   });
 
 /** Runs an assertion on random setups. `choices` are random numbers for selecting transitions. */

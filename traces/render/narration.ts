@@ -116,6 +116,8 @@ const fixedPhrases = {
   heartbeats: "sends heartbeats",
   missedTick: "misses a tick",
   crash: "crashes",
+  stallDisk: "has a stalled disk from here on",
+  awaitsDisk: "waits for its disk",
   shutDown: "shuts down",
   pause: "is paused",
   resume: "resumes",
@@ -203,6 +205,10 @@ function describeEvent(event: TimelineEvent, events: readonly TimelineEvent[], i
     }
     case "transferRequested":
       return `is asked to transfer the leadership to ${event.to}`;
+    case "losePower":
+      return event.unsynced === null
+        ? "loses power"
+        : `loses power, with ${event.unsynced} in memory but not on disk`;
     case "restarted":
       if (event.advance === 0) return "restarts";
       return `restarts with its timer ${formatCountWithNoun(event.advance, "tick")} ahead`;

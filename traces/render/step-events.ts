@@ -15,6 +15,7 @@ import type { TraceMemberState, TraceMessage } from "../format/model-schema.ts";
 import { isCandidateLogStale } from "../format/raft-lines.ts";
 import { describeReadStep, labelReadRequests } from "./reads.ts";
 import type { TimelineEvent } from "./timeline.ts";
+import { describeUnsynced, describeWrites, readDisk } from "./disk.ts";
 
 /** A step, with the states of its member and the message that it receives. */
 interface Transition extends TraceStep {
@@ -59,7 +60,8 @@ export function createEventDeriver(trace: Trace) {
   return function* (step: TraceStep, before: TraceMemberState, after: TraceMemberState): Events {
     const { member, sent, index, timeMs, members } = step;
     const message = receivedMessageOf(step);
-    const transition = { ...step, before, after, message };
+    const writes = step.action.kind === "restart" ? step.action.writes : 0;
+    const transition = { ...step, before: readDisk(before, writes), after, message };
     if (after.role === "leader") won.add(`${after.term} ${member}`);
     for (const { id, term = after.term } of sent) sendTerms.set(id!, term);
     if (isVoteResponse(message) && !message!.reject) {
@@ -68,6 +70,12 @@ export function createEventDeriver(trace: Trace) {
     }
     const read = describeReadStep(step, before, after, requests);
     yield read.input ? { kind: "note", member, text: read.input } : deriveInput(transition);
+    if (writes)
+      yield {
+        kind: "note",
+        member,
+        text: `finds only the first writes of a step on disk (${describeWrites(before.disk!, writes)})`,
+      };
     yield* deriveStepDown(transition);
     yield* deriveResponse(transition, scenarioSettings.electionTick);
     yield* deriveCampaign(transition, grants);
@@ -105,6 +113,8 @@ function deriveInput({ action, member, sent, before }: Transition): TimelineEven
     case "cut":
     case "heal":
       return { kind: action.kind === "heal" ? "heal" : "cut", member, to: action.link?.to ?? null };
+    case "losePower":
+      return { kind: "losePower", member, unsynced: describeUnsynced(before) };
     case "restart":
       return { kind: "restarted", member, advance: action.advance };
     case "transfer":
@@ -165,6 +175,8 @@ function* deriveResponse(transition: Transition, electionTick: number): Events {
   const isUnrecorded = !request.isPreVote && after.term <= term && after.vote !== from;
   if (response?.reject) yield { kind: "rejected", ...request };
   else if (response !== undefined) yield { kind: "granted", ...request, isUnrecorded };
+  else if (after.disk && after.disk.status !== "idle")
+    yield { kind: "note", member, text: `does not answer ${from}'s request for a vote` };
   else if (term < before.term) yield { kind: "ignoredLowerTerm", ...request };
   else if (hasLease && term > after.term && !differs?.includes("sent"))
     yield { kind: "ignoredInLease", ...request };
@@ -207,7 +219,7 @@ const findTerm = ({ log: { base, runs } }: TraceMemberState, index: number): num
   index < base.last ? null : ([base, ...runs].find(({ last }) => index <= last)?.term ?? null);
 
 function* deriveLogChanges({ member, action, before, after }: Transition): Events {
-  if (before.log === after.log) return;
+  if (isEqual(before.log, after.log)) return;
   const [oldBase, base] = [before.log.base.last, after.log.base.last];
   const events: TimelineEvent[] = [];
   if (base > oldBase && action.kind !== "compact")
@@ -247,12 +259,14 @@ function* deriveOtherEffects({ member, action, before, after, sent }: Transition
   if (membership !== undefined && !isEqual(membership, computeMembership(before)))
     yield { kind: "reconfigured", member, ...membership };
   const isProposal = action.kind === "propose" || action.kind === "change";
-  if (isProposal && after.index === before.index)
+  if (after.up && after.disk?.status === "awaited") yield { kind: "awaitsDisk", member };
+  else if (isProposal && after.index === before.index)
     yield { kind: sent.some(({ type }) => type === "MsgProp") ? "forwarded" : "dropped", member };
   for (const { type, to } of sent)
     if (type === "MsgSnap") yield { kind: "sentSnapshot", member, to };
   if (panic !== null && panic !== before.panic) yield { kind: "panicked", member, text: panic };
-  else if (before.up && !after.up && action.kind !== "crash") yield { kind: "shutDown", member };
+  else if (before.up && !after.up && action.kind !== "crash" && action.kind !== "losePower")
+    yield { kind: "shutDown", member };
 }
 
 /** Tests whether a member is a follower that takes itself for a learner. */

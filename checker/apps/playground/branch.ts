@@ -19,6 +19,7 @@ import { readSetup } from "../../methods/exhaustive/concrete-steps.ts";
 import { linearizableReadsInvariant } from "../../properties/invariants.ts";
 import { safetyProperties } from "../../properties/properties.ts";
 import { UsageError } from "../../../traces/util/usage-error.ts";
+import { mayLoseWrites } from "../../../model/raft/disk.ts";
 
 /** The model that takes the steps from index `from` on. */
 interface Stage {
@@ -47,6 +48,7 @@ function widenSetup(trace: Trace): ModelSetup {
   const { soloCampaigns, ...budgets } = scenario.budgets;
   for (const name of ["crashes", "restarts", "partitions", "heals", "proposals"] as const)
     budgets[name] += allowance;
+  if (mayLoseWrites(variant.rules)) budgets.powerLosses = (budgets.powerLosses ?? 0) + allowance;
   // Only a flapping link can be cut or healed. Those of the trace keep their direction.
   const ids = listScenarioMembers(scenario).map(({ node }) => node);
   const flappingLinks = unionBy(

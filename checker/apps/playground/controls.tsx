@@ -18,6 +18,7 @@ import { moveKeys, withKey } from "./keys.tsx";
 import { choosePreVoteMove, listNextSteps, makeMove, type Move, type Position } from "./moves.ts";
 import { savePage, saveTrace } from "./save.ts";
 import { Spread, runCount } from "./spread.tsx";
+import { awaitsDisk } from "../../../model/cluster/power-loss.ts";
 
 export const describeFailure = (error: unknown): string =>
   error instanceof UsageError ? error.message : `The model failed: ${String(error)}`;
@@ -193,7 +194,7 @@ interface MemberProps extends MovesProps {
 /** A button that does not apply keeps its place and the focus, and says why when it is pressed. */
 function MemberMoves({ branch, actions, chosen, move, say, name, id, group, mark }: MemberProps) {
   const { setup, state } = getTip(branch);
-  const { up, isolated, paused, advancing } = state.localStates[id - 1]!;
+  const { up, isolated, paused, advancing, node } = state.localStates[id - 1]!;
   function offer(kind: ClusterAction["kind"], text: string, key: keyof typeof moveKeys) {
     const index = actions.findIndex(
       (action) => action.member === id && action.kind === kind && !("link" in action),
@@ -201,6 +202,7 @@ function MemberMoves({ branch, actions, chosen, move, say, name, id, group, mark
     let obstacle = kind === "propose" ? "knows no leader" : "cannot do that at this step";
     if (advancing) obstacle = "is still advancing its timer after a restart";
     if (paused !== undefined) obstacle = "is paused";
+    if (awaitsDisk(node)) obstacle = "waits for its disk";
     if (!up && kind !== "restart") obstacle = "is down";
     const act = () => (index === -1 ? say(`${name} ${obstacle}.`) : move("step", index));
     return (
@@ -209,6 +211,7 @@ function MemberMoves({ branch, actions, chosen, move, say, name, id, group, mark
       </button>
     );
   }
+  const stop = node.disk ? offer("losePower", "loses power", "c") : offer("crash", "crashes", "c");
   const cut = setup.scenario.pauseTicks
     ? offer("pause", "is paused", "x")
     : offer("isolate", "is cut off", "x");
@@ -234,7 +237,7 @@ function MemberMoves({ branch, actions, chosen, move, say, name, id, group, mark
       >
         times out
       </button>
-      {up ? offer("crash", "crashes", "c") : offer("restart", "restarts", "c")}
+      {up ? stop : offer("restart", "restarts", "c")}
       {isolated ? offer("heal", "reconnects", "x") : cut}
       {offer("propose", "gets a write", "r")}
     </div>
@@ -277,6 +280,9 @@ function describeRareAction(
 ): string | null {
   const nameOf = (id: number): string => members[id - 1]!.name;
   if (action.kind === "read") return "gets a read";
+  if (action.kind === "stallDisk") return "has its disk stall";
+  if (action.kind === "restart" && action.writes)
+    return `restarts after ${formatCountWithNoun(action.writes, "write")} of a step`;
   if (action.kind === "compact") return "compacts its log";
   if (action.kind === "transfer") return `hands over to ${nameOf(action.to)}`;
   if (action.kind === "change")

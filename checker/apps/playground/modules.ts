@@ -11,16 +11,16 @@ import { UsageError } from "../../../traces/util/usage-error.ts";
 import { listStepCalls, markDifferences } from "../../variants/differences.ts";
 import * as helpers from "../../variants/helpers.ts";
 import {
+  completeModule,
   createBaseStep,
   createOwnStateCodec,
-  extendBase,
   stepWithBoundedTimer,
   watchDraws,
 } from "../../variants/module-step.ts";
 import { findMutantModule } from "../../variants/mutants.ts";
 import type { ConcreteTimeoutStepFunction } from "../../variants/step-call.ts";
 import { callStepForAllTimeouts, listOutcomes } from "../../variants/timeouts.ts";
-import type { VariantModule } from "../../variants/types.ts";
+import type { VariantModule, ModuleWithStep } from "../../variants/types.ts";
 import type { Branch } from "./branch.ts";
 
 /** The CommonJS code of a user's module, as `renderTracePage` embeds it. */
@@ -39,7 +39,8 @@ export function loadPageModule(
 ): void {
   if (hash === undefined) return;
   const mutant = findMutantModule(hash);
-  const step = createStep(mutant ?? extendBase(evaluate(embedded)));
+  const module = completeModule(mutant ?? evaluate(embedded));
+  const step = createStep(module);
   const branches: VariantModuleTransitions["branches"] = (node, given, rules, { timeouts }) => {
     const input = given.kind === "tick" ? { ...given, fires: false } : given;
     return listOutcomes(callStepForAllTimeouts(step, node, input, rules), timeouts);
@@ -48,6 +49,8 @@ export function loadPageModule(
   loadedSteps.set(hash, step);
   registerVariantModuleTransitions(hash, {
     branches,
+    own: createOwnStateCodec(module).initialOwn,
+    durable: module.durable,
     restart: (node, advance, rules) =>
       mutant ? node : branches(node, { kind: "restart", advance }, rules, lazy)[0]!.step.node,
   });
@@ -67,7 +70,7 @@ function evaluate(embedded: EmbeddedModule | undefined): VariantModule<unknown> 
   return module.exports.variant;
 }
 
-function createStep(variant: VariantModule<unknown>): ConcreteTimeoutStepFunction {
+function createStep(variant: ModuleWithStep): ConcreteTimeoutStepFunction {
   const { initialOwn: own, canonicalize } = createOwnStateCodec(variant);
   const moduleStep = variant.step.bind(variant) as (...args: unknown[]) => RaftStepResult;
   const baseStep = createBaseStep();

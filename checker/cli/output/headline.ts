@@ -47,7 +47,13 @@ function describeVariant({ culprit, rows, results }: VariantSummary, count = 1):
   const accepted = describeAccepted(results, count);
   if (accepted !== null) return accepted;
   if (isOnlyEstimated(rows)) return `recover${count === 1 ? "s" : ""} in a simulation`;
-  return count === 1 ? "passes" : "pass";
+  return `${count === 1 ? "passes" : "pass"}${omitsPowerLosses(results) ? " without power losses" : ""}`;
+}
+
+/** Tests whether a variant says when it syncs, but no search has had a power loss. */
+function omitsPowerLosses(results: readonly ScopedResult[]): boolean {
+  const answers = results.map(({ task }) => task?.assumptions.hasPowerLosses);
+  return answers.includes(false) && !answers.includes(true);
 }
 
 const isOnlyEstimated = (rows: VariantSummary["rows"]): boolean =>
@@ -134,6 +140,7 @@ function explainPass({ name, rows, results }: VariantSummary): string {
   const finding = shown.every(({ verdict, assumes }) => verdict === "holds" && !assumes)
     ? "no violation exists within the bounds"
     : "no violation found";
+  if (omitsPowerLosses(results)) return `${name}: ${finding}, but no write could be lost`;
   const fixed = findCuredLivelock(results);
   if (fixed === undefined) return `${name}: ${finding}`;
   const scenario = fixed.task!.scenarioSettings.name;

@@ -8,7 +8,7 @@ import { variant as canonical142 } from "./canonical-142.variant.ts";
 export const variant: VariantModule = {
   extends: "raft-basic",
   step(node, input, rules, base) {
-    const result = canonical142.step(node, input, rules, base);
+    const result = canonical142.step!(node, input, rules, base);
     return result.node.role === "preCandidate" ? update(result, { vote: 0 }) : result;
   },
 };

@@ -10,7 +10,7 @@ import { variant as hibernating } from "./tikv-16429.variant.ts";
 export const variant: VariantModule = {
   extends: "etcd-3.4+prevote",
   step(node, input, rules, base) {
-    const result = hibernating.step(node, input, rules, base);
+    const result = hibernating.step!(node, input, rules, base);
     if (!isMessage(input, "MsgVote", "MsgPreVote") || result.node.electionElapsed > 0)
       return result;
     return update(result, { electionElapsed: 1 });

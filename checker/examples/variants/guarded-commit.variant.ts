@@ -8,7 +8,7 @@ import { variant as eagerCommit } from "./eager-commit.variant.ts";
 export const variant: VariantModule = {
   extends: "etcd-3.4",
   step(node, input, rules, base) {
-    if (!isMessage(input, "MsgHeartbeat")) return eagerCommit.step(node, input, rules, base);
+    if (!isMessage(input, "MsgHeartbeat")) return eagerCommit.step!(node, input, rules, base);
     const { message } = input;
     const end = lastEntry(node);
     const commit = end.term === message.term ? Math.min(message.commit, end.index) : 0;

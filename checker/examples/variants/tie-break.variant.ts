@@ -12,6 +12,6 @@ export const variant: VariantModule = {
   extends: "etcd-3.4+prevote",
   step(node, input, rules, base) {
     const isRival = isMessage(input, "MsgPreVote") && node.role === "preCandidate";
-    return isRival ? priority.step(node, input, rules, base) : base(node, input, rules);
+    return isRival ? priority.step!(node, input, rules, base) : base(node, input, rules);
   },
 };

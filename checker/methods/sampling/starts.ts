@@ -4,13 +4,14 @@ import { difference } from "es-toolkit";
 
 import {
   defaultMemberIdentities,
+  hasPowerLosses,
   type InitialMemberSpec,
   type Scenario,
 } from "../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { listTermConstants } from "../../variants/load.ts";
 import type { Sampling } from "../method.ts";
-import { sometimes, type Dice } from "../dice.ts";
+import { sometimes, rarely, type Dice } from "../dice.ts";
 import type { ScheduleStart } from "./runner.ts";
 
 /** The executions to sample, and the seed that selects the sample. */
@@ -104,7 +105,9 @@ function drawCluster(empty: Scenario, drawn: number, mayChange: boolean, dice: D
   };
   // Only a cluster whose membership can change tracks what it has applied.
   if (!mayChange || (!empty.appliesLate && dice.happens(sometimes))) return fixed;
-  const voters = ids.slice(0, Math.max(2, members - dice.pick([0, 1, 2, 2])));
+  // A sole voter commits an entry in the step that appends it, before any other member has it.
+  const isAlone = hasPowerLosses(empty) && dice.happens(rarely);
+  const voters = ids.slice(0, isAlone ? 1 : Math.max(2, members - dice.pick([0, 1, 2, 2])));
   return {
     ...fixed,
     budgets: { ...budgets, reconfigurations: 1 },

@@ -29,7 +29,7 @@ import type {
 } from "../../variants/step-call.ts";
 import { markDifferences } from "../../variants/differences.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
-import { ScheduleRunner } from "./runner.ts";
+import { hasNoRaftStep, ScheduleRunner } from "./runner.ts";
 import type { Failure } from "./shrink.ts";
 import { guaranteesOf } from "../../../model/cluster/guarantees.ts";
 
@@ -115,10 +115,11 @@ function listModelSteps(
   for (const action of schedule) {
     const { member } = action;
     const isRetry = action.kind === "read" && execution.reads?.loops[member - 1]?.waiting.length;
+    if (action.kind === "restart")
+      steps.push({ kind: execution.nodes[member - 1]!.disk ? "losePower" : "crash", member });
     execution = runner.run([action], execution);
-    if (action.kind === "restart") steps.push({ kind: "crash", member });
     const kind = action.kind === "timeout" ? "tick" : action.kind;
-    if (kind === "compact" || kind === "pauseApply") steps.push({ kind, member });
+    if (hasNoRaftStep(action)) steps.push({ kind, member });
     for (const call of calls.splice(0))
       steps.push({ kind: isRetry ? "retryRead" : kind, member, call });
   }
@@ -166,7 +167,7 @@ function outlivesCrash(step: ModelStep, position: number, steps: readonly ModelS
   if (message === undefined) return false;
   const sending = steps.findIndex(({ call }) => call?.result.sent.includes(message));
   const since = steps.slice(sending, position);
-  return since.some(({ kind, member }) => kind === "crash" && member === step.member);
+  return since.some(({ kind, member }) => kind === "restart" && member === step.member);
 }
 
 /**

@@ -14,6 +14,7 @@ import {
   scenarioHasLateApplication,
   scenarioHasMembershipChanges,
   startsWithNewMember,
+  hasPowerLosses,
   type Scenario,
 } from "../../../model/cluster/scenarios.ts";
 import { knowsLeader, isLinkUp, type Member } from "../../../model/cluster/member.ts";
@@ -39,6 +40,7 @@ import {
   type FaultBudgets,
 } from "../../../model/cluster/budgets.ts";
 import { guaranteesOf } from "../../../model/cluster/guarantees.ts";
+import { isDecidableWithPowerLosses, modelsStorage } from "../power-losses.ts";
 
 /**
  * Throws `UsageError` if an option or a scenario file allows a fault that can never occur.
@@ -79,7 +81,8 @@ function rejectUnusableBudgets(setup: ModelSetup, reject: Reject): void {
   const inherited = builtInScenarios.find(({ name }) => name === start)?.budgets;
   for (const [name, problem] of findUnusableBudgets(setup)) {
     const count = budgets[name];
-    if (count === undefined || count === inherited?.[name]) continue;
+    // A power loss is all that its built-in scenario is about, so that one must be usable too.
+    if (count === undefined || (count === inherited?.[name] && name !== "powerLosses")) continue;
     // The budgets of timers apply only when timers can fire at any time. When clocks drive the
     // timers, such a budget would be silently ignored, so reject it even if it is 0.
     if (count > 0 || listBudgets("timer").some((timer) => timer.name === name))
@@ -191,9 +194,22 @@ export function findUnusableBudgets(setup: ModelSetup): Map<keyof FaultBudgets, 
   if (!hasRunningTarget) {
     const problem = "no running member is a fault target; set --targets";
     unusable.set("crashes", problem);
+    unusable.set("powerLosses", problem);
     if (flappingLinks.length === 0) unusable.set("partitions", problem);
   }
-  if (!targets.some(({ up }) => !up || budgets.crashes > 0)) {
+  // A target that starts down needs one restart to run at all.
+  const neededRestarts = targets.some(({ up }) => up) || startsWithNewMember(scenario) ? 1 : 2;
+  if (hasRunningTarget && budgets.restarts < neededRestarts)
+    unusable.set(
+      "powerLosses",
+      `a lost write shows only after a restart; add --restarts ${neededRestarts}`,
+    );
+  if (!modelsStorage(setup))
+    unusable.set(
+      "powerLosses",
+      `the writes of ${variant.name} take no time; add +parallel-fsync or +no-fsync to a release, or storage to a module`,
+    );
+  if (!targets.some(({ up }) => !up || budgets.crashes > 0 || hasPowerLosses(scenario))) {
     unusable.set("restarts", "no fault target is ever down; add --crashes");
   }
   if (!mayIsolate && !mayHealLink && !targets.some(({ isolated }) => isolated)) {
@@ -267,8 +283,13 @@ function canAnyMemberKnowLeader(
 }
 
 /** Throws `UsageError` if no method can decide the property in this model. */
-export function rejectUndecidableProperty(setup: ModelSetup, { kind, name }: Property): void {
+export function rejectUndecidableProperty(setup: ModelSetup, property: Property): void {
   const { scenario, searchConfig } = setup;
+  const { kind, name } = property;
+  if (hasPowerLosses(scenario) && !isDecidableWithPowerLosses(property))
+    throw new UsageError(
+      `${name} cannot be checked with power losses, which cover safety only. Add --power-losses 0, or use --property safety.`,
+    );
   if (kind === "reads" && (scenario.budgets.reads ?? 0) === 0)
     throw new UsageError(`${name}: this scenario has no client reads. Add --reads 2.`);
   if ((kind === "progress" || kind === "eventually") && searchConfig.network.skew === "async") {

@@ -5,18 +5,8 @@ import { basename } from "node:path";
 
 import { mapKeys } from "es-toolkit";
 
-import {
-  appendTimeRules,
-  appendTimeSuffix,
-  etcdVariants,
-  findReleaseVariant,
-  jointSuffix,
-  latestKnownPatchVersions,
-  selectJointRules,
-  leaseReadsSuffix,
-  withSetting,
-  type RaftVariant,
-} from "../../../model/cluster/variants.ts";
+import { findReleaseVariant, latestKnownPatchVersions } from "../../../model/cluster/releases.ts";
+import { etcdVariants, withSetting, type RaftVariant } from "../../../model/cluster/variants.ts";
 import {
   hasOwnNames,
   defaultMemberIdentities,
@@ -54,6 +44,7 @@ import { mutantVariants } from "../../variants/mutants.ts";
 import { listNestedObjectValues } from "../../user-code/purity.ts";
 import { describeSystemError } from "../../../traces/util/format.ts";
 import { rejectRetiredName } from "../../../traces/util/retired.ts";
+import { variantSuffixes } from "./suffixes.ts";
 
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
 
@@ -83,18 +74,6 @@ export function readTextFile(path: string): string {
   }
 }
 
-/** Turns CheckQuorum off in a built-in variant, as programs other than etcd may. */
-export const noCheckQuorumSuffix = "+no-check-quorum";
-
-const rulesBySuffix: Readonly<Record<string, Partial<RaftVariant["rules"]>>> = {
-  "+prevote": { preVote: true },
-  "+no-prevote": { preVote: false },
-  "+no-tick-advance": { restartTicks: "none" },
-  [noCheckQuorumSuffix]: { checkQuorum: false },
-  [leaseReadsSuffix]: { readOnly: "leaseBased" },
-  [appendTimeSuffix]: appendTimeRules,
-};
-
 /**
  * Looks up a built-in variant, a mutant or an etcd release, with any suffixes. Returns null otherwise.
  *
@@ -102,15 +81,12 @@ const rulesBySuffix: Readonly<Record<string, Partial<RaftVariant["rules"]>>> = {
  */
 export function findBuiltInVariant(name: string): RaftVariant | null {
   const listed = findListedVariant(name);
-  const suffix = [...Object.keys(rulesBySuffix), jointSuffix].find((known) => name.endsWith(known));
-  if (listed !== null || suffix === undefined) return listed;
+  const found = variantSuffixes.find(([suffix]) => name.endsWith(suffix));
+  if (listed !== null || found === undefined) return listed;
+  const [suffix, selectRules] = found;
   const base = findBuiltInVariant(name.slice(0, -suffix.length));
   if (base === null) return null;
-  const rules = rulesBySuffix[suffix] ?? selectJointRules(base.rules);
-  if (rules === null)
-    throw new UsageError(
-      `${name}: ${base.name} has no joint consensus; expected etcd 3.4 or later.`,
-    );
+  const rules = selectRules(base);
   return { ...withSetting(base, suffix, rules), description: `${base.name} with ${suffix}.` };
 }
 

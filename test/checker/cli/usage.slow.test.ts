@@ -22,8 +22,9 @@ test.for(scenarioNames)("the printed file of %s has the same model and results",
   const file = JSON.parse((await runQuorate("list", "scenarios", name)).out) as ScenarioFile;
   assert.ok(file.cluster !== undefined);
   const describe = async (scenario: string | ScenarioFile) => {
-    const { results } = await check({ variant: "etcd-3.5", scenario }, { maxStates: 5000 });
-    const model = buildModel("etcd-3.5", { scenario });
+    const variant = name === "power-loss" ? "etcd-3.5+parallel-fsync" : "etcd-3.5";
+    const { results } = await check({ variant, scenario }, { maxStates: 5000 });
+    const model = buildModel(variant, { scenario });
     return {
       initial: createInitialState(createCluster(model).rules, model.scenario, model.searchConfig),
       settings: omit(model.scenario, [

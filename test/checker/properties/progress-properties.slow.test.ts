@@ -5,7 +5,6 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { replay, type UserProperty } from "../../../checker/api.ts";
-import { scenarioNames } from "../../../model/cluster/scenarios.ts";
 import { check, computeCheckExitCode } from "../../support/api.ts";
 import {
   defineEventually,
@@ -15,6 +14,7 @@ import {
   afterLeaderCrash,
   fixTimeoutOf,
 } from "./progress-properties.support.ts";
+import { generalScenarioNames } from "../../support/builders.ts";
 
 test("a limit does not hold in the deadlock of etcd 3.1's PreVote", async () => {
   const config = { variant: "etcd-3.1.4+prevote", members: 5 };
@@ -23,7 +23,7 @@ test("a limit does not hold in the deadlock of etcd 3.1's PreVote", async () => 
 });
 
 test("etcd 3.6 passes the default check of every built-in scenario", async () => {
-  for (const scenario of scenarioNames) {
+  for (const scenario of generalScenarioNames) {
     const { results } = await check({ variant: "etcd-3.6", scenario });
     assert.equal(computeCheckExitCode(results), 0, scenario);
   }

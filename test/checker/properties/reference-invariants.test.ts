@@ -80,6 +80,14 @@ const someStep =
       return current !== undefined && current !== previous && predicate(previous, current);
     });
 
+const onDisk = (member: Member): Member => ({
+  ...member,
+  node: { ...member.node, ...member.node.disk?.synced },
+});
+
+const someStepOnDisk: typeof someStep = (predicate) =>
+  someStep((previous, current) => predicate(onDisk(previous), onDisk(current)));
+
 const referenceInvariants: Readonly<Record<string, ViolationCheck>> = {
   ElectionSafety: (_, state) => {
     const terms = state.localStates.filter(isLeader).map(({ node }) => node.term);
@@ -108,15 +116,15 @@ const referenceInvariants: Readonly<Record<string, ViolationCheck>> = {
     somePair(state, ({ node: a }, { node: b }) =>
       conflictUpTo(a.log, b.log, Math.min(a.commit, b.commit)),
     ),
-  VoteOncePerTerm: someStep(
+  VoteOncePerTerm: someStepOnDisk(
     ({ node: previous }, { node: current }) =>
       previous.term === current.term && previous.vote !== 0 && previous.vote !== current.vote,
   ),
-  TermMonotonic: someStep((previous, current) => current.node.term < previous.node.term),
+  TermMonotonic: someStepOnDisk((previous, current) => current.node.term < previous.node.term),
   CommitMonotonic: someStep(
     (previous, current) => previous.up && current.node.commit < previous.node.commit,
   ),
-  CommittedEntriesSurvive: someStep((previous, current) =>
+  CommittedEntriesSurvive: someStepOnDisk((previous, current) =>
     lacksEntryUpTo(current.node.log, previous.node.log, previous.node.commit),
   ),
   NoPanic: (_, { localStates }) => localStates.some(({ panic }) => panic !== null),

@@ -180,6 +180,8 @@ test("an ample delivery commutes with every other step", (context) => {
           ...(setup.searchConfig.network.delay === "async" && { delay: 0 }),
         });
         compared += checkRandomWalk({ ...setup, scenario, searchConfig }, walkChoices);
+        // Many models have no ample delivery, so the runs count from the first one that has.
+        fc.pre(compared > 0);
       },
     ),
     createSeededFastCheckOptions(context, runs),

@@ -73,7 +73,15 @@ test("disables a reduction if its soundness argument does not cover the scenario
     assert.deepEqual(listExcluded({}, fault), ["stableTimers"]);
   assert.deepEqual(listExcluded({}, { steps: ["add"] }), ["symmetry", "stableTimers"]);
   assert.deepEqual(listExcluded({}, { voters: [1, 2] }), ["symmetry", "stableTimers"]);
+  assert.deepEqual(listExcluded({}, { budgets: { powerLosses: 1 } }), [
+    "renumbering",
+    "symmetry",
+    "partialOrder",
+    "stableTimers",
+    "deadMessages",
+  ]);
   for (const name of budgetDefinitions.map(({ name }): string => name)) {
+    if (name === "powerLosses") continue;
     assert.deepEqual(
       listExcluded({}, { budgets: { [name]: 1 } }),
       [

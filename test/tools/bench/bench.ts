@@ -176,6 +176,7 @@ const detectionRates = [
   "beyond-bound",
   "default-check",
   "rare",
+  "storage",
   "stuck",
   "everyday",
   "livelock",

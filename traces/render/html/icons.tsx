@@ -33,6 +33,8 @@ const icons: Partial<Readonly<Record<TimelineEventKind, Icon>>> = {
   elected: { label: "elected", path: star, tone: "good" },
   falseLead: { label: "follows a non-leader", path: diamond, tone: "bad" },
   crash: { label: "crash", path: cross, tone: "bad" },
+  losePower: { label: "power loss", path: cross, tone: "bad" },
+  stallDisk: { label: "disk stalls", path: diamond, tone: "plain" },
   cut: { label: "partition", path: cross, tone: "bad" },
   heal: { label: "partition healed", path: play, tone: "plain" },
   pause: { label: "paused", path: "M-7 -7H7V7H-7Z", tone: "bad" },

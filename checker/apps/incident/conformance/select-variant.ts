@@ -12,7 +12,7 @@ import { inferElectionTick } from "../history/timers.ts";
 import { toComparableVersion } from "../history/versions.ts";
 import { validateHistory, rankLikelyVariants, type VariantValidation } from "./validate.ts";
 import { resolveVariant } from "../../../plan/options/setup.ts";
-import { noCheckQuorumSuffix } from "../../../plan/options/user-files.ts";
+import { noCheckQuorumSuffix } from "../../../plan/options/suffixes.ts";
 import { UsageError } from "../../../../traces/util/usage-error.ts";
 import { assertNotVariantModule } from "../../../variants/load.ts";
 import type { Limits } from "../../../explore/limits.ts";

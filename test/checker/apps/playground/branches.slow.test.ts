@@ -32,7 +32,6 @@ import { findInvariant } from "../../../../checker/properties/properties.ts";
 import { UsageError } from "../../../../traces/util/usage-error.ts";
 import { findModuleScript } from "../../../../checker/variants/load.ts";
 import type { ClusterStep } from "../../../../model/cluster/path.ts";
-import { scenarioNames } from "../../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import {
   getVariantModuleTransitions,
@@ -43,6 +42,7 @@ import { createCluster } from "../../../../model/reductions/compose.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { recordTrace } from "../../../../traces/format/record.ts";
 import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
+import { generalScenarioNames } from "../../../support/builders.ts";
 
 const createDice = (context: TestContext) =>
   new Dice(createSeededFastCheckOptions(context, 1).seed);
@@ -107,6 +107,7 @@ test.for([
   "etcd-3.7",
   "mutant:minority-quorum",
   "checker/examples/variants/backoff.variant.ts",
+  "test/checker/variants/cases/storage/vote-before-term.variant.ts",
 ])("a random branch of %s replays, and its link repeats it", async (variant, context) => {
   const dice = createDice(context);
   for (const options of models) {
@@ -127,7 +128,7 @@ test.for([
   }
 });
 
-test.for(scenarioNames)(
+test.for(generalScenarioNames)(
   "a random branch of the playground in %s replays",
   async (scenario, context) => {
     const dice = createDice(context);

@@ -39,7 +39,7 @@ export const ask = (setup: ModelSetup, names: readonly string[]): Task => ({
 export const listFindings = async (task: Task, limits: Limits): Promise<readonly Finding[]> =>
   (await tryProof(untimedProof.run(task, limits)))?.findings ?? [];
 
-type ModuleStep = VariantModule["step"];
+type ModuleStep = NonNullable<VariantModule["step"]>;
 
 export const loadModule = (base: string, step: ModuleStep): RaftVariant =>
   loadVariantModuleObject({ extends: base, step }, (name) => resolveModelOptions(name, {}).variant);

@@ -22,7 +22,6 @@ import {
 import { reductionSwitchNames } from "../../../../model/reductions/registry.ts";
 import { toCliArguments } from "../../../../traces/format/options.ts";
 import type { BudgetKind } from "../../../../model/cluster/environment.ts";
-import { scenarioNames } from "../../../../model/cluster/scenarios.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "../../../../model/raft/rules.ts";
 import type { CheckReport } from "../../../../traces/format/documents.ts";
 import { check } from "../../../support/api.ts";
@@ -35,6 +34,7 @@ import {
   type RandomModelConfig,
 } from "../../../support/random-config.ts";
 import { runQuorate } from "../../cli/in-process.ts";
+import { generalScenarioNames } from "../../../support/builders.ts";
 
 const worstOf = (result: PropertyResult) => result.worst ?? result.worstDespiteLivelock;
 
@@ -354,6 +354,7 @@ const faults = {
   compactions: ["compact", { compactions: 1 }],
   reconfigurations: ["change", { reconfigurations: 1 }],
   reads: ["read", { reads: 1 }],
+  powerLosses: ["stallDisk", { variant: "etcd-3.6+parallel-fsync", powerLosses: 1, restarts: 1 }],
 } as const satisfies Record<Exclude<BudgetKind, Limit> | "pauses" | "flapping", unknown>;
 
 /** The budgets that limit what members do by themselves. */
@@ -363,7 +364,7 @@ relationForEach(
   "every fault with a budget occurs in some execution",
   fc.tuple(
     fc.constantFrom("etcd-3.1.4", "etcd-3.5", "raft-basic"),
-    fc.constantFrom(...scenarioNames),
+    fc.constantFrom(...generalScenarioNames),
   ),
   Object.keys(faults) as (keyof typeof faults)[],
   async ([variant, scenario], fault) => {

@@ -10,7 +10,7 @@ export const variant: VariantModule = {
       node.role === "leader" &&
       node.electionElapsed + 1 >= rules.electionTick;
     const heard = node.progress.some((p) => p.id !== node.id && p.recentActive);
-    return flex.step(
+    return flex.step!(
       checks && heard
         ? { ...node, progress: node.progress.map((p) => ({ ...p, recentActive: true })) }
         : node,

@@ -1,0 +1,51 @@
+/** The suffixes that set a rule of a built-in variant, as in "etcd-3.6+no-fsync". */
+
+import { selectParallelFsync } from "../../../model/cluster/releases.ts";
+import {
+  appendTimeRules,
+  appendTimeSuffix,
+  jointSuffix,
+  leaseReadsSuffix,
+  selectJointRules,
+  type RaftVariant,
+} from "../../../model/cluster/variants.ts";
+import type {
+  requiredRuleDefinitions,
+  ruleDefinitionsAfterEtcd34,
+  VersionRules,
+} from "../../../model/raft/rules.ts";
+import { UsageError } from "../../../traces/util/usage-error.ts";
+
+/** Turns CheckQuorum off in a built-in variant, as programs other than etcd may. */
+export const noCheckQuorumSuffix = "+no-check-quorum";
+
+/** The rules that tell releases apart. Any other is a setting, and must say below what its suffixes are. */
+type ReleaseRule =
+  | Exclude<keyof typeof requiredRuleDefinitions, "preVote" | "checkQuorum" | "restartTicks">
+  | keyof typeof ruleDefinitionsAfterEtcd34
+  | ("earlyRead" | "heartbeatContext" | "repeatedRead" | "firstChange" | "module");
+
+type Suffixes = Record<`+${string}`, (base: RaftVariant) => Partial<VersionRules>>;
+
+const suffixesByRule: Record<Exclude<keyof VersionRules, ReleaseRule>, Suffixes> = {
+  preVote: { "+prevote": () => ({ preVote: true }), "+no-prevote": () => ({ preVote: false }) },
+  checkQuorum: { [noCheckQuorumSuffix]: () => ({ checkQuorum: false }) },
+  restartTicks: { "+no-tick-advance": () => ({ restartTicks: "none" }) },
+  readOnly: { [leaseReadsSuffix]: () => ({ readOnly: "leaseBased" }) },
+  changeCounts: { [appendTimeSuffix]: () => appendTimeRules },
+  jointChanges: { [jointSuffix]: requireJointRules },
+  fsync: { "+no-fsync": () => ({ fsync: "never" }), "+parallel-fsync": selectParallelFsync },
+};
+
+/** Each suffix, with a function that returns the rules which it sets in a variant. */
+export const variantSuffixes = Object.values(suffixesByRule).flatMap((each) =>
+  Object.entries(each),
+);
+
+function requireJointRules({ name, rules }: RaftVariant): Partial<VersionRules> {
+  const joint = selectJointRules(rules);
+  if (joint !== null) return joint;
+  throw new UsageError(
+    `${name}${jointSuffix}: ${name} has no joint consensus; expected etcd 3.4 or later.`,
+  );
+}

@@ -1,0 +1,133 @@
+/** The rules of each patch release of etcd, as changes to the variants of variants.ts. */
+
+import type { VersionRules } from "../raft/rules.ts";
+import { etcdVariants, type RaftVariant } from "./variants.ts";
+
+interface PatchRuleChange {
+  /** The number of the first patch release that has these rules. */
+  readonly from: number;
+  readonly rules: Partial<VersionRules>;
+}
+
+interface MinorVersion {
+  readonly baseVariant: string;
+  /** The first patch release in which a sole voter syncs an entry before it commits it (etcd#14370). */
+  readonly syncsBeforeCommitFrom: number;
+  readonly changes: readonly PatchRuleChange[];
+}
+
+const lateTicks = { restartTicks: "electionTickLess2OncePeersConnect" } as const;
+
+/**
+ * The rule changes of patch releases, relative to the variant in `baseVariant`. Sources: etcd's
+ * changelogs, and `raft.go`, `v3_server.go` and `server.go` at each tag.
+ */
+const releases: Readonly<Record<string, MinorVersion>> = {
+  "3.1": {
+    baseVariant: "etcd-3.1.4",
+    syncsBeforeCommitFrom: Infinity,
+    changes: [
+      { from: 0, rules: { earlyRead: "answered" } },
+      { from: 2, rules: {} },
+      { from: 13, rules: lateTicks },
+    ],
+  },
+  "3.2": {
+    baseVariant: "etcd-3.1.4",
+    syncsBeforeCommitFrom: Infinity,
+    changes: [
+      { from: 0, rules: {} },
+      { from: 18, rules: lateTicks },
+    ],
+  },
+  "3.3": {
+    baseVariant: "etcd-3.1.4+lead-fix",
+    syncsBeforeCommitFrom: Infinity,
+    changes: [
+      { from: 0, rules: { preVoteGrantTerm: "requests", preCandidateKeeps: "lead" } },
+      { from: 3, rules: { preVoteGrantTerm: "requests", preCandidateKeeps: "lead", ...lateTicks } },
+      {
+        from: 14,
+        rules: { preVoteGrantTerm: "requests", preCandidateKeeps: "neither", ...lateTicks },
+      },
+    ],
+  },
+  "3.4": {
+    baseVariant: "etcd-3.4",
+    syncsBeforeCommitFrom: 21,
+    changes: [
+      { from: 0, rules: { earlyRead: "dropped", repeatedRead: "none" } },
+      { from: 20, rules: { repeatedRead: "sameId" } },
+      { from: 42, rules: {} },
+    ],
+  },
+  "3.5": {
+    baseVariant: "etcd-3.5",
+    syncsBeforeCommitFrom: 5,
+    changes: [
+      { from: 0, rules: { repeatedRead: "sameId" } },
+      { from: 28, rules: {} },
+    ],
+  },
+  "3.6": {
+    baseVariant: "etcd-3.6",
+    syncsBeforeCommitFrom: 0,
+    changes: [
+      { from: 0, rules: { repeatedRead: "sameId" } },
+      { from: 9, rules: {} },
+    ],
+  },
+  "3.7": { baseVariant: "etcd-3.7", syncsBeforeCommitFrom: 0, changes: [] },
+};
+
+/**
+ * For each minor version, the latest patch release for which the table above is known to be
+ * correct.
+ */
+export const latestKnownPatchVersions: Readonly<Record<string, number>> = {
+  "3.1": 20,
+  "3.2": 32,
+  "3.3": 27,
+  "3.4": 45,
+  "3.5": 33,
+  "3.6": 14,
+  "3.7": 4,
+};
+
+/** Returns the order in which a built-in variant's release writes and sends. */
+export function selectParallelFsync(variant: RaftVariant): Pick<VersionRules, "fsync"> {
+  const { minor, patch } = parseRelease((variant.base ?? variant).name);
+  const isFixed =
+    Number(patch ?? latestKnownPatchVersions[minor] ?? 0) >=
+    (releases[minor]?.syncsBeforeCommitFrom ?? 0);
+  return { fsync: isFixed ? "parallel" : "parallelWithCommit" };
+}
+
+function parseRelease(name: string) {
+  const [, minor = "", patch, options = ""] =
+    /^(?:etcd-|v)?(3\.\d+)(?:\.(\d+))?([+-].+)?$/.exec(name) ?? [];
+  return { minor, patch, options };
+}
+
+/**
+ * Resolves a release such as "etcd-3.4.41", "3.5.9" or "etcd-3.6.2+no-tick-advance". Returns null
+ * if the version is not modeled, or if the options are not modeled for that version.
+ */
+export function findReleaseVariant(name: string): RaftVariant | null {
+  const { minor, patch, options } = parseRelease(name);
+  if (patch === undefined) return null;
+  const version = releases[minor];
+  const base = etcdVariants.find(
+    (variant) => variant.name === `${version?.baseVariant ?? ""}${options}`,
+  );
+  const hasUnsupportedOptions = version?.baseVariant !== `etcd-${minor}` && options !== "";
+  if (version === undefined || base === undefined || hasUnsupportedOptions) return null;
+  const change = version.changes.findLast(({ from }) => from <= Number(patch));
+  const release = `${minor}.${patch}`;
+  return {
+    ...base,
+    name: `etcd-${release}${options}`,
+    description: `${base.name} as of release ${release}.`,
+    rules: { ...base.rules, ...change?.rules },
+  };
+}

@@ -1,0 +1,64 @@
+/** Tests that the samples find published bugs of storage, and that the reference agrees with the search. */
+
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
+
+import { expect, test } from "vitest";
+
+import { replay } from "../../../checker/api.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
+import { check } from "../../../checker/plan/check.ts";
+import { compare, isDecided, listDisagreements } from "../../reference/compare.support.ts";
+import { scaleSamples } from "../../support/api.ts";
+import { resolveWholeSample } from "../../support/plan.ts";
+import { repositoryRoot } from "../../support/repository.ts";
+import { getTestSeed } from "../../support/seeded.ts";
+
+const cases = join(import.meta.dirname, "cases");
+const listCases = (folder: string) =>
+  readdirSync(join(cases, folder)).map((name) => join(folder, name));
+const locate = (name: string): string => (name.endsWith(".ts") ? join(cases, name) : name);
+
+test.for([...listCases("storage"), "etcd-3.5.4+parallel-fsync"])(
+  "a sample finds a violation of %s",
+  async (name, context) => {
+    const sample = resolveWholeSample(locate(name), { seed: getTestSeed(context) });
+    const [trace] = Object.values((await check([sample], new Limits())).traces);
+    expect(trace?.steps.map(({ action }) => action.kind)).toContain("losePower");
+    expect(replay(trace!).ok).toBe(true);
+  },
+);
+
+test.for([...listCases("storage-safe"), "etcd-3.6+parallel-fsync"])(
+  "a sample finds no violation of %s",
+  async (name, context) => {
+    const sample = resolveWholeSample(locate(name), { seed: getTestSeed(context) });
+    expect((await check(scaleSamples([sample], 0.05), new Limits())).traces).toEqual({});
+  },
+);
+
+const soleVoter = {
+  scenario: join(repositoryRoot, "checker/examples/bugs/sole-voter.scenario.json"),
+};
+const twoVoters = { scenario: "power-loss", members: 2 };
+
+test.for([
+  ["etcd-3.5.4+parallel-fsync", "StateMachineSafety", "violated", soleVoter],
+  ["etcd-3.6+no-fsync", "CommittedEntriesSurvive", "holds", soleVoter],
+  ["etcd-3.6+no-fsync", "NoPanic", "violated", twoVoters],
+  [
+    "storage/vote-before-term.variant.ts",
+    "VoteOncePerTerm",
+    "violated",
+    { ...twoVoters, transfers: 1 },
+  ],
+] as const)(
+  "the reference agrees on %s, where %s: %s",
+  async ([name, property, verdict, options]) => {
+    const comparisons = await compare({ variant: locate(name), ...options }, 3000);
+    expect(listDisagreements(comparisons)).toEqual([]);
+    expect(
+      comparisons.filter(isDecided).find((each) => each.property === property)?.expected.verdict,
+    ).toBe(verdict);
+  },
+);

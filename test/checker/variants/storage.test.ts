@@ -1,0 +1,151 @@
+/** Tests the options, the reports and the modules of power losses, on a cluster with one voter. */
+
+import { join } from "node:path";
+
+import { expect, test } from "vitest";
+
+import { replay, update, type VariantModule } from "../../../checker/api.ts";
+import { resolveVariant } from "../../../checker/plan/options/setup.ts";
+import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { hasPowerLosses } from "../../../model/cluster/scenarios.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
+import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
+import { check } from "../../support/api.ts";
+import { repositoryRoot } from "../../support/repository.ts";
+import { runQuorate } from "../cli/in-process.ts";
+
+const scenario = join(repositoryRoot, "checker/examples/bugs/sole-voter.scenario.json");
+
+const checkModule = (fields: Omit<VariantModule, "extends">) =>
+  check({ variant: { extends: "etcd-3.6", ...fields }, scenario }, { properties: ["NoPanic"] });
+
+const narrate = (trace: Trace) =>
+  buildTraceTimeline(trace).steps.map(({ description }) => description);
+
+test.for([
+  ["etcd-3.1.4+prevote", "parallelWithCommit"],
+  ["etcd-3.3", "parallelWithCommit"],
+  ["etcd-3.4.20", "parallelWithCommit"],
+  ["etcd-3.4.21", "parallel"],
+  ["etcd-3.4", "parallel"],
+  ["v3.5.4+joint", "parallelWithCommit"],
+  ["etcd-3.5.5", "parallel"],
+  ["etcd-3.6.0", "parallel"],
+  ["raft-basic", "parallel"],
+])("%s+parallel-fsync has the rule %s", ([name, fsync]) => {
+  expect(resolveVariant(`${name}+parallel-fsync`).rules.fsync).toBe(fsync);
+});
+
+test.for<[string, ModelOptions, string[], string[]]>([
+  ["etcd-3.6", {}, [], []],
+  ["etcd-3.6+no-fsync", {}, [], ["random-search", "power-loss"]],
+  ["etcd-3.6+no-fsync", { crashes: 0 }, [], ["random-search"]],
+  ["etcd-3.6+no-fsync", { restarts: 0 }, [], []],
+  ["etcd-3.6+no-fsync", { powerLosses: 0 }, [], []],
+  ["etcd-3.6+no-fsync", {}, ["safety"], ["power-loss-sample"]],
+  [
+    "etcd-3.6+no-fsync",
+    { scenario: "leader-crash", powerLosses: 1 },
+    [],
+    ["scenario-power-losses"],
+  ],
+])("%s with %j and the properties %j has power losses in %j", ([variant, options, names, ids]) => {
+  const tasks = resolvePlan(variant, options, resolveProperties(names)).filter(({ setup }) =>
+    hasPowerLosses(setup.scenario),
+  );
+  expect([...new Set(tasks.map(({ id }) => id))]).toEqual(ids);
+});
+
+test.for([
+  ["etcd-3.6 --scenario power-loss", "the writes of etcd-3.6 take no time"],
+  ["etcd-3.6+no-fsync --power-losses 1", "add --restarts 1"],
+  ["etcd-3.6+no-fsync --scenario power-loss --restarts 0", "add --restarts 1"],
+  ["etcd-3.6+no-fsync --scenario power-loss --property ElectionRounds:3", "cover safety only"],
+  ["etcd-3.6+no-fsync --scenario power-loss --property EventuallyCommitted", "cover safety only"],
+] as const)("check %s is an error", async ([args, message]) => {
+  const { code, err } = await runQuorate("check", ...args.split(" "));
+  expect(err).toContain(message);
+  expect(code).toBe(2);
+});
+
+test("a pass says whether a write could be lost", async () => {
+  const run = async (...args: string[]) =>
+    (await runQuorate("check", ...args, "--scenario", scenario)).out.replaceAll(/\s+/g, " ");
+  expect(await run("etcd-3.5.5+parallel-fsync")).toMatch(/^PASS .* bounds\. .*; with power losses/);
+  expect(await run("etcd-3.6+no-fsync", "--power-losses", "0", "--crashes", "1")).toMatch(
+    /^PASS .*, but no write could be lost\. .*; no power losses .* --power-losses 1/,
+  );
+});
+
+test("a trace replays, names what was lost, and shows a member that is down with its disk", async () => {
+  const { traces } = await check({ variant: "etcd-3.5.4+parallel-fsync", scenario });
+  const trace = traces["StateMachineSafety"]!;
+  expect(replay(trace).ok).toBe(true);
+  expect(narrate(trace).slice(2, 4)).toEqual([
+    "a loses power, with entry 2 and commit index 2 in memory but not on disk.",
+    "a restarts.",
+  ]);
+  const { before, after } = buildTraceTimeline(trace).steps[2]!;
+  expect([before.get("a")!.index, after.get("a")!.index]).toEqual([2, 1]);
+});
+
+test("a module that waits for every write is checked, although it acts like its base", async () => {
+  expect((await checkModule({ storage: { sync: () => "beforeSend" } })).verdict).toBe("pass");
+});
+
+test("a restart sees a torn write, and may repair it", async () => {
+  const storage: VariantModule["storage"] = { writes: (_, { commit }) => [{ commit }] };
+  const { traces } = await checkModule({ storage });
+  expect(narrate(traces["NoPanic"]!).at(-1)).toMatch(/\(commit index 2\), and panics/);
+  const repaired = await checkModule({
+    storage,
+    step: (node, input, rules, base) =>
+      base(input.kind === "restart" ? { ...node, commit: 1 } : node, input, rules),
+  });
+  expect(repaired.verdict).toBe("pass");
+});
+
+test("a durable field is written with its step, and can be lost apart from it", async () => {
+  const design: Omit<VariantModule, "extends"> = {
+    own: { hasWrite: false },
+    durable: ["hasWrite"],
+    step(node, input, rules, base) {
+      const result = base(node, input, rules);
+      const hasEntry = result.node.log.runs.at(-1)!.last > 1;
+      if (input.kind !== "restart") return update(result, { own: { hasWrite: hasEntry } });
+      return hasEntry === result.node.own["hasWrite"] ? result : { ...result, panic: "torn" };
+    },
+  };
+  const sync = () => "afterSend" as const;
+  expect((await checkModule({ ...design, storage: { sync } })).verdict).toBe("pass");
+  for (const first of ["log", "own"] as const) {
+    const { traces } = await checkModule({
+      ...design,
+      storage: { sync, writes: (_, after) => [{ [first]: after[first] }] },
+    });
+    expect(narrate(traces["NoPanic"]!).join()).toContain("hasWrite = true in memory");
+  }
+});
+
+test.for<[string, unknown]>([
+  ["variant.storage: expected an object", null],
+  ["variant.storage.hold: unknown field", { hold: () => true }],
+  ["variant.storage.sync: expected a function", { sync: "background" }],
+  ['storage.sync() returned "never"; expected "beforeSend"', { sync: () => "never" }],
+  ["storage.sync() returned undefined", { sync: () => undefined }],
+  [
+    "storage.holds() returned 1; expected true or false",
+    { sync: () => "background", holds: () => 1 },
+  ],
+  ["storage.writes() returned an object; expected an array", { writes: () => ({ term: 1 }) }],
+  ["storage.writes() returned an array with string items", { writes: () => ["term"] }],
+  ['storage.writes() returned the field "lead"', { writes: () => [{ lead: 1 }] }],
+  ['storage.writes() returned the field "own.x"', { writes: () => [{ own: { x: 1 } }] }],
+  ['missing required field "term"', { writes: () => [{ term: undefined }] }],
+  ["malformed write: vote: expected a member ID", { writes: () => [{ vote: 9 }] }],
+  ["malformed write: log", { writes: () => [{ log: [] }] }],
+])("a module gets the error: %s", async ([message, storage]) => {
+  await expect(checkModule({ storage } as VariantModule)).rejects.toThrow(message);
+});
