@@ -17,7 +17,7 @@ import {
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import { nameMembers } from "../../traces/format/member-names.ts";
 import { formatChange } from "../../traces/render/values.ts";
-import type { CheckAssumptions } from "../../traces/format/documents.ts";
+import { summarySeparator, type CheckAssumptions } from "../../traces/format/documents.ts";
 import { formatDuration, formatCountWithNoun, formatList } from "../../traces/util/format.ts";
 import { countsStepDowns, submitsWrite } from "../properties/properties.ts";
 import { computeLatencyRange, stableTimeouts } from "../methods/simulation/simulator.ts";
@@ -45,7 +45,6 @@ import {
 import { isJsonEqual } from "../../traces/util/json-diff.ts";
 import { toFlagName } from "../../traces/format/options.ts";
 import { guaranteesOf } from "../../model/cluster/guarantees.ts";
-import { summarySeparator } from "../../traces/format/documents.ts";
 import { modelsStorage } from "./power-losses.ts";
 
 const fairnessDescriptions = {

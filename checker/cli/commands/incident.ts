@@ -215,6 +215,7 @@ async function runOnTwoThreads(
 async function writeReportFiles(analysis: IncidentAnalysis, directory: string): Promise<string> {
   const { renderIncidentFiles } = await import("../../apps/incident/render/pages.tsx");
   const { buildLogPageData } = await import("../../apps/incident/diagnosis/log-page.ts");
+  const { renderTracePage } = await import("../../apps/playground/page.ts");
   const { runPreVoteExperiment } = await import("../../apps/playground/experiment.ts");
   const { logs, analyzed, model, reproductions } = analysis;
   const report = buildIncidentReport(analysis, directory);
@@ -224,7 +225,8 @@ async function writeReportFiles(analysis: IncidentAnalysis, directory: string): 
       ? runPreVoteExperiment(reproductions.get(analyzed!)!.trace!, page.outage!.cause.members)
       : null;
   const traces = listIncidentTraces(analysis);
-  const files = await renderIncidentFiles(directory, { report, logs: page, traces, experiment });
+  const content = { report, logs: page, traces, experiment };
+  const files = await renderIncidentFiles(directory, content, renderTracePage);
   for (const [name, scenario] of model === null ? [] : listScenarioFiles(model))
     files.set(name, serializeQuorateDocument(scenario, directory));
   unwrapOrThrowUsageError(replaceReportFiles(directory, isReportFileName, files));

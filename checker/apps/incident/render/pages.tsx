@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { serializeQuorateDocument } from "../../../../traces/format/write.ts";
 import { renderDocument, renderInteractivePage } from "../../../../traces/render/html/page.tsx";
 import { IncidentReportView, type ReportProps } from "./incident-report.tsx";
-import { renderTracePage } from "../../playground/page.ts";
+import type { Trace } from "../../../../traces/format/documents.ts";
+import type { ReportPageOptions } from "../../../../traces/render/html/page-data.ts";
 
 /**
  * Renders the report on an incident for `directory`: index.html, logs.html, and each trace as JSON and
@@ -16,6 +17,7 @@ import { renderTracePage } from "../../playground/page.ts";
 export async function renderIncidentFiles(
   directory: string,
   content: ReportProps,
+  renderTracePage: (trace: Trace, options: ReportPageOptions) => Promise<string>,
 ): Promise<Map<string, string>> {
   const { report, logs, traces } = content;
   const links = [{ text: "← Incident report", href: "index.html" }];
