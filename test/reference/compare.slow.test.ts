@@ -1,7 +1,7 @@
 /**
  * Compares `check` with the reference checker on the fixed scenarios. The main variants meet every
- * scenario. A module meets the two in which it differs most from its base, and any other variant one.
- * With QUORATE_EFFORT=16, a module meets all in which it differs, which takes about twenty minutes.
+ * scenario. A module meets the two in which it differs most from its base, if it differs at all, and any
+ * other variant one. With QUORATE_EFFORT=16, a module meets all in which it differs.
  */
 
 import assert from "node:assert/strict";
