@@ -31,7 +31,11 @@ interface Cycle {
 }
 
 function repeat({ rules, stops, members = [{}], length = 1 }: Cycle) {
-  const model = buildToyModel((node) => (stops?.(node) ? [] : rules(node)));
+  let steps = 0;
+  const model = buildToyModel((node) => {
+    assert.ok((steps += 1) < 100, "the judge should skip what it can predict");
+    return stops?.(node) ? [] : rules(node);
+  });
   vi.spyOn(ruling, "createConcreteCluster").mockReturnValue(model);
   const path = startPath(model, buildState(members));
   while (path.steps.length < 2 * length) path.push(path.listEnabled().at(-1)!);
@@ -87,6 +91,21 @@ specify(
         members: [{}, { term: 30, up: false }],
         stops: fromTerm(30),
       },
+    },
+  },
+);
+
+specify(
+  "a cycle that stops at the term of another member's entries 11 to 20",
+  (fields: Fields) => {
+    const other = { term: 60, ...withRuns([1, 10], [30, 20], [60, 30]), ...fields };
+    return describeRepetition({ rules: countForever, stops: atTerm(30), members: [{}, other] });
+  },
+  {
+    "ends after 25": {
+      "an index lies just before them": { commit: 10 },
+      "an index lies just after them": { commit: 21 },
+      "they end the log": withRuns([1, 5], [2, 10], [30, 20]),
     },
   },
 );
@@ -179,11 +198,12 @@ specify(
         rules: ({ term }) => [{ term: 0 }, { term: term + 1 }],
         stops: atTerm(0),
       },
-      "they receive two terms, of which one gains a digit": {
-        rules: ({ term }) => [
-          { ...receive({ term }), term: 0 },
-          { ...receive({ term: term + 1 }), term: term + 1 },
-        ],
+      "they receive two terms, which are sorted as text": {
+        rules: ({ term }) =>
+          [
+            { ...receive({ term }), term: 0 },
+            { ...receive({ term: term + 1 }), term: term + 1 },
+          ].sort((a, b) => `${a.message!.term}`.localeCompare(`${b.message!.term}`)),
         stops: atTerm(0),
       },
     },

@@ -638,6 +638,12 @@ test.for<[string, Case, Partial<TraceClaim>, RegExp]>([
     {},
     /a write is never committed/,
   ],
+  [
+    "a dropped write",
+    { ...lasso, property: "EventuallyCommitted", members: settled, steps: [propose] },
+    { cycle: { start: 1, end: 3 } },
+    /a write is never committed/,
+  ],
   ["a deadlock", { kind: "deadlock" }, {}, /^time cannot pass/],
   ["a trap", trap, { step: 1, goal: "elect" }, /can never elect/],
   [

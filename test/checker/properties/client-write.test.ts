@@ -3,12 +3,15 @@
 import { expect, test } from "vitest";
 
 import {
+  anyWrite,
+  appendsUnasked,
   isOrdinaryAction,
   isWritePending,
   listUnsubmittedWrites,
   recordWriteStep,
 } from "../../../checker/properties/client-write.ts";
 import { clusterActionKinds, type ClusterAction } from "../../../model/cluster/actions.ts";
+import { createSharedEffect } from "../../../model/cluster/member-transition.ts";
 import { buildMember, buildNodeMembershipFields } from "../../support/builders.ts";
 import { buildPath, buildState, type Fields, type Move } from "../../support/executions.ts";
 import { specify } from "../../support/specify.ts";
@@ -112,4 +115,22 @@ test("no fault, repair or request may follow the write", () => {
     isOrdinaryAction({ kind } as ClusterAction, buildMember()),
   );
   expect(ordinary).toEqual(["tick", "deliver", "peersConnect", "advance", "reportSnapshot"]);
+});
+
+function isMistakable({ isSubmission = false, isSubmitted = false, log = "4445555" }): boolean {
+  const [before, after] = buildPath([leader], [{ log }]).states.map(
+    ({ localStates }) => localStates[0]!,
+  );
+  const step = { isSubmission, before: before!.node, after: after!.node };
+  const write = { ...anyWrite, receiver: isSubmitted ? step.before.id : null };
+  return appendsUnasked(write, { ...createSharedEffect(before!), step });
+}
+
+specify("a leader appends an entry that could be mistaken for the write", isMistakable, {
+  yes: { "nobody has asked": {} },
+  no: {
+    "the client asks": { isSubmission: true },
+    "the client has asked": { isSubmitted: true },
+    "it appends nothing": { log: "444555" },
+  },
 });

@@ -11,6 +11,7 @@ import { findViolations } from "../../../checker/judge/invariants.ts";
 import { History } from "../../../checker/properties/history.ts";
 import { findInvariant, safetyProperties } from "../../../checker/properties/properties.ts";
 import { toObservableMemberState } from "../../../model/cluster/member.ts";
+import { toStoredState } from "../../../model/raft/disk.ts";
 import { buildLog, buildMessage, buildNodeMembershipFields } from "../../support/builders.ts";
 import {
   buildPath,
@@ -311,9 +312,21 @@ specifyInvariant("StateMachineSafety", {
   },
 });
 
+const stalledDisk = {
+  synced: toStoredState(buildState([fresh]).localStates[0]!.node, []),
+  torn: [],
+  status: "behind",
+} as const;
+
 specifyInvariant("CommittedEntriesSurvive", {
   violated: {
     "a member drops a committed entry": [commits("11"), has("1")],
+    "it has forgotten a commit that reached its disk late": [
+      { ...commits("11"), disk: stalledDisk },
+      { disk: undefined as never },
+      forgetsCommit,
+      has("1"),
+    ],
     "it replaces one": [commits("11"), has("12")],
     "it has forgotten the commit": [has("11"), { commit: 2 }, forgetsCommit, has("1")],
     "it has appended and committed less since": [
@@ -397,6 +410,38 @@ specifyInvariant("CommitMonotonic", {
   holds: { "it decreases in a restart": [commits("1"), crashes, { ...forgetsCommit, up: true }] },
 });
 
+const staleRead = {
+  shared: { clients: { committed: 3, floors: [], stale: { processIndex: 1, index: 2, floor: 3 } } },
+};
+
+// Pages draw a violation from its parties. Each is written as its kind, its member and its other numbers.
+test.for<[string, Move[], string]>([
+  ["ElectionSafety", [leads(4), at(2, leads(4))], "leads 1 4; leads 2 4"],
+  ["ElectionSafety", [promotion, leads(5)], "leads 1 5"],
+  ["LeaderAppendOnly", [leads(4, "11"), has("1")], "leadsWith 1 4 2; loses 1 2"],
+  ["LogMatching", [has("13"), at(2, has("23"))], "holds 1 1 2; holds 2 1 2"],
+  ["LogMatching", [has("11"), at(2, withRemoval("11", 2))], "holds 1 2; holds 2 2"],
+  ["LogMatching", [leads(1, "11"), has("1"), has("11")], "holds 1 2; appendsAgain 1 2"],
+  ["LeaderCompleteness", [commits("11"), at(3, leads(4, "1"))], "commits 1 2; leadsWithout 3 4 2"],
+  ["StateMachineSafety", [commits("12"), at(3, commits("13"))], "commits 1 2; commits 3 2"],
+  ["VoteOncePerTerm", [grants(2), grants(3)], "votes 1 1 2; votes 1 1 3"],
+  ["VoteOncePerTerm", [{ vote: 2 }, { vote: 0 }], "votes 1 1 2; losesVote 1 1"],
+  ["TermMonotonic", [{ term: 4 }, { term: 3 }], "isInTerm 1 4; fallsBack 1 3"],
+  ["CommitMonotonic", [commits("11"), { commit: 1 }], "commits 1 2; uncommits 1 2"],
+  ["CommittedEntriesSurvive", [commits("11"), has("12")], "commits 1 2; loses 1 2"],
+  ["NoPanic", [at(2, { panic: "bug" })], "panics 2"],
+  ["LinearizableReads", [staleRead], "readsStale 2 2 3"],
+])("a violation of %s names its parties (%#)", ([name, steps, expected]) => {
+  const path = buildPath([fresh, fresh, fresh], steps);
+  const [found] = findViolations(buildToyModel(), path, [findInvariant(name)!]);
+  const words = found!.parties.map((party) =>
+    Object.values(party)
+      .flat()
+      .filter((value) => typeof value !== "object"),
+  );
+  assert.equal(words.map((each) => each.join(" ")).join("; "), expected);
+});
+
 test("a history does not grow while one leader appends and commits, and its voter repeats itself", () => {
   const round = (log: string) => [
     leads(1, log),
@@ -420,4 +465,20 @@ test("a history does not grow while one leader appends and commits, and its vote
     return facts.map(({ length }) => length);
   };
   assert.deepEqual(countFacts("1", "11", "111"), countFacts("1"));
+});
+
+test("a history reports only the violations of its last step", () => {
+  const members = buildState([leads(5), leads(5)]).localStates.map(toObservableMemberState);
+  const history = History.begin(safetyProperties, members);
+  assert.deepEqual([history.violations.size, history.extend([]).violations.size], [1, 0]);
+});
+
+test("a user's invariant is asked only about the member that takes a step, and keeps its own words", () => {
+  const checkTransition = ({ id }: { id: number }) => `member ${id} has moved`;
+  const invariant = { ...findInvariant("NoPanic")!, kind: "user", checkTransition } as const;
+  const path = buildPath([fresh, fresh], [at(2, {})]);
+  const claim = { kind: "counterexample", property: "NoPanic", step: 0 };
+  assert.deepEqual(findViolations(buildToyModel(), path, [invariant]), [
+    { invariant, claim, reason: "member 2 has moved", parties: [] },
+  ]);
 });

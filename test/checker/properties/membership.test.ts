@@ -1,13 +1,17 @@
 /** Specifies the membership that properties derive from a log. */
 
+import { expect, test } from "vitest";
+
 import {
   awaitsAutoLeave,
   includesQuorum,
   isVoterIn,
+  viewLaterMemberships,
+  viewMembership,
   viewMembershipAt,
 } from "../../../checker/properties/membership.ts";
 import type { ConfChange, Membership, RaftLog } from "../../../model/raft/node.ts";
-import { buildMembers, type Unbranded } from "../../support/builders.ts";
+import { buildMembers, buildNode, type Unbranded } from "../../support/builders.ts";
 import { specify } from "../../support/specify.ts";
 
 /** The membership of a snapshot, and the entries from index 1 on. Null is a write. */
@@ -93,3 +97,21 @@ specify("a member votes in joint consensus", (id: number) => isVoterIn(joint, id
   yes: { "a new voter": 1, "an old voter": 4 },
   no: { "a learner": 5 },
 });
+
+test("each change beyond an index has a later membership", () => {
+  const views = viewLaterMemberships(buildLog([start, promote, null, demote]), 1);
+  expect(views).toEqual([{ voterSets: [[1, 2]], members: [1, 2, 3] }]);
+});
+
+specify(
+  "a promotion is in effect",
+  (fields: object) =>
+    isVoterIn(viewMembership(buildNode({ log: buildLog([start, promote]), ...fields })), 1),
+  {
+    yes: {
+      "it is applied": { applied: 1 },
+      "changes count once appended": { applied: 0, membership: start },
+    },
+    no: { "it is only committed": { applied: 0 } },
+  },
+);

@@ -1,5 +1,7 @@
 /** Specifies when a cluster must recover, and what it must then achieve. Logs are 444555 by default. */
 
+import { expect, test } from "vitest";
+
 import {
   isCaughtUp,
   isExcused,
@@ -234,4 +236,14 @@ specifyServed("change", {
     "it is only committed": [three, committed(removing(3))],
     "a write is applied": [three, applied(three)],
   },
+});
+
+test.for([
+  ["commit", "propose", "proposals"],
+  ["leaveJointAfterWrite", "propose", "proposals"],
+  ["read", "read", "reads"],
+  ["followerRead", "read", "reads"],
+  ["change", "change", "reconfigurations"],
+] as const)("the goal %s has the budget for its request", ([name, request, budget]) => {
+  expect(findGoal(name)).toMatchObject({ request, budgets: { [budget]: 1 } });
 });

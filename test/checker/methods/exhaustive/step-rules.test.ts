@@ -425,6 +425,7 @@ specifyRule(
   { ...acknowledgment, after: { commit: 5 } },
   {
     allowed: {
+      "its record of itself is behind": { before: matches(3, 3, 3) },
       "it commits less": { after: { commit: 4 } },
       "it commits nothing": { received: null, after: { commit: 3 } },
       "it had recorded the acknowledgment": { before: matches(6, 3, 5), received: null },

@@ -92,6 +92,7 @@ test.for<[string, Model, string]>([
   ["a learner", { voters: [1, 2] }, ""],
   ["a membership change", { steps: [{ kind: "remove", member: 2 }] }, ""],
   ["late application", { appliesLate: true }, ""],
+  ["a power loss", { budgets: { powerLosses: 1 } }, ""],
   ["a small window", { maxInflight: 1 }, ""],
 ])("only the proofs whose arguments cover %s apply", async ([, model, expected]) => {
   const applicable = [];

@@ -1,0 +1,43 @@
+/** Specifies when a user's condition stays false on a cycle whose terms are 5, 7, 9 and so on. */
+
+import { repeatCycle } from "../../../checker/properties/growing-cycle.ts";
+import type {
+  MemberView,
+  UserLivenessProperty,
+} from "../../../checker/properties/user-property.ts";
+import { buildPath, buildToyModel } from "../../support/executions.ts";
+import { specify } from "../../support/specify.ts";
+
+const { states } = buildPath(
+  [{ own: { mode: "a", mixed: 0 } }],
+  [
+    { term: 7, log: "4445557", own: { mode: "b", mixed: "none" } },
+    { term: 9, log: "44455579" },
+  ],
+);
+
+function repeat(isTrue: (member: MemberView) => boolean): string {
+  const property = { isTrueOf: ({ members }) => isTrue(members[0]!) } as UserLivenessProperty;
+  return repeatCycle(property, states, buildToyModel());
+}
+
+specify("a condition that should stay false", repeat, {
+  exact: {
+    "it reads a constant": ({ role }) => role === "leader",
+    "it lists the fields": (member) => !Object.keys(member).includes("term"),
+    "it compares an object with itself": (member) => new Set([member.log, member.log]).size > 1,
+  },
+  sampled: {
+    "it asks for an even term": ({ term }) => term % 2 === 0,
+    "it asks for another ratio of terms to entries": ({ term, index }) =>
+      term - 5 !== 2 * (index - 6),
+  },
+  unconfirmed: {
+    "it is true in one early state": ({ term }) => term === 7,
+    "it is true from some term on": ({ term }) => term > 1e9,
+    "it is true periodically": ({ term }) => term % 1000 === 3,
+    "it reads a list that grows": ({ log }) => log.runs.length > 9,
+    "it reads a text that changes": ({ own }) => own!["mode"] === "z",
+    "it reads a number that becomes a text": ({ own }) => own!["mixed"] === 1,
+  },
+});
