@@ -5,7 +5,7 @@ import tseslint from "typescript-eslint";
 const testModifiers = "/^(only|skip|skipIf|runIf|todo|fails)$/";
 
 export default defineConfig(
-  { ignores: ["dist/", "coverage/", "traces-out/"] },
+  { ignores: ["dist/", "coverage/", ".stryker-tmp/", "traces-out/"] },
   js.configs.recommended,
   { languageOptions: { globals: { console: "readonly", process: "readonly", URL: "readonly" } } },
   {

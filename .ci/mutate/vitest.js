@@ -1,0 +1,20 @@
+/** Stands in for vitest while mutants run. It has the part of that API which the direct tests use. */
+
+export { expect, vi } from "vitest";
+
+/** The tests that have been defined, each as `{ name, run }`. */
+export const defined = [];
+const subjects = [];
+
+export function describe(subject, defineTests) {
+  subjects.push(subject);
+  defineTests();
+  subjects.pop();
+}
+
+export function test(title, body) {
+  defined.push({ name: [...subjects, title].join(" > "), run: () => body({ annotate() {} }) });
+}
+
+test.for = (rows) => (title, body) =>
+  rows.forEach((row, i) => test(`${title} #${i + 1}`, (context) => body(row, context)));
