@@ -98,7 +98,7 @@ export function watchDraws(input: InputWithChosenTimeouts) {
  * Stops the election timer where every timeout and lease has expired.
  * Differs from etcd: a member that is not a voter counts on, which would give it endless states.
  */
-export function boundElectionTimer(
+function boundElectionTimer(
   node: NodeState,
   result: RaftStepResult,
   rules: RaftRules,

@@ -49,7 +49,7 @@ function validateResults(storage: Storage, durable: readonly string[]): Storage 
   };
   const writes: Storage["writes"] = (before, after) => {
     const list = storage.writes!(before, after);
-    if (!Array.isArray(list as unknown) || ![...list].every(isPlainObject))
+    if (!isArrayOfObjects(list))
       reject("writes", describeValue(list), "an array of objects, such as [{ term }, { vote }]");
     for (const write of list) assertStoredFields(write, after, durable);
     return list;
@@ -66,6 +66,9 @@ function validateResults(storage: Storage, durable: readonly string[]): Storage 
     ...(storage.holds && { holds }),
   };
 }
+
+const isArrayOfObjects = (value: unknown): boolean =>
+  Array.isArray(value) && Array.from(value).every(isPlainObject);
 
 /** A write may spread a whole node, or its whole `own`. Otherwise a volatile field is a mistake. */
 function assertStoredFields(
