@@ -435,7 +435,7 @@ test.for<[string, Move[], string]>([
   const path = buildPath([fresh, fresh, fresh], steps);
   const [found] = findViolations(buildToyModel(), path, [findInvariant(name)!]);
   const words = found!.parties.map((party) =>
-    Object.values(party)
+    Object.values<unknown>({ ...party })
       .flat()
       .filter((value) => typeof value !== "object"),
   );
