@@ -10,7 +10,7 @@ import { findOtherViolations, judge } from "../judge/judge.ts";
 import type { Execution, Ruling } from "../judge/ruling.ts";
 import { findProperty, type Property } from "../properties/properties.ts";
 import { readSetup } from "./exhaustive/concrete-steps.ts";
-import type { Finding } from "./finding.ts";
+import { isViolated, leaveUnknown, listReasons, type Finding } from "./finding.ts";
 import { createReplayModel } from "./repetition.ts";
 
 /** A trace whose steps are those of the model, and what the judge makes of them. */
@@ -57,9 +57,8 @@ function replayOnce(trace: Trace, property: Property | null): ReturnType<typeof 
  * trace is read as `replay` would read it, so every saved trace replays.
  */
 export const confirmFinding = memoizeByObject((finding: Finding): Finding => {
-  const { property, violation, trace } = finding;
-  if (trace === undefined)
-    return violation === null ? finding : withdraw(finding, "it has no trace");
+  const { property, trace } = finding;
+  if (trace === undefined) return finding;
   const isOwn = trace.claim.property === property.name;
   const judged = judgeTrace(trace, isOwn ? property : findProperty(trace.claim.property));
   if (!judged.ok) return withdraw(finding, `its trace does not replay: ${judged.error}`);
@@ -71,25 +70,16 @@ export const confirmFinding = memoizeByObject((finding: Finding): Finding => {
   const alsoViolates = others.map(cutAt);
   if (ruling.outcome !== "confirmed")
     return { ...withdraw(finding, ruling.objection), alsoViolates };
-  if (violation !== null && !ruling.isViolation)
+  if (isViolated(finding) && !ruling.isViolation)
     return { ...withdraw(finding, ruling.reason), alsoViolates };
   return { ...finding, alsoViolates: isOwn ? alsoViolates : [cutAt(ruling), ...alsoViolates] };
 });
 
 /** Unless a bound explains it, a search and the judge disagree, and a check must not pass. */
 function withdraw(finding: Finding, objection: string): Finding {
-  const { property, violation, trace, vacuity, notes = [] } = finding;
-  const reason = violation === null ? objection : `a search proposed a violation, but ${objection}`;
-  return {
-    property,
-    violation: null,
-    incompleteBecause: [
-      reason,
-      ...finding.incompleteBecause.filter((old) => old !== trace?.reason),
-    ],
-    vacuity,
-    notes,
-    isWithdrawn: true,
-    ...(trace?.claim.kind !== "deadlock" && { suspected: true }),
-  };
+  const { property, trace, notes = [] } = finding;
+  const kind = trace!.claim.kind === "deadlock" ? "rejectedDeadlock" : "rejected";
+  const rejection = { kind, objection, wasViolation: isViolated(finding) } as const;
+  const others = listReasons(finding).filter((reason) => reason.kind !== "timeDeadlock");
+  return { ...leaveUnknown(property, rejection, ...others), notes };
 }

@@ -30,7 +30,7 @@ import { findViolations } from "../judge/invariants.ts";
 import type { Method } from "./method.ts";
 import { describeTrap, searchWayOut, withStopOfFaults } from "./recovery/trap.ts";
 import { findOtherViolations } from "../judge/judge.ts";
-import type { Finding } from "./finding.ts";
+import { claimViolation, isViolated, leaveUnknown, type Finding } from "./finding.ts";
 
 /** Tests whether a trace consists of finitely many actions, which were chosen to violate its property. */
 export const isRepeatable = ({ claim: { kind }, history }: Trace): boolean =>
@@ -45,7 +45,7 @@ export const repetition: Method<Property, "trace"> = {
     await limits.pollOrThrow(0);
     const finding = repeatCounterexample(trace, setup.variant, property!);
     const searches = [{ states: trace.steps.length, executions: 1, stopReason: null }];
-    if (trace.claim.kind !== "trap" || finding.violation !== null)
+    if (trace.claim.kind !== "trap" || isViolated(finding))
       return { findings: [finding], searches };
     // The variant may reach this goal only because it now fails at another.
     const steps = trace.steps.slice(0, trace.claim.step! + 1);
@@ -53,15 +53,14 @@ export const repetition: Method<Property, "trace"> = {
     const trapped = others
       .map(({ name: goal }) => ({ ...trace, claim: { ...trace.claim, goal }, steps }))
       .map((each) => repeatCounterexample(each, setup.variant, property!))
-      .find(({ violation }) => violation !== null);
+      .find(isViolated);
     return { findings: [trapped ?? finding], searches };
   },
 };
 
 function repeatCounterexample(original: Trace, variant: RaftVariant, property: Property): Finding {
   const { setup, system, goal, path, record } = followTrace(original, variant, property);
-  const incompleteBecause = ["these actions do not violate it, but others may"];
-  const open = { property, violation: null, incompleteBecause, vacuity: null };
+  const open = leaveUnknown(property, { kind: "otherActions" });
   let found: Pick<Trace, "claim" | "reason"> | null = null;
   if ("checkState" in property) {
     found = findViolations(system, path, [property])[0] ?? null;
@@ -70,12 +69,7 @@ function repeatCounterexample(original: Trace, variant: RaftVariant, property: P
     const members = path.steps[step]?.after.localStates;
     if (!members || !isGoalOwed(goal, members)) return open;
     const search = searchWayOut(setup, members, goal);
-    if (search.outcome === "undecided")
-      return {
-        ...open,
-        incompleteBecause: ["the search for a way out is too large"],
-        suspected: true,
-      };
+    if (search.outcome === "undecided") return leaveUnknown(property, { kind: "trapTooLarge" });
     found = describeTrap(search, goal, step);
   }
   if (found === null) {
@@ -85,7 +79,7 @@ function repeatCounterexample(original: Trace, variant: RaftVariant, property: P
   }
   const claim = { ...pickDefined(original.claim, ["propertyFile"]), ...found.claim };
   const length = goal === undefined ? (claim.step ?? -1) + 1 : path.steps.length;
-  return { ...open, violation: found.reason, trace: record({ ...found, claim }, length) };
+  return claimViolation(property, record({ ...found, claim }, length));
 }
 
 /** Creates the transition system in which a trace was recorded. */

@@ -7,7 +7,7 @@ import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { PropertyResult } from "../../traces/format/documents.ts";
 import { pickDefined } from "../../traces/format/options.ts";
 import type { Limits } from "../explore/limits.ts";
-import type { Finding } from "../methods/finding.ts";
+import { isViolated, type Finding } from "../methods/finding.ts";
 import { presupposesStableLeader, type Property, withPremises } from "../properties/properties.ts";
 import { answerTask } from "./answer.ts";
 import { resolveModelOptions } from "./options/setup.ts";
@@ -45,7 +45,7 @@ export async function consultBase(
   const findings = runs.flatMap((run) => run.findings);
   const answers = await askBase(task, findings, answer);
   const annotate = (finding: Finding): Finding =>
-    finding.violation === null && task.role === "added" ? finding : addRemark(finding, answers);
+    !isViolated(finding) && task.role === "added" ? finding : addRemark(finding, answers);
   return runs.map((run) => ({ ...run, findings: run.findings.map(annotate) }));
 }
 
@@ -55,10 +55,10 @@ async function askBase(
   answer: (task: PlannedTask) => Promise<MethodRun[]>,
 ): Promise<PropertyResult[]> {
   const answers: PropertyResult[] = [];
-  const isViolated = ({ name }: Property) =>
+  const isRefuted = ({ name }: Property) =>
     answers.some(({ property, verdict }) => property === name && verdict === "violated");
   for (const ofBase of task.checkKind === "customVariant" ? listTasks(task, findings) : [])
-    if (!ofBase.properties.every(isViolated))
+    if (!ofBase.properties.every(isRefuted))
       answers.push(...listResults(ofBase, await answer(ofBase)));
   return answers;
 }
@@ -68,7 +68,7 @@ function addRemark(finding: Finding, answers: readonly PropertyResult[]): Findin
   if (theirs === undefined) return finding;
   // A base that never gets a stable leader says nothing about what happens under one.
   const isUnrelated = theirs.cause !== undefined && presupposesStableLeader(finding.property);
-  if (finding.violation !== null && isUnrelated) return finding;
+  if (isViolated(finding) && isUnrelated) return finding;
   const { variant, verdict } = theirs;
   return { ...finding, base: { variant, verdict, ...pickDefined(theirs, ["worst"]) } };
 }
@@ -83,9 +83,7 @@ const maxReadStates = 5_000;
  */
 function listTasks(task: PlannedTask, findings: readonly Finding[]): PlannedTask[] {
   const variant = task.setup.variant.base!;
-  const violations = findings.filter(
-    ({ property, violation, trace }) => violation !== null && trace && property.kind !== "user",
-  );
+  const violations = findings.filter(isViolated).filter(({ property }) => property.kind !== "user");
   const { askedSetup, properties } = task;
   const isCompared = askedSetup !== undefined && (violations.length > 0 || !isEverydayFault(task));
   const compared = isCompared
@@ -94,7 +92,7 @@ function listTasks(task: PlannedTask, findings: readonly Finding[]): PlannedTask
   const tasks = violations
     .filter(({ property }) => !compared.includes(property))
     .flatMap(({ trace, property }) => [
-      { ...askAboutTrace(trace!, variant, property), maxStates: maxAddedStates },
+      { ...askAboutTrace(trace, variant, property), maxStates: maxAddedStates },
       ...(property.kind === "reads" ? [askAboutReads(variant, property)] : []),
     ])
     .map(planAlone);

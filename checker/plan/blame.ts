@@ -10,17 +10,17 @@ import type { Trace } from "../../traces/format/documents.ts";
 import type { TraceMemberState } from "../../traces/format/model-schema.ts";
 import type { Task } from "../methods/method.ts";
 import { safetyProperties } from "../properties/properties.ts";
-import type { Finding } from "../methods/finding.ts";
+import type { Violated } from "../methods/finding.ts";
 
 /** Returns the finding with a reason that names the scenario's part, if that is decisive. */
-export function blameScenario(finding: Finding, { scope, setup: { scenario } }: Task): Finding {
+export function blameScenario(finding: Violated, { scope, setup: { scenario } }: Task): Violated {
   const { trace, violation, notes = [] } = finding;
-  if (!trace || scope.kind !== "scenario") return finding;
+  if (scope.kind !== "scenario") return finding;
   if (scenario.voters !== undefined || scenarioHasMembershipChanges(scenario)) return finding;
   if (safetyProperties.some(({ name }) => name === finding.property.name)) {
     const flaw = trace.steps.length === 0 ? "that way" : describeUnsafeCommit(scenario);
     if (flaw === null) return finding;
-    const sentence = violation!.replace(/(?<![.?])$/, ".");
+    const sentence = violation.replace(/(?<![.?])$/, ".");
     return { ...finding, violation: `${sentence} The scenario starts ${flaw}` };
   }
   const isLivelock = finding.cause === "livelock" && trace.claim.kind === "lasso";

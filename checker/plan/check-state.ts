@@ -18,6 +18,7 @@ import type { Discovery, Plan, PlannedTask } from "./planned-task.ts";
 import { buildCheckResult, listResults, type CheckResult } from "./results.ts";
 import { hasExpectedVerdict, isSharedWithBase } from "./verdict.ts";
 import type { MethodRun } from "../methods/method.ts";
+import { isViolated } from "../methods/finding.ts";
 
 /** Answers one task at a time, on some thread. */
 export type TaskRunner = typeof answerTask;
@@ -179,7 +180,7 @@ function listPropertiesToResample(
   runs: readonly MethodRun[],
   sampled: readonly Property[],
 ): Property[] {
-  const violated = sampled.filter((each) => findBest(each, runs)?.violation);
+  const violated = sampled.filter((each) => isViolated(findBest(each, runs)));
   // A start that violates a module's invariant is searched for nothing else.
   const hidesOthers = ({ kind }: Property): boolean =>
     task.scope.kind === "sample" || (task.scope.kind === "starts" && kind === "user");

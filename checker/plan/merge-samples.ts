@@ -6,6 +6,7 @@ import { groupToMap } from "../../traces/util/group.ts";
 import { isSampledScope, type MethodRun } from "../methods/method.ts";
 import { findBest } from "./answer.ts";
 import type { PlannedTask } from "./planned-task.ts";
+import { isViolated } from "../methods/finding.ts";
 
 /** The figures that give the size of a sample, apart from its states or steps. */
 export const sampleCounts = [
@@ -27,10 +28,10 @@ export function mergeSamples(
     const runs = group.flatMap((each) => runsByTask.get(each)!);
     // A part without any start must not hide behind the others, unless those have found a violation.
     const empty = runs.find(({ skipsRest }) => skipsRest === "excluded");
-    const isViolated = runs.some(({ findings }) => findings.some(({ violation }) => violation));
+    const hasViolation = runs.some(({ findings }) => findings.some(isViolated));
     const skipped = group.find((each) => each.skipped)?.skipped;
     if (!isSampledScope(task.scope) || runs.length === 0) merged.set(task, runsByTask.get(task)!);
-    else if (empty && !isViolated) merged.set(task, [empty]);
+    else if (empty && !hasViolation) merged.set(task, [empty]);
     else merged.set({ ...task, ...(skipped && { skipped }) }, [mergeRuns(runs, task)]);
   }
   return merged;

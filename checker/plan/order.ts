@@ -5,7 +5,6 @@
 
 import { listUncoveredFeatures } from "../../model/cluster/features.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
-import type { MethodName } from "../../traces/format/documents.ts";
 import { invariantSearch, reducedInvariantSearch } from "../methods/exhaustive/invariant-search.ts";
 import { faultFreeLassoSearch, faultyLassoSearch } from "../methods/exhaustive/lasso-search.ts";
 import {
@@ -27,7 +26,6 @@ import { repetition } from "../methods/repetition.ts";
 import { randomSearch } from "../methods/sampling/safety-sample.ts";
 import { isWorstCase, type Property } from "../properties/properties.ts";
 import { getVariantTraits } from "../variants/traits.ts";
-import type { Finding } from "../methods/finding.ts";
 
 /** Each method is given the properties that those before it have left undecided. */
 export const methodOrder: readonly Method[] = [
@@ -62,25 +60,6 @@ export const methodOrder: readonly Method[] = [
   repetition,
 ];
 
-/** The names of the methods in reports. */
-export const methodTitles: Readonly<Record<MethodName, string>> = {
-  "random-search": "random search",
-  "trap-search": "search for traps",
-  "generated-starts": "search from generated starts",
-  "term-by-term": "term-by-term proof",
-  "absent-member": "absent-member proof",
-  "any-state": "any-state proof",
-  "fixed-timeouts": "search with fixed timeouts",
-  "fixed-timeouts-faults": "search with fixed timeouts",
-  untimed: "proof without tick counters",
-  "stricter-network": "search on a stricter network",
-  "exact-invariants": "exhaustive search",
-  "exact-progress": "exhaustive search",
-  "exact-eventually": "exhaustive search",
-  simulation: "simulation",
-  repetition: "repetition of a trace",
-};
-
 export const isSampledElsewhere = ({ scope }: Task): boolean =>
   scope.kind === "anyNetwork" && scope.isSampledElsewhere === true;
 
@@ -106,8 +85,6 @@ const moduleFactor = 5;
 
 /** Returns a method that gives up at a number of states, and then reports only what it has decided. */
 function limitStates(method: Method, getMaxStates: (task: Task) => number): Method {
-  const isDecided = ({ incompleteBecause, violation }: Finding): boolean =>
-    incompleteBecause.length === 0 || violation !== null;
   return {
     ...method,
     // No proof decides a user's invariant, so it needs no first try.
@@ -121,7 +98,7 @@ function limitStates(method: Method, getMaxStates: (task: Task) => number): Meth
       const limited = limits.with({ maxStates: limit, maxFrontier });
       const outcome = await method.run(task, limited, announce);
       if (outcome.searches.every(({ stopReason }) => stopReason === null)) return outcome;
-      const findings = outcome.findings.filter(isDecided);
+      const findings = outcome.findings.filter(({ verdict }) => verdict !== "unknown");
       const searches = outcome.searches.map((search) => ({ ...search, stopReason: null }));
       return { findings, searches: findings.length > 0 ? searches : [] };
     },

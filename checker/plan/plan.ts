@@ -107,8 +107,9 @@ export function resolvePlan(
 }
 
 /**
- * What a user came to ask runs whole, unless the protocol is unsafe. The later stages end at an
- * unexpected violation that the base lacks.
+ * Gives a task its stage, and says what stops it. Stage 0 has the user's own questions, so each gets an
+ * answer even if another has failed. Only an unsafe protocol stops them, as its states may be infinite.
+ * The later stages look for further bugs, and end at an unexpected violation that the base lacks.
  */
 function placeTask(
   task: tasks.UnplacedTask,

@@ -1,6 +1,6 @@
 /** Turns the findings of a plan into its report, with a result for every planned property. */
 
-import { omit, partition, pick, sumBy, uniq, uniqBy } from "es-toolkit";
+import { differenceWith, isEqual, partition, pick, sumBy, uniq, uniqBy } from "es-toolkit";
 
 import type {
   CheckConfigurationSummary,
@@ -10,13 +10,20 @@ import type {
 } from "../../traces/format/documents.ts";
 import { pickDefined } from "../../traces/format/options.ts";
 import { noteAskedSettings } from "../methods/exhaustive/asked-settings.ts";
-import {
-  explainBoundsHit,
-  stopDescriptions,
-  withinCampaignBound,
-} from "../methods/exhaustive/incompleteness.ts";
+import { explainBoundsHit, withinCampaignBound } from "../methods/exhaustive/incompleteness.ts";
 import type { Task, MethodRun } from "../methods/method.ts";
-import { deriveVerdict, type Finding, completeEvidence } from "../methods/finding.ts";
+import {
+  addReasons,
+  claimViolation,
+  coversScope,
+  hasReason,
+  isSuspected,
+  isViolated,
+  leaveUnknown,
+  listReasons,
+  weaken,
+  type Finding,
+} from "../methods/finding.ts";
 import { eventuallyStableLeader } from "../properties/progress-properties.ts";
 import {
   presupposesStableLeader,
@@ -36,13 +43,19 @@ import {
   missesChange,
   type UncheckedCode,
 } from "./module-coverage.ts";
-import { methodTitles } from "./order.ts";
 import { isEverydayFault } from "./everyday-faults.ts";
 import type { PlannedTask } from "./planned-task.ts";
 import { findTestedAssumption } from "./tested-assumptions.ts";
 import { decideVerdict, mayStayUndecided, skipRules, sortByImportance } from "./verdict.ts";
 import { attachExpectedVerdicts, type ExpectedVerdicts } from "./expectations.ts";
 import { formatList } from "../../traces/util/format.ts";
+import {
+  allowsPass,
+  describeReason,
+  isSuspicion,
+  vacuityDescriptions,
+  type Reason,
+} from "../methods/reasons.ts";
 
 /** The verdicts of a check, with their bounds and traces. */
 export interface CheckResult extends Pick<
@@ -74,7 +87,7 @@ export function buildCheckResult(
     const isAsked = (name: string): boolean => asked.includes(name) || task.checkKind === "replay";
     const concluded = addOtherViolations(conclude(task, runs, unchecked), isAsked);
     const own = [...concluded].map(([finding, run]) => {
-      const result = buildResult(task, finding, run, unchecked);
+      const result = buildResult(task, finding, run);
       if (finding.trace !== undefined) found.set(result, finding.trace);
       return result;
     });
@@ -104,7 +117,7 @@ export function buildCheckResult(
 export function listResults(task: PlannedTask, runs: readonly MethodRun[]): PropertyResult[] {
   const notChecked = findSkipReason(task, runs);
   if (notChecked === undefined)
-    return [...conclude(task, runs, null)].map((each) => buildResult(task, ...each, null));
+    return [...conclude(task, runs, null)].map((each) => buildResult(task, ...each));
   const { reason, mayPass } = skipRules[notChecked](task);
   return task.properties.map(({ name }) => ({
     ...identify(task),
@@ -131,7 +144,7 @@ function conclude(
   for (const property of task.properties) {
     const { run, finding: best } = resolveFinding(property, runs);
     let finding = addUncheckedCode(addNotes(addWithdrawn(best, runs), task, runs), task, unchecked);
-    if (missesChange(task, finding, run)) finding = omit(finding, ["trace", "alsoViolates"]);
+    if (missesChange(task, finding, run)) finding = { ...withoutTrace(finding), alsoViolates: [] };
     concluded.set(task.askedSetup ? noteAskedSettings(finding, task.askedSetup) : finding, run);
   }
   return concluded;
@@ -144,10 +157,19 @@ function conclude(
 function addWithdrawn(best: Finding, runs: readonly MethodRun[]): Finding {
   const withdrawn = runs
     .flatMap(({ findings }) => findings)
-    .filter((each) => each.property === best.property && each.isWithdrawn);
+    .filter(
+      (each) => each.property === best.property && hasReason(each, "rejected", "rejectedDeadlock"),
+    );
   const alsoViolates = uniq([best, ...withdrawn].flatMap((each) => each.alsoViolates ?? []));
-  const isSuspected = deriveVerdict(best) === "unknown" && withdrawn.some((each) => each.suspected);
-  return { ...best, alsoViolates, ...(isSuspected && { suspected: true }) };
+  if (best.verdict !== "unknown" || isSuspected(best)) return { ...best, alsoViolates };
+  return { ...addReasons(best, withdrawn.flatMap(listReasons).filter(isSuspicion)), alsoViolates };
+}
+
+/** Removes any trace but a counterexample. */
+function withoutTrace(finding: Finding): Finding {
+  if (isViolated(finding)) return finding;
+  const { trace, ...rest } = finding;
+  return rest;
 }
 
 /**
@@ -160,18 +182,17 @@ function addOtherViolations(
 ): Map<Finding, MethodRun> {
   const all = new Map([...concluded].map((entry) => [entry[0].property.name, entry]));
   for (const [finding, run] of concluded) {
-    const { property, violation, trace, alsoViolates = [] } = finding;
+    const { property, trace, alsoViolates = [] } = finding;
     const [wanted, unasked] = partition(alsoViolates, ({ claim }) => isAsked(claim.property));
-    const isUnsafe = violation !== null && findInvariant(property.name) !== null;
+    const isUnsafe = isViolated(finding) && findInvariant(property.name) !== null;
     const givesTraceAway = wanted.some(({ claim }) => claim.property === trace?.claim.property);
-    const rest = givesTraceAway ? omit(finding, ["trace"]) : finding;
+    const rest = givesTraceAway ? withoutTrace(finding) : finding;
     if (all.get(property.name)![0] === finding)
       all.set(property.name, [{ ...rest, alsoViolates: isUnsafe ? [] : unasked }, run]);
     for (const other of wanted) {
       const name = other.claim.property;
-      if (all.get(name)?.[0].violation) continue;
-      const found = { property: findProperty(name)!, violation: other.reason, trace: other };
-      all.set(name, [{ ...completeEvidence, ...found }, run]);
+      if (!isViolated(all.get(name)?.[0]))
+        all.set(name, [claimViolation(findProperty(name)!, other), run]);
     }
   }
   return new Map(all.values());
@@ -190,19 +211,12 @@ const hostingAdvice =
   "and keeps the term, vote and log; --scenario partition begins before the restart";
 
 /** Returns the result of one property in one scope. */
-function buildResult(
-  task: PlannedTask,
-  finding: Finding,
-  run: MethodRun,
-  unchecked: UncheckedCode | null,
-): PropertyResult {
+function buildResult(task: PlannedTask, finding: Finding, run: MethodRun): PropertyResult {
   const basis = describeBasis(finding.property, run);
   if (task.skipped === "stopped" || task.skipped === "quick") basis.isPartial = true;
-  // A sample that has not run all of a module cannot let it pass.
-  const missesCode = task.scope.kind === "sample" && unchecked?.gap != null;
-  if (!missesCode && missesChange(task, finding, run)) basis.missesChange = true;
-  const assumes =
-    deriveVerdict(finding) === "holds" && !basis.missesChange && findTestedAssumption(run);
+  if (listReasons(finding).every(allowsPass) && missesChange(task, finding, run))
+    basis.missesChange = true;
+  const assumes = finding.verdict === "holds" && !basis.missesChange && findTestedAssumption(run);
   return {
     ...identify(task),
     role: task.role,
@@ -211,7 +225,7 @@ function buildResult(
     method: run.method,
     basis,
     ...pickDefined(finding, ["base"]),
-    ...(!missesCode && mayStayUndecided(task, finding, run) && { optional: true }),
+    ...(mayStayUndecided(task, finding, run) && { optional: true }),
   };
 }
 
@@ -231,13 +245,10 @@ export function buildCheckReport(
 function resolveFinding(property: Property, runs: readonly MethodRun[]) {
   const [own, premise] = [findBest(property, runs), findBest(eventuallyStableLeader, runs)];
   const finding = presupposesStableLeader(property) ? applyPremise(property, own, premise) : own;
-  const source = finding?.violation && !own?.violation ? premise : own;
+  const source = isViolated(finding) && !isViolated(own) ? premise : own;
   if (finding !== undefined) return { finding, run: findRun(source!, runs) };
   const run = runs.findLast(({ examined }) => examined.includes(property.name))!;
-  return {
-    finding: { ...completeEvidence, property, incompleteBecause: explainFailure(run) },
-    run,
-  };
+  return { finding: leaveUnknown(property, explainFailure(run)), run };
 }
 
 /** Combines the findings about a property and about the stable leader that it presupposes. */
@@ -246,49 +257,47 @@ function applyPremise(
   own: Finding | undefined,
   premise: Finding | undefined,
 ): Finding | undefined {
-  if (own !== undefined && (own.violation !== null || own.includesPremise)) return own;
-  const isComplete = own?.incompleteBecause.length === 0;
-  if (premise !== undefined && premise.violation !== null) {
-    if (own !== undefined && submitsWrite(property) && keepsLeader(premise.trace)) {
-      const reason = "no write was followed under a leader that lasts without a majority";
-      return isComplete ? { ...own, incompleteBecause: [reason] } : own;
-    }
-    const count = isComplete && !own.largestWithCollisions && pickDefined(own, ["largest"]);
-    return { ...count, ...premise, property, incompleteBecause: [] };
+  if (isViolated(own) || own?.includesPremise) return own;
+  const isComplete = own !== undefined && coversScope(own);
+  if (isViolated(premise)) {
+    if (own !== undefined && submitsWrite(property) && keepsLeader(premise.trace))
+      return isComplete ? weaken(own, [{ kind: "leaderWithoutMajority" }]) : own;
+    const worstCase = own?.worstCase;
+    if (worstCase?.bound !== "exact" || worstCase.withCollisions) return { ...premise, property };
+    return { ...premise, property, worstCase: { bound: "exact", value: worstCase.value } };
   }
   if (!isComplete) return own;
-  const reasons = premise?.incompleteBecause ?? ["that needs bounded clock skew"];
-  return {
-    ...own,
-    incompleteBecause: reasons.map((each) => `no stable leader was shown: ${each}`),
-  };
+  const reasons = premise === undefined ? [{ kind: "untimed" } as const] : listReasons(premise);
+  return weaken(
+    own,
+    reasons.map((reason) => ({ ...reason, concernsPremise: true })),
+  );
 }
 
 /** Says why a method decided nothing about a property. */
-function explainFailure({ method, kind, searches: [search] }: MethodRun): string[] {
-  const title = `the ${methodTitles[method]}`;
-  if (search?.stopReason != null) return [`${title} ${stopDescriptions[search.stopReason]}`];
-  if (search?.failure !== undefined) return [`${title} gave up, because ${search.failure}`];
-  if (kind === "proof")
-    return [`${title} covers more executions than can occur, and not all of them satisfy this`];
-  return [`${title} could not decide this`];
+function explainFailure({ method, kind, searches: [search] }: MethodRun): Reason {
+  if (search?.stopReason != null)
+    return { kind: "methodStopped", method, limit: search.stopReason };
+  if (search?.failure !== undefined)
+    return { kind: "proofFailed", method, failure: search.failure };
+  return { kind: kind === "proof" ? "overApproximated" : "undecided", method };
 }
 
 /** Adds what a reader would ask next: why no proof helped, or whether any protocol could do better. */
 function addNotes(finding: Finding, task: Task, runs: readonly MethodRun[]): Finding {
+  if (isViolated(finding)) {
+    const isLivelock = finding.trace.claim.property === eventuallyStableLeader.name;
+    return blameScenario(isLivelock ? { ...finding, cause: "livelock" } : finding, task);
+  }
+  if (finding.verdict !== "unknown") return finding;
   const failedProofs = runs.filter(
     ({ kind, examined, findings }) =>
       kind === "proof" &&
       examined.includes(finding.property.name) &&
       findings.every(({ property }) => property !== finding.property),
   );
-  if (finding.violation !== null && finding.trace?.claim.property === eventuallyStableLeader.name)
-    return blameScenario({ ...finding, cause: "livelock" }, task);
-  if (deriveVerdict(finding) !== "unknown") return blameScenario(finding, task);
-  const added = failedProofs
-    .flatMap(explainFailure)
-    .filter((text) => !finding.incompleteBecause.includes(text));
-  return { ...finding, notes: [...(finding.notes ?? []), ...added] };
+  const added = differenceWith(failedProofs.map(explainFailure), finding.reasons, isEqual);
+  return { ...finding, notes: [...(finding.notes ?? []), ...added.map(describeReason)] };
 }
 
 function describeBasis(
@@ -305,45 +314,53 @@ function describeBasis(
 }
 
 function reportFinding(finding: Finding): Omit<PropertyResult, keyof Subject | "role"> {
-  const { property, violation, incompleteBecause, vacuity, largest, notes = [] } = finding;
-  const verdict = deriveVerdict(finding);
-  const reasons = {
-    violated: [violation],
-    unknown: incompleteBecause,
-    vacuous: [vacuity],
-    holds: [],
-    estimated: [],
-  };
-  const [reason = null, ...otherReasons] = reasons[verdict];
-  const allNotes = [...otherReasons.filter((text) => text !== null), ...notes];
-  const result: Mutable<ReturnType<typeof reportFinding>> = {
+  const { property, verdict, alsoViolates = [] } = finding;
+  const result = {
     property: property.name,
     verdict,
-    ...pickDefined(finding, [
-      "suspected",
-      "obstacle",
-      "cause",
-      "start",
-      "upperBound",
-      "searchedCampaigns",
-      "recovery",
-    ]),
+    ...reportVerdict(finding),
+    ...reportWorstCase(finding),
   };
-  if (reason !== null) result.reason = reason;
-  if (largest !== undefined && verdict !== "vacuous") {
-    if (largest !== "unbounded" && finding.cause) result.worstDespiteLivelock = largest;
-    else if (largest === "unbounded" || incompleteBecause.length === 0) result.worst = largest;
-    else if (largest > 0) result.atLeast = largest;
+  const notes = [...listReasons(finding).slice(1).map(describeReason), ...(finding.notes ?? [])];
+  if (alsoViolates.length > 0) {
+    result.alsoViolates = alsoViolates.map(({ claim }) => claim.property);
+    notes.push(`the trace of ${property.name} also violates ${formatList(result.alsoViolates)}`);
   }
-  if (finding.largestWithCollisions !== undefined && (result.worst ?? result.atLeast) !== undefined)
-    result.withCollisions = [...finding.largestWithCollisions];
-  const others = (finding.alsoViolates ?? []).map(({ claim }) => claim.property);
-  if (others.length > 0) {
-    result.alsoViolates = others;
-    allNotes.push(`the trace of ${property.name} also violates ${formatList(others)}`);
+  return notes.length > 0 ? { ...result, notes } : result;
+}
+
+/** Returns the fields that explain a verdict. */
+function reportVerdict(finding: Finding): Partial<PropertyResult> {
+  switch (finding.verdict) {
+    case "holds":
+      return {};
+    case "violated":
+      return { ...pickDefined(finding, ["start", "cause"]), reason: finding.violation };
+    case "vacuous":
+      return { reason: vacuityDescriptions[finding.vacuity] };
+    case "estimated":
+      return { recovery: finding.estimate };
+    case "unknown": {
+      const [main] = finding.reasons;
+      const fields: Mutable<Partial<PropertyResult>> = {};
+      if (isSuspected(finding)) fields.suspected = true;
+      if (main.kind === "brokenAssumption") fields.obstacle = main.summary;
+      if (main.kind === "moreCampaigns") fields.searchedCampaigns = main.searched;
+      if (finding.estimate !== undefined) fields.recovery = finding.estimate;
+      return { ...fields, reason: describeReason(main) };
+    }
   }
-  if (allNotes.length > 0) result.notes = allNotes;
-  return result;
+}
+
+function reportWorstCase(finding: Finding): Partial<PropertyResult> {
+  if (finding.worstCase === undefined) return {};
+  const { bound, value, withCollisions } = finding.worstCase;
+  if (value === "unbounded") return { worst: value };
+  if (bound === "atMost") return { upperBound: value };
+  if (isViolated(finding) && finding.cause) return { worstDespiteLivelock: value };
+  const collisions = withCollisions && { withCollisions: [...withCollisions] };
+  if (bound === "exact") return { worst: value, ...collisions };
+  return value > 0 ? { atLeast: value, ...collisions } : {};
 }
 
 type Mutable<Fields> = { -readonly [Name in keyof Fields]: Fields[Name] };

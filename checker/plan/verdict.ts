@@ -12,7 +12,7 @@ import type {
   Verdict,
 } from "../../traces/format/documents.ts";
 import { isSampledScope, type MethodRun } from "../methods/method.ts";
-import { deriveVerdict, type Finding } from "../methods/finding.ts";
+import type { Finding } from "../methods/finding.ts";
 import {
   findInvariant,
   findProperty,
@@ -21,6 +21,7 @@ import {
   visibleHarms,
 } from "../properties/properties.ts";
 import type { PlannedTask } from "./planned-task.ts";
+import { allowsPass } from "../methods/reasons.ts";
 
 export const exitCodes = { pass: 0, fail: 1, unknown: 3 } as const;
 
@@ -75,8 +76,8 @@ export function mayStayUndecided(
   finding: Finding,
   run: MethodRun,
 ): boolean {
-  if (mayGiveUp === undefined || deriveVerdict(finding) !== "unknown" || finding.suspected)
-    return false;
+  if (mayGiveUp === undefined || finding.verdict !== "unknown") return false;
+  if (!finding.reasons.every(allowsPass)) return false;
   if (mayGiveUp.on?.includes(finding.property.name) === false) return false;
   return run.searches.every(
     ({ stopReason }) => stopReason === null || mayGiveUp.at.includes(stopReason),

@@ -31,6 +31,7 @@ import { listUnappliedConfChanges, votersOf } from "../../model/raft/membership.
 import type { VersionRules } from "../../model/raft/rules.ts";
 import { stepNodeUnfrozen } from "../../model/raft/step.ts";
 import { getTestSeed } from "../support/seeded.ts";
+import { isViolated } from "../../checker/methods/finding.ts";
 
 /** Multiplies the size of each sample. Raise it after a change to the rules. */
 const effort = Number(process.env["QUORATE_EFFORT"] ?? 1);
@@ -176,7 +177,9 @@ function sampleSafety(
 async function findTrap(variant: RaftVariant, seed: number): Promise<string | null> {
   const { setup, ...scope } = createSampling(variant, seed);
   const question = { setup, scope, scopeName: "sample", properties: [eventuallyRecovers] };
-  return (await trapSearch.run(question, new Limits())).findings[0]!.violation;
+  return (
+    (await trapSearch.run(question, new Limits())).findings.find(isViolated)?.violation ?? null
+  );
 }
 
 for (const variant of variants) {

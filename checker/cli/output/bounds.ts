@@ -9,7 +9,7 @@ import type {
 } from "../../../traces/format/documents.ts";
 import { formatWithThousandsSeparators, wrapText } from "../../../traces/util/format.ts";
 import { formatLocations } from "../../plan/module-coverage.ts";
-import { methodTitles } from "../../plan/order.ts";
+import { methodTitles } from "../../methods/reasons.ts";
 import { isSameTask } from "./summary.ts";
 import { isSampledScope } from "../../methods/method.ts";
 

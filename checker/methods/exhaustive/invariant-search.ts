@@ -22,7 +22,16 @@ import {
 import { exploreStateSpace, type InvariantViolation } from "../../explore/explore.ts";
 import type { Limits } from "../../explore/limits.ts";
 import { findViolations } from "../../judge/invariants.ts";
-import { deriveVerdict, type Finding } from "../finding.ts";
+import {
+  addReasons,
+  claimViolation,
+  hasReason,
+  isViolated,
+  listReasons,
+  markVacuous,
+  weaken,
+  type Finding,
+} from "../finding.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import { isUserProperty, withFullStateObservation } from "../../properties/user-property.ts";
 import {
@@ -49,6 +58,7 @@ import {
   withoutRelabeling,
   withoutTermNormalization,
 } from "./reductions.ts";
+import { describeReason } from "../reasons.ts";
 
 export const invariantSearch: Method<ClusterInvariant> = {
   name: "exact-invariants",
@@ -95,13 +105,10 @@ export const reducedInvariantSearch: Method<ClusterInvariant> = {
     const { findings, searches } = await searchWithModuleSafeguards(setup, (model) =>
       searchInvariants(model, properties, limits.with({ maxStates }), announce),
     );
-    const doubt = "it was tested on renumbered states, which cannot show that it holds";
-    const leaveOpen = (finding: Finding): Finding => ({
-      ...finding,
-      incompleteBecause: [...finding.incompleteBecause, doubt],
-      vacuity: null,
-    });
-    return { findings: findings.map((each) => (each.trace ? each : leaveOpen(each))), searches };
+    return {
+      findings: findings.map((each) => addReasons(each, [{ kind: "renumbered" }])),
+      searches,
+    };
   },
 };
 
@@ -120,7 +127,7 @@ async function searchWithGrowingBound(
   announce?: Announce,
 ): Promise<MethodOutcome> {
   const outcome = await searchInvariants(setup, properties, limits, announce);
-  const [violated, open] = partition(outcome.findings, ({ violation }) => violation !== null);
+  const [violated, open] = partition(outcome.findings, isViolated);
   const { states, stopReason, boundHits } = outcome.searches[0]!;
   if (open.length === 0 || stopReason !== null || !boundHits?.["campaigns"]) return outcome;
   const bound = setup.searchConfig.bounds.maxCampaigns!;
@@ -134,11 +141,9 @@ async function searchWithGrowingBound(
       : await searchWithGrowingBound({ ...setup, searchConfig }, rest, share, announce);
   const findings = open.map((finding): Finding => {
     const next = larger?.findings.find(({ property }) => property === finding.property);
-    if (next && (next.incompleteBecause.length === 0 || next.searchedCampaigns !== undefined))
-      return next;
-    if (finding.incompleteBecause.length > 0) return finding;
-    const gap = `no violation within ${bound} campaigns, but more are possible`;
-    return { ...finding, incompleteBecause: [gap], searchedCampaigns: bound };
+    if (next && (next.verdict !== "unknown" || hasReason(next, "moreCampaigns"))) return next;
+    if (finding.verdict === "unknown") return finding;
+    return weaken(finding, [{ kind: "moreCampaigns", searched: bound }]);
   });
   return { findings: [...violated, ...findings], searches: (larger ?? outcome).searches };
 }
@@ -173,7 +178,7 @@ export async function searchInvariants(
     if (doubtful.length === 0) return false;
     const maxStates = Math.min(minHistoryStates, limits.portable.maxStates);
     early = await searchHistories(request, doubtful, maxStates);
-    return early.findings.filter(({ violation }) => violation !== null).length === open.length;
+    return early.findings.filter(isViolated).length === open.length;
   }
 
   const search = await explore(request, past.cluster, properties, isRefutedEarly);
@@ -186,8 +191,8 @@ export async function searchInvariants(
     const retry = isBounded ? searchInvariants : searchWithGrowingBound;
     return await retry({ ...setup, searchConfig }, properties, limits, announce);
   }
-  const doubts = outcome.findings.map(({ violation }, i) => {
-    if (violation !== null) return null;
+  const doubts = outcome.findings.map((finding, i) => {
+    if (isViolated(finding)) return null;
     const isUnconfirmed = explored.violations[i] !== null;
     return isUnconfirmed
       ? "a state seems to violate it"
@@ -205,9 +210,9 @@ export async function searchInvariants(
   const findings = outcome.findings.map((first, i): Finding => {
     if (doubts[i] === null) return first;
     const second = histories.findings.find(({ property }) => property === first.property);
-    if (second !== undefined && deriveVerdict(second) !== "unknown") return second;
-    const reason = `it needs a search of histories, because ${doubts[i]}`;
-    return { ...first, incompleteBecause: [reason, ...(second ?? first).incompleteBecause] };
+    if (second !== undefined && second.verdict !== "unknown") return second;
+    const reason = { kind: "needsHistories", doubt: doubts[i]! } as const;
+    return weaken(first, [reason, ...listReasons(second ?? first)]);
   });
   return { findings, searches: [...outcome.searches, ...histories.searches] };
 }
@@ -270,9 +275,7 @@ async function explore(
       property,
     );
     if (typeof trace === "string") return;
-    announce?.([
-      { property, violation: trace.reason, incompleteBecause: [], vacuity: null, trace },
-    ]);
+    announce?.([claimViolation(property, trace)]);
     limits.progress.print(
       `${labelSearch(setup)}: ${property.name} is violated. Still searching; press Ctrl-C to stop and print the report.`,
     );
@@ -310,11 +313,7 @@ async function describeSearch(
       continue;
     }
     findings.push({
-      property,
-      violation: trace.reason,
-      incompleteBecause: [],
-      vacuity: null,
-      trace,
+      ...claimViolation(property, trace),
       notes: counterexample!.isShortest ? [] : [notShortestNote],
     });
   }
@@ -338,20 +337,15 @@ function describeAbsenceOfViolation(
   if (setup.searchConfig.network.timers === "free") {
     // For reads and a user's invariant, the limit on timer expirations is part of the scope. For any
     // other property, it truncates the search.
-    const { expiries, heartbeats = 0 } = setup.scenario.budgets;
-    (property.kind === "reads" || property.kind === "user" ? notes : incompleteBecause).push(
-      `this result covers only executions within the limits --expiries ${expiries} and --heartbeats ${heartbeats}. ` +
-        "A search with --network sync or --delay N does not limit timeouts or heartbeats, so it may find violations beyond these limits",
-    );
+    const { expiries = 0, heartbeats = 0 } = setup.scenario.budgets;
+    const budgets = { kind: "timerBudgets", expiries, heartbeats } as const;
+    if (property.kind === "reads" || property.kind === "user") notes.push(describeReason(budgets));
+    else incompleteBecause.push(budgets);
   }
-  let vacuity: string | null = null;
-  if (explored.transitions === 0) vacuity = "no member ever takes a step";
-  else if (relevantStates === 0)
-    vacuity =
-      property.kind === "reads"
-        ? "no read can coincide with a change of term"
-        : "no reachable state exercises the property";
-  return { property, violation: null, incompleteBecause, vacuity, notes };
+  const finding = weaken({ property, verdict: "holds", notes }, incompleteBecause);
+  if (explored.transitions === 0) return markVacuous(finding, "noStep");
+  if (relevantStates > 0) return finding;
+  return markVacuous(finding, property.kind === "reads" ? "noRelevantRead" : "noRelevantState");
 }
 
 const notShortestNote =

@@ -11,7 +11,7 @@ import { listTimeoutAssignments, withFixedTimeouts } from "./fixed-timeouts.ts";
 import { analyzeProgressProperties } from "./progress-analysis.ts";
 import type { Limits } from "../../explore/limits.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
-import { completeEvidence, type Finding } from "../finding.ts";
+import { claimViolation, type Finding } from "../finding.ts";
 import type { ClusterInvariant } from "../../properties/invariants.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
 import { exploreStateGraph, labelSearch, type FinishedSearch } from "./finished-search.ts";
@@ -128,6 +128,9 @@ export function findLassos(
       prefix,
     );
     if (trace === null) return [];
-    return [{ property, ...completeEvidence, violation, trace, ...(largest && { largest }) }];
+    const finding = claimViolation(property, trace);
+    return largest === null
+      ? finding
+      : { ...finding, worstCase: { bound: "exact", value: largest } };
   });
 }

@@ -35,8 +35,9 @@ import {
 import { findSccs, unionOfEdgeLabels, unionOfLabelsByComponent } from "./scc.ts";
 import { emptyGraphPath, findShortestPath, type Lasso, type GraphPath } from "./paths.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
-import { type ProgressProperty, timeDeadlockText } from "../../properties/progress-properties.ts";
+import type { ProgressProperty } from "../../properties/progress-properties.ts";
 import { explainBoundsHit, explainIncompleteSearch, type ExploredGraph } from "./incompleteness.ts";
+import type { Reason } from "../reasons.ts";
 
 /** The execution that demonstrates a finding: a finite path or a lasso. */
 export type WorstCasePathOrLasso =
@@ -48,9 +49,7 @@ export interface ProgressFinding {
   /** Describes how an execution violates the property, or is null if none does. */
   readonly violation: string | null;
   /** The reasons why the graph may lack a violation that the model has. */
-  readonly incompleteBecause: readonly string[];
-  /** Why no execution exercises the property, or null if one does. */
-  readonly vacuity: string | null;
+  readonly incompleteBecause: readonly Reason[];
   /**
    * The largest value of a metric in the graph, or null for a liveness property. A number is the
    * exact worst case if the search was complete, and otherwise a lower bound.
@@ -66,7 +65,6 @@ export interface ProgressFinding {
 const nothingFound: ProgressFinding = {
   violation: null,
   incompleteBecause: [],
-  vacuity: null,
   largest: null,
   execution: null,
 };
@@ -147,7 +145,7 @@ export function analyzeGoal(
   explored: ExploredGraph,
   isGoal: (state: ClusterState) => boolean,
   network: NetworkModel,
-): { readonly counterexample: WorstCasePathOrLasso | null; readonly incompleteBecause: string[] } {
+): { readonly counterexample: WorstCasePathOrLasso | null; readonly incompleteBecause: Reason[] } {
   const graph = getLabeledGraph(explored, assumesFairTimeouts(network));
   const good = flagStatesWhere(explored, isGoal);
   const result = checkAlwaysEventually(graph, good, fairness);
@@ -215,15 +213,13 @@ function confirmStableStates(
   explored: ExploredGraph,
   graph: StateGraph,
   hasLeader: Uint8Array,
-): string[] {
+): Reason[] {
   const assumed = explored.flagStates((_processIndex, member) => member.isInStableCluster === true);
   if (!assumed.includes(1)) return [];
   const destabilizing = leaderChangeLabels | edgeLabelFlags.campaign;
   const confirmed = findStableStates(graph, hasLeader, { destabilizing, faults: 0 });
   return confirmed.some((isStable, state) => isStable < assumed[state]!)
-    ? [
-        "these rules break the assumptions of the stable-leader reduction; use --no-reduction abstraction",
-      ]
+    ? [{ kind: "unstableReduction" }]
     : [];
 }
 
@@ -342,7 +338,7 @@ function toLivenessFinding(
   if (path !== null) return { violation, execution: { kind: "witness", path } };
   if (result.kind === "holds") return {};
   return {
-    incompleteBecause: [timeDeadlockText],
+    incompleteBecause: [{ kind: "timeDeadlock" }],
     execution: { kind: "witness", path: result.path },
   };
 }

@@ -24,7 +24,7 @@ import {
   isRunningLeader,
   isWritePending,
 } from "../../properties/client-write.ts";
-import { deriveVerdict, type Finding } from "../finding.ts";
+import { claimViolation, listReasons, markVacuous, weaken, type Finding } from "../finding.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
 import {
   eventuallyCommitted,
@@ -59,7 +59,7 @@ export async function searchClientWrite(
   );
   const [first, ...others] = settled.map(({ start }) => start);
   if (first === undefined)
-    return { findings: [{ ...finding, vacuity: "no leader ever becomes stable" }], searches: [] };
+    return { findings: [markVacuous(finding, "noStableLeader")], searches: [] };
 
   const { scenario } = search.setup;
   const budgets = { ...scenario.budgets, proposals: scenario.budgets.proposals + 1 };
@@ -75,7 +75,7 @@ export async function searchClientWrite(
   const searches = [
     { ...size, reductions: ordersDeliveries ? [...reductions, "stable leader"] : reductions },
   ];
-  const incompleteBecause = [...finding.incompleteBecause, ...explainIncompleteSearch(explored)];
+  const incompleteBecause = [...listReasons(finding), ...explainIncompleteSearch(explored)];
   const isServed = flagStatesWhere(explored, isNoWritePending);
   const pending = findStateAvoiding(explored, isServed, setup.searchConfig.network);
   if (incompleteBecause.length === 0)
@@ -83,15 +83,14 @@ export async function searchClientWrite(
   if (pending === null) {
     const lacksMajority = initial.some(({ localStates }) => !hasLeaderWithQuorum(localStates));
     const includesPremise = lacksMajority && alwaysKeepsSomeLeader(search);
-    return { findings: [{ ...finding, incompleteBecause, includesPremise }], searches };
+    return { findings: [{ ...weaken(finding, incompleteBecause), includesPremise }], searches };
   }
 
   const start = findInitialStateIndex(cluster, initial, explored, pending);
   const trace = await recordWrite(search, settled[start]!, { setup, cluster }, limits);
-  if (trace !== null)
-    return { findings: [{ ...finding, violation: trace.reason, trace }], searches };
-  incompleteBecause.push("a write may never be committed, but no concrete execution was found");
-  return { findings: [{ ...finding, incompleteBecause, isSpurious: true }], searches };
+  if (trace !== null) return { findings: [claimViolation(finding.property, trace)], searches };
+  incompleteBecause.push({ kind: "spuriousWrite" });
+  return { findings: [weaken(finding, incompleteBecause)], searches };
 }
 
 const isNoWritePending = ({ localStates, shared }: ClusterState): boolean =>
@@ -101,7 +100,8 @@ const isNoWritePending = ({ localStates, shared }: ClusterState): boolean =>
 function alwaysKeepsSomeLeader({ explored }: FinishedSearch): boolean {
   const goal = (members: readonly Member[]): boolean => members.some(isRunningLeader);
   const property = { ...eventuallyStableLeader, expectation: "eventuallyAlways", goal } as const;
-  return deriveVerdict(analyzeProgressProperties(explored, [property])[0]!) === "holds";
+  const { violation, incompleteBecause } = analyzeProgressProperties(explored, [property])[0]!;
+  return violation === null && incompleteBecause.length === 0;
 }
 
 /**

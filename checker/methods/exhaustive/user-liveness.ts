@@ -20,7 +20,7 @@ import { searchWithModuleSafeguards } from "./module-safeguards.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { withoutStateSpaceReductions, withoutTermNormalization } from "./reductions.ts";
 import { explainStoppedTime } from "./time-limits.ts";
-import type { Finding } from "../finding.ts";
+import { addReasons, claimViolation, isViolated, weaken } from "../finding.ts";
 
 /**
  * The property may read any part of a state, so only a search without reductions can show that it
@@ -42,7 +42,7 @@ export const userLivenessSearch: Method<UserLivenessProperty> = {
       const outcome = await searchWithModuleSafeguards({ ...setup, searchConfig }, (model) =>
         search(model, property!, share),
       );
-      if (outcome.findings[0]!.violation !== null) return outcome;
+      if (isViolated(outcome.findings[0])) return outcome;
     }
     const searchConfig = withoutTermNormalization(concrete);
     return search({ ...setup, searchConfig }, property!, limits);
@@ -64,7 +64,7 @@ async function search(
     setup.searchConfig.network,
   );
   if (incompleteBecause.length === 0) incompleteBecause.push(...explainStoppedTime(finished));
-  const finding: Finding = { property, violation: null, incompleteBecause, vacuity: null };
+  const finding = weaken({ property, verdict: "holds" }, incompleteBecause);
   const violation = userLivenessViolationText;
   const subject = { property: property.name, propertyFile: basename(property.origin) };
   const trace = counterexample && recordProgressTrace(finished, subject, violation, counterexample);
@@ -72,13 +72,8 @@ async function search(
   const replayed = replayTraceSteps(trace, createUnreducedStateMachine(cluster));
   const iterations = replayed.ok ? replayed.path.states.slice(trace.claim.cycle?.start ?? -1) : [];
   const repetition = replayed.ok ? repeatCycle(property, iterations, cluster) : "unconfirmed";
-  if (repetition === "unconfirmed") {
-    incompleteBecause.push("the concrete states do not confirm the lasso that was found");
-    return { findings: [finding], searches };
-  }
+  if (repetition === "unconfirmed")
+    return { findings: [addReasons(finding, [{ kind: "unconfirmedLasso" }])], searches };
   const notes = repetition === "sampled" ? [sampledCycleNote] : [];
-  return {
-    findings: [{ ...finding, violation, notes, trace }],
-    searches,
-  };
+  return { findings: [{ ...claimViolation(property, trace), notes }], searches };
 }

@@ -43,7 +43,7 @@ import { followSchedule } from "../sampling/trace.ts";
 import { listMembers, RecoveryAttempt } from "./attempt.ts";
 import { LeaderWatch, minStableElectionTick } from "./livelocks.ts";
 import { recordTrap, searchWayOut } from "./trap.ts";
-import type { Finding } from "../finding.ts";
+import { claimViolation, leaveUnknown, type Finding } from "../finding.ts";
 
 /** The work is done in batches, so that the smallest suspicions can be searched first. */
 const batches = 6;
@@ -152,28 +152,21 @@ async function searchTraps(
   }
 
   if (isUnsafe) await sample.report(variantSteps);
-  const open = {
-    violation: null,
-    incompleteBecause: [explainIncompleteSample(stopReason, isRefuted())],
-    vacuity: null,
-  };
+  const reason = explainIncompleteSample(stopReason, isRefuted());
   const doubt =
     "an attempt to recover ran out of time, and no exhaustive search decided whether there is a way out";
-  let recovery: Partial<Finding> = { notes: undecided > 0 && !isRefuted() ? [doubt] : [] };
-  if (trace !== null) recovery = { violation: trace.reason, trace };
-  else if (hasFoundTrap)
-    recovery = {
-      incompleteBecause: ["a trap was found, but no trace could be recorded"],
-      suspected: true,
-    };
+  const notes = undecided > 0 && !isRefuted() ? [doubt] : [];
+  let recovery: Finding = { ...leaveUnknown(eventuallyRecovers, reason), notes };
+  if (trace !== null) recovery = claimViolation(eventuallyRecovers, trace);
+  else if (hasFoundTrap) recovery = leaveUnknown(eventuallyRecovers, { kind: "unrecordedTrap" });
   return {
     findings: [
-      ...selectProperties(task, "recovery", "progress").map((property): Finding => ({
-        ...open,
-        property,
-        ...(property === eventuallyRecovers ? recovery : leaders!.finding),
-      })),
-      ...listSampledFindings(sample, open.incompleteBecause),
+      ...selectProperties(task, "recovery", "progress").map((property) =>
+        property === eventuallyRecovers
+          ? recovery
+          : (leaders!.finding ?? leaveUnknown(property, reason)),
+      ),
+      ...listSampledFindings(sample, reason),
     ],
     searches: [
       {

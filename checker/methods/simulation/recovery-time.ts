@@ -7,16 +7,14 @@
 
 import { range, sumBy } from "es-toolkit";
 
-import type { RecoveryTimeEstimate } from "../../../traces/format/documents.ts";
-import { formatDuration, formatWithThousandsSeparators } from "../../../traces/util/format.ts";
 import { LimitReachedError, type Limits } from "../../explore/limits.ts";
 import type { RecoveryTimeProperty } from "../../properties/properties.ts";
-import { stopDescriptions } from "../exhaustive/incompleteness.ts";
 import { selectProperties, type Method, type MethodSearch } from "../method.ts";
 import { computeLatencyRange, copyRun, Simulator, type Run } from "./simulator.ts";
 import { isRarelyReached, minBatches, summarizeBatches, type Sample } from "./statistics.ts";
 import { Dice } from "../dice.ts";
-import type { Finding } from "../finding.ts";
+import { weaken } from "../finding.ts";
+import type { Reason } from "../reasons.ts";
 
 /** The larger number serves to tighten the upper bound of a chance that is too small to measure. */
 const [usualBatches, maxBatches] = [20, 40];
@@ -64,51 +62,26 @@ export const recoverySimulation: Method<RecoveryTimeProperty, "latency"> = {
       horizonMs,
       ...summarizeBatches(batches, simulator.tickMs, durationsMs),
     };
-    const incompleteBecause =
-      stopReason === null ? [] : [`the simulation ${stopDescriptions[stopReason]}`];
-    if (estimate.unrecovered.value > 0)
-      incompleteBecause.push(describeUnrecovered(batches, horizonMs));
+    const reasons: Reason[] = [];
+    if (stopReason !== null)
+      reasons.push({ kind: "methodStopped", method: "simulation", limit: stopReason });
+    if (estimate.unrecovered.value > 0) {
+      const samples = batches.flat();
+      const count = sumBy(samples, ({ ms }) => Number(ms === Infinity));
+      reasons.push({ kind: "unrecoveredRuns", count, runs: samples.length, horizonMs });
+    }
     const notes =
       simulator.panic === null
         ? []
         : [`a member can panic (${JSON.stringify(simulator.panic)}), and then stays down`];
-    return {
-      findings: properties.map((each) => toFinding(each, estimate, incompleteBecause, notes)),
-      searches,
-    };
+    const findings = properties.map((property) => {
+      const atLeast = estimate.atLeast.filter(({ ms }) => ms === property.atLeastMs).slice(0, 1);
+      const own = { ...estimate, atLeast };
+      return weaken({ property, verdict: "estimated", estimate: own, notes }, reasons);
+    });
+    return { findings, searches };
   },
 };
-
-const toFinding = (
-  property: RecoveryTimeProperty,
-  estimate: RecoveryTimeEstimate,
-  incompleteBecause: readonly string[],
-  notes: readonly string[],
-): Finding => ({
-  property,
-  violation: null,
-  incompleteBecause:
-    incompleteBecause.length > 0
-      ? incompleteBecause
-      : ["a sample cannot show that a property holds"],
-  vacuity: null,
-  isEstimate: incompleteBecause.length === 0,
-  recovery: {
-    ...estimate,
-    atLeast: estimate.atLeast.filter(({ ms }) => ms === property.atLeastMs).slice(0, 1),
-  },
-  notes,
-});
-
-function describeUnrecovered(batches: readonly Sample[][], horizonMs: number): string {
-  const samples = batches.flat();
-  const counts = [sumBy(samples, ({ ms }) => Number(ms === Infinity)), samples.length];
-  return (
-    `${counts.map(formatWithThousandsSeparators).join(" of ")} runs had no stable leader after ` +
-    `${formatDuration(horizonMs)} (slow runs are sampled more often, so this ratio is not a chance); ` +
-    "unless the latency is too high for the timeout, check StableLeaderReachable to see whether the cluster is stuck"
-  );
-}
 
 /**
  * Simulates batches of equal size. If a limit is reached, it returns those that are complete.

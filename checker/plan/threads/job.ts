@@ -17,8 +17,12 @@ export type SerializedTask = Omit<PlannedTask, "properties"> & {
   readonly properties: readonly string[];
 };
 
+type WithPropertyName<Each> = Each extends Finding
+  ? Omit<Each, "property"> & { readonly property: string }
+  : never;
+
 export type SerializedRun = Omit<MethodRun, "findings"> & {
-  readonly findings: readonly (Omit<Finding, "property"> & { readonly property: string })[];
+  readonly findings: readonly WithPropertyName<Finding>[];
 };
 
 /** The arguments of one call of `check`. A time limit counts from the start of the job. */

@@ -11,8 +11,10 @@ import type { StateObserver, TransitionSystem } from "../../../model/system/tran
 import { generateRandomWalk } from "../../support/random-walks.ts";
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import type { RecordableClusterModel } from "../../../traces/format/record.ts";
-import { analyzeProgressProperties } from "../../../checker/methods/exhaustive/progress-analysis.ts";
-import { deriveVerdict } from "../../../checker/methods/finding.ts";
+import {
+  analyzeProgressProperties,
+  type ProgressFinding,
+} from "../../../checker/methods/exhaustive/progress-analysis.ts";
 import { progressProperties } from "../../../checker/properties/progress-properties.ts";
 import type { ClusterSearchResult } from "../../../checker/methods/exhaustive/incompleteness.ts";
 
@@ -68,7 +70,7 @@ export const analyzeProgressVerdicts = (
   );
   return analyzeProgressProperties(explored, properties).map((finding, i) => ({
     name: properties[i]!.name,
-    verdict: deriveVerdict(finding),
+    verdict: deriveGraphVerdict(finding),
     largest: finding.largest,
   }));
 };
@@ -100,4 +102,9 @@ export function listRandomWalkActions(
     if (actions.length === steps) break;
   }
   return actions;
+}
+
+export function deriveGraphVerdict({ violation, incompleteBecause }: ProgressFinding) {
+  if (violation !== null) return "violated";
+  return incompleteBecause.length > 0 ? "unknown" : "holds";
 }

@@ -10,7 +10,7 @@ import { createConcreteCluster } from "../../../checker/judge/ruling.ts";
 import { confirmFinding } from "../../../checker/methods/confirm.ts";
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import { buildModel } from "../../../checker/plan/options/setup.ts";
-import { completeEvidence } from "../../../checker/methods/finding.ts";
+import { isSuspected } from "../../../checker/methods/finding.ts";
 import { eventuallyStableLeader } from "../../../checker/properties/progress-properties.ts";
 import { verifyTrace } from "../../../checker/replay/verify.ts";
 import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
@@ -60,8 +60,8 @@ test("neither replay nor a check accepts a cycle that only renumbering closes", 
   const machine = createUnreducedStateMachine(createCluster(setup));
   const trace = recordTrace({ ...setup, claim, reason: "" }, machine, steps);
   expect(JSON.stringify(verifyTrace(trace))).toMatch(/cannot be repeated more than 92 times/);
-  const finding = confirmFinding({ ...completeEvidence, property, violation: "livelock", trace });
-  expect(finding).toMatchObject({ violation: null, suspected: true });
+  const finding = confirmFinding({ verdict: "violated", property, violation: "livelock", trace });
+  expect([finding.verdict, isSuspected(finding)]).toEqual(["unknown", true]);
   expect(finding.trace).toBeUndefined();
 });
 

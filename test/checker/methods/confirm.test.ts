@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 
 import { confirmFinding } from "../../../checker/methods/confirm.ts";
-import { completeEvidence } from "../../../checker/methods/finding.ts";
+import { isSuspected } from "../../../checker/methods/finding.ts";
 import { findProperty } from "../../../checker/properties/properties.ts";
 import { check } from "../../support/api.ts";
 import { describeUnstarted } from "../../../checker/plan/answer.ts";
@@ -20,8 +20,8 @@ test("a trace whose claim is rejected still shows the invariants that it violate
   const real = traces["LeaderAppendOnly"]!;
   const property = findProperty("TermMonotonic")!;
   const trace = { ...real, claim: { ...real.claim, property: property.name } };
-  const finding = confirmFinding({ ...completeEvidence, property, violation: "made up", trace });
-  expect(finding).toMatchObject({ violation: null, suspected: true });
+  const finding = confirmFinding({ verdict: "violated", property, violation: "made up", trace });
+  expect([finding.verdict, isSuspected(finding)]).toEqual(["unknown", true]);
   expect(finding.alsoViolates!.map(({ claim }) => claim)).toContainEqual(real.claim);
 
   // A later method that decides nothing must not make the check forget either.

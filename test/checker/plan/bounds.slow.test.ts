@@ -10,7 +10,6 @@ import { test } from "vitest";
 import { Limits } from "../../../checker/explore/limits.ts";
 import { searchInvariants } from "../../../checker/methods/exhaustive/invariant-search.ts";
 import { searchWithModuleSafeguards } from "../../../checker/methods/exhaustive/module-safeguards.ts";
-import { deriveVerdict } from "../../../checker/methods/finding.ts";
 import { findInvariant } from "../../../checker/properties/properties.ts";
 import { mutantVariants } from "../../../checker/variants/mutants.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
@@ -41,7 +40,7 @@ for (const mutant of mutantVariants) {
         searchInvariants(model, [property], run),
       );
       const label = `${JSON.stringify(searchConfig)}: ${searches[0]!.states} states`;
-      assert.notEqual(deriveVerdict(findings[0]!), "holds", label);
+      assert.notEqual(findings[0]!.verdict, "holds", label);
     }
   });
 }

@@ -7,6 +7,7 @@ import { compact, range, uniq } from "es-toolkit";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 
+import type { Trace } from "../../../traces/format/documents.ts";
 import { describeUnstarted } from "../../../checker/plan/answer.ts";
 import type { TaskRunner } from "../../../checker/plan/check-state.ts";
 import { check } from "../../../checker/plan/check.ts";
@@ -29,6 +30,7 @@ import type { ModelOptions } from "../../../traces/format/options.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { selectBySuite } from "../../support/suite.ts";
 import { resolveExampleVariantPath } from "../variants/support.ts";
+import { claimViolation, weaken, type Finding } from "../../../checker/methods/finding.ts";
 
 const module = resolveExampleVariantPath("keep-timer.variant.ts");
 const json = resolveExampleVariantPath("../without-lead-fix.json");
@@ -96,6 +98,8 @@ test.for<ModelOptions>([{ reads: 1 }, { scenario: "bootstrap", reads: 1 }])(
   },
 );
 
+const anyTrace = JSON.parse(readFileSync("traces/examples/prevote.trace.json", "utf8")) as Trace;
+
 /** Returns a runner that finds the violations that `isViolated` selects, after `countTurns` turns. */
 const createRunner =
   (
@@ -104,12 +108,14 @@ const createRunner =
   ): TaskRunner =>
   async (task) => {
     for (let left = countTurns(); left > 0; left -= 1) await setImmediate();
-    const findings = withPremises(task.properties).map((property) => ({
-      property,
-      violation: isViolated(task, property.name) ? "made up" : null,
-      incompleteBecause: isSampledScope(task.scope) ? ["only a sample"] : [],
-      vacuity: null,
-    }));
+    const findings = withPremises(task.properties).map((property): Finding => {
+      if (isViolated(task, property.name))
+        return claimViolation(property, { ...anyTrace, reason: "made up" });
+      return weaken(
+        { property, verdict: "holds" },
+        isSampledScope(task.scope) ? [{ kind: "sampled" }] : [],
+      );
+    });
     return [
       { ...describeUnstarted(task)[0]!, findings, searches: [{ states: 1, stopReason: null }] },
     ];

@@ -20,6 +20,7 @@ import { formatCounterexample } from "../../../traces/render/counterexample.ts";
 import { computeCheckExitCode } from "../../support/api.ts";
 import { resolveWholeSample, type SampleTask } from "../../support/plan.ts";
 import { getTestSeed, testSeed } from "../../support/seeded.ts";
+import { isViolated } from "../../../checker/methods/finding.ts";
 
 const findCase = (path: string): string => fileURLToPath(new URL(`cases/${path}`, import.meta.url));
 
@@ -191,7 +192,7 @@ test("a sample reports a violation even if the base has it too", async () => {
   };
   const inherited = { ...resolveSample(readLocal, 0.002), properties: [noLeader] };
   const { findings } = await randomSearch.run(inherited, new Limits());
-  assert.equal(findings[0]!.violation, "a member is leader");
+  assert.equal(findings.find(isViolated)?.violation, "a member is leader");
 });
 
 test("a trace is recorded if membership changes were allowed, but it needs none", async () => {

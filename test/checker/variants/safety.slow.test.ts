@@ -14,10 +14,11 @@ import { termByTermProof } from "../../../checker/methods/proofs/any-network/ter
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
 import { Limits } from "../../../checker/explore/limits.ts";
-import { deriveVerdict } from "../../../checker/methods/finding.ts";
+import { listReasons } from "../../../checker/methods/finding.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { runQuorate } from "../cli/in-process.ts";
 import { resolveExampleVariantPath } from "./support.ts";
+import { describeReason } from "../../../checker/methods/reasons.ts";
 
 const resolveCase = (path: string): string =>
   fileURLToPath(new URL(`cases/${path}`, import.meta.url));
@@ -103,15 +104,18 @@ for (const name of ["gap-three", "long-timeout", "member-three-revotes", "own-de
       resolveModule(`unsafe/${name}`),
       "NoPanic",
     );
-    assert.equal(deriveVerdict(findings[0]!), "unknown");
+    assert.equal(findings[0]!.verdict, "unknown");
   });
 }
 
 test("the proof does not accept a module that changes a step only beyond the bound on logs", async () => {
   const variant = resolveModule("beyond-bound/older-term-commit");
   const { findings } = await runMethod(termByTermProof, variant, "LeaderCompleteness");
-  assert.equal(deriveVerdict(findings[0]!), "unknown");
-  assert.match(findings[0]!.incompleteBecause.join(), /\(MsgAppResp\) only for longer logs/);
+  assert.equal(findings[0]!.verdict, "unknown");
+  assert.match(
+    listReasons(findings[0]!).map(describeReason).join(),
+    /\(MsgAppResp\) only for longer logs/,
+  );
 });
 
 const safeModules = {
@@ -132,7 +136,7 @@ for (const [dependency, variant] of Object.entries(safeModules)) {
       await runMethod(termByTermProof, variant, "safety", {}, 0.2),
       await proveBaseVariant(),
     ];
-    assert.deepEqual(new Set(actual.findings.map(deriveVerdict)), new Set(["holds"]));
+    assert.deepEqual(new Set(actual.findings.map(({ verdict }) => verdict)), new Set(["holds"]));
     assert.equal(actual.searches[0]!.states, plain.searches[0]!.states);
   });
 }
@@ -167,11 +171,11 @@ test("an invariant that is vacuous on any network gives exit code 3", async () =
 test("an invariant that only the abstraction exercises is unknown", async () => {
   const variant = resolveModule("safe/no-pre-votes");
   const { findings } = await runMethod(termByTermProof, variant, "ElectionSafety", {}, 0.1);
-  assert.match(findings[0]!.incompleteBecause.join(), /may be vacuous/);
+  assert.match(listReasons(findings[0]!).map(describeReason).join(), /may be vacuous/);
 });
 
 test("a module is not blamed for an input that the proof made up", async () => {
   const variant = resolveModule("safe/throws-on-made-up");
   const { findings } = await runMethod(termByTermProof, variant, "ElectionSafety", {}, 0.1);
-  assert.equal(deriveVerdict(findings[0]!), "unknown");
+  assert.equal(findings[0]!.verdict, "unknown");
 });

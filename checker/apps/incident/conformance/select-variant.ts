@@ -16,7 +16,7 @@ import { noCheckQuorumSuffix } from "../../../plan/options/suffixes.ts";
 import { UsageError } from "../../../../traces/util/usage-error.ts";
 import { assertNotVariantModule } from "../../../variants/load.ts";
 import type { Limits } from "../../../explore/limits.ts";
-import { stopDescriptions } from "../../../methods/exhaustive/incompleteness.ts";
+import { stopDescriptions } from "../../../methods/reasons.ts";
 
 /**
  * Validates the logs against the given variant or, for "auto", against the best-matching of the

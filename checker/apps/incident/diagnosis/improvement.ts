@@ -28,7 +28,7 @@ import { resolvePlan } from "../../../plan/plan.ts";
 import type { CheckResult } from "../../../plan/results.ts";
 import { buildModel, resolveVariant } from "../../../plan/options/setup.ts";
 import { resolveProperties } from "../../../plan/options/user-files.ts";
-import { stopDescriptions } from "../../../methods/exhaustive/incompleteness.ts";
+import { stopDescriptions } from "../../../methods/reasons.ts";
 import { computeMaxCoveredDelay } from "../../../methods/proofs/any-state/applicability.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
 import type { Limits } from "../../../explore/limits.ts";

@@ -34,7 +34,7 @@ import {
 } from "../reproduction/reproduce.ts";
 import { validateLogsAgainstVariants } from "../conformance/select-variant.ts";
 import { findFilteredLine, rankLikelyVariants } from "../conformance/validate.ts";
-import { stopDescriptions } from "../../../methods/exhaustive/incompleteness.ts";
+import { stopDescriptions } from "../../../methods/reasons.ts";
 import type { Limits } from "../../../explore/limits.ts";
 
 /** The result of the search for an outage's trace. */

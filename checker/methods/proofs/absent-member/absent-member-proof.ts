@@ -5,7 +5,7 @@
 
 import { formatCountWithNoun } from "../../../../traces/util/format.ts";
 import { verifyAbsentMemberCannotDisrupt } from "./absent-member.ts";
-import { completeEvidence, type Finding } from "../../finding.ts";
+import type { Finding } from "../../finding.ts";
 import { selectProperties, type Method } from "../../method.ts";
 import { withoutStateSpaceReductions } from "../../exhaustive/reductions.ts";
 import { isWorstCase } from "../../../properties/properties.ts";
@@ -35,8 +35,8 @@ export const absentMemberProof: Method = {
       `and restarts, any clock drift, and any delay, loss, duplication and reordering on its links${bound}`;
     const findings = properties.map((property): Finding => ({
       property,
-      ...completeEvidence,
-      ...(isWorstCase(property) && { largest: 0 }),
+      verdict: "holds",
+      ...(isWorstCase(property) && { worstCase: { bound: "exact", value: 0 } }),
       notes: [note],
     }));
     const { states, transitions, depth, frontier, stopReason } = proof.explored;

@@ -57,6 +57,7 @@ import { exploreStateSpace } from "../../../explore/explore.ts";
 import { VariantModuleContractError } from "../../../variants/step-call.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { MemberTimingAutomaton, eraseLogAndFlowControl } from "./timing-automaton.ts";
+import { describeReason } from "../../reasons.ts";
 
 interface AbsentMemberProof {
   readonly memberName: string;
@@ -140,7 +141,7 @@ export async function verifyAbsentMemberCannotDisrupt(
     throw new ProofFailure("it cannot rule out that the leader is disrupted");
   if (explored.stopReason !== null) throw new LimitReachedError(explored.stopReason);
   const [gap] = explainIncompleteSearch(explored);
-  if (gap !== undefined) throw new ProofFailure(gap);
+  if (gap !== undefined) throw new ProofFailure(describeReason(gap));
   // If heartbeats can be exchanged forever, time stops, and no timeout has been tested.
   if (hasCycle(explored.graph!, edgeLabelFlags.time | edgeLabelFlags.fault))
     throw new ProofFailure("it cannot rule out an endless exchange of messages between two ticks");

@@ -10,7 +10,8 @@ import { checkAsyncSafety, type AsyncSafetyOutcome } from "./async-safety.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { loadStepFunction } from "../../../variants/load.ts";
 import { assertCovered, ProofFailure, selectProperties, type Method } from "../../method.ts";
-import type { Finding } from "../../finding.ts";
+import { claimViolation, leaveUnknown, type Finding } from "../../finding.ts";
+import type { Reason } from "../../reasons.ts";
 
 const { memberFaults, messageFaults, asynchrony } = featureGroups;
 
@@ -45,61 +46,45 @@ export const termByTermProof: Method<ClusterInvariant, "anyNetwork"> = {
         `it needs more than ${limit} states; ask for it with --property safety`,
       );
     const { states, transitions, depth, frontier, stopReason, testedSteps } = outcome;
-    const { brokenAssumption, suspected, counterexamples } = outcome;
-    const isOnlyObstacle =
-      brokenAssumption !== null && suspected.length + counterexamples.size === 0;
-    const obstacle = isOnlyObstacle && summarizeBrokenAssumption(brokenAssumption);
     const findings = properties.map((property): Finding => {
       const trace = outcome.counterexamples.get(property);
-      const incompleteBecause = explainIncompleteProof(property, outcome);
-      const isSuspected =
-        outcome.counterexamples.size === 0 && outcome.suspected.includes(property);
-      return {
-        property,
-        violation: trace?.reason ?? null,
-        incompleteBecause,
-        vacuity: outcome.vacuous.includes(property)
-          ? "no execution on any network exercises the property"
-          : null,
-        ...(obstacle && { obstacle }),
-        ...(isSuspected && { suspected: true }),
-        ...(trace && { trace }),
-      };
+      if (trace !== undefined) return claimViolation(property, trace);
+      const reason = explainIncompleteProof(property, outcome);
+      if (reason !== null) return leaveUnknown(property, reason);
+      return outcome.vacuous.includes(property)
+        ? { property, verdict: "vacuous", vacuity: "onAnyNetwork" }
+        : { property, verdict: "holds" };
     });
     const search = { states, transitions, depth, frontier, stopReason, testedSteps };
     return { findings, searches: [search] };
   },
 };
 
-/** Returns the main reason why the search does not prove an invariant, or nothing if it does. */
-function explainIncompleteProof(property: ClusterInvariant, outcome: AsyncSafetyOutcome): string[] {
+/** Returns the main reason why the search does not prove an invariant, or null if it does. */
+function explainIncompleteProof(
+  property: ClusterInvariant,
+  outcome: AsyncSafetyOutcome,
+): Reason | null {
   const { counterexamples, suspected, brokenAssumption, unexercised, vacuous } = outcome;
-  if (counterexamples.size > 0) return ["another invariant is violated"];
-  if (suspected.includes(property))
-    return [`the proof cannot rule out that ${property.hazard}; no such execution was found`];
-  if (suspected.length > 0) {
-    const names = suspected.map(({ name }) => name).join(", ");
-    return [`depends on invariants that may be violated: ${names}`];
-  }
+  if (counterexamples.size > 0) return { kind: "otherInvariantViolated" };
+  if (suspected.includes(property)) return { kind: "notRuledOut", hazard: property.hazard! };
+  if (suspected.length > 0)
+    return { kind: "dependsOnSuspected", names: suspected.map(({ name }) => name) };
   if (property.history !== undefined && !coveredHistories.includes(property.name))
-    return ["the proof does not cover its history"];
-  if (brokenAssumption !== null) return [describeBrokenAssumption(brokenAssumption)];
-  const searchShortfalls = explainIncompleteSearch(outcome);
-  if (outcome.stopReason !== null && outcome.frontier === 0)
-    return searchShortfalls.map((gap) => `${gap} while it tested its assumptions`);
-  if (searchShortfalls.length === 0 && outcome.unsearchedChanges.length > 0) {
-    const kinds = outcome.unsearchedChanges.join(", ");
-    return [
-      `the module was seen to change a step (${kinds}) only for longer logs than the proof searched; raise --max-entries`,
-    ];
-  }
-  if (
-    searchShortfalls.length === 0 &&
-    unexercised.includes(property) &&
-    !vacuous.includes(property)
-  )
-    return [
-      "no violation exists, but no random execution exercises the property, so it may be vacuous",
-    ];
-  return searchShortfalls;
+    return { kind: "uncoveredHistory" };
+  if (brokenAssumption !== null)
+    return {
+      kind: "brokenAssumption",
+      summary: summarizeBrokenAssumption(brokenAssumption),
+      details: describeBrokenAssumption(brokenAssumption),
+    };
+  const [stop] = explainIncompleteSearch(outcome);
+  if (stop?.kind === "searchStopped" && stop.frontier === 0)
+    return { ...stop, kind: "auditStopped" };
+  if (stop !== undefined) return stop;
+  if (outcome.unsearchedChanges.length > 0)
+    return { kind: "changesLongerLogs", steps: outcome.unsearchedChanges };
+  return unexercised.includes(property) && !vacuous.includes(property)
+    ? { kind: "mayBeVacuous" }
+    : null;
 }

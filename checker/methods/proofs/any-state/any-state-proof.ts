@@ -8,7 +8,6 @@ import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { LimitReachedError } from "../../../explore/limits.ts";
 import { assertAnyStateProofApplies } from "./applicability.ts";
 import { proveFromAnyState } from "./prove.ts";
-import { completeEvidence } from "../../finding.ts";
 import { eventuallyStableLeader } from "../../../properties/progress-properties.ts";
 import type { Method } from "../../method.ts";
 
@@ -32,7 +31,7 @@ export const anyStateProof: Method = {
     statesByRules.set(key, states);
     if (states >= limits.portable.maxStates) throw new LimitReachedError("states");
     return {
-      findings: [{ property: eventuallyStableLeader, ...completeEvidence }],
+      findings: [{ property: eventuallyStableLeader, verdict: "holds" }],
       searches: [{ states, stopReason: null }],
     };
   },

@@ -5,7 +5,7 @@
 
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
 import { proveWithoutTickCounters, type UntimedProof } from "./prove.ts";
-import { completeEvidence, type Finding } from "../../finding.ts";
+import type { Finding } from "../../finding.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { submitsWrite, isGoalProperty, type Property } from "../../../properties/properties.ts";
 import { listExercisedInvariants } from "../../exhaustive/lasso-search.ts";
@@ -40,7 +40,7 @@ export const untimedProof: Method = {
 
 /** Returns the finding that a property holds, or null if the proof does not show that. */
 function deriveFinding(property: Property, proof: UntimedProof): Finding | null {
-  const holds = { property, ...completeEvidence };
+  const holds = { property, verdict: "holds" } as const;
   if (
     property.kind === "recoveryTime" ||
     property.kind === "eventually" ||
@@ -59,5 +59,8 @@ function deriveFinding(property: Property, proof: UntimedProof): Finding | null 
   if (property.expectation !== "boundedCount") return null;
   const upperBound = proof.bounds.get(property.label) ?? Infinity;
   if (upperBound === Infinity || property.getLimit !== undefined) return null;
-  return upperBound === 0 ? { ...holds, largest: 0 } : { ...holds, upperBound };
+  return {
+    ...holds,
+    worstCase: { bound: upperBound === 0 ? "exact" : "atMost", value: upperBound },
+  };
 }

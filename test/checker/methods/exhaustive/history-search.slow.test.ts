@@ -14,7 +14,6 @@ import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed
 import { randomSearch } from "../../../../checker/methods/sampling/safety-sample.ts";
 import { resolveProperties } from "../../../../checker/plan/options/user-files.ts";
 import { resolvePlan } from "../../../../checker/plan/plan.ts";
-import { deriveVerdict } from "../../../../checker/methods/finding.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { tryProof } from "../../../support/proofs.ts";
 import { writeModule } from "../../variants/modules.support.ts";
@@ -35,7 +34,7 @@ async function decide(method: Method, variant: string, names: string, options: M
     assert.ok(trace === undefined || replay(trace).ok);
   const verdicts = properties.map((asked) => {
     const finding = outcome?.findings.find(({ property }) => property === asked);
-    return finding === undefined ? "unknown" : deriveVerdict(finding);
+    return finding === undefined ? "unknown" : finding.verdict;
   });
   return { verdicts: [...new Set(verdicts)].join(), searches: outcome?.searches.length };
 }

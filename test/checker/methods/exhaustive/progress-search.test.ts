@@ -13,7 +13,6 @@ import { silentProgressReporter } from "../../../../checker/explore/progress-rep
 import { exploreStateGraph } from "../../../../checker/methods/exhaustive/finished-search.ts";
 import { continueWithFixedTimeouts } from "../../../../checker/methods/exhaustive/progress-continuation.ts";
 import { searchProgress } from "../../../../checker/methods/exhaustive/progress-search.ts";
-import { deriveVerdict } from "../../../../checker/methods/finding.ts";
 import { findProgressProperty } from "../../../../checker/properties/properties.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import { check } from "../../../support/api.ts";
@@ -62,7 +61,10 @@ for (const reason of ["time", "interrupted"]) {
       }),
     );
     assert.deepEqual([searches[0]?.frontier, searches[0]?.stopReason], [0, reason]);
-    assert.deepEqual(findings.map(deriveVerdict), ["unknown", "unknown"]);
+    assert.deepEqual(
+      findings.map(({ verdict }) => verdict),
+      ["unknown", "unknown"],
+    );
   });
 }
 
@@ -98,11 +100,17 @@ test("the continuation finds a lasso beyond the frontier, unless the deadlock is
     });
     const limits = new Limits({ maxStates: 10 });
     const { findings: alone } = await searchProgress(setup, properties, limits);
-    assert.deepEqual(alone.map(deriveVerdict), ["unknown"]);
+    assert.deepEqual(
+      alone.map(({ verdict }) => verdict),
+      ["unknown"],
+    );
     const cluster = createCluster(setup);
     const search = { setup, cluster, explored: await exploreStateGraph(cluster, limits) };
     const findings = await continueWithFixedTimeouts(search, 0, properties, new Limits());
-    assert.deepEqual(findings.map(deriveVerdict), expected);
+    assert.deepEqual(
+      findings.map(({ verdict }) => verdict),
+      expected,
+    );
     for (const { trace } of findings) assert.ok(trace?.claim.kind === "lasso" && replay(trace).ok);
   }
 });

@@ -34,7 +34,8 @@ import {
   type MemberFixtureOverrides,
 } from "../../../support/builders.ts";
 import { buildGraphFromEdges, isGraphFullyExplored, type LabeledEdge } from "./graph-helpers.ts";
-import { deriveVerdict } from "../../../../checker/methods/finding.ts";
+import { deriveGraphVerdict } from "../../explore/search-helpers.ts";
+import { describeReason } from "../../../../checker/methods/reasons.ts";
 
 const { campaign, stepDown, election, fault, time } = edgeLabelFlags;
 
@@ -84,7 +85,7 @@ const analyze = (search: ClusterSearchResult, ...names: readonly string[]) =>
   ).map((finding, i) => ({
     name: names[i],
     ...finding,
-    verdict: deriveVerdict(finding),
+    verdict: deriveGraphVerdict(finding),
   }));
 
 const worstCaseMetrics = ["ElectionRounds", "StepDowns", "TimeToStableLeader"];
@@ -164,7 +165,7 @@ test("reports a deadlock when every edge from a state is a fault", () => {
     { verdict: "unknown", execution },
     { verdict: "violated", execution },
   ]);
-  assert.match(liveness[0]!.incompleteBecause[0]!, /time cannot pass/);
+  assert.match(describeReason(liveness[0]!.incompleteBecause[0]!), /time cannot pass/);
   assert.match(liveness[1]!.violation!, /stable leader/);
 });
 

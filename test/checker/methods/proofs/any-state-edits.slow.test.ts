@@ -20,6 +20,7 @@ import type { NodeState } from "../../../../model/raft/node.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import { createCluster } from "../../../../model/reductions/compose.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
+import { describeReason } from "../../../../checker/methods/reasons.ts";
 
 type Step = typeof stepNodeUnfrozen;
 
@@ -49,7 +50,7 @@ async function findObjection(setups: readonly ModelSetup[], step: Step): Promise
     const { violation, incompleteBecause } = analyzeProgressProperties(explored, [
       eventuallyStableLeader,
     ])[0]!;
-    const objection = violation ?? incompleteBecause[0];
+    const objection = violation ?? incompleteBecause.map(describeReason)[0];
     if (objection !== undefined) return `${setup.scenario.name}: ${objection}`;
   }
   return null;

@@ -7,7 +7,6 @@ import { test } from "vitest";
 import { buildModel } from "../../../../checker/plan/options/setup.ts";
 import { Limits } from "../../../../checker/explore/limits.ts";
 import { progressSearch } from "../../../../checker/methods/exhaustive/progress-search.ts";
-import { deriveVerdict } from "../../../../checker/methods/finding.ts";
 import { eventuallyStableLeader } from "../../../../checker/properties/progress-properties.ts";
 import { noNode } from "../../../../model/raft/ids.ts";
 import type { RaftStepResult } from "../../../../model/raft/inputs.ts";
@@ -39,7 +38,7 @@ test("the exact search agrees on both sides of the timing inequality", async () 
     };
     const { findings } = await progressSearch.run(task, new Limits());
     const expected = isAnyStateProofApplicable(setup) ? "holds" : "violated";
-    assert.equal(deriveVerdict(findings[0]!), expected, `${electionTick} ticks, delay ${delay}`);
+    assert.equal(findings[0]!.verdict, expected, `${electionTick} ticks, delay ${delay}`);
   }
 });
 

@@ -15,7 +15,7 @@ import type { ModelSetup } from "../../../../model/cluster/setup.ts";
 import type { RaftVariant } from "../../../../model/cluster/variants.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { tryProof } from "../../../support/proofs.ts";
-import type { Finding } from "../../../../checker/methods/finding.ts";
+import { coversScope, type Finding } from "../../../../checker/methods/finding.ts";
 
 export const limitStates = (maxStates: number) => new Limits({ maxStates });
 
@@ -84,14 +84,18 @@ export async function compareWithExactSearch(
   const proved = await listFindings(task, limitStates(maxStates));
   const properties = proved.map(({ property }) => property);
   const exact = await runExactSearch({ ...task, properties }, maxStates);
-  for (const { property, violation, largest, incompleteBecause, vacuity } of exact) {
-    const { upperBound = 0 } = proved.find((finding) => finding.property === property)!;
-    assert.equal(violation, null, property.name);
-    if (incompleteBecause.length === 0 && property.kind === "safety")
-      assert.equal(vacuity, null, property.name);
-    assert.ok(Number(largest ?? 0) <= upperBound, `${property.name}: ${largest} > ${upperBound}`);
+  for (const { property, verdict, worstCase } of exact) {
+    const upperBound =
+      proved.find((finding) => finding.property === property)!.worstCase?.value ?? 0;
+    const largest = worstCase?.value ?? 0;
+    assert.notEqual(verdict, "violated", property.name);
+    if (property.kind === "safety") assert.notEqual(verdict, "vacuous", property.name);
+    assert.ok(
+      Number(largest) <= Number(upperBound),
+      `${property.name}: ${largest} > ${upperBound}`,
+    );
   }
-  return exact.filter(({ incompleteBecause }) => incompleteBecause.length === 0).length;
+  return exact.filter(coversScope).length;
 }
 
 export async function listProved(

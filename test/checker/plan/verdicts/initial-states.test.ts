@@ -12,7 +12,6 @@ import { explainIncompleteSearch } from "../../../../checker/methods/exhaustive/
 import type { Method } from "../../../../checker/methods/method.ts";
 import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed-proof.ts";
 import { proveWithoutTickCounters } from "../../../../checker/methods/proofs/untimed/prove.ts";
-import { deriveVerdict } from "../../../../checker/methods/finding.ts";
 import { progressProperties } from "../../../../checker/properties/progress-properties.ts";
 import { safetyProperties } from "../../../../checker/properties/properties.ts";
 import { createUnreducedCluster } from "../../../../model/cluster/cluster.ts";
@@ -148,15 +147,15 @@ async function compareInvariants(setup: ModelSetup): Promise<("holds" | "violate
       limits: new Limits({ maxStates: 4 * maxStates }),
     },
   );
-  const decided = findings.filter((finding) =>
-    ["holds", "violated"].includes(deriveVerdict(finding)),
-  );
+  const decided = findings.filter((finding) => ["holds", "violated"].includes(finding.verdict));
   return safetyProperties.flatMap(({ name }, i) => {
     const expected = unreduced.violations[i] === null ? "holds" : "violated";
     if (expected === "violated")
       assert.ok(mayBeDamaged(setup.scenario), `${name} is violated without damage`);
     else if (explainIncompleteSearch(unreduced).length > 0) return [];
-    const verdicts = decided.filter(({ property }) => property.name === name).map(deriveVerdict);
+    const verdicts = decided
+      .filter(({ property }) => property.name === name)
+      .map(({ verdict }) => verdict);
     for (const verdict of verdicts) assert.equal(verdict, expected, name);
     return verdicts.length > 0 ? [expected] : [];
   });
