@@ -1,0 +1,563 @@
+/** Specifies how the findings of a plan become its results. */
+
+import { pick } from "es-toolkit";
+import { expect, test, vi } from "vitest";
+
+import type { Finding } from "../../../checker/methods/finding.ts";
+import type { MethodRun, MethodSearch } from "../../../checker/methods/method.ts";
+import { describeReason, type Reason } from "../../../checker/methods/reasons.ts";
+import * as moduleCoverage from "../../../checker/plan/module-coverage.ts";
+import type { PlannedTask } from "../../../checker/plan/planned-task.ts";
+import { buildCheckReport, buildCheckResult, listResults } from "../../../checker/plan/results.ts";
+import { noPanicInvariant } from "../../../checker/properties/invariants.ts";
+import { findProperty } from "../../../checker/properties/properties.ts";
+import type { PropertyResult, RecoveryTimeEstimate } from "../../../traces/format/documents.ts";
+import { buildFixtureSetup } from "../../support/builders.ts";
+import {
+  buildRun,
+  buildSearch,
+  buildTask,
+  buildTrace,
+  gap,
+  holds,
+  shortfall,
+  suspicion,
+  unknown,
+  vacuous,
+  violated,
+} from "../../support/findings.ts";
+import { specify } from "../../support/specify.ts";
+
+/** A task and its runs. A finding stands for a complete search that has made it. */
+type Answer = [Partial<PlannedTask>, ...(MethodRun | Finding)[]];
+
+const build = ([task, ...runs]: Answer) =>
+  [buildTask(task), runs.map((run) => ("verdict" in run ? buildRun([run]) : run))] as const;
+const conclude = (...answers: Answer[]) => buildCheckResult(new Map(answers.map(build)));
+const decide = (answer: Answer): string => conclude(answer).verdict;
+
+const asking = (...names: string[]) => ({ properties: names.map((name) => findProperty(name)!) });
+const searched = (finding: Finding, ...searches: Partial<MethodSearch>[]) =>
+  buildRun([finding], { searches: searches.map(buildSearch) });
+const sampled = (finding: Finding, search: Partial<MethodSearch> = {}): MethodRun => ({
+  ...searched(finding, search),
+  method: "random-search",
+  kind: "sample",
+});
+const proof = { method: "untimed", kind: "proof" } as const;
+const givenUp = (search: Partial<MethodSearch> = {}, name = "NoPanic") =>
+  buildRun([], { ...proof, examined: [name], searches: [buildSearch(search)] });
+
+const lenient = { mayGiveUp: { at: ["states"] } } as const;
+const sample = {
+  ...lenient,
+  scope: { kind: "sample", sizes: [3], seed: 1, electionTicks: [5], effort: 1 },
+} as const;
+const rejected = unknown("NoPanic", suspicion);
+
+specify("a task that must decide", decide, {
+  pass: {
+    "a later method decides": [{}, givenUp(), unknown(), holds()],
+    "an earlier method has decided": [{}, holds(), unknown()],
+    "a complete search clears a suspicion": [{}, sampled(rejected), holds()],
+  },
+  fail: {
+    "a violation follows a proof": [{}, buildRun([holds()], proof), violated()],
+    "a proof follows a violation": [{}, violated(), buildRun([holds()], proof)],
+  },
+  unknown: { "a search cannot decide": [{}, unknown()], "every method gives up": [{}, givenUp()] },
+});
+
+specify("a task that may give up at its limit of states", decide, {
+  pass: {
+    "it ends without an answer": [lenient, unknown()],
+    "it reaches that limit": [lenient, searched(unknown(), {}, { stopReason: "states" })],
+    "it may give up on this property": [{ mayGiveUp: { at: [], on: ["NoPanic"] } }, unknown()],
+  },
+  fail: { "it finds a violation": [lenient, violated()] },
+  unknown: {
+    "one search runs out of time": [lenient, searched(unknown(), {}, { stopReason: "time" })],
+    "it may give up only on another property": [
+      { mayGiveUp: { at: [], on: ["StepDowns"] } },
+      unknown(),
+    ],
+    "one of its reasons is a gap": [lenient, unknown("NoPanic", shortfall, gap)],
+    "it has a suspicion": [lenient, rejected],
+    "an earlier method had one": [lenient, sampled(rejected), unknown()],
+    "the property is vacuous": [lenient, vacuous()],
+  },
+});
+
+test.for<Reason>([
+  { kind: "stillRunning", method: "untimed" },
+  { kind: "notRuledOut", hazard: "" },
+  { kind: "unconfirmedSample" },
+  { kind: "keptLosingLeader", members: 3, down: 0 },
+  { kind: "unsettledStart", start: "", timeouts: 1 },
+  { kind: "unrecordedTrap" },
+  { kind: "trapTooLarge" },
+  { kind: "unreachedCode", locations: "" },
+  { kind: "unchangedSteps", differsElsewhere: false },
+  { kind: "unchangedRules", base: "" },
+])("no task may give up for the reason $kind", (reason) => {
+  expect(decide([lenient, unknown("NoPanic", reason)])).toBe("unknown");
+});
+
+const noStart = buildRun([], { skipsRest: "excluded" });
+
+specify(
+  "the middle part of a sample",
+  (part: MethodRun) =>
+    conclude([sample, sampled(unknown())], [sample, part], [sample, sampled(unknown())]).verdict,
+  {
+    pass: { "it finds nothing": sampled(unknown()) },
+    fail: { "it finds a violation": sampled(violated()) },
+    unknown: {
+      "it has a suspicion": sampled(unknown("NoPanic", { kind: "unconfirmedSample" })),
+      "it runs out of time": sampled(unknown(), { stopReason: "time" }),
+      "it has no start": noStart,
+    },
+  },
+);
+
+const added = { role: "added" } as const;
+const replayed = { ...added, scope: { kind: "trace", trace: buildTrace("NoPanic") } } as const;
+
+specify("a task that is skipped", decide, {
+  pass: {
+    "the expected violation was found": [{ skipped: "violatedElsewhere" }],
+    "a proof has answered it": [{ skipped: "proved" }],
+    "the check is quick": [{ skipped: "quick" }],
+    "it is too large": [{ skipped: "tooLarge" }],
+    "the model has no time": [{ skipped: "untimed" }],
+    "etcd itself would fail": [{ skipped: "unfair" }],
+    "the user has excluded its fault": [{ skipped: "zeroBudget" }],
+    "the module excludes an added scenario": [added, noStart],
+    "an added scenario cannot host the module": [{ ...added, skipped: "cannotHost" }],
+  },
+  unknown: {
+    "the check has stopped": [{ skipped: "stopped" }],
+    "the module excludes the user's scenario": [{}, noStart],
+    "it excludes every random start": [{ ...added, ...sample }, noStart],
+    "it excludes the start of a trace": [replayed, noStart],
+    "the user's scenario cannot host it": [{ skipped: "cannotHost" }],
+    "a trace cannot host it": [{ ...replayed, skipped: "cannotHost" }],
+  },
+});
+
+const [rounds, write, stable] = ["ElectionRounds", "EventuallyCommitted", "EventuallyStableLeader"];
+const cycling = (...leaders: (string | null)[]) =>
+  violated(stable, {
+    trace: buildTrace(stable, {
+      claim: { property: stable, cycle: { start: 0 } },
+      steps: leaders.map((leader) => ({ leader, members: [leader] })),
+    }),
+  });
+const livelock = cycling("a", "b");
+
+specify("a property that presupposes a stable leader", decide, {
+  pass: {
+    "both hold": [asking(rounds), holds(rounds), holds(stable)],
+    "its own search has shown both": [asking(rounds), holds(rounds, { includesPremise: true })],
+    "an invariant presupposes none": [{}, holds(), livelock],
+    "only the leader of an invariant's task is suspected": [
+      lenient,
+      unknown(stable, suspicion),
+      unknown(),
+    ],
+  },
+  fail: {
+    "it is violated under a stable leader": [asking(rounds), violated(rounds), holds(stable)],
+    "it holds in a livelock": [asking(write), holds(write), livelock],
+    "it holds without any leader": [asking(write), holds(write), cycling(null, null)],
+    "only the leader was searched": [asking(write), cycling("a", "a")],
+    "a count holds under a leader without a majority": [
+      asking(rounds),
+      holds(rounds),
+      cycling("a", "a"),
+    ],
+  },
+  unknown: {
+    "the leader is unknown": [asking(rounds), holds(rounds), unknown(stable)],
+    "the leader was not examined": [asking(rounds), holds(rounds)],
+    "only the leader is shown": [asking(rounds), holds(stable), givenUp({}, rounds)],
+    "no write was followed under a leader without a majority": [
+      asking(write),
+      holds(write),
+      cycling("a", "a"),
+    ],
+  },
+});
+
+type Fields = Partial<Record<keyof PropertyResult, unknown>>;
+
+const worst = <const Bound>(bound: Bound, value: number | "unbounded" = 3, fields = {}) => ({
+  worstCase: { bound, value, ...fields },
+});
+const collisions = { withCollisions: [4] };
+const atLeast = (value: number) =>
+  ({ ...unknown(rounds), ...worst("atLeast", value, collisions) }) as Finding;
+
+test.for<[string, Finding[], Fields]>([
+  [
+    "a complete search",
+    [holds(rounds, worst("exact", 3, collisions))],
+    { worst: 3, ...collisions },
+  ],
+  ["a proof", [holds(rounds, worst("atMost"))], { upperBound: 3 }],
+  [
+    "a search after a proof",
+    [holds(rounds, worst("atMost", 5)), holds(rounds, worst("exact"))],
+    { worst: 3 },
+  ],
+  ["a partial search", [atLeast(1)], { atLeast: 1, ...collisions }],
+  ["a partial search that saw none", [atLeast(0)], {}],
+  ["a cycle", [violated(rounds, worst("atLeast", "unbounded")), livelock], { worst: "unbounded" }],
+  [
+    "an exceeded limit",
+    [violated(rounds, worst("atLeast", 2)), violated(rounds, worst("exact"))],
+    { worst: 3 },
+  ],
+  [
+    "a search with a livelock",
+    [holds(rounds, worst("exact")), livelock],
+    { worstDespiteLivelock: 3 },
+  ],
+  ["a proof with a livelock", [holds(rounds, worst("atMost")), livelock], {}],
+  ["collisions with a livelock", [holds(rounds, worst("exact", 3, collisions)), livelock], {}],
+])("the worst case from %s claims no more than was shown", ([, findings, expected]) => {
+  const [result] = conclude([asking(rounds), holds(stable), ...findings]).results;
+  expect(
+    pick(result!, ["worst", "upperBound", "atLeast", "withCollisions", "worstDespiteLivelock"]),
+  ).toEqual(expected);
+});
+
+const saying = (pattern: RegExp): unknown => expect.stringMatching(pattern);
+const estimate = {} as RecoveryTimeEstimate;
+const base = { variant: "base", verdict: "violated" } as const;
+const byProof = { method: "untimed", basis: { kind: "proof", states: 10 } };
+const unchanged = { ...proof, auditedSteps: 7, coverage: { statements: 0n, differs: false } };
+const undecided = { verdict: "unknown", reason: describeReason(shortfall) };
+const failure = { verdict: "violated", reason: "NoPanic fails" };
+const partial = { basis: { kind: "exhaustive", states: 10, isPartial: true } };
+const skipped = { verdict: "unknown", method: undefined, basis: undefined };
+
+test.for<[string, Answer, Fields]>([
+  ["a search after a failed proof", [lenient, givenUp(), holds()], {}],
+  [
+    "a violation",
+    [{}, violated("NoPanic", { start: "two members", base })],
+    { ...failure, start: "two members", base },
+  ],
+  ["a violation that the base lacks", [{}, violated("NoPanic", { base }), violated()], failure],
+  [
+    "a violation beside a livelock",
+    [asking(rounds), violated(rounds), sampled(livelock)],
+    { ...failure, reason: `${rounds} fails` },
+  ],
+  [
+    "a livelock",
+    [asking(rounds), sampled(unknown(rounds)), livelock],
+    { ...failure, reason: `${stable} fails`, cause: "livelock" },
+  ],
+  [
+    "an unknown leader",
+    [asking(rounds), holds(rounds), sampled(unknown(stable))],
+    { ...undecided, reason: saying(/^no stable leader was shown: a sample/) },
+  ],
+  [
+    "an unknown count and leader",
+    [asking(rounds), unknown(rounds), unknown(stable, gap)],
+    undecided,
+  ],
+  [
+    "a vacuous property",
+    [{}, vacuous()],
+    { verdict: "vacuous", reason: saying(/ever takes a step/) },
+  ],
+  [
+    "an estimate",
+    [{}, { property: noPanicInvariant, verdict: "estimated", estimate }],
+    { verdict: "estimated", recovery: estimate },
+  ],
+  [
+    "an unfinished estimate",
+    [{}, { ...unknown(), estimate } as Finding],
+    { ...undecided, recovery: estimate },
+  ],
+  [
+    "an earlier suspicion",
+    [{}, sampled(unknown("NoPanic", suspicion, gap)), unknown()],
+    { ...undecided, suspected: true, notes: [describeReason(suspicion)] },
+  ],
+  [
+    "a suspicion",
+    [{}, rejected],
+    { ...undecided, suspected: true, reason: describeReason(suspicion) },
+  ],
+  [
+    "a broken assumption",
+    [
+      {},
+      buildRun(
+        [
+          unknown("NoPanic", { kind: "brokenAssumption", summary: "short", details: "long" }),
+          holds(stable),
+        ],
+        proof,
+      ),
+    ],
+    { ...undecided, ...byProof, reason: "long", obstacle: "short" },
+  ],
+  [
+    "a bound on campaigns",
+    [{}, unknown("NoPanic", { kind: "moreCampaigns", searched: 4 })],
+    { ...undecided, reason: saying(/4 campaigns/), searchedCampaigns: 4 },
+  ],
+  [
+    "a proof at its limit",
+    [{}, givenUp({ stopReason: "time" }), givenUp({}, stable)],
+    { ...undecided, ...byProof, reason: saying(/--max-seconds/) },
+  ],
+  [
+    "a proof that does not apply",
+    [{}, givenUp({ failure: "it needs PreVote" })],
+    { ...undecided, ...byProof, reason: saying(/it needs PreVote/) },
+  ],
+  [
+    "a proof of something else",
+    [
+      {},
+      { ...givenUp(), findings: [holds(stable)] },
+      { ...givenUp(), kind: "sample" },
+      { ...unknown(), notes: ["a note"] },
+    ],
+    { ...undecided, notes: ["a note", saying(/more executions than can occur/)] },
+  ],
+  [
+    "a method without a search",
+    [{}, buildRun([], { examined: ["NoPanic"], searches: [] })],
+    { ...undecided, reason: saying(/could not decide/), basis: { kind: "exhaustive", states: 0 } },
+  ],
+  ["a partial search", [{}, searched(violated(), { frontier: 1 })], { ...failure, ...partial }],
+  ["a stopped task", [{ skipped: "stopped" }, unknown()], { ...undecided, ...partial }],
+  ["a quick task", [{ skipped: "quick" }, unknown()], { ...undecided, ...partial }],
+  ["a search that went on with a write", [{}, searched(holds(), {}, { frontier: 1 })], {}],
+  [
+    "that write",
+    [asking(write), searched(unknown(write), { states: 4 }, { states: 6, frontier: 1 })],
+    { ...undecided, ...partial },
+  ],
+  [
+    "a sample in two searches",
+    [{}, { ...searched(unknown(), { executions: 2 }, { frontier: 1 }), kind: "sample" }],
+    { ...undecided, basis: { kind: "sample", states: 20, executions: 2 } },
+  ],
+  [
+    "a module's proof",
+    [{}, buildRun([holds()], unchanged)],
+    { ...byProof, assumes: { assumption: saying(/rare mix/), testedSteps: 7 } },
+  ],
+  ["a module's violation", [{}, buildRun([violated()], unchanged)], { ...byProof, ...failure }],
+  [
+    "a proof that misses a module's change",
+    [{ checkKind: "customVariant" }, buildRun([holds()], unchanged)],
+    { ...byProof, basis: { ...byProof.basis, missesChange: true } },
+  ],
+  [
+    "an excluded scenario",
+    [{}, givenUp(), givenUp(), noStart],
+    { ...skipped, notChecked: "excluded", reason: saying(/start of rejoin/) },
+  ],
+  [
+    "an excluded sample",
+    [sample, noStart],
+    { ...skipped, notChecked: "excluded", reason: saying(/every random start/) },
+  ],
+  [
+    "excluded starts",
+    [{ scope: { kind: "starts", seed: 1, effort: 1 } }, noStart],
+    { ...skipped, notChecked: "excluded", reason: saying(/every generated start/) },
+  ],
+  [
+    "an unfair delay",
+    [{ skipped: "unfair" }],
+    { ...skipped, notChecked: "unfair", optional: true, reason: saying(/itself if rejoin$/) },
+  ],
+  [
+    "an unfair timeout",
+    [{ skipped: "unfair", setup: buildFixtureSetup({ delay: "sync" }) }],
+    { ...skipped, notChecked: "unfair", optional: true, reason: saying(/itself$/) },
+  ],
+  [
+    "a scenario that cannot host a module",
+    [{ skipped: "cannotHost" }],
+    {
+      ...skipped,
+      notChecked: "cannotHost",
+      reason: saying(/cannot host/),
+      notes: [saying(/restart/)],
+    },
+  ],
+])("the result of %s says what it rests on", ([, answer, fields]) => {
+  const [task, runs] = build(answer);
+  expect(listResults(task, runs)).toEqual([
+    {
+      ...{ variant: "test", question: "one", scope: "rejoin", role: "asked" },
+      ...{ property: task.properties[0]!.name, verdict: "holds" },
+      ...{ method: "exact-invariants", basis: { kind: "exhaustive", states: 10 } },
+      ...fields,
+    },
+  ]);
+});
+
+const panic = buildTrace("NoPanic", { reason: "a panic on the way" });
+const withPanic = (finding: Finding): Finding => ({ ...finding, alsoViolates: [panic] });
+
+function describePanic(answers: Answer[]): string {
+  const { results, traces } = conclude(...answers);
+  const isNoted = results.some(
+    ({ alsoViolates, notes }) => alsoViolates?.includes("NoPanic") && notes,
+  );
+  const isViolated = results.some(
+    ({ verdict, reason }) => verdict === "violated" && reason === panic.reason,
+  );
+  if (isNoted) return "a note";
+  return isViolated && traces["NoPanic"] === panic ? "a violation" : "left out";
+}
+
+const both = asking(stable, "NoPanic");
+
+specify("a panic on the trace of another property", describePanic, {
+  "a violation": {
+    "a search says that there is none": [[both, withPanic(livelock), holds()]],
+    "another task asks about it": [
+      [asking(stable), withPanic(livelock)],
+      [{ id: "two", skipped: "quick" }],
+    ],
+    "the check is a replay": [[{ ...asking(stable), checkKind: "replay" }, withPanic(livelock)]],
+    "the trace's own claim was rejected": [
+      [both, withPanic(unknown(stable, suspicion)), holds(stable), holds()],
+    ],
+    "it was a rejected deadlock": [
+      [
+        both,
+        withPanic(
+          unknown(stable, { kind: "rejectedDeadlock", objection: "", wasViolation: false }),
+        ),
+        holds(stable),
+        holds(),
+      ],
+    ],
+  },
+  "a note": {
+    "nobody asks about it": [[asking(stable), withPanic(livelock)]],
+    "the trace's own invariant is undecided": [
+      [asking("LogMatching"), withPanic(unknown("LogMatching"))],
+    ],
+  },
+  "left out": {
+    "it has its own counterexample": [[both, withPanic(livelock), violated()]],
+    "the trace already violates an invariant": [
+      [asking("LogMatching"), withPanic(violated("LogMatching"))],
+    ],
+  },
+});
+
+test("a trace that only shows a panic belongs to NoPanic, unless it is a counterexample to both", () => {
+  const listTraced = (finding: Finding, trace = panic) =>
+    Object.keys(conclude([both, withPanic({ ...finding, trace }), holds()]).traces);
+  expect(listTraced(unknown(stable))).toEqual(["NoPanic"]);
+  expect(listTraced(violated(stable))).toEqual([stable, "NoPanic"]);
+  expect(listTraced(unknown(stable), buildTrace(stable))).toEqual([stable, "NoPanic"]);
+});
+
+test("of a property's traces, a check keeps the counterexample", () => {
+  const witness = holds("NoPanic", { trace: buildTrace("NoPanic") });
+  const { results, traces } = conclude(
+    [{}, witness],
+    [{ id: "two" }, violated("NoPanic", { trace: panic })],
+    [{ id: "three" }, witness],
+  );
+  expect(traces).toEqual({ NoPanic: panic });
+  expect(results.map(({ depth }) => depth)).toEqual([undefined, 1, undefined]);
+});
+
+const own = { ...noPanicInvariant, name: "Mine", kind: "user" } as const;
+const ownHolds = searched({ property: own, verdict: "holds" }, { boundHits: { campaigns: 1 } });
+
+specify(
+  "a scope was searched completely",
+  (answer: Answer) => conclude(answer).checks[0]!.complete,
+  {
+    yes: {
+      "a search has finished after a proof gave up": [{}, givenUp({ stopReason: "time" }), holds()],
+      "only a budget has disabled steps": [{}, searched(violated(), { boundHits: { crashes: 1 } })],
+      "a user's invariant holds within a bound on campaigns": [{ properties: [own] }, ownHolds],
+    },
+    no: {
+      "one property is unknown": [both, holds(), unknown(stable)],
+      "a sample has decided": [{}, sampled(violated())],
+      "one search has reached a limit": [{}, searched(violated(), {}, { stopReason: "states" })],
+      "states are unexplored": [{}, searched(violated(), { frontier: 1 })],
+      "a built-in invariant shares that bound": [
+        { properties: [own, noPanicInvariant] },
+        ownHolds,
+        holds(),
+      ],
+    },
+  },
+);
+
+test("a scope has its bounds and notes, and only a complete search names unspent budgets", () => {
+  const setup = buildFixtureSetup({}, { budgets: { transfers: 1 } });
+  const scope = { ...sample.scope, kind: "anyNetwork", maxEntries: 2 } as const;
+  const actions = { transfer: 0 };
+  const { checks } = conclude(
+    [{ setup, note: "a note" }, searched(holds(), { actions })],
+    [{ id: "two", setup }, searched(unknown(), { actions })],
+    [{ id: "three", setup, scope }, holds()],
+  );
+  expect(checks).toMatchObject([
+    { kind: "scenario", notes: [saying(/do not occur.*transfers/), "a note"] },
+    { kind: "scenario", notes: [] },
+    { kind: "anyNetwork", maxEntries: 2, notes: [] },
+  ]);
+});
+
+test("a report has the results and searches of every variant, and one verdict", () => {
+  const variants = [
+    conclude([asking(stable), holds(stable)]),
+    conclude([{}, givenUp(), violated()]),
+  ];
+  expect(buildCheckReport(variants)).toMatchObject({
+    format: "quorate-report",
+    verdict: "fail",
+    results: [{ verdict: "holds" }, { verdict: "violated" }],
+    checks: [{ question: "one" }, { question: "one" }],
+    explorations: [{ states: 10 }, { method: "untimed" }, { method: "exact-invariants" }],
+  });
+  expect(buildCheckReport(variants, new Map([["NoPanic", "violated"]])).verdict).toBe("pass");
+});
+
+test("a worst case that misses a module's change has no trace", () => {
+  const run = buildRun([holds("NoPanic", { trace: panic })], unchanged);
+  vi.spyOn(moduleCoverage, "findUncheckedCode").mockReturnValue(null);
+  expect(conclude([{ checkKind: "customVariant" }, run]).traces).toEqual({});
+});
+
+test("code that never ran keeps a sample from passing, and is listed once", () => {
+  const unreached = [{ file: "mine.ts", line: 1 }];
+  vi.spyOn(moduleCoverage, "findUncheckedCode").mockReturnValue({
+    unreached,
+    gap,
+    vacuity: null,
+    notes: [],
+  });
+  const { verdict, checks } = conclude([{ id: "two" }, holds()], [sample, sampled(unknown())]);
+  expect([verdict, ...checks.map((check) => check.unreached)]).toEqual([
+    "unknown",
+    unreached,
+    undefined,
+  ]);
+});

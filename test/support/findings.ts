@@ -1,0 +1,83 @@
+/** Builds the tasks, findings and runs from which a verdict is derived, without any search. */
+
+import {
+  claimViolation,
+  leaveUnknown,
+  type Finding,
+  type Violated,
+} from "../../checker/methods/finding.ts";
+import type { MethodRun, MethodSearch } from "../../checker/methods/method.ts";
+import type { Reason } from "../../checker/methods/reasons.ts";
+import type { PlannedTask } from "../../checker/plan/planned-task.ts";
+import { findProperty } from "../../checker/properties/properties.ts";
+import type { Trace } from "../../traces/format/documents.ts";
+import { buildFixtureSetup } from "./builders.ts";
+
+/** By default, a task asks about NoPanic in a scenario. */
+export const buildTask = (fields: Partial<PlannedTask> = {}): PlannedTask => ({
+  id: "one",
+  scope: { kind: "scenario" },
+  scopeName: "rejoin",
+  setup: buildFixtureSetup(),
+  properties: [findProperty("NoPanic")!],
+  role: "asked",
+  checkKind: "explicit",
+  stage: 0,
+  stoppedBy: [],
+  ...fields,
+});
+
+/** Builds as much of a trace as results read. It has one step, and does not replay. */
+export const buildTrace = (property: string, fields: object = {}) =>
+  ({
+    claim: { kind: "counterexample", property },
+    reason: `${property} fails`,
+    steps: [{}],
+    ...fields,
+  }) as unknown as Trace;
+
+export const holds = (
+  name = "NoPanic",
+  fields: Partial<Finding & { verdict: "holds" }> = {},
+): Finding => ({ property: findProperty(name)!, verdict: "holds", ...fields });
+
+export const violated = (name = "NoPanic", fields: Partial<Violated> = {}): Violated => ({
+  ...claimViolation(findProperty(name)!, buildTrace(name)),
+  ...fields,
+});
+
+export const vacuous = (name = "NoPanic"): Finding => ({
+  property: findProperty(name)!,
+  verdict: "vacuous",
+  vacuity: "noStep",
+});
+
+export const shortfall: Reason = { kind: "sampled" };
+export const gap: Reason = { kind: "notStarted" };
+export const suspicion: Reason = { kind: "rejected", objection: "it ends", wasViolation: true };
+
+export const unknown = (
+  name = "NoPanic",
+  reason: Reason = shortfall,
+  ...others: Reason[]
+): Finding => leaveUnknown(findProperty(name)!, reason, ...others);
+
+export const buildSearch = (fields: Partial<MethodSearch> = {}): MethodSearch => ({
+  states: 10,
+  stopReason: null,
+  ...fields,
+});
+
+/** By default, a run is one complete search. */
+export const buildRun = (
+  findings: readonly Finding[],
+  fields: Partial<MethodRun> = {},
+): MethodRun => ({
+  method: "exact-invariants",
+  kind: "exhaustive",
+  examined: findings.map(({ property }) => property.name),
+  findings,
+  searches: [buildSearch()],
+  coverage: null,
+  ...fields,
+});
