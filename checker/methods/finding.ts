@@ -42,6 +42,8 @@ export interface Violated extends AnyFinding {
   readonly worstCase?: WorstCase<"exact" | "atLeast">;
   /** Why no leader becomes stable, if that is the violation. */
   readonly cause?: ViolationCause;
+  /** The members whose panic has left no majority, if that explains a livelock. */
+  readonly panicked?: readonly string[];
   /** For a violation from a generated start: that start in words. */
   readonly start?: string;
 }

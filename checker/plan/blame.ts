@@ -11,6 +11,7 @@ import type { TraceMemberState } from "../../traces/format/model-schema.ts";
 import type { Task } from "../methods/method.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import type { Violated } from "../methods/finding.ts";
+import { endSentence } from "../../traces/util/format.ts";
 
 /** Returns the finding with a reason that names the scenario's part, if that is decisive. */
 export function blameScenario(finding: Violated, { scope, setup: { scenario } }: Task): Violated {
@@ -20,8 +21,7 @@ export function blameScenario(finding: Violated, { scope, setup: { scenario } }:
   if (safetyProperties.some(({ name }) => name === finding.property.name)) {
     const flaw = trace.steps.length === 0 ? "that way" : describeUnsafeCommit(scenario);
     if (flaw === null) return finding;
-    const sentence = violation.replace(/(?<![.?])$/, ".");
-    return { ...finding, violation: `${sentence} The scenario starts ${flaw}` };
+    return { ...finding, violation: `${endSentence(violation)} The scenario starts ${flaw}` };
   }
   const isLivelock = finding.cause === "livelock" && trace.claim.kind === "lasso";
   const loss = isLivelock && !scenario.unlimitedFaults ? describeLostQuorum(trace) : null;
@@ -32,6 +32,7 @@ export function blameScenario(finding: Violated, { scope, setup: { scenario } }:
   if (panicked.length > 0)
     return {
       ...finding,
+      panicked,
       violation: `after a panic of ${panicked.join(" and ")}, no leader can have a majority`,
     };
   const advice = "restarts and heals need not happen, so allow faults on only a minority";

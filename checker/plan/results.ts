@@ -335,7 +335,7 @@ function reportVerdict(finding: Finding): Partial<PropertyResult> {
     case "holds":
       return {};
     case "violated":
-      return { ...pickDefined(finding, ["start", "cause"]), reason: finding.violation };
+      return { ...pickDefined(finding, ["start", "cause", "panicked"]), reason: finding.violation };
     case "vacuous":
       return { reason: vacuityDescriptions[finding.vacuity] };
     case "estimated":

@@ -67,6 +67,8 @@ export type ProgressProperty = Expectation & {
 export type WorstCaseProperty = Extract<ProgressProperty, { unit: string }>;
 export type GoalProperty = Extract<ProgressProperty, { goal: Goal }>;
 
+export const noStableLeader = "no leader becomes stable";
+
 export const eventuallyStableLeader: ProgressProperty = {
   kind: "progress",
   name: "EventuallyStableLeader",
@@ -74,7 +76,7 @@ export const eventuallyStableLeader: ProgressProperty = {
     "In every fair execution, one member is eventually the leader, with a quorum, forever.",
   expectation: "eventuallyAlways",
   goal: hasLeaderWithQuorum,
-  violation: "livelock: no leader becomes stable",
+  violation: `livelock: ${noStableLeader}`,
   hasLassoSearch: true,
   followsFromUnchangedLeader: true,
 };

@@ -11,7 +11,7 @@ import {
   type ScopedResult,
   type VariantSummary,
 } from "./summary.ts";
-import { eventuallyStableLeader } from "../../properties/progress-properties.ts";
+import { eventuallyStableLeader, noStableLeader } from "../../properties/progress-properties.ts";
 import { summarizeRecoveryTime } from "./recovery-time.ts";
 import { followsFromLivelock } from "../../plan/expectations.ts";
 import { isSafetyResult, isSharedWithBase, sortByImportance } from "../../plan/verdict.ts";
@@ -117,7 +117,8 @@ export function explainCulprit(
   if (cured !== undefined && cause === "livelock" && isSharedWithBase(culprit))
     return `${variant} cures the livelock in ${cured}, but ${describeWhere(culprit, "can still livelock")}`;
   const text = `${variant} ${describeWhere(culprit)}`;
-  return reason === undefined ? text : `${text}: ${reason.replace(/^livelock: /, "")}`;
+  if (cause === "livelock" && !culprit.panicked) return `${text}: ${noStableLeader}`;
+  return reason === undefined ? text : `${text}: ${reason}`;
 }
 
 export const findCuredLivelock = (results: readonly ScopedResult[]): ScopedResult | undefined =>
