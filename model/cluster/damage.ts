@@ -5,6 +5,8 @@
  */
 
 import { asNodeId, noNode } from "../raft/ids.ts";
+import { termAt as termOfEntry } from "../raft/log.ts";
+import type { NodeState } from "../raft/node.ts";
 import { hasQuorum } from "../raft/quorum.ts";
 import type { MemberSpec, Scenario } from "./scenarios.ts";
 
@@ -27,6 +29,20 @@ export function mayBeDamaged({ cluster, voters: ids }: Scenario): boolean {
     isCommitDurable(member, cluster, isQuorum);
   return mayElectAgain(cluster, isQuorum) || !cluster.every(isIntact);
 }
+
+/**
+ * Tests whether a leader counts an acknowledgment that its peer cannot have sent. It reads the nodes that
+ * were built, because a scenario need not state what a leader remembers.
+ */
+export const hasFalseAcknowledgment = (nodes: readonly NodeState[]): boolean =>
+  nodes.some((leader) =>
+    leader.progress.some(({ id, match }) => {
+      const { term, log } = nodes[id - 1]!;
+      const isCompacted = match < Math.max(log.base.last, leader.log.base.last);
+      const hasEntry = isCompacted || termOfEntry(log, match) === termOfEntry(leader.log, match);
+      return match > 0 && (term < leader.term || !hasEntry);
+    }),
+  );
 
 /** Tests whether a campaign may succeed in the latest term that has had a leader, or before it. */
 function mayElectAgain(cluster: Cluster, isQuorum: QuorumTest): boolean {

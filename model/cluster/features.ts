@@ -6,18 +6,19 @@
  * is a feature under its own name, so a new fault is covered only where somebody has added it.
  */
 
-import { omitBy, pickBy } from "es-toolkit";
+import { omit, omitBy, pickBy } from "es-toolkit";
 
 import { allowsJointChanges } from "../raft/rules.ts";
 import { budgetDefinitions, type BudgetName } from "./budgets.ts";
 import type { NetworkModel } from "./config.ts";
-import { mayBeDamaged } from "./damage.ts";
+import { hasFalseAcknowledgment, mayBeDamaged } from "./damage.ts";
+import { createInitialState } from "./initial-state.ts";
 import {
   scenarioHasLateApplication,
   scenarioHasMembershipChanges,
   type Scenario,
 } from "./scenarios.ts";
-import type { ModelSetup } from "./setup.ts";
+import { resolveSetupRules, type ModelSetup } from "./setup.ts";
 
 /** The features that are not simply a budget or a field, with their names in reports. */
 const derivedFeatures = {
@@ -93,7 +94,7 @@ export function listUncoveredFeatures(
     membership,
     appendTime: membership && rules.some(({ changeCounts }) => changeCounts === "onceAppended"),
     joint: membership && rules.some(allowsJointChanges),
-    staleProgress: scenario.cluster?.some(({ progress }) => progress !== undefined) === true,
+    staleProgress: mayHaveStaleProgress({ variant, scenario, searchConfig }),
     damage: mayBeDamaged(scenario),
   };
   const known: readonly string[] = [...neutralFields, ...covered];
@@ -105,6 +106,16 @@ export function listUncoveredFeatures(
   return Object.entries(present)
     .filter(([name, value]) => value !== undefined && !known.includes(name))
     .map(([name]) => name as Feature);
+}
+
+function mayHaveStaleProgress(setup: ModelSetup): boolean {
+  const { scenario, searchConfig } = setup;
+  if (!scenario.cluster?.some(({ role }) => role === "leader")) return false;
+  if (scenario.cluster.some(({ progress }) => progress !== undefined)) return true;
+  // A module takes part only in a restart, which must keep the term and the log.
+  const rules = omit(resolveSetupRules(setup), ["module"]);
+  const { localStates } = createInitialState(rules, scenario, searchConfig);
+  return hasFalseAcknowledgment(localStates.map(({ node }) => node));
 }
 
 const featureNames: Partial<Record<Feature, string>> = {

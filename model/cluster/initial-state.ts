@@ -9,6 +9,7 @@ import {
 } from "../raft/restart.ts";
 import {
   asLogIndex,
+  decrementIndex,
   maxIndex,
   noIndex,
   noTerm,
@@ -78,10 +79,6 @@ function findInitialMembership(scenario: Scenario, rules: RaftRules): Membership
   return { voters: sort(voters), learners: sort(learners) };
 }
 
-/**
- * Creates the members. A leader replicates to each peer whose condition is "up" and whose log
- * equals the leader's. It probes the other peers.
- */
 function createMembers(
   specs: readonly MemberSpec[],
   memberRules: readonly RaftRules[],
@@ -129,6 +126,11 @@ const logOf = ({ log }: MemberSpec): RaftLog => ({
   ),
 });
 
+/**
+ * Returns a leader's record of a peer. Only an entry of the leader's term shows that the peer has heard
+ * from it. Older entries show nothing, since an earlier leader may still replace them, so the record of
+ * any other peer is that of a new leader. A peer that is up and has the whole log needs no probe.
+ */
 function createInitialProgress(
   leader: MemberSpec,
   specs: readonly MemberSpec[],
@@ -146,14 +148,17 @@ function createInitialProgress(
   const peerSpec = specs[peer - 1] ?? leader;
   const log = logOf(peerSpec);
   const match = findCommonPrefixEnd(leaderLog, log);
+  if (termAt(leaderLog, match) !== leader.term) {
+    const next = findStartOfTerm(leaderLog, asTerm(leader.term));
+    return { ...createProbingProgress(peer, noIndex), next };
+  }
   const isCurrent = match === lastIndex(leaderLog) && match === lastIndex(log);
   const progress =
     isCurrent && peerSpec.condition === "up"
       ? createReplicatingProgress(peer, match, true)
       : createProbingProgress(peer, match);
   // If the leader had seen acknowledgments of its own entries, it might have committed them.
-  const isOwn = match > leader.commit && termAt(leaderLog, match) === leader.term;
-  return isOwn ? { ...progress, match: asLogIndex(leader.commit) } : progress;
+  return { ...progress, match: asLogIndex(Math.min(match, leader.commit)) };
 }
 
 /** Returns the last index of the common prefix of two logs. */
@@ -193,7 +198,12 @@ function createLeaderNode(
   const pending = log.runs.findLast(({ change, last }) => change !== undefined && last > commit);
   const isNew = awaitsOwnEntry(node, rules) && termAt(log, commit) !== term;
   const ownEntry = isNew ? findStartOfTerm(log, term) : noIndex;
-  const pendingConfIndex = maxIndex(pending?.last ?? noIndex, ownEntry);
+  // Except in etcd 3.1, a new leader assumes that any entry from before its term may be a change.
+  const inherited = decrementIndex(findStartOfTerm(log, term));
+  const awaitsInherited =
+    node.applied !== undefined && rules.newLeader !== "3.1" && inherited > commit;
+  const awaited = maxIndex(ownEntry, awaitsInherited ? inherited : noIndex);
+  const pendingConfIndex = maxIndex(pending?.last ?? noIndex, awaited);
   return { ...node, role: "leader", lead: id, pendingConfIndex, progress: known.map(progress) };
 }
 
