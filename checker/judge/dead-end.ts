@@ -12,7 +12,6 @@ import { computeSuccessors } from "../../model/system/successors.ts";
 const artificialBounds: Readonly<Record<string, string>> = {
   capacity: "--capacity",
   campaigns: "--max-campaigns",
-  soloCampaigns: "soloCampaigns",
 };
 
 export type DeadEndResult =

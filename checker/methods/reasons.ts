@@ -112,7 +112,7 @@ const reasons = {
   timeDeadlock: shortfall(() => timeDeadlockText),
   soloCampaigns: shortfall(
     () =>
-      "time cannot advance if the scenario's soloCampaigns limit is reached and the partition cannot heal; increase --heals",
+      "only the limit soloCampaigns ends the campaigns of a member whose partition cannot heal; increase --heals",
   ),
   timelessCycle: shortfall(
     () =>
@@ -123,7 +123,7 @@ const reasons = {
       "these rules break the assumptions of the stable-leader reduction; use --no-reduction abstraction",
   ),
   spuriousPath: shortfall(() => "the search found a path that no real execution follows"),
-  spuriousWrite: shortfall(
+  spuriousWrite: suspicion(
     () => "a write may never be committed, but no concrete execution was found",
   ),
   unconfirmedLasso: shortfall(() => "the concrete states do not confirm the lasso that was found"),

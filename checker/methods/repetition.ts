@@ -168,7 +168,8 @@ function followAction(
   const isOnLink = ({ from, to }: Message): boolean =>
     !("message" in wanted) || (to === id && members[from - 1]!.name === wanted.message.from);
   function matches({ action }: ClusterStep): boolean {
-    if (action.member !== id || action.kind !== wanted.kind) return false;
+    const areTicks = [action, wanted].every(({ kind }) => kind === "tick" || kind === "missedTick");
+    if (action.member !== id || (action.kind !== wanted.kind && !areTicks)) return false;
     if ("message" in action && "message" in wanted)
       return action.message.type === wanted.message.type && isOnLink(action.message);
     const hasTarget = "to" in action || "change" in action || "link" in action || "link" in wanted;

@@ -51,6 +51,7 @@ export function listUnsubmittedWrites(members: readonly Member[]): WriteHistory[
 
 const ordinaryKinds: readonly ClusterAction["kind"][] = [
   "tick",
+  "missedTick",
   "deliver",
   "reportSnapshot",
   "peersConnect",

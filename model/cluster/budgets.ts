@@ -62,7 +62,10 @@ const table = {
     isTargeted: true,
     isRequired: true,
   },
-  /** The number of campaigns that isolated members may start. If absent, it is unlimited. */
+  /**
+   * The number of campaigns that isolated members may start. After that, their election timers wait
+   * until they are connected again. If absent, it is unlimited.
+   */
   soloCampaigns: {
     role: "limit",
     nouns: ["campaign while partitioned", "campaigns while partitioned"],

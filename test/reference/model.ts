@@ -45,7 +45,7 @@ export interface Model {
 type Change = Pick<ModelMemberTransition, "localState" | "sharedEffect">;
 
 /** The bounds that keep a search finite. The others define the network and the faults. */
-const cuttingBounds = ["capacity", "campaigns", "soloCampaigns"];
+const cuttingBounds = ["capacity", "campaigns"];
 
 /** Creates the model of a setup, with no reduction other than drawing timeouts lazily. */
 export function createModel(setup: ModelSetup): Model {

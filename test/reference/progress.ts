@@ -48,6 +48,7 @@ export function toVerdict(isViolated: boolean, holds: boolean): Answer["verdict"
 /** Whether each action can still happen once faults and repairs have stopped. */
 const isCalmAction: Readonly<Record<ClusterAction["kind"], boolean>> = {
   tick: true,
+  missedTick: true,
   advance: true,
   deliver: true,
   peersConnect: true,
@@ -74,7 +75,8 @@ const isCalmAction: Readonly<Record<ClusterAction["kind"], boolean>> = {
   stopFaults: false,
 };
 
-const isTick = ({ step }: Pick<Edge, "step">): boolean => step.action.kind === "tick";
+const isTick = ({ step }: Pick<Edge, "step">): boolean =>
+  step.action.kind === "tick" || step.action.kind === "missedTick";
 
 /** A member that has stopped applying entries catches up in the end, so it cannot tick forever. */
 const isCalm = ({ step }: Pick<Edge, "step">): boolean =>

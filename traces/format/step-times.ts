@@ -24,7 +24,11 @@ export function createTickCounter(): (action: ClusterAction, after: readonly Mem
     if (kind === "restart") {
       const running = after.filter((other) => other.up && other !== self);
       clocks[member] = Math.min(latest, ...running.map(readClock));
-    } else if (kind === "tick" || (kind === "pause" && self.paused !== untilResumed)) {
+    } else if (
+      kind === "tick" ||
+      kind === "missedTick" ||
+      (kind === "pause" && self.paused !== untilResumed)
+    ) {
       clocks[member] = readClock(self) + 1;
     }
     latest = Math.max(latest, readClock(self));

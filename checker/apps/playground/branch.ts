@@ -45,7 +45,9 @@ const allowance = 1000;
 /** Returns the model of a trace with room for every move. Its own mostly allows no further fault. */
 function widenSetup(trace: Trace): ModelSetup {
   const { variant, scenario, searchConfig } = readSetup(trace);
-  const { soloCampaigns, ...budgets } = scenario.budgets;
+  const budgets = { ...scenario.budgets };
+  // A missed tick can be repeated only under the limit that caused it.
+  if (!trace.steps.some(({ action }) => action.kind === "missedTick")) delete budgets.soloCampaigns;
   for (const name of ["crashes", "restarts", "partitions", "heals", "proposals"] as const)
     budgets[name] += allowance;
   if (mayLoseWrites(variant.rules)) budgets.powerLosses = (budgets.powerLosses ?? 0) + allowance;
@@ -162,7 +164,7 @@ export function extendOnWiderNetwork(
   )) {
     const ages = after.localStates.flatMap(({ inbox }) => inbox.map(({ age }) => age));
     // On a synchronous network, ticks and changes of links wait for the messages in flight.
-    const waits = action.kind === "tick" || action.kind === "pause" || "link" in action;
+    const waits = ["tick", "missedTick", "pause"].includes(action.kind) || "link" in action;
     if (waits && hasMessages(before)) network.delay = raise(network.delay, Math.max(0, ...ages));
     network.skew = raise(network.skew, Math.max(...after.shared.clocks));
     before = after;

@@ -48,7 +48,7 @@ const isSnapshotSuccess = (action: ClusterAction): boolean =>
   action.kind === "reportSnapshot" && !action.hasFailed;
 
 const isTick = ({ kind }: ClusterAction, { paused }: Member): boolean =>
-  kind === "tick" || (kind === "pause" && paused !== undefined);
+  kind === "tick" || kind === "missedTick" || (kind === "pause" && paused !== undefined);
 
 function* takeSteps(
   branch: Branch,

@@ -74,10 +74,14 @@ export function withFixedTimeouts(
       const fires =
         member.node.electionElapsed + 1 >= timeouts[processIndex]! &&
         enabled.transitions.some(({ action }) => "fires" in action && action.fires);
+      // The budget may refuse this campaign, and time must then pass without it.
+      const mayWait = enabled.transitions.some(
+        (each) => each.sharedEffect?.spends === "soloCampaigns",
+      );
       const transitions = enabled.transitions.filter(({ action }) =>
         "fires" in action
-          ? action.fires === fires
-          : hasFaults || immediateKinds.includes(action.kind),
+          ? action.fires === fires || (mayWait && !action.fires)
+          : hasFaults || action.kind === "missedTick" || immediateKinds.includes(action.kind),
       );
       const first = transitions.findIndex(({ kind }) => immediateKinds.includes(kind));
       return { transitions, ample: first === -1 ? null : first, refused: enabled.refused };

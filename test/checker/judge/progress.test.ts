@@ -20,14 +20,12 @@ test("a member that catches up with a distant term causes no livelock", async ()
   expect(results).toMatchObject([{ verdict: "holds", worst: 10 }]);
 });
 
-test("a limit that stops every clock leaves liveness undecided, and is named", async () => {
+test("the others go on once an isolated member may not campaign again", async () => {
   for (const [scenario, property] of [
     ["cut-off-limited.json", "StableLeaderReachable"],
     ["never-heals.json", "EventuallyStableLeader"],
   ] as const) {
-    const { results, traces } = await checkCase("etcd-3.4", scenario, property);
-    expect(results[0]).toMatchObject({ verdict: "unknown" });
-    expect(results[0]!.reason).toMatch(/the limit soloCampaigns/);
-    expect(traces).toEqual({});
+    const { results } = await checkCase("etcd-3.4", scenario, property);
+    expect(results[0]).toMatchObject({ verdict: "holds" });
   }
 });

@@ -198,7 +198,7 @@ test("the verdict is vacuous and the exit code is 3 when no state exercises a pr
   );
 });
 
-test("reports unknown when the limit on an isolated member's campaigns blocks further ticks", async () => {
+test("reports unknown rounds when only a limit ends an isolated member's campaigns", async () => {
   const config = { variant: "etcd-3.4", scenario: "partition", crashes: 0, heals: 0 };
   const scenario = scenarioFile({ extends: "partition", budgets: { soloCampaigns: 0 } });
   assert.equal(await verdicts({ ...config, scenario }, "ElectionRounds:0"), "holds");
