@@ -4,6 +4,8 @@
  * only if every member is down at its end, because no member has to restart.
  */
 
+import { isEqual, omit } from "es-toolkit";
+
 import { assumesFairTimeouts, awaitsElectionMessage } from "../../model/cluster/collisions.ts";
 import {
   edgeLabelFlags as labels,
@@ -31,7 +33,12 @@ import {
   type WorstCaseProperty,
   timeDeadlockText,
 } from "../properties/progress-properties.ts";
-import { dependsOnFairTimeouts, describeExcess, submitsWrite } from "../properties/properties.ts";
+import {
+  countsCollisions,
+  dependsOnFairTimeouts,
+  describeExcess,
+  submitsWrite,
+} from "../properties/properties.ts";
 import { isExcused, isGoalOwed, type RecoveryGoal } from "../properties/recovery.ts";
 import {
   userLivenessViolationText,
@@ -47,7 +54,7 @@ import {
   type Ruling,
   createConcreteCluster,
 } from "./ruling.ts";
-import type { Member } from "../../model/cluster/member.ts";
+import { nodeStateKey, type Member } from "../../model/cluster/member.ts";
 
 /** A property of infinite executions. It is null if it is a user's, whose file was not given. */
 export type LivenessProperty = ProgressProperty | UserLivenessProperty | null;
@@ -59,6 +66,17 @@ const has = (bits: number) => (step: ClusterStep) => (step.edgeLabels & bits) !=
 
 const isCollision = (step: ClusterStep): boolean =>
   has(labels.timeout)(step) && step.before.localStates.some(awaitsElectionMessage);
+
+/** Tests whether another random timeout would have changed a step of a member that is not isolated. */
+function isLeftToChance({ cluster }: Execution, { action, before }: ClusterStep): boolean {
+  const member = before.localStates[action.member - 1]!;
+  const toInput = (each: object) => omit({ fires: null, draws: null, ...each }, ["fires", "draws"]);
+  const outcomes = cluster
+    .transitions(action.member - 1, member)
+    .transitions.filter((other) => isEqual(toInput(other.action), toInput(action)))
+    .map(({ localState }) => nodeStateKey(localState.node));
+  return !member.isolated && new Set(outcomes).size > 1;
+}
 
 const hasLeader = ({ localStates }: ClusterState): boolean => hasLeaderWithQuorum(localStates);
 
@@ -95,7 +113,12 @@ export function judgeLasso(
   const stopsColliding =
     assumesFairTimeouts(setup.searchConfig.network) &&
     (!property || dependsOnFairTimeouts(property));
-  if (stopsColliding && [shown[1], ...repetition.later].flat().some(isCollision))
+  const repeated = [shown[1], ...repetition.later].flat();
+  if (
+    stopsColliding &&
+    repeated.some(isCollision) &&
+    repeated.some((step) => isLeftToChance(execution, step))
+  )
     return refute(
       "the cycle needs endless collisions of timeouts, which the trace assumes to stop",
     );
@@ -268,6 +291,10 @@ export function judgeTrap({ setup, path }: Execution, name: string, goal: Recove
 /** Measures an execution that is offered as a worst case. It is a violation if it exceeds a limit. */
 export function judgeWitness({ setup, path }: Execution, property: WorstCaseProperty): Ruling {
   const { name, unit } = property;
+  const excludesCollisions =
+    assumesFairTimeouts(setup.searchConfig.network) && countsCollisions(property);
+  if (excludesCollisions && path.steps.some(isCollision))
+    return refute("timeouts collide in it, and the worst case is stated for no collision");
   const count =
     property.expectation === "boundedCount"
       ? path.steps.filter(has(property.label)).length

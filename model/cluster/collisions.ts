@@ -6,10 +6,15 @@
  * that picks the timeouts can split every vote. Raft randomizes its timeouts to make that
  * improbable (Raft §5.2), and the assumption of fair timeouts stands in for this randomness. The
  * checker drops it for rules and timers that lack such randomness.
+ *
+ * Rules can also lose their randomness on the way, as when a backoff reaches its cap. So a cycle with
+ * collisions is excused only if chance decides one of its steps, at a member that is not isolated.
  */
 
 import { isElectionType } from "../raft/message.ts";
 import type { NetworkModel } from "./config.ts";
+import { edgeLabelFlags } from "./edge-labels.ts";
+import type { ModelMemberTransition } from "./member-transition.ts";
 import type { Member } from "./member.ts";
 
 /**
@@ -25,4 +30,15 @@ export function awaitsElectionMessage({ node, inbox }: Member): boolean {
     if (type === "MsgApp") return term > node.term || (term === node.term && node.lead !== from);
     return isElectionType(type);
   });
+}
+
+/** Labels the outcomes of one input as a matter of chance, if they differ. Nodes must be interned. */
+export function labelChance(
+  outcomes: ModelMemberTransition[],
+  network: NetworkModel,
+): ModelMemberTransition[] {
+  if (outcomes.length < 2 || !assumesFairTimeouts(network)) return outcomes;
+  const { node, isolated } = outcomes[0]!.localState;
+  if (isolated || outcomes.every(({ localState }) => localState.node === node)) return outcomes;
+  return outcomes.map((each) => ({ ...each, edgeLabels: each.edgeLabels | edgeLabelFlags.chance }));
 }

@@ -4,6 +4,7 @@ import type { InputWithoutTimeoutDraws, WithoutTimeoutDraws } from "../raft/inpu
 import type { ConfChange } from "../raft/node.ts";
 import type { RaftRules } from "../raft/rules.ts";
 import type { ClusterAction } from "./actions.ts";
+import { labelChance } from "./collisions.ts";
 import type { SearchConfig } from "./config.ts";
 import type { BudgetKind } from "./environment.ts";
 import {
@@ -41,11 +42,12 @@ export function expandStep(
   input: InputWithoutTimeoutDraws,
   action: WithoutTimeoutDraws<ClusterAction>,
   effects: StepEnvironmentEffects,
-  { steps, scenario }: TransitionContext,
+  { steps, scenario, searchConfig }: TransitionContext,
 ): ModelMemberTransition[] {
   const stopsIfRemoved = scenario.removedMembers !== "keep-running";
-  return steps.outcomes(member.node, input).map((outcome) => {
+  const outcomes = steps.outcomes(member.node, input).map((outcome) => {
     const drawn = Object.assign({}, action, { draws: outcome.draws });
     return createTransitionFromRaftStep(drawn, member, outcome, effects, stopsIfRemoved);
   });
+  return labelChance(outcomes, searchConfig.network);
 }

@@ -4,6 +4,8 @@
  * find a livelock in which terms grow. It then only knows that the rounds exceed some number.
  */
 
+import { groupBy } from "es-toolkit";
+
 import {
   countOnLongestPath,
   explore,
@@ -82,7 +84,7 @@ const isTick = ({ step }: Pick<Edge, "step">): boolean =>
 const isCalm = ({ step }: Pick<Edge, "step">): boolean =>
   isCalmAction[step.action.kind] && !(isTick({ step }) && step.before.node.isApplyPaused);
 
-/** With delays, liveness assumes that timeouts stop colliding with elections. */
+/** With delays, liveness assumes that random timeouts stop colliding with elections. */
 const excusesCollisions = ({ searchConfig: { network } }: ModelSetup): boolean =>
   network.delay !== "sync" && network.fairTimeouts !== false;
 
@@ -110,9 +112,23 @@ function ruleOutEndings<State extends Cluster>(
     step.sent.some(({ type }) => type === "MsgVote" || type === "MsgPreVote") &&
     states[from]!.members.some(({ inbox }) => inbox.length > 0);
 
+  /** Leaves out the steps that have an alternative which differs only in a random timeout. */
+  function listForced(): Edge[] {
+    const byInput = groupBy(inside, ({ from, step: { action } }) =>
+      JSON.stringify([from, action.member, action.kind, "message" in action && action.message]),
+    );
+    return Object.values(byInput)
+      .filter((group) => group.every(({ to, step }) => to === group[0]!.to || step.before.isolated))
+      .flat()
+      .filter(({ from }) => !open.includes(from));
+  }
+
   if (states.some((state, i) => flags[i] && isHalted(state) && isBad([state]))) return "violated";
   if (hasBadCycle(inside)) {
-    const isFair = !excusesCollisions(setup) || hasBadCycle(inside.filter((e) => !mayCollide(e)));
+    const isFair =
+      !excusesCollisions(setup) ||
+      hasBadCycle(inside.filter((e) => !mayCollide(e))) ||
+      hasBadCycle(listForced());
     return isFair ? "violated" : null;
   }
   if (open.length > 0) return null;

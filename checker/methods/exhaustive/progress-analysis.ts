@@ -103,7 +103,7 @@ export function analyzeProgressProperties(
   const flagGoals = (goal: typeof hasLeaderWithQuorum): Uint8Array =>
     goal === hasLeaderWithQuorum ? hasLeader : explored.flagStatesByKey(toGoalKey, goal);
 
-  const analyze = (property: ProgressProperty): GraphFinding => {
+  const analyze = (property: ProgressProperty, graph: StateGraph): GraphFinding => {
     const { violation } = property;
     switch (property.expectation) {
       case "eventuallyAlways": {
@@ -134,8 +134,13 @@ export function analyzeProgressProperties(
     ...explainIncompleteSearch(explored),
     ...confirmStableStates(explored, graph, hasLeader),
   ];
+  const listForced = once(() => listGraphsOfForcedCollisions(graph));
   return properties.map((property) => {
-    const finding = { ...nothingFound, ...analyze(property) };
+    let finding = { ...nothingFound, ...analyze(property, graph) };
+    if (finding.violation === null && ("goal" in property || "label" in property)) {
+      const [forced] = listForced().map((other) => analyze(property, other));
+      if (forced?.violation) finding = { ...nothingFound, ...forced };
+    }
     return { ...finding, incompleteBecause: [...incompleteBecause, ...finding.incompleteBecause] };
   });
 }
@@ -148,7 +153,10 @@ export function analyzeGoal(
 ): { readonly counterexample: WorstCasePathOrLasso | null; readonly incompleteBecause: Reason[] } {
   const graph = getLabeledGraph(explored, assumesFairTimeouts(network));
   const good = flagStatesWhere(explored, isGoal);
-  const result = checkAlwaysEventually(graph, good, fairness);
+  const results = [graph, ...listGraphsOfForcedCollisions(graph)].map((each) =>
+    checkAlwaysEventually(each, good, fairness),
+  );
+  const result = results.find(({ kind }) => kind === "violated") ?? results[0]!;
   const { incompleteBecause, execution = null } = toLivenessFinding("", result, explored, good);
   return {
     counterexample: incompleteBecause === undefined ? execution : null,
@@ -170,7 +178,10 @@ export function findStateAvoiding(
     .findIndex((isRunning, state) => isRunning === 0 && good[state] === 0);
   if (halted !== -1) return halted;
   const graph = getLabeledGraph(explored, assumesFairTimeouts(network));
-  return findStateOnFairCycle(graph, good, fairness.faults);
+  const found = [graph, ...listGraphsOfForcedCollisions(graph)].map((each) =>
+    findStateOnFairCycle(each, good, fairness.faults),
+  );
+  return found.find((state) => state !== null) ?? null;
 }
 
 /** Returns a state on a cycle that advances time and avoids the `good` states, or null. */
@@ -203,6 +214,22 @@ function getLabeledGraph(
     }
   }
   return { ...graph, edgeLabels };
+}
+
+/**
+ * A cycle is fair if it has no collision, or if it leaves nothing to chance. For those of the second kind,
+ * this relabels a graph so that an analysis avoids the steps of chance instead of the collisions.
+ *
+ * @returns That graph, or nothing if no such cycle has a collision.
+ */
+function listGraphsOfForcedCollisions(graph: StateGraph): StateGraph[] {
+  const { chance, collision } = edgeLabelFlags;
+  if ((unionOfEdgeLabels(graph) & collision) === 0) return [];
+  const components = findSccs(graph, { excludedLabels: chance, excludedStates: null });
+  if (!unionOfLabelsByComponent(graph, components, chance).some((bits) => bits & collision))
+    return [];
+  const relabel = (bits: number): number => (bits & chance ? bits | collision : bits & ~collision);
+  return [{ ...graph, edgeLabels: graph.edgeLabels.map(relabel) }];
 }
 
 /**

@@ -20,7 +20,7 @@ import {
 /** Returns the weight of an edge, a non-negative integer. It is called a few times per edge. */
 export type EdgeWeights = (edge: number, source: number) => number;
 
-/** The edges that do not occur among those whose weights are summed, or only a few times. */
+/** The edges that do not occur in an execution, not even before a reset, or only a few times. */
 export interface Exceptions {
   readonly labels: number;
   /** The length of `worstWithExceptions`. */
@@ -114,15 +114,23 @@ export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions):
   if ((unionOfEdgeLabels(graph) & resets) !== 0) {
     const isReset = (edge: number, target: number): boolean =>
       (graph.edgeLabels[edge]! & resets) !== 0 && target < graph.states;
-    const targets = graph.targets.filter((target, edge) => isReset(edge, target));
-    const later = maximizeWeight(graph, components, afterReset, targets, maxExceptions)!;
-    withExceptions = withExceptions.map((weight, i) => Math.max(weight, later.withExceptions[i]!));
+    const [later, ...others] = listResetTargets(graph, resets, exceptions, maxExceptions).map(
+      (targets, spent) =>
+        maximizeWeight(graph, components, afterReset, targets, maxExceptions - spent)!,
+    ) as [MaximumWeight, ...MaximumWeight[]];
+    for (const [spent, { weight, withExceptions: more }] of [later, ...others].entries()) {
+      const byRemaining = [weight, ...more];
+      withExceptions = withExceptions.map((old, i) =>
+        Math.max(old, byRemaining[i + 1 - spent] ?? 0),
+      );
+    }
     if (later.weight > Math.max(worst.weight, 0)) {
       const isWorstStart = (state: number): boolean =>
         later.longest[components.componentOf[state]!] === later.weight;
-      prefix = pathFinder.find(0, (edge, _source, target) =>
-        isReset(edge, target) && isWorstStart(target) ? "accept" : "follow",
-      )!;
+      prefix = pathFinder.find(0, (edge, _source, target) => {
+        if ((graph.edgeLabels[edge]! & exceptions) !== 0) return "ignore";
+        return isReset(edge, target) && isWorstStart(target) ? "accept" : "follow";
+      })!;
       [worst, objective] = [later, afterReset];
     }
   }
@@ -138,6 +146,31 @@ export function findWorstCasePath(graph: StateGraph, options: WorstCaseOptions):
   const path = pathFinder.find(prefix.states.at(-1)!, visitor);
   if (path === null) throw new Error("no path attains the computed maximum weight");
   return { ...result, path: joinPaths(prefix, path) };
+}
+
+/** Lists the states to which a reset leads after 0, 1, … `maxExceptions` exceptions. */
+function listResetTargets(
+  { states, starts, targets, edgeLabels }: StateGraph,
+  resets: number,
+  exceptions: number,
+  maxExceptions: number,
+): number[][] {
+  const found = Array.from({ length: maxExceptions + 1 }, (): number[] => []);
+  const pending = found.map((_, spent) => (spent === 0 ? [0] : []));
+  const isVisited = new Uint8Array(states);
+  for (const [spent, stack] of pending.entries()) {
+    for (let state; (state = stack.pop()) !== undefined;) {
+      if (isVisited[state]) continue;
+      isVisited[state] = 1;
+      for (let edge = starts[state]!; edge < starts[state + 1]!; edge += 1) {
+        const total = spent + Number((edgeLabels[edge]! & exceptions) !== 0);
+        if (targets[edge]! >= states || total > maxExceptions) continue;
+        pending[total]!.push(targets[edge]!);
+        if ((edgeLabels[edge]! & resets) !== 0) found[total]!.push(targets[edge]!);
+      }
+    }
+  }
+  return found;
 }
 
 interface Objective {
