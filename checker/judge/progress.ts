@@ -21,13 +21,21 @@ import { formatCountWithNoun } from "../../traces/util/format.ts";
 import {
   explainPendingWrite,
   followWrite,
+  forwardsWrite,
+  isClientWaiting,
+  isManualJoint,
+  mustEndJoint,
   isOrdinaryAction,
   listUnsubmittedWrites,
   isWritePending,
   recordWriteStep,
 } from "../properties/client-write.ts";
 import { repeatCycle } from "../properties/growing-cycle.ts";
-import { hasLeaderWithQuorum, listMembersLinkedToLeader } from "../properties/invariants.ts";
+import {
+  hasLeaderWithQuorum,
+  isLeaderWithQuorum,
+  listMembersLinkedToLeader,
+} from "../properties/invariants.ts";
 import {
   type ProgressProperty,
   type WorstCaseProperty,
@@ -85,9 +93,16 @@ function confirm(claim: TraceClaim, property: LivenessProperty, premise?: Premis
   return { outcome: "confirmed", claim, reason, isViolation: true, ...(premise && { premise }) };
 }
 
+/** A leader that lasts owes the commit of what it has appended. Anything more is owed only under a premise. */
 function confirmPendingWrite(claim: TraceClaim, write: WriteHistory, { state }: Path): Ruling {
   const reason = explainPendingWrite(write, state.localStates);
-  return { outcome: "confirmed", claim, reason, isViolation: true, premise: "clusterHadSettled" };
+  const ruling = { outcome: "confirmed", claim, reason, isViolation: true } as const;
+  if (write.isLeaderLost) return { ...ruling, premise: "leaderWasStable" };
+  const hasQuorum = state.localStates
+    .filter(isLeaderWithQuorum)
+    .some(({ node }) => node.id === write.leader);
+  const isOwed = hasQuorum && write.entry !== null && isClientWaiting(write, state.localStates);
+  return isOwed ? ruling : { ...ruling, premise: "clusterHadSettled" };
 }
 
 /** Judges an execution that ends with two iterations of a cycle. */
@@ -125,16 +140,17 @@ export function judgeLasso(
   const claim = { kind, property: name, cycle: { start, end } };
   if (premise === "leaderIsUnreachable") return judgeLostLeader(execution, claim, property);
   if (premise === "clusterHadSettled")
-    return confirmPendingWrite(claim, findPendingWrite(path, shown[1])!, path);
+    return confirmPendingWrite(claim, findPendingWrite(execution, shown[1])!, path);
   return confirm(claim, property, premise === true ? undefined : premise);
 }
 
 /** Tests whether repeating `steps` forever violates a property, or returns the premise that this needs. */
 function findViolation(
-  { cluster, path }: Execution,
+  execution: Execution,
   steps: Iteration,
   property: LivenessProperty,
 ): boolean | Premise {
+  const { cluster, path } = execution;
   if (property?.kind === "progress" && property.expectation === "boundedCount")
     return steps.some(has(property.label));
   if (!steps.some(has(labels.time)) || steps.some(has(faultOrRepairLabels))) return false;
@@ -155,7 +171,9 @@ function findViolation(
         !keepsUp(steps, property.getPosition)
       )
         return true;
-      return submitsWrite(property) && findPendingWrite(path, steps) ? "clusterHadSettled" : false;
+      return submitsWrite(property) && findPendingWrite(execution, steps)
+        ? "clusterHadSettled"
+        : false;
     case "boundedTime":
       return changesLeader || !states.every(hasLeader) || "leaderIsUnstable";
     case "alwaysReachable":
@@ -176,10 +194,14 @@ function keepsUp(steps: Iteration, getPosition?: (member: Member) => number): bo
  *
  * @param ending - The steps that then repeat forever, or the last one if every member is down.
  */
-function findPendingWrite({ steps }: Path, ending: Iteration): WriteHistory | undefined {
+function findPendingWrite(
+  { setup, path: { steps } }: Execution,
+  ending: Iteration,
+): WriteHistory | undefined {
   const start = steps.findLastIndex(({ action }) => action.kind === "propose");
   if (start === -1) return undefined;
-  const observed = [...steps.slice(start), ...ending].map(({ action, before, after }) => ({
+  const observed = [...steps.slice(start), ...ending].map(({ action, sent, before, after }) => ({
+    forwards: forwardsWrite(sent),
     isSubmission: action.kind === "propose",
     isOrdinary: isOrdinaryAction(action, before.localStates[action.member - 1]!),
     before: before.localStates[action.member - 1]!.node,
@@ -188,9 +210,14 @@ function findPendingWrite({ steps }: Path, ending: Iteration): WriteHistory | un
   if (!observed.slice(1, steps.length - start).every(({ isOrdinary }) => isOrdinary))
     return undefined;
   const { before, action } = steps[start]!;
+  const hasManualJoint =
+    Boolean(setup.scenario.budgets.reconfigurations) &&
+    steps.some(({ action }) => action.kind === "change" && isManualJoint(action.change));
+  const shared = { ...before.shared, ...(hasManualJoint && { hasManualJoint }) };
+  const endsJoint = mustEndJoint(setup, { ...before, shared });
   return listUnsubmittedWrites(before.localStates)
     .filter(({ connected }) => connected.includes(action.member))
-    .map((write) => observed.reduce(recordWriteStep, write))
+    .map((write) => observed.reduce(recordWriteStep, { ...write, endsJoint }))
     .find((write) => ending.every(({ after }) => isWritePending(write, after.localStates)));
 }
 
@@ -207,7 +234,10 @@ export function judgeDeadlock(
   const isHalted = path.state.localStates.every(({ up }) => !up);
   if (isHalted && failsWhenHalted(execution, property)) return confirm(claim, property);
   const write =
-    isHalted && property && submitsWrite(property) && findPendingWrite(path, path.steps.slice(-1));
+    isHalted &&
+    property &&
+    submitsWrite(property) &&
+    findPendingWrite(execution, path.steps.slice(-1));
   if (write) return confirmPendingWrite(claim, write, path);
   const found = exploreDeadEnd(createConcreteCluster(setup), path.state, {
     excludedLabels: labels.fault,

@@ -44,7 +44,9 @@ export type Premise =
   /** The leader of the cycle can always be deposed. */
   | "leaderIsUnstable"
   /** The cluster had settled when the client submitted its write. */
-  | "clusterHadSettled";
+  | "clusterHadSettled"
+  /** It had settled, and only a fault could have deposed its leader. */
+  | "leaderWasStable";
 
 export interface Rejection {
   /** "refuted": the execution does not show the claim. "undecided": it may. */

@@ -141,7 +141,11 @@ function conclude(
   unchecked: UncheckedCode | null,
 ): Map<Finding, MethodRun> {
   const concluded = new Map<Finding, MethodRun>();
-  for (const property of task.properties) {
+  // The write of EventuallyCommitted may violate an invariant that the task does not ask about.
+  const unsafe = runs
+    .flatMap(({ findings }) => findings.filter(isViolated).map(({ property }) => property))
+    .filter(({ kind }) => kind === "safety");
+  for (const property of uniq([...task.properties, ...unsafe])) {
     const { run, finding: best } = resolveFinding(property, runs);
     let finding = addUncheckedCode(addNotes(addWithdrawn(best, runs), task, runs), task, unchecked);
     if (missesChange(task, finding, run)) finding = { ...withoutTrace(finding), alsoViolates: [] };

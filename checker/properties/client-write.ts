@@ -1,17 +1,19 @@
 /**
  * Defines what must become of a client's write, for `EventuallyCommitted`.
  *
- * Raft may lose a write whose leader is deposed, so a client retries. This write is its last try: it
- * comes once the leader is stable and the cluster only repeats itself, at any member that is connected to
- * the leader, and no fault or request follows it. A leader must append it. That entry, with the same term
- * and index, must then be committed on each of those members, under whichever leader.
+ * Whenever a leader that lasts appends a write, that entry, with the same term and index, must be committed
+ * on each member that is connected to it. No fault or request follows the write.
  *
- * A member other than the leader may drop the write, as with etcd's DisableProposalForwarding, provided
- * that it comes to know a leader for the client to try. Writes have no contents in the model, so the
- * write is the next entry that a member appends while it already leads.
+ * Raft may also turn a write down, or lose it with its leader, and the client then tries again. That must
+ * not go on forever. So once the cluster has *settled*, and can repeat its states under one leader:
+ * - The leader must append a write, also one that a member has forwarded. A member may instead refuse to
+ *   forward it, as with etcd's DisableProposalForwarding, if it comes to know a leader for the client to try.
+ * - If only a fault could depose the leader, the write must commit even if it causes a change of leader.
+ * - Joint consensus that was requested to end by itself must do so after the write. etcd may wait for
+ *   one, because its leader proposes to leave only when it applies an entry.
  *
- * Joint consensus that should end by itself must do so after this write, if not before. etcd may wait
- * for one, because its leader proposes to leave only when it applies an entry.
+ * Writes have no contents in the model, so the write is the next entry that a member appends while it
+ * already leads.
  */
 
 import { isEqual, pick } from "es-toolkit";
@@ -20,16 +22,21 @@ import type { ClusterAction } from "../../model/cluster/actions.ts";
 import type { SharedEffect, WriteHistory } from "../../model/cluster/environment.ts";
 import { createSharedEffect } from "../../model/cluster/member-transition.ts";
 import { knowsLeader, type Member } from "../../model/cluster/member.ts";
-import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
-import type { LogEntryRun, NodeState, RaftLog } from "../../model/raft/node.ts";
-import { isLeaderWithQuorum, listLinkedMembers, lastRunOf } from "./invariants.ts";
-import { awaitsAutoLeave } from "./membership.ts";
+import type { ModelSetup } from "../../model/cluster/setup.ts";
+import type { ClusterState, ClusterTransitionSystem } from "../../model/cluster/system.ts";
+import type { Message } from "../../model/raft/message.ts";
+import type { ConfChange, LogEntryRun, NodeState, RaftLog } from "../../model/raft/node.ts";
+import { isInClusterOf, isLeaderWithQuorum, listLinkedMembers, lastRunOf } from "./invariants.ts";
+import { awaitsAutoLeave, viewMembershipAt } from "./membership.ts";
 
 /** A write that has not been submitted, and is meant for no particular leader. */
 export const anyWrite: WriteHistory = {
   leader: null,
   connected: [],
   receiver: null,
+  isForwarded: false,
+  isLeaderLost: false,
+  endsJoint: false,
   entry: null,
   committedBy: [],
 };
@@ -56,6 +63,7 @@ const ordinaryKinds: readonly ClusterAction["kind"][] = [
   "reportSnapshot",
   "peersConnect",
   "advance",
+  "resumeApply",
 ];
 
 /** Tests whether a member's action is no new fault and no request, so that it may follow the write. */
@@ -67,26 +75,38 @@ const observedFields = ["id", "role", "term", "commit", "log"] as const;
 /** What the history reads of one member's step. */
 interface ObservedStep {
   readonly isSubmission: boolean;
+  readonly forwards?: boolean;
   readonly before: Pick<NodeState, (typeof observedFields)[number]>;
   readonly after: ObservedStep["before"];
 }
 
+export const forwardsWrite = (sent: readonly Message[]): boolean =>
+  sent.some(({ type }) => type === "MsgProp");
+
 /** Returns the history after a step. */
-export function recordWriteStep(
-  write: WriteHistory,
-  { isSubmission, before, after }: ObservedStep,
-): WriteHistory {
+export function recordWriteStep(old: WriteHistory, step: ObservedStep): WriteHistory {
+  const { isSubmission, forwards = false, before, after } = step;
   const { id } = after;
+  const write = losesLeader(old, step) ? { ...old, isLeaderLost: true } : old;
   const receiver = write.receiver ?? (isSubmission ? id : null);
   if (receiver === null) return write;
   const { term, last } = lastRunOf(after.log);
   const entry = write.entry ?? (appendsAsLeader({ before, after }) ? { term, last } : null);
-  if (entry === null) return { ...write, receiver };
+  if (entry === null) return { ...write, receiver, isForwarded: write.isForwarded || forwards };
   const commits = !write.committedBy.includes(id) && hasCommitted(after, entry, before.log);
   const committedBy = commits ? [...write.committedBy, id].sort() : write.committedBy;
-  // From here on, it does not matter who received the write.
-  return { ...write, receiver: write.leader ?? receiver, entry, committedBy };
+  // From here on, it does not matter how the write has reached the leader.
+  return { ...write, receiver: write.leader ?? receiver, isForwarded: false, entry, committedBy };
 }
+
+const changesLeadership = ({ before, after }: ObservedStep): boolean =>
+  (before.role === "leader" || after.role === "leader") &&
+  (before.role !== after.role || before.term !== after.term);
+
+const losesLeader = ({ leader }: WriteHistory, step: ObservedStep): boolean =>
+  leader !== null &&
+  changesLeadership(step) &&
+  (step.after.id === leader || step.after.role === "leader");
 
 function appendsAsLeader({ before, after }: Pick<ObservedStep, "before" | "after">): boolean {
   const { term, last } = lastRunOf(after.log);
@@ -110,32 +130,64 @@ export function hasCommitted(
   return index < log.base.last ? (findTerm(earlier) ?? term) === term : findTerm(log) === term;
 }
 
-/** Tests whether a leader has applied a joint change that should end by itself, and not its end. */
-export const hasJointLeader = (members: readonly Member[]): boolean =>
-  members.some(
-    (member, i) =>
-      awaitsAutoLeave(member.node.log, member.node.applied) &&
-      isLeaderWithQuorum(member, i, members),
-  );
+const listJointLeaders = (members: readonly Member[]): Member[] =>
+  members
+    .filter(isLeaderWithQuorum)
+    .filter(({ node }) => viewMembershipAt(node.log, node.applied ?? 0)?.voterSets.length === 2);
+
+export const isManualJoint = (change?: ConfChange): boolean =>
+  change?.kind === "enterJoint" && !change.autoLeave;
+
+/**
+ * Tests whether a leader has applied a joint change that should end by itself, and not its end. A module may
+ * lose `autoLeave` on the way to the log, so the requests count too. They leave no doubt unless one of
+ * them, or an initial entry, lacked it. Planned changes come one after the other, so their last one counts.
+ */
+export function mustEndJoint(
+  { variant, scenario }: ModelSetup,
+  { localStates, shared }: ClusterState,
+): boolean {
+  const leaders = listJointLeaders(localStates);
+  if (leaders.some(({ node }) => awaitsAutoLeave(node.log, node.applied))) return true;
+  if (leaders.length === 0 || variant.rules.module === undefined || shared.hasManualJoint)
+    return false;
+  const { steps = [], cluster = [] } = scenario;
+  const planned = steps
+    .slice(0, shared.requestedChanges ?? 0)
+    .filter((step) => typeof step !== "string")
+    .findLast(({ kind }) => kind === "enterJoint");
+  const initial = cluster.flatMap(({ log }) => log.map(({ change }) => change));
+  return !(planned === undefined ? initial : [planned]).some(isManualJoint);
+}
 
 /** Tests whether the write has yet to take effect. The property is violated if that can go on forever. */
 export const isWritePending = (write: WriteHistory, members: readonly Member[]): boolean =>
-  isClientWaiting(write, members) || (write.entry !== null && hasJointLeader(members));
+  isClientWaiting(write, members) ||
+  (write.endsJoint && write.entry !== null && listJointLeaders(members).length > 0);
 
 /** Says why a write that stays pending is a violation. */
-export const explainPendingWrite = (write: WriteHistory, members: readonly Member[]): string =>
-  isClientWaiting(write, members)
+export function explainPendingWrite(write: WriteHistory, members: readonly Member[]): string {
+  if (write.isForwarded) return "under a stable leader, a forwarded write is never appended";
+  return isClientWaiting(write, members)
     ? "under a stable leader, a write is never committed on every member"
     : "under a stable leader, joint consensus never ends by itself, even after a write";
+}
 
-function isClientWaiting(
-  { leader, connected, receiver, entry, committedBy }: WriteHistory,
+export function isClientWaiting(
+  { leader, connected, receiver, isForwarded, entry, committedBy }: WriteHistory,
   members: readonly Member[],
 ): boolean {
   if (receiver === null) return false;
-  if (entry === null) return receiver === leader || !knowsLeader(members[receiver - 1]!.node);
+  if (entry === null) {
+    const { node } = members[receiver - 1]!;
+    const canRedirect = knowsLeader(node) && isRunningLeader(members[node.lead - 1]!);
+    return receiver === leader || isForwarded || !canRedirect;
+  }
   // No fault follows the write, so a member that stops without a panic has applied its own removal.
-  const isRemoved = ({ up, panic }: Member): boolean => !up && panic === null;
+  const isRemoved = (member: Member): boolean =>
+    member.up
+      ? !isInClusterOf(members[leader! - 1]!, member) && member.node.id !== leader
+      : member.panic === null;
   return connected.some((id) => !committedBy.includes(id) && !isRemoved(members[id - 1]!));
 }
 
@@ -156,11 +208,13 @@ export const followWrite = (cluster: ClusterTransitionSystem): ClusterTransition
     const transitions = enabled.transitions.map((transition) => {
       const after = pick(transition.localState.node, observedFields);
       const isSubmission = transition.kind === "propose";
-      if (!isSubmission && after.commit === before.commit && isEqual(after.log, before.log))
+      const step = { isSubmission, forwards: forwardsWrite(transition.sent), before, after };
+      const keepsLog = after.commit === before.commit && isEqual(after.log, before.log);
+      if (keepsLog && !isSubmission && !step.forwards && !changesLeadership(step))
         return transition;
       const sharedEffect: EffectOnWrite = {
         ...(transition.sharedEffect ?? createSharedEffect(member)),
-        step: { isSubmission, before, after },
+        step,
       };
       return { ...transition, sharedEffect };
     });

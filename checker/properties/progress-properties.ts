@@ -98,7 +98,7 @@ export const eventuallyCommitted: ProgressProperty = {
   kind: "progress",
   name: "EventuallyCommitted",
   description:
-    "A leader becomes stable, and its log is committed on every running member that is connected to it. So is a client's write that then follows, even if the leader changes.",
+    "A leader becomes stable, and its log is committed on every running member that is connected to it. So is a client's write, at the leader or forwarded to it.",
   expectation: "alwaysEventually",
   goal: isLogCommittedOnAll,
   getPosition: ({ node }) => node.commit,

@@ -7,7 +7,11 @@ import { range } from "es-toolkit";
 
 import { assumesFairTimeouts } from "../../model/cluster/collisions.ts";
 import { overrideSearchConfig } from "../../model/cluster/config.ts";
-import { edgeLabelFlags, faultOrRepairLabels } from "../../model/cluster/edge-labels.ts";
+import {
+  edgeLabelFlags,
+  faultOrRepairLabels,
+  leaderChangeLabels,
+} from "../../model/cluster/edge-labels.ts";
 import type { ClusterStep } from "../../model/cluster/path.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { ClusterState } from "../../model/cluster/system.ts";
@@ -24,9 +28,16 @@ import {
   type Premise,
   type Ruling,
 } from "../judge/ruling.ts";
-import { flagSettledStates, flagStatesWithAnyLeader } from "../methods/exhaustive/client-write.ts";
+import {
+  flagSettledStates,
+  flagStableSettledStates,
+  optionalLabels,
+} from "../methods/exhaustive/client-write.ts";
 import type { ClusterSearchResult } from "../methods/exhaustive/incompleteness.ts";
-import { analyzeProgressProperties } from "../methods/exhaustive/progress-analysis.ts";
+import {
+  analyzeProgressProperties,
+  flagStatesWithLeader,
+} from "../methods/exhaustive/progress-analysis.ts";
 import { findCollisionLabels } from "../methods/exhaustive/progress-search.ts";
 import { searchWayOut } from "../methods/recovery/trap.ts";
 import { isOrdinaryAction } from "../properties/client-write.ts";
@@ -60,7 +71,10 @@ const searches: Record<Premise, (execution: Execution, claim: TraceClaim) => Ans
   leaderIsUnreachable: ({ setup, path }, claim) =>
     searchFrom(setup, [path.state], edgeLabelFlags.fault, (explored) => {
       if (analyze(explored, setup, claim).startsTrapped) return true;
-      return flagSettledStates(explored).includes(1) ? false : null;
+      const faults = faultOrRepairLabels | edgeLabelFlags.request;
+      return flagStableSettledStates(explored, flagStatesWithLeader(explored), faults).includes(1)
+        ? false
+        : null;
     }),
 
   leaderIsUnstable({ setup, path }, claim) {
@@ -70,7 +84,8 @@ const searches: Record<Premise, (execution: Execution, claim: TraceClaim) => Ans
     );
   },
 
-  clusterHadSettled: hadSettledBeforeWrite,
+  clusterHadSettled: (execution) => hadSettledBeforeWrite(execution, flagSettledStates),
+  leaderWasStable: (execution) => hadSettledBeforeWrite(execution, flagStableSettledStates),
 };
 
 const stopsColliding = ({ searchConfig }: ModelSetup, { property }: TraceClaim): boolean =>
@@ -84,20 +99,24 @@ const analyze = (explored: ClusterSearchResult, setup: ModelSetup, claim: TraceC
     stopsColliding(setup, claim),
   )[0]!;
 
-function hadSettledBeforeWrite({ setup, path: { states, steps } }: Execution): Answer {
+function hadSettledBeforeWrite(
+  { setup, path: { states, steps } }: Execution,
+  flagStates: typeof flagSettledStates,
+): Answer {
   const write = steps.findLastIndex(({ action }) => action.kind === "propose");
-  const isFaultOrRequest = ({ action, before }: ClusterStep): boolean =>
+  const unsettles = ({ action, before, edgeLabels }: ClusterStep): boolean =>
+    (edgeLabels & leaderChangeLabels) !== 0 ||
     !isOrdinaryAction(action, before.localStates[action.member - 1]!);
   // The write may come at any time after a settled state, and is no part of the scenario's budget.
-  const first = 1 + steps.slice(0, write).findLastIndex(isFaultOrRequest);
+  const first = 1 + steps.slice(0, write).findLastIndex(unsettles);
   const candidates = range(first, write + 1).map((i) => {
     const { localStates, shared } = states[i]!;
     const remainingBudget = { ...shared.remainingBudget };
     remainingBudget.proposals -= 1;
     return { localStates, shared: { ...shared, remainingBudget } };
   });
-  return searchFrom(setup, candidates, faultOrRepairLabels | edgeLabelFlags.request, (explored) =>
-    flagSettledStates(explored, flagStatesWithAnyLeader(explored)).some(
+  return searchFrom(setup, candidates, optionalLabels, (explored) =>
+    flagStates(explored).some(
       (isSettled, state) => isSettled && explored.pathTo(state).length === 1,
     )
       ? true

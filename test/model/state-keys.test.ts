@@ -224,6 +224,7 @@ const [environment, ...otherEnvironments] = vary<ClusterEnvironment>(
     campaigns: [1],
     stepDowns: [1],
     inFlight: [1],
+    hasManualJoint: [true],
     write: [anyWrite, { ...anyWrite, receiver: asNodeId(1) }],
     requestedChanges: [1, 7],
     clients: [undefined, ...otherClients],

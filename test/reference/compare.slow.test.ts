@@ -86,7 +86,7 @@ test.for([
   // The write is deleted only after its commit.
   ["deletes-committed-write", "cases/follower-removed", "EventuallyCommitted", "holds"],
   // Only a write that comes before the cluster repeats itself is lost.
-  ["deletes-committed-write", "scenarios/older-entry", "EventuallyCommitted", "holds"],
+  ["deletes-committed-write", "scenarios/older-entry", "EventuallyCommitted", "violated"],
 ] as const)(
   "both checkers agree on %s in %s, where %s: %s",
   async ([module, file, name, verdict]) => {

@@ -94,12 +94,14 @@ const excusesCollisions = ({ searchConfig: { network } }: ModelSetup): boolean =
  *
  * @param isBad - It must accept every superset of an ending that it accepts.
  * @param isWithin - Selects the states that a bad ending may have.
+ * @param isFinal - Selects the states that need no successor.
  */
 function ruleOutEndings<State extends Cluster>(
   setup: ModelSetup,
   { states, edges, open }: Graph<State>,
   isBad: (ending: readonly State[]) => boolean,
   isWithin: (state: State, number: number) => boolean = () => true,
+  isFinal: (state: State) => boolean = () => false,
 ): Answer["verdict"] {
   const flags = states.map(isWithin);
   const isHalted = ({ members }: State): boolean => members.every(({ up }) => !up);
@@ -134,7 +136,9 @@ function ruleOutEndings<State extends Cluster>(
   if (open.length > 0) return null;
   // The guide does not say what it means if time stops, in a dead end or in endless messages.
   const moving = new Set(calm.map(({ from }) => from));
-  const hasDeadEnd = states.some((state, i) => !moving.has(i) && !isHalted(state));
+  const hasDeadEnd = states.some(
+    (state, i) => !moving.has(i) && !isHalted(state) && !isFinal(state),
+  );
   const timeless = calm.filter((edge) => !isTick(edge));
   return hasDeadEnd || listCycles(timeless, () => true).length > 0 ? null : "holds";
 }
@@ -213,6 +217,7 @@ function findStableStates(
 
 /** A client's write, from when it is submitted. Its `entry` is null until a leader appends it. */
 interface Write {
+  readonly leader: number;
   readonly audience: readonly number[];
   readonly mustBeAccepted: boolean;
   readonly entry: { readonly index: number; readonly term: number } | null;
@@ -222,15 +227,15 @@ interface Write {
 
 type ClusterWithWrite = Cluster & { readonly write: Write | null };
 
-function followWrite(from: ClusterWithWrite, { action, before, after }: Step): Write | null {
+function followWrite(from: ClusterWithWrite, { action, before, after, sent }: Step): Write | null {
   let { write } = from;
   if (action.kind === "propose") {
     const member = from.members[action.member - 1]!;
     const leader = listLeaders(from).find((each) => listAudience(each, from).includes(member));
     if (leader === undefined) return null;
     const audience = listAudience(leader, from).map(({ node }) => node.id);
-    const mustBeAccepted = member === leader && leader.node.leadTransferee === 0;
-    write = { audience, mustBeAccepted, entry: null, committedBy: [] };
+    const mustBeAccepted = member === leader || sent.some(({ type }) => type === "MsgProp");
+    write = { leader: leader.node.id, audience, mustBeAccepted, entry: null, committedBy: [] };
   }
   const isOffered =
     action.kind === "propose" || (action.kind === "deliver" && action.message.type === "MsgProp");
@@ -249,11 +254,25 @@ function followWrite(from: ClusterWithWrite, { action, before, after }: Step): W
   return { ...write, entry, committedBy };
 }
 
-function isWritePending(cluster: ClusterWithWrite): boolean {
+/**
+ * When a write is submitted: at any time, once the cluster repeats itself, or once it also has a leader that
+ * only a fault can depose. Each owes the client more than the one before.
+ */
+type Moment = "any" | "repeating" | "stable";
+
+/** Tests whether a node is in joint consensus that its log, or every request of the scenario, calls automatic. */
+function shouldLeaveJoint(node: NodeState, { scenario }: ModelSetup): boolean {
+  const mayBeManual =
+    scenario.budgets.reconfigurations || JSON.stringify(scenario).includes('"autoLeave":false');
+  const latest = node.log.runs.findLast(({ change }) => change !== undefined)?.change;
+  return isInAutomaticJoint(node) || (!mayBeManual && latest?.kind === "enterJoint");
+}
+
+function isWritePending(cluster: ClusterWithWrite, setup: ModelSetup, moment: Moment): boolean {
   const { members, write } = cluster;
   if (write === null) return false;
   const { audience, mustBeAccepted, entry, committedBy } = write;
-  if (entry === null) return mustBeAccepted;
+  if (entry === null) return mustBeAccepted && moment !== "any";
   // A leader that leaves joint consensus by itself may remove a member after the write.
   const isServed = (member: Member): boolean =>
     listLeaders(cluster).every((leader) => listAudience(leader, cluster).includes(member));
@@ -262,12 +281,18 @@ function isWritePending(cluster: ClusterWithWrite): boolean {
     .filter(({ node }) => audience.includes(node.id))
     .filter((member) => member.panic !== null || (member.up && isServed(member)));
   const hasCommitted = ({ node }: Member): boolean => committedBy.includes(node.id);
-  const staysJoint = listLeaders(cluster).some(({ node }) => isInAutomaticJoint(node));
+  const staysJoint =
+    moment !== "any" && listLeaders(cluster).some(({ node }) => shouldLeaveJoint(node, setup));
   return waiting.length === 0 || !waiting.every(hasCommitted) || staysJoint;
 }
 
 /** Decides that a write that is submitted in one of the states, with no further fault, commits. */
-function decideWrite(setup: ModelSetup, starts: readonly Cluster[], maxStates: number) {
+function decideWrite(
+  setup: ModelSetup,
+  starts: readonly Cluster[],
+  moment: Moment,
+  maxStates: number,
+) {
   const model = createModelWithWrite(setup);
   const hasOtherWrite = ({ members }: Cluster): boolean =>
     members.some(({ inbox }) => inbox.some(({ message }) => message.type === "MsgProp"));
@@ -278,15 +303,33 @@ function decideWrite(setup: ModelSetup, starts: readonly Cluster[], maxStates: n
     (state) => `${model.keyOf(state)} ${JSON.stringify(state.write)}`,
     (from) => {
       const { next, isOpen } = model.listSuccessors(from);
-      const followed = next.filter(isCalm).map(({ step, state: { members, shared } }) => ({
-        step,
-        state: { members, shared, write: followWrite(from, step) },
-      }));
+      const followed = next
+        .filter(isCalm)
+        .filter(({ step }) => from.write !== null || step.action.kind === "propose")
+        .map(({ step, state: { members, shared } }) => {
+          const write = followWrite(from, step);
+          const deposes =
+            step.action.member === write?.leader
+              ? !leads(step.after)
+              : leads(step.after) && !leads(step.before);
+          return {
+            step,
+            state: { members, shared, write: deposes && moment !== "stable" ? null : write },
+          };
+        });
       return { next: followed, isOpen };
     },
     starts.length + 2 * maxStates,
   );
-  return ruleOutStaying(setup, graph, isWritePending);
+  // Where no write is followed, the execution ends.
+  const isFinal = ({ write }: ClusterWithWrite): boolean => write === null;
+  return ruleOutEndings(
+    setup,
+    graph,
+    () => true,
+    (state) => isWritePending(state, setup, moment),
+    isFinal,
+  );
 }
 
 type Goal = (node: NodeState, leader: NodeState) => boolean;
@@ -384,15 +427,29 @@ export function decideProgress(
 
   function decideCommitment(): Answer {
     if (stability !== "violated") {
-      const submitIn = (numbers: Iterable<number>) =>
+      const repeating = listCycles(edges.filter(isCalm), isTick).flat();
+      const submitIn = (numbers: readonly number[], moment: Moment) =>
         decideWrite(
           setup,
-          [...numbers].filter((i) => stable.has(i)).map((i) => states[i]!),
+          numbers.map((i) => states[i]!),
+          moment,
           maxStates,
         );
-      // Only a write in a cluster that repeats itself must commit. Most earlier ones do too.
-      let write = submitIn(states.keys());
-      if (write === "violated") write = submitIn(listCycles(edges.filter(isCalm), isTick).flat());
+      const writes = [
+        submitIn([...states.keys()], "any"),
+        submitIn(
+          repeating.filter((i) => !stable.has(i)),
+          "repeating",
+        ),
+        submitIn(
+          repeating.filter((i) => stable.has(i)),
+          "stable",
+        ),
+      ];
+      const write = toVerdict(
+        writes.includes("violated"),
+        writes.every((verdict) => verdict === "holds"),
+      );
       const isCommitted: Goal = (node, leader) => node.commit >= lastIndexOf(leader.log);
       const log = decideGoal(isCommitted, isCommitted).verdict;
       // A member may drop the write, but the client can only try again if it is told of a leader.

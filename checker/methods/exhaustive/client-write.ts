@@ -1,100 +1,175 @@
 /**
  * Extends a cluster with the write of `EventuallyCommitted` (see properties/client-write.ts).
  *
- * The write is submitted once the cluster has settled: its leader is stable, and its state lies on
- * a fair cycle. Every fair execution that has a stable leader ends among such states. The write may
- * be submitted at any point of the cycle.
+ * A state is *settled* if it lies on a cycle on which time passes under one leader, and nothing happens that
+ * need not. Every fair execution that has a stable leader ends among such states. From one of them on, any
+ * connected member may get the write at any time. A state is *early* if its leader can last until the cluster
+ * settles. There, only a write that the leader appends is owed anything, so it goes straight to the leader.
  *
  * With the built-in rules, one order of deliveries is enough, for the reasons given in
  * model/reductions/stable-leader.ts: the leader appends the one entry whenever it arrives, and then
  * replicates it to each follower independently.
  */
 
+import { memoize, omit } from "es-toolkit";
+
+import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
 import {
   edgeLabelFlags,
   faultOrRepairLabels,
   leaderChangeLabels,
 } from "../../../model/cluster/edge-labels.ts";
+import type {
+  ClusterEnvironment,
+  SharedEffect,
+  WriteHistory,
+} from "../../../model/cluster/environment.ts";
+import type { Member } from "../../../model/cluster/member.ts";
+import { listEnabledSteps, type ClusterStep } from "../../../model/cluster/path.ts";
+import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem, ClusterState } from "../../../model/cluster/system.ts";
-import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
+import { memoizeByObject } from "../../../model/memoize.ts";
 import { withWriteRenumbered } from "../../../model/reductions/canonical.ts";
 import {
+  appendsUnasked,
   followWrite,
+  isManualJoint,
   isOrdinaryAction,
   isRunningLeader,
   listUnsubmittedWrites,
-  appendsUnasked,
+  mustEndJoint,
 } from "../../properties/client-write.ts";
+import type { ClusterSearchResult } from "./incompleteness.ts";
 import { findStableStates } from "./liveness.ts";
 import { flagStatesWithLeader } from "./progress-analysis.ts";
 import {
   findSccsCached,
   flagStatesWithEdge,
+  propagateFlagsToPredecessors,
   unionOfLabelsByComponent,
-  unionOfEdgeLabels,
 } from "./scc.ts";
-import type { ClusterSearchResult } from "./incompleteness.ts";
 
-/** Returns one settled state of each strongly connected component, in ascending order. */
-export function listSettledStates(explored: ClusterSearchResult): number[] {
-  const { componentOf } = findSccsCached(explored.graph!, findOptionalLabels(explored));
-  const first = new Map<number, number>();
-  flagSettledStates(explored, flagStatesWithAnyLeader(explored)).forEach((isSettled, state) => {
-    if (isSettled && !first.has(componentOf[state]!)) first.set(componentOf[state]!, state);
-  });
-  return [...first.values()];
-}
+/** The labels of the steps that need not happen. Even a link that may flap forever may stay as it is. */
+export const optionalLabels = faultOrRepairLabels | edgeLabelFlags.request | edgeLabelFlags.flap;
 
-/** Returns the labels of the steps that need not happen. An unspent request does not unsettle a cluster. */
-const findOptionalLabels = ({ graph }: ClusterSearchResult): number =>
-  faultOrRepairLabels | (unionOfEdgeLabels(graph!) & edgeLabelFlags.request);
+const unsettlingLabels = optionalLabels | leaderChangeLabels;
 
 /** Flags the states that have a leader, with or without a majority. */
-export const flagStatesWithAnyLeader = (explored: ClusterSearchResult): Uint8Array =>
+const flagStatesWithAnyLeader = (explored: ClusterSearchResult): Uint8Array =>
   explored.flagStates((_processIndex, member) => isRunningLeader(member));
 
-/** In a partial graph, a state that can reach an unexpanded state does not count as settled. */
-export function flagSettledStates(
+export function flagSettledStates(explored: ClusterSearchResult): Uint8Array {
+  const components = findSccsCached(explored.graph!, unsettlingLabels);
+  const labelsWithin = unionOfLabelsByComponent(explored.graph!, components, unsettlingLabels);
+  const hasLeader = flagStatesWithAnyLeader(explored);
+  return Uint8Array.from(components.componentOf, (component, state) =>
+    labelsWithin[component]! & edgeLabelFlags.time ? hasLeader[state]! : 0,
+  );
+}
+
+/**
+ * Flags the settled states whose leader only a step with one of the labels in `faults` can depose. In a
+ * partial graph, a state that can reach an unexpanded state is not among them.
+ */
+export function flagStableSettledStates(
   explored: ClusterSearchResult,
-  hasLeader = flagStatesWithLeader(explored),
+  hasLeader = flagStatesWithAnyLeader(explored),
+  faults = optionalLabels,
 ): Uint8Array {
   const graph = explored.graph!;
-  const faults = findOptionalLabels(explored);
   const isOpen = flagStatesWithEdge(graph, faults, (_labels, target) => target >= graph.states);
   const isKnownToLead = isOpen.map((flag, state) => Number(flag === 0 && hasLeader[state] !== 0));
   const stable = findStableStates(graph, isKnownToLead, {
     destabilizing: leaderChangeLabels,
     faults,
   });
-  const components = findSccsCached(graph, faults);
-  const labelsWithin = unionOfLabelsByComponent(graph, components, faults);
-  return stable.map((isStable, state) =>
-    labelsWithin[components.componentOf[state]!]! & edgeLabelFlags.time ? isStable : 0,
-  );
+  return flagSettledStates(explored).map((isSettled, state) => isSettled & stable[state]!);
 }
 
-/** Converts a settled state to the initial states of {@link withClientWrite}, one for each leader. */
-export function prepareForWrite({ localStates, shared }: ClusterState): ClusterState[] {
-  // States that differ only in unspent faults have the same future.
+/** Lists the early states, one settled state of each cycle, and those of the latter that are stable. */
+export function listWriteStates(
+  explored: ClusterSearchResult,
+): Record<"early" | "settled" | "stable", number[]> {
+  const components = findSccsCached(explored.graph!, unsettlingLabels);
+  const isSettled = flagSettledStates(explored);
+  const canSettle = isSettled.slice();
+  propagateFlagsToPredecessors(explored.graph!, components, unsettlingLabels, canSettle);
+  const hasQuorum = flagStatesWithLeader(explored);
+  const first = new Map<number, number>();
+  const early: number[] = [];
+  components.componentOf.forEach((component, state) => {
+    if (isSettled[state] && !first.has(component)) first.set(component, state);
+    if (!isSettled[state] && canSettle[state] && hasQuorum[state]) early.push(state);
+  });
+  const [settled, isStable] = [[...first.values()], flagStableSettledStates(explored)];
+  return { early, settled, stable: settled.filter((state) => isStable[state]) };
+}
+
+const unmark = memoizeByObject((member: Member): Member => omit(member, ["isInStableCluster"]));
+
+/** States that differ only in unspent faults have the same future. */
+const allowOnlyWrite = memoizeByObject((shared: ClusterEnvironment) => {
   const unspent = { ...zeroFaultBudgets, losses: 0, dups: 0, proposals: 1 };
-  return listUnsubmittedWrites(localStates).map((write) => ({
-    localStates: localStates.map(({ isInStableCluster, ...member }) => member),
-    shared: { ...shared, remainingBudget: { ...shared.remainingBudget, ...unspent }, write },
+  const remainingBudget = { ...shared.remainingBudget, ...unspent };
+  return memoize((write: WriteHistory) => ({ ...shared, remainingBudget, write }), {
+    getCacheKey: (write) => JSON.stringify(write),
+  });
+});
+
+const prepareWrites = ({ localStates, shared }: ClusterState, endsJoint: boolean): ClusterState[] =>
+  listUnsubmittedWrites(localStates).map((write) => ({
+    localStates: localStates.map(unmark),
+    shared: allowOnlyWrite(shared)({ ...write, endsJoint }),
   }));
+
+/** Converts a settled state to initial states of {@link withClientWrite}, one for each leader. */
+export const prepareSettledWrites = (setup: ModelSetup, state: ClusterState): ClusterState[] =>
+  prepareWrites(state, mustEndJoint(setup, state));
+
+/**
+ * Returns a function that lists the steps in which the leader of an early state appends the write. There
+ * may be millions of such states, so their successors share their parts.
+ *
+ * @param cluster - The result of {@link withClientWrite}.
+ */
+export function createEarlyWriter(
+  cluster: ClusterTransitionSystem,
+): (state: ClusterState) => ClusterStep[] {
+  const propose = memoizeByObject((member: Member) => {
+    const enabled = cluster.transitions(member.node.id - 1, member);
+    return {
+      ...enabled,
+      transitions: enabled.transitions.filter(({ kind }) => kind === "propose"),
+    };
+  });
+  const receive = memoizeByObject((member: Member) =>
+    memoizeByObject(cluster.receive.bind(null, member.node.id - 1, member)),
+  );
+  const guard = memoizeByObject((shared: ClusterEnvironment) =>
+    memoizeByObject(cluster.guard.bind(null, shared)),
+  );
+  const writer: ClusterTransitionSystem = {
+    ...cluster,
+    transitions: (_processIndex, member) => propose(member),
+    receive: (_processIndex, member, message) => receive(member)(message),
+    guard: (shared, effect) => guard(shared)(effect),
+  };
+  return (state) =>
+    prepareWrites(state, false)
+      .flatMap((start) => listEnabledSteps(writer, start, start.shared.write!.leader!))
+      .filter(({ after }) => after.shared.write!.entry !== null);
 }
 
 /**
  * Restricts a cluster to its ordinary steps and one write, and follows that write until every member
- * has committed it. The scenario must allow a write, and initial states must come from
- * {@link prepareForWrite}.
+ * has committed it. The scenario must allow a write.
  *
- * @param ordersDeliveries - Whether to deliver messages in only one order, before any other step.
- * @param goesOn - Whether to go on after that commit, because joint consensus has yet to end.
+ * @param options.ordersDeliveries - Whether to deliver messages in only one order, before any other step.
+ * @param options.outlivesLeader - Whether to go on after a change of leader.
  */
 export function withClientWrite(
   plain: ClusterTransitionSystem,
-  ordersDeliveries: boolean,
-  goesOn = false,
+  { ordersDeliveries, outlivesLeader }: Record<"ordersDeliveries" | "outlivesLeader", boolean>,
 ): ClusterTransitionSystem {
   const cluster = followWrite(plain);
   return {
@@ -111,13 +186,41 @@ export function withClientWrite(
       return { transitions: allowed, ample: first === -1 ? null : first, refused };
     },
     guard: (shared, effect) => {
-      const { connected, committedBy } = shared.write!;
-      if (appendsUnasked(shared.write!, effect)) return { shared: null, refusedBy: "ownEntries" };
-      const isOver = !goesOn && connected.every((id) => committedBy.includes(id));
+      const { connected, committedBy, endsJoint, isLeaderLost } = shared.write!;
+      const isDone = !endsJoint && connected.every((id) => committedBy.includes(id));
+      // The last step must still be able to send its messages.
+      const isOver = effect.inFlight <= 0 && (isDone || (isLeaderLost && !outlivesLeader));
       const isOutsider = connected.every((id) => id !== effect.processIndex + 1);
-      return isOver || (effect.spends === "proposals" && isOutsider)
-        ? { shared: null, refusedBy: "proposals" }
-        : cluster.guard(shared, effect);
+      if (isOver || (effect.spends === "proposals" && isOutsider))
+        return { shared: null, refusedBy: "proposals" };
+      if (appendsUnasked(shared.write!, effect)) return { shared: null, refusedBy: "ownEntries" };
+      return cluster.guard(shared, effect);
+    },
+  };
+}
+
+/** Makes a cluster record `hasManualJoint`, if arbitrary changes are requested of a module. */
+export function followJointRequests(
+  { variant, scenario }: ModelSetup,
+  cluster: ClusterTransitionSystem,
+): ClusterTransitionSystem {
+  if (variant.rules.module === undefined || !scenario.budgets.reconfigurations) return cluster;
+  return {
+    ...cluster,
+    transitions(processIndex, member) {
+      const enabled = cluster.transitions(processIndex, member);
+      const transitions = enabled.transitions.map((each) =>
+        each.action.kind === "change" && isManualJoint(each.action.change)
+          ? { ...each, sharedEffect: { ...each.sharedEffect!, isManualJoint: true } }
+          : each,
+      );
+      return { ...enabled, transitions };
+    },
+    guard(shared, effect: SharedEffect) {
+      const result = cluster.guard(shared, effect);
+      if (result.shared === null || !(shared.hasManualJoint || "isManualJoint" in effect))
+        return result;
+      return { ...result, shared: { ...result.shared, hasManualJoint: true } };
     },
   };
 }

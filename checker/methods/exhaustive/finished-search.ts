@@ -8,7 +8,7 @@ import type { ClusterSearchResult } from "./incompleteness.ts";
 import { withZeroCounts } from "../../explore/counters.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
 import type { Limits } from "../../explore/limits.ts";
-import { canonicalizeState } from "../../../model/system/successors.ts";
+import { listCanonicalForms } from "../../../model/system/successors.ts";
 
 /** The outcome of a search, together with the model that was explored. */
 export interface FinishedSearch {
@@ -41,15 +41,16 @@ export function exploreStateGraph(
   });
 }
 
-/** Returns the position in `initial` of a state from which a search reached `state`. */
+/** Returns the position in `initial` of a state whose canonical form is `canonical`. */
 export function findInitialStateIndex(
   cluster: ClusterTransitionSystem,
   initial: readonly ClusterState[],
-  explored: ClusterSearchResult,
-  state: number,
+  canonical: ClusterState,
 ): number {
-  const key = clusterStateKey(explored.pathTo(state)[0]!);
-  return initial.findIndex((start) => clusterStateKey(canonicalizeState(cluster, start)) === key);
+  const key = clusterStateKey(canonical);
+  return initial.findIndex((start) =>
+    listCanonicalForms(cluster, start).some((form) => clusterStateKey(form) === key),
+  );
 }
 
 /** Returns the statistics of a search, as a method reports them. */

@@ -47,7 +47,7 @@ export async function continueWithFixedTimeouts(
   const trapped = findStateOnFairCycle(all.graph!, flagStatesWithLeader(all));
   if (trapped === null) return [];
 
-  const start = starts[findInitialStateIndex(fixed, initial, all, trapped)]!;
+  const start = starts[findInitialStateIndex(fixed, initial, all.pathTo(trapped)[0]!)]!;
   const prefix = concretizePathTo(search, start);
   if (prefix === null) return [];
   const cluster = { ...fixed, initial: [prefix.at(-1)?.after ?? fixed.initial[0]] as const };

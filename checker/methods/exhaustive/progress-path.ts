@@ -125,7 +125,10 @@ export function recordExecution(
  * Takes the same steps in another model, whose shared state may differ, as in its budgets. Returns
  * null if that model lacks one of them.
  */
-function repeatSteps(cluster: ClusterTransitionSystem, steps: readonly ClusterStep[]): Path | null {
+export function repeatSteps(
+  cluster: ClusterTransitionSystem,
+  steps: readonly ClusterStep[],
+): Path | null {
   const describe = ({ action, after }: ClusterStep): string =>
     JSON.stringify([action, after.localStates.map(memberKey)]);
   const path = startPath(cluster);

@@ -1,15 +1,32 @@
 /**
- * Completes the check of `EventuallyCommitted`: submits one more write in the settled states of a
+ * Completes the check of `EventuallyCommitted`: submits one more write in the early and settled states of a
  * finished search (see methods/exhaustive/client-write.ts).
  */
 
+import { sortBy } from "es-toolkit";
+
 import type { Member } from "../../../model/cluster/member.ts";
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { ClusterTransitionSystem, ClusterState } from "../../../model/cluster/system.ts";
+import type { ClusterStep } from "../../../model/cluster/path.ts";
+import { stepNode } from "../../../model/raft/step.ts";
+import type { ClusterState } from "../../../model/cluster/system.ts";
 import { isReductionApplicable } from "../../../model/reductions/applicability.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import { listSettledStates, prepareForWrite, withClientWrite } from "./client-write.ts";
+import { recordTrace } from "../../../traces/format/record.ts";
+import { exploreStateSpace } from "../../explore/explore.ts";
+import { findViolations } from "../../judge/invariants.ts";
+import { rankByHarm, safetyProperties } from "../../properties/properties.ts";
+import { markDifferencesOnPath } from "../../variants/differences.ts";
+import { loadVariantSteps } from "../../variants/load.ts";
+import {
+  createEarlyWriter,
+  listWriteStates,
+  prepareSettledWrites,
+  withClientWrite,
+} from "./client-write.ts";
+import { concretizePath, createUnreducedStateMachine } from "./concretize.ts";
+import { findStableStates } from "./liveness.ts";
+import { withoutAbstraction } from "./reductions.ts";
 import {
   flagStatesWhere,
   analyzeGoal,
@@ -20,81 +37,176 @@ import { explainIncompleteSearch } from "./incompleteness.ts";
 import type { Limits } from "../../explore/limits.ts";
 import {
   explainPendingWrite,
-  hasJointLeader,
   isRunningLeader,
   isWritePending,
 } from "../../properties/client-write.ts";
-import { claimViolation, listReasons, markVacuous, weaken, type Finding } from "../finding.ts";
+import { addReasons, claimViolation, isViolated, markVacuous, type Finding } from "../finding.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
 import {
   eventuallyCommitted,
   eventuallyStableLeader,
 } from "../../properties/progress-properties.ts";
-import {
-  exploreStateGraph,
-  findInitialStateIndex,
-  toMethodSearch,
-  type FinishedSearch,
-} from "./finished-search.ts";
-import { concretizePathTo } from "./progress-path.ts";
+import { findInitialStateIndex, toMethodSearch, type FinishedSearch } from "./finished-search.ts";
+import { concretizePathTo, repeatSteps } from "./progress-path.ts";
 import type { MethodOutcome } from "../method.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { explainStoppedTime } from "./time-limits.ts";
 
 /**
  * @param finding - What the graph of `search` shows about the entries that it already contains.
- * @returns That finding, combined with what happens to the additional write.
+ * @returns That finding, combined with what happens to the additional write, and then a finding for
+ *   the most harmful invariant that is violated on its way.
  */
 export async function searchClientWrite(
   search: FinishedSearch,
   finding: Finding,
   limits: Limits,
 ): Promise<MethodOutcome> {
-  const settled = listSettledStates(search.explored).flatMap((state) =>
-    prepareForWrite(search.explored.stateAt(state)).map((start, position) => ({
-      state,
-      start,
-      position,
-    })),
-  );
-  const [first, ...others] = settled.map(({ start }) => start);
-  if (first === undefined)
+  const { explored } = search;
+  const { early, settled, stable } = listWriteStates(explored);
+  if (settled.length === 0)
     return { findings: [markVacuous(finding, "noStableLeader")], searches: [] };
+  const lacksMajority = settled.some(
+    (state) => !hasLeaderWithQuorum(explored.stateAt(state).localStates),
+  );
+  const known = { ...finding, includesPremise: lacksMajority && alwaysKeepsSomeLeader(search) };
 
+  // A partial graph cannot show that the property holds, so its many early states are left out.
+  const starts = { settled, early: explored.frontier === 0 ? early : [], outlivesLeader: false };
+  const first = await exploreWrites(search, starts, limits);
+  const [own, ...unsafe] = await concludeWrites(first, known);
+  if (isViolated(own) || stable.length === 0 || !mayLoseSettledLeader(first))
+    return { findings: [own, ...unsafe], searches: [first.size] };
+  const second = await exploreWrites(
+    search,
+    { settled: stable, early: [], outlivesLeader: true },
+    limits,
+  );
+  return {
+    findings: [...(await concludeWrites(second, own)), ...unsafe],
+    searches: [first.size, second.size],
+  };
+}
+
+/** A search from one concrete state, and the steps that lead to that state. */
+interface ConcreteSearch extends FinishedSearch {
+  readonly prefix: readonly ClusterStep[];
+}
+
+interface WriteSearch extends FinishedSearch {
+  readonly size: MethodOutcome["searches"][number];
+  /** Tests whether the client is owed nothing more in a state. */
+  readonly isServed: (state: ClusterState) => boolean;
+  /** Searches again from the concrete state that a start represents. Returns null if there is none. */
+  readonly repeatFrom: (start: ClusterState) => Promise<ConcreteSearch | null>;
+}
+
+/** Follows a write from some states of a finished search, and tests the invariants on the way. */
+async function exploreWrites(
+  search: FinishedSearch,
+  {
+    settled,
+    early,
+    outlivesLeader,
+  }: { settled: number[]; early: number[]; outlivesLeader: boolean },
+  limits: Limits,
+): Promise<WriteSearch> {
   const { scenario } = search.setup;
   const budgets = { ...scenario.budgets, proposals: scenario.budgets.proposals + 1 };
   const setup = { ...search.setup, scenario: { ...scenario, budgets } };
   const { abstraction, timeouts } = setup.searchConfig.reductions;
   const ordersDeliveries =
     abstraction !== "none" && timeouts === "lazy" && isReductionApplicable("settledWrite", setup);
-  const initial = [first, ...others] as const;
-  const goesOn = initial.some(({ localStates }) => hasJointLeader(localStates));
-  const cluster = withClientWrite(createCluster(setup), ordersDeliveries, goesOn);
-  const explored = await exploreStateGraph({ ...cluster, initial }, limits);
-  const { reductions = [], ...size } = toMethodSearch({ setup, cluster, explored });
-  const searches = [
-    { ...size, reductions: ordersDeliveries ? [...reductions, "stable leader"] : reductions },
-  ];
-  const incompleteBecause = [...listReasons(finding), ...explainIncompleteSearch(explored)];
-  const isServed = flagStatesWhere(explored, isNoWritePending);
-  const pending = findStateAvoiding(explored, isServed, setup.searchConfig.network);
-  if (incompleteBecause.length === 0)
-    incompleteBecause.push(...explainStoppedTime({ setup, cluster, explored }));
-  if (pending === null) {
-    const lacksMajority = initial.some(({ localStates }) => !hasLeaderWithQuorum(localStates));
-    const includesPremise = lacksMajority && alwaysKeepsSomeLeader(search);
-    return { findings: [{ ...weaken(finding, incompleteBecause), includesPremise }], searches };
+  const cluster = withClientWrite(createCluster(setup), { ordersDeliveries, outlivesLeader });
+  const writeEarly = createEarlyWriter(cluster);
+  const options = { properties: safetyProperties, keepsGraph: true, exploresAll: true, limits };
+
+  /** For each initial state, the state of `search` from which it comes. */
+  const origins: number[] = [];
+  const initial: ClusterState[] = [];
+  let stopReason = null;
+  for (const [i, origin] of [...settled, ...early].entries()) {
+    if (i % 4096 === 4095) stopReason = await limits.poll();
+    if (stopReason !== null) break;
+    const state = search.explored.stateAt(origin);
+    const starts =
+      i < settled.length
+        ? prepareSettledWrites(setup, state)
+        : writeEarly(state).map(({ after }) => after);
+    initial.push(...starts);
+    origins.push(...starts.map(() => origin));
+  }
+  const result = await exploreStateSpace({ ...cluster, initial }, options);
+  const explored = { ...result, stopReason: stopReason ?? result.stopReason };
+
+  async function repeatFrom(start: ClusterState): Promise<ConcreteSearch | null> {
+    const index = findInitialStateIndex(cluster, initial, start);
+    const origin = origins[index]!;
+    const steps = concretizePathTo(search, origin);
+    if (steps === null) return null;
+    const state = steps.at(-1)?.after ?? search.cluster.initial[0];
+    const position = index - origins.indexOf(origin);
+    const write = settled.includes(origin) ? null : writeEarly(state)[position];
+    if (write === undefined) return null;
+    const concrete = {
+      ...cluster,
+      initial: [write?.after ?? prepareSettledWrites(setup, state)[position]!] as const,
+    };
+    const prefix = write === null ? steps : [...steps, write];
+    return {
+      setup,
+      cluster: concrete,
+      explored: await exploreStateSpace(concrete, options),
+      prefix,
+    };
   }
 
-  const start = findInitialStateIndex(cluster, initial, explored, pending);
-  const trace = await recordWrite(search, settled[start]!, { setup, cluster }, limits);
-  if (trace !== null) return { findings: [claimViolation(finding.property, trace)], searches };
-  incompleteBecause.push({ kind: "spuriousWrite" });
-  return { findings: [weaken(finding, incompleteBecause)], searches };
+  const isServed = ({ localStates, shared: { write } }: ClusterState): boolean =>
+    (write!.isLeaderLost && !outlivesLeader) || !isWritePending(write!, localStates);
+  const size = toMethodSearch({ setup, cluster, explored });
+  if (ordersDeliveries) size.reductions = [...size.reductions, "stable leader"];
+  return { setup, cluster, explored, size, isServed, repeatFrom };
 }
 
-const isNoWritePending = ({ localStates, shared }: ClusterState): boolean =>
-  !isWritePending(shared.write!, localStates);
+/** Tests whether a change of leader can follow a settled start. */
+function mayLoseSettledLeader({ explored }: WriteSearch): boolean {
+  const keepsLeader = flagStatesWhere(explored, ({ shared }) => !shared.write!.isLeaderLost);
+  if (!keepsLeader.includes(0)) return false;
+  return findStableStates(explored.graph!, keepsLeader, { destabilizing: 0, faults: 0 }).some(
+    (isStable, state) => !isStable && explored.stateAt(state).shared.write!.receiver === null,
+  );
+}
+
+async function concludeWrites(
+  writes: WriteSearch,
+  finding: Finding,
+): Promise<[Finding, ...Finding[]]> {
+  const { setup, explored, isServed } = writes;
+  const reasons = explainIncompleteSearch(explored);
+  if (reasons.length === 0 && finding.verdict !== "unknown")
+    reasons.push(...explainStoppedTime(writes));
+  const pending = findStateAvoiding(
+    explored,
+    flagStatesWhere(explored, isServed),
+    setup.searchConfig.network,
+  );
+  if (pending !== null) {
+    const concrete = await writes.repeatFrom(explored.pathTo(pending)[0]!);
+    const trace = concrete && recordPendingWrite(concrete, isServed);
+    if (trace !== null) return [claimViolation(finding.property, trace)];
+    reasons.push({ kind: "spuriousWrite" });
+  }
+  for (const [i, invariant] of sortBy(
+    [...safetyProperties.entries()],
+    [([, each]) => rankByHarm(each)],
+  )) {
+    const start = explored.violations[i]?.path()[0];
+    const concrete = start && (await writes.repeatFrom(start));
+    const trace = concrete && recordUnsafeWrite(concrete, i);
+    if (trace) return [addReasons(finding, reasons), claimViolation(invariant, trace)];
+  }
+  return [addReasons(finding, reasons)];
+}
 
 /** Tests whether every fair execution ends with a lasting leader, if that needs no majority. */
 function alwaysKeepsSomeLeader({ explored }: FinishedSearch): boolean {
@@ -104,31 +216,47 @@ function alwaysKeepsSomeLeader({ explored }: FinishedSearch): boolean {
   return violation === null && incompleteBecause.length === 0;
 }
 
-/**
- * Repeats the search from the concrete state that a settled state represents, and records the whole
- * execution. Returns null if that search finds no violation.
- */
-async function recordWrite(
-  search: FinishedSearch,
-  { state, position }: { state: number; position: number },
-  { setup, cluster: base }: { setup: ModelSetup; cluster: ClusterTransitionSystem },
-  limits: Limits,
-): Promise<Trace | null> {
-  const prefix = concretizePathTo(search, state);
-  if (prefix === null) return null;
-  const start: ClusterState = prefix.at(-1)?.after ?? search.cluster.initial[0];
-  const cluster = { ...base, initial: [prepareForWrite(start)[position]!] as const };
-  const explored = await exploreStateGraph(cluster, limits);
-  const { counterexample } = analyzeGoal(explored, isNoWritePending, setup.searchConfig.network);
+/** Records an execution in which the write stays pending. Returns null if the search has none. */
+function recordPendingWrite(
+  search: ConcreteSearch,
+  isServed: WriteSearch["isServed"],
+): Trace | null {
+  const { setup, explored, prefix } = search;
+  const { counterexample } = analyzeGoal(explored, isServed, setup.searchConfig.network);
   if (counterexample === null) return null;
   const { states } =
     counterexample.kind === "lasso" ? counterexample.lasso.cycle : counterexample.path;
   const { localStates, shared } = explored.stateAt(states.at(-1)!);
+  const reason = explainPendingWrite(shared.write!, localStates);
   return recordProgressTrace(
-    { setup, cluster, explored },
+    search,
     { property: eventuallyCommitted.name },
-    explainPendingWrite(shared.write!, localStates),
+    reason,
     counterexample,
     prefix,
   );
+}
+
+/**
+ * Records the violation of one of `safetyProperties`. Returns null if the concrete execution has none, or
+ * has it before the write, where it is the business of a check of safety.
+ */
+function recordUnsafeWrite(search: ConcreteSearch, index: number): Trace | null {
+  const states = search.explored.violations[index]?.path();
+  const rest = states && concretizePath(search.cluster, states.slice(1));
+  if (!rest || rest.state.shared.write!.receiver === null) return null;
+  const setup = { ...search.setup, searchConfig: withoutAbstraction(search.setup.searchConfig) };
+  const cluster = createCluster(setup, stepNode);
+  const path = repeatSteps(cluster, [...search.prefix, ...rest.steps])!;
+  const [found] = findViolations(cluster, path, [safetyProperties[index]!]);
+  const write = path.steps.findLastIndex(({ action }) => action.kind === "propose");
+  if (found === undefined || (found.claim.step ?? -1) < write) return null;
+  const { claim, reason } = found;
+  const steps = path.steps.slice(0, claim.step! + 1);
+  const trace = recordTrace(
+    { ...setup, claim, reason },
+    createUnreducedStateMachine(cluster),
+    steps,
+  );
+  return markDifferencesOnPath(trace, cluster, steps, loadVariantSteps(setup.variant));
 }

@@ -7,7 +7,7 @@
  *
  * The proof keeps no history. It asks for more instead: nobody campaigns, and in the end every connected
  * member has committed an entry of the leader's term at the index after the settled log. Only the
- * write can be that entry.
+ * write can be that entry. untimed-proof.ts deals with a write that comes earlier.
  */
 
 import { groupBy } from "es-toolkit";
@@ -20,6 +20,7 @@ import { LimitReachedError, type Limits } from "../../../explore/limits.ts";
 import { hasCommitted } from "../../../properties/client-write.ts";
 import {
   hasLeaderWithQuorum,
+  isLeaderFollowedByAll,
   isLogCommittedOnAll,
   isLeaderWithQuorum,
 } from "../../../properties/invariants.ts";
@@ -41,6 +42,8 @@ export async function proveWriteCommits(
   const led = recurrent.filter((state) => hasLeaderWithQuorum(toModelMembers(state)));
   if (led.length === 0 || !led.every((state) => isLogCommittedOnAll(toModelMembers(state))))
     return null;
+  // The untimed model submits no write to a member that knows no leader.
+  if (!led.every((state) => isLeaderFollowedByAll(toModelMembers(state)))) return null;
   const statesByEntry = groupBy(led, (state) => JSON.stringify(listNextEntries(state)));
   let states = 0;
   try {

@@ -29,6 +29,8 @@ export interface UntimedProof {
   readonly states: number;
   /** The invariants that hold in every execution, and that some untimed state exercises. */
   readonly invariants: readonly ClusterInvariant[];
+  /** Whether no single state or step violates any of the invariants. */
+  readonly isUnviolated: boolean;
   /**
    * Upper bounds on the number of campaigns and of step-downs in one execution, by edge label.
    * Infinity means no bound.
@@ -112,6 +114,7 @@ export async function proveWithoutTickCounters(
       states: graph.states + (writeStates ?? 0),
       commitsWrite: writeStates !== null,
       invariants: verified,
+      isUnviolated: monitor.countUnviolated() === goals.invariants.length,
       bounds: new Map(
         [edgeLabelFlags.campaign, edgeLabelFlags.stepDown].map((label) => [
           label,
@@ -177,6 +180,10 @@ class InvariantMonitor {
       const violation = invariant.checkTransition?.(earlier, observeNode(after));
       if ((violation ?? null) !== null) this.#unviolated.delete(invariant);
     }
+  }
+
+  countUnviolated(): number {
+    return this.#unviolated.size;
   }
 
   listVerified(): ClusterInvariant[] {

@@ -4,12 +4,20 @@
  */
 
 import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
+import type { ModelSetup } from "../../../../model/cluster/setup.ts";
+import { isReductionApplicable } from "../../../../model/reductions/applicability.ts";
+import { LimitReachedError, type Limits } from "../../../explore/limits.ts";
 import { proveWithoutTickCounters, type UntimedProof } from "./prove.ts";
 import type { Finding } from "../../finding.ts";
-import type { ClusterInvariant } from "../../../properties/invariants.ts";
-import { submitsWrite, isGoalProperty, type Property } from "../../../properties/properties.ts";
+import { isLogCommittedOnAll, type ClusterInvariant } from "../../../properties/invariants.ts";
+import {
+  safetyProperties,
+  submitsWrite,
+  isGoalProperty,
+  type Property,
+} from "../../../properties/properties.ts";
 import { listExercisedInvariants } from "../../exhaustive/lasso-search.ts";
-import { selectProperties, type Method } from "../../method.ts";
+import { ProofFailure, selectProperties, type Method } from "../../method.ts";
 
 export const untimedProof: Method = {
   name: "untimed",
@@ -31,12 +39,35 @@ export const untimedProof: Method = {
     const proof = await proveWithoutTickCounters(setup, { invariants, hasWrite }, limits);
     // The untimed model has more executions, so an invariant that it exercises may be vacuous.
     const exercised = await listExercisedInvariants(setup, proof.invariants, limits);
+    const commitsWrite = proof.commitsWrite && (await coversEarlyWrite(setup, limits));
     const findings = properties.flatMap(
-      (property) => deriveFinding(property, { ...proof, invariants: exercised }) ?? [],
+      (property) =>
+        deriveFinding(property, { ...proof, invariants: exercised, commitsWrite }) ?? [],
     );
     return { findings, searches: [{ states: proof.states, stopReason: null }] };
   },
 };
+
+/**
+ * Shows that a write also commits if it comes before the cluster has settled, and violates no invariant.
+ * From an intact start, the built-in rules replicate an entry alike whenever it comes. Otherwise the proof is
+ * repeated with one more write at any time: a leader that lasts keeps its entries, and all commit its log.
+ */
+async function coversEarlyWrite(setup: ModelSetup, limits: Limits): Promise<boolean> {
+  if (isReductionApplicable("settledWrite", setup)) return true;
+  const budgets = { ...setup.scenario.budgets, proposals: setup.scenario.budgets.proposals + 1 };
+  try {
+    const { isUnviolated, recurrentStates } = await proveWithoutTickCounters(
+      { ...setup, scenario: { ...setup.scenario, budgets } },
+      { invariants: safetyProperties, hasWrite: false },
+      limits,
+    );
+    return isUnviolated && recurrentStates?.every(isLogCommittedOnAll) === true;
+  } catch (error) {
+    if (error instanceof ProofFailure || error instanceof LimitReachedError) return false;
+    throw error;
+  }
+}
 
 /** Returns the finding that a property holds, or null if the proof does not show that. */
 function deriveFinding(property: Property, proof: UntimedProof): Finding | null {
