@@ -1,0 +1,131 @@
+/** Tests the answers for inputs on which the checker once assumed what it had not examined. */
+
+import { join } from "node:path";
+
+import { expect, test, vi } from "vitest";
+
+import { Limits } from "../../../../checker/explore/limits.ts";
+import { answerTask } from "../../../../checker/plan/answer.ts";
+import { anyStateProof } from "../../../../checker/methods/proofs/any-state/any-state-proof.ts";
+import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed-proof.ts";
+import { resolveProperties } from "../../../../checker/plan/options/user-files.ts";
+import { resolvePlan } from "../../../../checker/plan/plan.ts";
+import { listResults } from "../../../../checker/plan/results.ts";
+import { eventuallyStableLeader } from "../../../../checker/properties/progress-properties.ts";
+import { verifyTrace } from "../../../../checker/replay/verify.ts";
+import type { ModelOptions } from "../../../../traces/format/options.ts";
+import { compare, isDecided, listDisagreements } from "../../../reference/compare.support.ts";
+import { check } from "../../../support/api.ts";
+import { tryProof } from "../../../support/proofs.ts";
+import { repositoryRoot } from "../../../support/repository.ts";
+import { findCase, readCase } from "./laws.support.ts";
+
+const [stable, committed] = ["EventuallyStableLeader", "EventuallyCommitted"];
+
+const toPair = (variant: string, scenario: string) => ({
+  variant: variant.startsWith("etcd") ? variant : findCase(`${variant}.mjs`),
+  scenario: findCase(`${scenario}.json`),
+});
+
+async function checkCase(
+  variant: string,
+  scenario: string,
+  property: string,
+  options: ModelOptions = {},
+) {
+  const config = { ...toPair(variant, scenario), ...options };
+  const { results, traces } = await check(config, { properties: [property] });
+  for (const trace of Object.values(traces)) expect(verifyTrace(trace)).toMatchObject({ ok: true });
+  return results;
+}
+
+test.for<[string, string, string, string, ModelOptions?]>([
+  ["etcd-3.6", "old-leader", "NoPanic", "holds"],
+  ["etcd-3.6", "old-leader", stable, "holds", { noReduction: ["symmetry"] }],
+  ["etcd-3.6", "removed-leader", committed, "violated", { delay: 1 }],
+  ["waits-for-all", "healthy", committed, "violated", { flapping: ["a--c"] }],
+  ["etcd-3.6", "healthy", committed, "holds", { flapping: ["a--c"] }],
+  ["drops-forwarded", "healthy", committed, "violated"],
+  ["no-auto-leave", "auto-leave", committed, "violated"],
+  ["etcd-3.6+joint", "auto-leave", committed, "holds"],
+  ["etcd-3.4", "frozen-safety", "LeaderCompleteness", "violated"],
+  ["etcd-3.4", "cut-off", stable, "violated"],
+  ["capped-backoff", "leader-down", stable, "violated", { electionTick: 5, delay: 1 }],
+])("%s in %s: %s is reported as %s", async ([variant, scenario, property, verdict, options]) => {
+  expect(await checkCase(variant, scenario, property, options)).toMatchObject([{ verdict }]);
+});
+
+test("an arbitrary request for autoLeave is followed too", async () => {
+  const { changes, ...scenario } = readCase("auto-leave");
+  const [result] = await checkCase("no-auto-leave", "", committed, {
+    scenario,
+    reconfigurations: 1,
+  });
+  expect(result!.reason).toMatch(/joint consensus never ends/);
+});
+
+test("an invariant that the write violates is reported, although it was not asked for", async () => {
+  expect(await checkCase("forgets-vote-on-write", "healthy", committed)).toMatchObject([
+    { property: committed, verdict: "holds" },
+    { property: "VoteOncePerTerm", verdict: "violated" },
+  ]);
+});
+
+test.for([
+  ["drops-forwarded", "leader-down", { electionTick: 3 }],
+  ["no-auto-leave", "auto-leave", {}],
+] as const)(
+  "the reference also finds the write that %s fails",
+  async ([variant, scenario, options]) => {
+    const comparisons = await compare({ ...toPair(variant, scenario), ...options }, 1000);
+    expect(listDisagreements(comparisons)).toEqual([]);
+    const decided = comparisons.filter(isDecided).find(({ property }) => property === committed);
+    expect(decided?.expected.verdict).toBe("violated");
+  },
+);
+
+test("no proof passes a write that is lost only before the cluster has settled", async () => {
+  const directory = join(repositoryRoot, "test/reference");
+  const variant = join(directory, "cases/deletes-committed-write.mjs");
+  const scenario = join(directory, "scenarios/older-entry.json");
+  const [task] = resolvePlan(variant, { scenario }, resolveProperties([committed]));
+  expect((await tryProof(untimedProof.run(task!, new Limits())))?.findings ?? []).toEqual([]);
+  expect(listResults(task!, await answerTask(task!, new Limits()))[0]).toMatchObject({
+    verdict: "violated",
+  });
+});
+
+test("a livelock in a graph overrules a proof", async () => {
+  const findings = [{ property: eventuallyStableLeader, verdict: "holds" }] as const;
+  vi.spyOn(anyStateProof, "run").mockResolvedValue({ findings, searches: [] });
+  const options = { scenario: findCase("healthy.json"), broken: ["a--b", "a--c", "b--c"] };
+  const [task] = resolvePlan("etcd-3.6", options, resolveProperties(["ElectionRounds"]));
+  const runs = await answerTask(task!, new Limits());
+  expect(runs.find(({ method }) => method === "any-state")!.findings).toEqual(findings);
+  expect(listResults(task!, runs)).toMatchObject([{ verdict: "violated" }]);
+});
+
+test("the judge rejects a worst case in which timeouts collide", async () => {
+  const config = {
+    ...toPair("etcd-3.6", "leader-down"),
+    electionTick: 3,
+    delay: 0,
+    fairTimeouts: false,
+  };
+  // Two members with equal logs need a second round only if their timeouts collide.
+  const { traces } = await check(config, { properties: ["ElectionRounds:1"] });
+  const {
+    asked,
+    network: { fairTimeouts, ...network },
+    ...trace
+  } = traces["ElectionRounds:1"]!;
+  const claim = {
+    kind: "witness",
+    property: "ElectionRounds",
+    count: 2,
+    unit: "election round",
+  } as const;
+  expect(JSON.stringify(verifyTrace({ ...trace, network, claim }))).toMatch(
+    /timeouts collide in it/,
+  );
+});
