@@ -40,7 +40,14 @@ import {
   isRunningLeader,
   isWritePending,
 } from "../../properties/client-write.ts";
-import { addReasons, claimViolation, isViolated, markVacuous, type Finding } from "../finding.ts";
+import {
+  addReasons,
+  claimViolation,
+  hasReason,
+  isViolated,
+  markVacuous,
+  type Finding,
+} from "../finding.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
 import {
   eventuallyCommitted,
@@ -75,8 +82,11 @@ export async function searchClientWrite(
   const starts = { settled, early: explored.frontier === 0 ? early : [], outlivesLeader: false };
   const first = await exploreWrites(search, starts, limits);
   const [own, ...unsafe] = await concludeWrites(first, known);
-  if (isViolated(own) || stable.length === 0 || !mayLoseSettledLeader(first))
-    return { findings: [own, ...unsafe], searches: [first.size] };
+  const outcome = { findings: [own, ...unsafe], searches: [first.size] };
+  // The early states must not crowd out a violation that the settled ones show within the limit.
+  const isCrowded = first.explored.stopReason === "states" && starts.early.length > 0;
+  if (isViolated(own) || stable.length === 0 || !(isCrowded || mayLoseSettledLeader(first)))
+    return outcome;
   const second = await exploreWrites(
     search,
     { settled: stable, early: [], outlivesLeader: true },
@@ -182,7 +192,7 @@ async function concludeWrites(
   finding: Finding,
 ): Promise<[Finding, ...Finding[]]> {
   const { setup, explored, isServed } = writes;
-  const reasons = explainIncompleteSearch(explored);
+  const reasons = explainIncompleteSearch(explored).filter(({ kind }) => !hasReason(finding, kind));
   if (reasons.length === 0 && finding.verdict !== "unknown")
     reasons.push(...explainStoppedTime(writes));
   const pending = findStateAvoiding(
