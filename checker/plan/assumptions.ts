@@ -182,7 +182,7 @@ function describeScenario(task: Task, names: readonly string[]): Omit<CheckAssum
   if (scenarioHasMembershipChanges(scenario) && !scenarioHasLateApplication(scenario))
     summary.push(`no ${lateApplication}`);
   if (properties.some(submitsWrite)) bounds.push("1 final write for EventuallyCommitted");
-  if (listFairness(task).includes("timeouts")) summary.push("timeouts stop colliding");
+  if (listFairness(task).includes("timeouts")) summary.push("random timeouts stop colliding");
   const unfair = setup.searchConfig.network.fairTimeouts === false && explainUnfairTimeouts(setup);
   if (unfair) summary.push(`timeouts may collide forever, because ${unfair}`);
   return {

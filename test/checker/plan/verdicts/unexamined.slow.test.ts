@@ -109,7 +109,7 @@ test("the judge rejects a worst case in which timeouts collide", async () => {
   const config = {
     ...toPair("etcd-3.6", "leader-down"),
     electionTick: 3,
-    delay: 0,
+    delay: 1,
     fairTimeouts: false,
   };
   // Two members with equal logs need a second round only if their timeouts collide.
