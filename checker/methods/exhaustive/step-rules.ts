@@ -287,8 +287,10 @@ export class StepRuleMonitor {
   constructor(scenario: Scenario, initial: readonly NodeState[]) {
     this.#voters =
       scenario.voters ?? initial[0]!.log.base.membership?.voters ?? initial.map(({ id }) => id);
+    // A leader's record of its followers may be given, or an older leader may yet falsify it.
     const isRecordDoubtful =
       scenario.cluster?.some(({ progress }) => progress !== undefined) === true ||
+      initial.filter(({ role }) => role === "leader").length > 1 ||
       hasFalseAcknowledgment(initial);
     if (mayBeDamaged(scenario)) this.#broken.add(startsIntact);
     if (scenario.cluster?.some(({ commit }, i) => commit > initial[i]!.commit))

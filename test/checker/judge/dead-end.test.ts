@@ -32,11 +32,9 @@ specify("a search of at most three states, without faults", explore, {
     "time passes only after a fault": inSequence({ labels: ["fault"] }, tick),
     "time passes only in a fault": inSequence({ labels: ["fault", "time"] }),
     "a budget of the scenario is spent": inSequence({ refusedBy: "restarts" }),
+    "an isolated member may not campaign": inSequence({ refusedBy: "soloCampaigns" }),
   },
   open: { "there are four states": inSequence({}, {}, {}) },
   "bounded by --capacity": { "a channel is full": inSequence({}, { refusedBy: "capacity" }) },
   "bounded by --max-campaigns": { "nobody may campaign": inSequence({ refusedBy: "campaigns" }) },
-  "bounded by soloCampaigns": {
-    "an isolated member may not campaign": inSequence({ refusedBy: "soloCampaigns" }),
-  },
 });

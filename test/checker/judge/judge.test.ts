@@ -41,6 +41,8 @@ interface Case extends Partial<Pick<TraceClaim, "kind" | "goal">> {
   /** What the model allows after the execution, provided that it has the budget `needs`. */
   readonly future?: ToyRules | "too large";
   readonly needs?: keyof FaultBudgets;
+  /** The timeouts that each step could have drawn. */
+  readonly timeouts?: readonly number[];
 }
 
 function build(given: Case): Parameters<typeof judge> {
@@ -81,7 +83,10 @@ function build(given: Case): Parameters<typeof judge> {
     ...(named === null && { propertyFile: "mine.ts" }),
   };
   const setup = buildFixtureSetup({ delay: "sync", ...given.network });
-  const execution = { setup, cluster: buildToyModel(), path: buildPath(members, moves) };
+  const cluster = buildToyModel(
+    given.timeouts && (() => given.timeouts!.map((timeout) => ({ timeout }))),
+  );
+  const execution = { setup, cluster, path: buildPath(members, moves) };
   return [execution, claim, typeof named === "string" ? findProperty(named) : named];
 }
 
@@ -192,7 +197,13 @@ const timeout = labeled("timeout");
 
 specifyRulings(
   "a cycle on which a timeout collides with an election",
-  { kind: "lasso", network: { delay: 1 }, members: [{}, inElection, {}], cycle: [tick, timeout] },
+  {
+    kind: "lasso",
+    network: { delay: 1 },
+    members: [{}, inElection, {}],
+    cycle: [tick, timeout],
+    timeouts: [5, 6],
+  },
   {
     refuted: {
       "as it is": {},
@@ -203,6 +214,8 @@ specifyRulings(
     },
     violation: {
       "timeouts are not assumed to be fair": { network: { delay: 1, fairTimeouts: false } },
+      "every draw gives the same timeout": { timeouts: [5, 5] },
+      "only an isolated member draws timeouts": { members: [{ isolated: true }, inElection, {}] },
       "the network is synchronous": { network: {} },
       "the collision precedes the cycle": { steps: [timeout], cycle: [tick] },
       "the timeout starts the only election": {
@@ -214,6 +227,24 @@ specifyRulings(
       },
       "finitely many iterations exceed a limit": { property: "TimeToStableLeader:20" },
     },
+  },
+);
+
+specifyRulings(
+  "a worst case in which a timeout collides with an election",
+  {
+    kind: "witness",
+    property: "TimeToStableLeader",
+    network: { delay: 1 },
+    members: [{}, inElection, {}],
+    steps: [timeout, tick, election],
+  },
+  {
+    refuted: { "as it is": {}, "a fault follows": { steps: [timeout, fault, tick, election] } },
+    "no violation": {
+      "timeouts are not assumed to be fair": { network: { delay: 1, fairTimeouts: false } },
+    },
+    violation: { "it exceeds a limit": { property: "TimeToStableLeader:0" } },
   },
 );
 
@@ -319,11 +350,16 @@ specifyRulings(
       "the leader drops the write": { steps: [propose] },
       "a fault precedes that": { steps: [{ kind: "lose" }, propose, tick] },
       "an earlier write was committed": { steps: [write, ...commitWrite(), propose] },
-      "another entry is committed in its place": { steps: [write, ...commitWrite("4445556")] },
       "a follower drops it, and knows no leader": { steps: [forget, { ...propose, at: 2 }] },
       "a pause that had begun ends": {
         steps: [{ at: 3, paused: 1 }, propose, { at: 3, kind: "resume", paused: undefined }],
       },
+    },
+    "violation if leaderWasStable": {
+      "it is lost with its leader": { steps: [write, { term: 6 }, ...commitWrite("4445556")] },
+    },
+    violation: {
+      "another entry is committed in its place": { steps: [write, ...commitWrite("4445556")] },
     },
     refuted: {
       "there is no write": {},

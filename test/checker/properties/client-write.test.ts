@@ -29,7 +29,10 @@ function isPendingAfter(moves: Move[]): boolean {
     after: after.localStates[member - 1]!.node,
   }));
   const [write] = listUnsubmittedWrites(path.initial.localStates);
-  return isWritePending(observed.reduce(recordWriteStep, write!), path.state.localStates);
+  return isWritePending(
+    observed.reduce(recordWriteStep, { ...write!, endsJoint: true }),
+    path.state.localStates,
+  );
 }
 
 const submit = (at: number): Move => ({ kind: "propose", at });
@@ -114,7 +117,15 @@ test("no fault, repair or request may follow the write", () => {
   const ordinary = clusterActionKinds.filter((kind) =>
     isOrdinaryAction({ kind } as ClusterAction, buildMember()),
   );
-  expect(ordinary).toEqual(["tick", "deliver", "peersConnect", "advance", "reportSnapshot"]);
+  expect(ordinary).toEqual([
+    "tick",
+    "deliver",
+    "peersConnect",
+    "advance",
+    "reportSnapshot",
+    "resumeApply",
+    "missedTick",
+  ]);
 });
 
 function isMistakable({ isSubmission = false, isSubmitted = false, log = "4445555" }): boolean {

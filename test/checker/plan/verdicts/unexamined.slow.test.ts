@@ -104,28 +104,3 @@ test("a livelock in a graph overrules a proof", async () => {
   expect(runs.find(({ method }) => method === "any-state")!.findings).toEqual(findings);
   expect(listResults(task!, runs)).toMatchObject([{ verdict: "violated" }]);
 });
-
-test("the judge rejects a worst case in which timeouts collide", async () => {
-  const config = {
-    ...toPair("etcd-3.6", "leader-down"),
-    electionTick: 3,
-    delay: 1,
-    fairTimeouts: false,
-  };
-  // Two members with equal logs need a second round only if their timeouts collide.
-  const { traces } = await check(config, { properties: ["ElectionRounds:1"] });
-  const {
-    asked,
-    network: { fairTimeouts, ...network },
-    ...trace
-  } = traces["ElectionRounds:1"]!;
-  const claim = {
-    kind: "witness",
-    property: "ElectionRounds",
-    count: 2,
-    unit: "election round",
-  } as const;
-  expect(JSON.stringify(verifyTrace({ ...trace, network, claim }))).toMatch(
-    /timeouts collide in it/,
-  );
-});
