@@ -278,13 +278,19 @@ function readArguments(
   let { key: rawKey, value = "nil" } = event;
   if (independent && rawKey !== undefined)
     throw new ClientHistoryError(line, "expected a key field or [key value], but not both");
-  if (independent) [rawKey, value] = split(value, "[key value]");
+  const argument = f === "cas" ? "[old new]" : "value";
+  const versioned = `[version ${argument}]`;
+  if (independent)
+    [rawKey, value] = split(
+      value,
+      `[key ${dataType === "versioned-register" ? versioned : argument}]`,
+    );
   const key = rawKey === undefined ? null : formatEdnValue(rawKey);
   if (isRead(f) && type === "invoke")
     return { f, key, expected: null, written: null, version: null };
 
   let rawVersion: EdnValue = "nil";
-  if (dataType === "versioned-register") [rawVersion, value] = split(value, "[version value]");
+  if (dataType === "versioned-register") [rawVersion, value] = split(value, versioned);
   if (!/^(?:nil|\d{1,15})$/.test(formatEdnValue(rawVersion)))
     throw new ClientHistoryError(line, "version: expected nil or a count of at most 15 digits");
   const version = rawVersion === "nil" ? null : readNumber(rawVersion);

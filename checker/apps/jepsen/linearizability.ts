@@ -25,10 +25,26 @@ type KeyOutcome = LinearizabilityViolation | "linearizable" | "unknown";
 
 /** Checks every key of a history. The limits apply to all keys together. */
 export function checkLinearizability(
-  { file, dataType, initialValue, operations, nemesis, notes }: ClientHistory,
+  history: ClientHistory,
   limits: Limits,
 ): LinearizabilityResult {
   const effort: Effort = { limits, states: 0, stopReason: null };
+  const result = checkKeys(history, effort);
+  const initialValue = result.violations[0]?.operation.expected;
+  if (initialValue == null || initialValue === history.initialValue) return result;
+  // If the first impossible operation saw a value before any write, the initial value may be wrong.
+  const initialState = dataTypes[history.dataType].createState(history.initialValue);
+  if (!result.violations.every(({ possibleValues }) => possibleValues.includes(initialState)))
+    return result;
+  if (checkKeys({ ...history, initialValue }, effort).verdict === "linearizable")
+    return { ...result, linearizableFrom: initialValue };
+  return result;
+}
+
+function checkKeys(
+  { file, dataType, initialValue, operations, nemesis, notes }: ClientHistory,
+  effort: Effort,
+): LinearizabilityResult {
   const byKey = groupToMap(operations, ({ key }) => key);
   const counts = { ok: 0, fail: 0, info: 0 };
   for (const { outcome } of operations) counts[outcome === "mismatch" ? "fail" : outcome] += 1;

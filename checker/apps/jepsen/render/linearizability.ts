@@ -44,7 +44,10 @@ function abbreviateAfterCommonPrefix([first = "", ...others]: readonly string[])
     isLong ? `…${abbreviate(text.slice(start))}` : abbreviate(text);
 }
 
-export function formatHistoryVerdict({ file, verdict, stopReason }: LinearizabilityResult): string {
+export function formatHistoryVerdict(result: LinearizabilityResult): string {
+  const { file, verdict, stopReason, linearizableFrom, keys } = result;
+  if (linearizableFrom !== undefined)
+    return `${file} is not linearizable, but it is if ${keys > 1 ? "each key" : "the register"} starts as ${abbreviate(linearizableFrom)}`;
   if (verdict === "linearizable") return `${file} is linearizable`;
   if (verdict === "not-linearizable") return `${file} is not linearizable`;
   if (stopReason === null) return `${file} is unknown, because no operation has a result to check`;

@@ -9,6 +9,9 @@ import {
   type HistoryReadingOptions,
 } from "../../../../checker/apps/jepsen/client-history.ts";
 import { formatEdnValue, parseEdnValue } from "../../../../checker/apps/jepsen/edn.ts";
+import { checkLinearizability } from "../../../../checker/apps/jepsen/linearizability.ts";
+import { formatHistoryVerdict } from "../../../../checker/apps/jepsen/render/linearizability.ts";
+import { Limits } from "../../../../checker/explore/limits.ts";
 
 function summarize(text: string, options?: HistoryReadingOptions): string[] | string {
   const parsed = parseClientHistory("h", text, options);
@@ -190,4 +193,23 @@ test("does not take Jepsen's results.edn for a history", () => {
   assert.equal(summarize(results), "h: expected a Jepsen history in EDN, JSON or text.");
   const quoting = maps.join("\n").replace("}", ", :error {:valid? false}}");
   assert.deepEqual(summarize(quoting), summarize(maps.join("\n")));
+});
+
+test("names the form of a compare-and-set with a key", () => {
+  const text = '{:process 1 :type :invoke :f :cas :value ["p" 1 2]}';
+  assert.match(String(summarize(text, { independent: true })), /expected \[key \[old new\]\]/);
+});
+
+test("names another initial value only if it makes the history linearizable", () => {
+  function judgeReads(...values: number[]): string {
+    const reads = values.map(
+      (value) =>
+        `{:process 0 :type :invoke :f :read}\n{:process 0 :type :ok :f :read :value ${value}}`,
+    );
+    const parsed = parseClientHistory("h", reads.join("\n"));
+    assert.ok(parsed.ok);
+    return formatHistoryVerdict(checkLinearizability(parsed.value, new Limits()));
+  }
+  assert.equal(judgeReads(0, 0), "h is not linearizable, but it is if the register starts as 0");
+  assert.equal(judgeReads(0, 1), "h is not linearizable");
 });
