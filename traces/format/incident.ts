@@ -29,6 +29,20 @@ export interface LogStatement {
   readonly evidence: readonly CitedLogLine[];
 }
 
+/** Whether the message quotes the error that ended a process. */
+const quotesError = Type.Optional(flag);
+
+const unreachableReason = stringEnum(
+  "otherCluster",
+  "expiredCertificate",
+  "rejectedCertificate",
+  "unresolvedName",
+  "noRoute",
+  "refused",
+  "timeout",
+);
+export type UnreachableReason = InferReadonly<typeof unreachableReason>;
+
 /** What began an outage. */
 const cause = strictObject({
   ...statementFields,
@@ -36,6 +50,7 @@ const cause = strictObject({
     "fatalError",
     "quorumDown",
     "quorumUnreachable",
+    "peersUnreachable",
     "transfer",
     "higherTerm",
     "leaderDown",
@@ -48,11 +63,15 @@ const cause = strictObject({
   members: Type.Array(text),
   /** The cause as a clause that can follow "after", or null if it is unknown. */
   clause: textOrNull,
+  /** The peers that kept a member from a quorum, if its errors say why it cannot reach them. */
+  unreachable: Type.Optional(
+    Type.Array(strictObject({ member: text, peer: text, reason: unreachableReason })),
+  ),
 });
 export type OutageCause = InferReadonly<typeof cause>;
 
 /** Something that happened in an outage. `time` is the time of day of its first line. */
-const outageEvent = strictObject({ ...statementFields, time: textOrNull });
+const outageEvent = strictObject({ ...statementFields, quotesError, time: textOrNull });
 export type OutageEvent = InferReadonly<typeof outageEvent>;
 
 /**
@@ -92,6 +111,7 @@ export type LoggedOutage = InferReadonly<ReturnType<typeof strictObject<typeof o
 /** A period in which a member's process was not running. */
 const downtime = strictObject({
   ...statementFields,
+  quotesError,
   member: text,
   /** How the process ended. It is "unlogged" if its log does not show that, as after SIGKILL. */
   exit: stringEnum("stopped", "crashed", "reportedByHost", "rebooted", "removed", "unlogged"),
@@ -109,9 +129,19 @@ const memberState = strictObject({
 });
 export type LastMemberState = InferReadonly<typeof memberState>;
 
+/** How the logs are visibly incomplete, and the command that collects a member's whole log. */
+const partialLogs = strictObject({
+  /** An "excerpt" has all lines of the members and times that it covers, but not the cause. */
+  kind: stringEnum("cutLines", "filtered", "gap", "excerpt"),
+  message: text,
+  command: text,
+});
+export type PartialLogs = InferReadonly<typeof partialLogs>;
+
 const findingsFields = {
   /** Which of Raft's lines were hidden or unreadable, and what to do about it, or null. */
   unread: textOrNull,
+  partial: Type.Optional(partialLogs),
   /** The name of the leader at the end of the logs. It is null unless `end.state` is "leads". */
   leader: textOrNull,
   end: strictObject({
@@ -132,8 +162,8 @@ const findingsFields = {
   alarms: Type.Array(text),
   /** What to do first, if the logs end with diverged histories or without a quorum. */
   remedy: textOrNull,
-  /** The periods in which one member had no leader, other than the outages. */
-  lapses: Type.Array(strictObject(statementFields)),
+  /** The periods in which one member had no leader, other than the outages. `leader` led throughout. */
+  lapses: Type.Array(strictObject({ ...statementFields, leader: Type.Optional(text) })),
   /** The outages in chronological order. A bootstrap or a normal start is not one. */
   outages: Type.Array(strictObject(outageFields)),
   downtimes: Type.Array(downtime),
@@ -146,6 +176,13 @@ const findingsFields = {
 };
 /** What the logs show without the model. */
 export type LogFindings = InferReadonly<ReturnType<typeof strictObject<typeof findingsFields>>>;
+
+/** Tests whether an outage is known to last to the end of the logs. The title then says since when. */
+export const isStillLeaderless = (
+  { ongoing }: LoggedOutage,
+  { end, states }: Pick<LogFindings, "end" | "states">,
+): boolean =>
+  ongoing && (end.state === "none" || states.some(({ state }) => state === "leaderless"));
 
 /** A cell of the comparison. `status` is absent for a measurement, as opposed to a verdict. */
 const cell = strictObject({
@@ -164,6 +201,8 @@ const improvement = strictObject({
   conclusion: text,
   /** The beginning of a long conclusion, which answers the question by itself. */
   answer: Type.Optional(text),
+  /** The rest of that conclusion. */
+  details: Type.Optional(text),
   /** The command that verifies that PreVote prevents the outage. */
   command: Type.Optional(text),
   /** The heading of each column, and the variant that it shows. */

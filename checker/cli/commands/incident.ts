@@ -120,7 +120,7 @@ function readDefaultLog(): LogSource {
  * Prints the analysis of an incident, and writes its HTML report, traces and scenario.
  *
  * @returns The exit code: 1 if the logs violate an invariant or end with two clusters, 3 if a file
- *   or Raft's lines were not read, the analyzed outage has no trace, or a result of the model is
+ *   or Raft's lines were not read or are missing, the analyzed outage has no trace, or a result of the model is
  *   unknown, and otherwise 0.
  * @throws UsageError if the logs are unreadable, or a file cannot be written.
  */
@@ -187,6 +187,8 @@ export async function runIncidentCommand(
   const { findings, analyzed, model } = analysis;
   if (showsFailure(findings)) return 1;
   if (history.otherClusterMembers?.[0] !== undefined) return 3;
+  if (findings.partial !== undefined && (analyzed === null || findings.partial.kind !== "excerpt"))
+    return 3;
   if (findings.unread !== null || model?.improvement.undecided !== undefined) return 3;
   return analyzed !== null && (model === null || model.improvement.preVote === "unknown") ? 3 : 0;
 }

@@ -11,13 +11,14 @@ import {
   uniq,
 } from "es-toolkit";
 
-import type {
-  ComparisonCell,
-  IncidentImprovement,
-  IncidentReport,
-  LastMemberState,
-  LoggedOutage,
-  LogStatement,
+import {
+  isStillLeaderless,
+  type ComparisonCell,
+  type IncidentImprovement,
+  type IncidentReport,
+  type LastMemberState,
+  type LoggedOutage,
+  type LogStatement,
 } from "../../../traces/format/incident.ts";
 import {
   formatCitations,
@@ -143,14 +144,22 @@ export function formatLogFindings(report: IncidentReport, mayHaveTable = true): 
       return { lines: lines.map((line) => terminalColors.bold(line)), height };
     },
   );
-  if (outages.length === 1 && outage?.time != null && !hasShownTime(outage, title))
+  if (report.partial !== undefined) {
+    const { lines } = write(
+      `${report.partial.message} For whole logs, run this on every member:`,
+      "",
+      "",
+    );
+    head.push({ lines: [...lines, ...wrapCommand(report.partial.command)], height: 0 });
+  }
+  if (outages.length === 1 && outage?.time != null && !hasShownTime(outage, report))
     head.push(
       write(`It began ${outage.maxDurationMs === outage.durationMs ? "at" : "by"} ${outage.time}.`),
     );
   // An error that ended a process is quoted even if it belongs to no outage, or to another one.
-  const exits = report.downtimes.filter(({ exit, evidence, message, ongoing }) =>
+  const exits = report.downtimes.filter(({ exit, quotesError, ongoing }) =>
     exit === "crashed" || exit === "reportedByHost"
-      ? message.includes(`"${evidence[0]!.message}"`)
+      ? quotesError
       : outage === null && (!ongoing || exit === "removed"),
   );
   const sections = [
@@ -167,8 +176,9 @@ export function formatLogFindings(report: IncidentReport, mayHaveTable = true): 
   return fitSections(sections, limit - formatNotes(report).length).join("\n");
 }
 
-const hasShownTime = ({ time, events }: LoggedOutage, title: string): boolean =>
-  title.includes(time!) || events.some((event) => event.time === time);
+const hasShownTime = (outage: LoggedOutage, report: IncidentReport): boolean =>
+  (report.end.state !== "split" && isStillLeaderless(outage, report)) ||
+  outage.events.some(({ time }) => time === outage.time);
 
 const isUnhealthy = ({ state }: LastMemberState) => state !== "healthy" && state !== "unknown";
 
@@ -201,8 +211,11 @@ function listEvents({ cause, events, time }: LoggedOutage, write: Writer): Secti
     const prefix = event.time === null ? "  " : `  ${event.time}  `;
     const rank = event === first ? -1 : Math.min(i, events.length - i);
     // A fatal error is quoted only here, so it is omitted last.
-    const isQuote = event.message.includes(`"${event.evidence[0]?.message}"`);
-    return { ...write(event, prefix, " ".repeat(prefix.length)), rank: isQuote ? -1 : rank };
+
+    return {
+      ...write(event, prefix, " ".repeat(prefix.length)),
+      rank: event.quotesError ? -1 : rank,
+    };
   });
   return { head: [write(""), write(cause, "Cause: ")], noun: "event", items, minItems: 2 };
 }
@@ -278,13 +291,15 @@ function listOutages({ outages, analyzed, states }: IncidentReport, write: Write
   const items = outages.map(({ time, length, cause, nextLeader, clusterWide, message }, i) => {
     const parts = [length ?? "unknown length"];
     if (cause.clause !== null) parts.push(`after ${cause.clause}`);
-    const text = clusterWide ? parts.join(" ") : message.replace(/\.$/, "");
+
     const prefix = `${i === analyzed ? "*" : " "} ${i + 1}. ${time === null ? "" : `${time}  `}`;
     const { ongoing } = outages[i]!;
-    let next = nextLeader === null ? "" : `; then ${nextLeader} led`;
-    if (ongoing) next = "; no end is logged";
+    let text = clusterWide ? parts.join(" ") : message;
+    if (ongoing) text += clusterWide ? "; no end is logged" : " No end is logged.";
+    else if (nextLeader !== null)
+      text += clusterWide ? `; then ${nextLeader} led` : ` Then ${nextLeader} led.`;
     const rank = i === analyzed || ongoing ? -Infinity : -outages[i]!.durationMs;
-    return { ...write(text + next, prefix, "     "), rank };
+    return { ...write(text, prefix, "     "), rank };
   });
   const heading = `${outages.length} outages (* is analyzed below; select another with --outage N):`;
   const head = (states.some(isUnhealthy) ? ["", heading] : [heading]).map((text) => write(text));

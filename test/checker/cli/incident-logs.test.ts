@@ -31,8 +31,11 @@ test("without a trace, prints what happened and why, and exits with 3", async (c
   const { code, out } = await runIncident(context, [singleMemberLog], ...withoutSearch);
   assert.equal(code, 3);
   const text = out.replaceAll(/\s+/g, " ");
-  assert.match(text, /^etcd 3\.1\.12: no stable leader for 30 s after solo exited/);
-  assert.match(text, /1\. 10:01:00 10\.0 s after solo was stopped.* \* 2\. 10:02:00 30 s/);
+  assert.match(text, /^etcd 3\.1\.12: no stable leader for at least 30 s after solo exited/);
+  assert.match(
+    text,
+    /1\. 10:01:00 at least 10\.0 s after solo was stopped.* \* 2\. 10:02:00 at least 30 s/,
+  );
   assert.match(text, /\("out of cheese"\)\. It restarted at 10:02:30\. \[solo\.log:5,6\]/);
   assert.match(text, /Not reproduced: /);
 });

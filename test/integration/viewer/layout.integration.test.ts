@@ -296,7 +296,10 @@ describe("HTML report layout", () => {
     const page = await openReport("index.html", 1366);
     const [why, improvement, invitation] = await page.locator(".report > p").allInnerTexts();
     assert.match(why!, /^Why\? mn-1 rejoined/);
-    assert.equal(improvement, "Could it be improved? Yes. Run etcd 3.4 or later with --pre-vote.");
+    assert.equal(
+      improvement,
+      "Could it be improved? Yes. Upgrade to etcd 3.5 or later, where PreVote is the default. On 3.4, add --pre-vote.",
+    );
     assert.match(invitation!, /^Open the counterexample.*matches the log.*forever.*livelock/);
     assert.doesNotMatch(await page.innerText(".report"), /Stops and starts/i);
     assert.match(await page.locator(".track h3").last().innerText(), /if no vote splits/);

@@ -221,6 +221,8 @@ function isPossibleCause(
         : truth.faults.length > 0;
     case "quorumUnreachable":
       return truth.faults.some(({ fault }) => fault.kind === "partition" || fault.kind === "pause");
+    case "peersUnreachable":
+      return truth.faults.some(({ fault }) => absences.some((kind) => kind === fault.kind));
     case "fatalError":
       return false;
     case "unknown":

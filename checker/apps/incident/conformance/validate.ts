@@ -289,7 +289,13 @@ export function inferPreVote(members: readonly MemberHistory[]): boolean | null 
   );
   if (hasPreVotes || configured.includes(true)) return true;
   const hasCampaigns = members.some(({ raft }) =>
-    raft.some(({ parsed }) => parsed.kind === "startingElection"),
+    raft.some(
+      // The target of a transfer skips the pre-vote.
+      ({ parsed }, i) =>
+        parsed.kind === "startingElection" &&
+        raft[i + 1]?.parsed.kind === "becameCandidate" &&
+        raft[i - 1]?.parsed.kind !== "startedElectionForTransfer",
+    ),
   );
   return hasCampaigns || configured.includes(false) ? false : null;
 }

@@ -1,11 +1,20 @@
 /** Gives the advice that follows from the logs alone. No step in it can lose data. */
 
+import { compact, uniq } from "es-toolkit";
+
 import { quorumSize } from "../../../../model/raft/quorum.ts";
 import type { LastMemberState, OutageCause } from "../../../../traces/format/incident.ts";
 import { inferPreVote } from "../conformance/validate.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import { findMinority } from "./contact.ts";
 import { hasLostLog } from "./repairs.ts";
+import { sliceByTime } from "../history/intervals.ts";
+import type { LeaderOutage } from "./leadership.ts";
+import { findLastBrokenLinks, findRepeatedRejection } from "./unreachable.ts";
+import { filterElectionEventsByKind } from "../history/observations.ts";
+import { toComparableVersion } from "../history/versions.ts";
+import { listMembers } from "./lifecycle.ts";
+import { formatAtTime } from "./citations.ts";
 
 /** Returns the last line in which a member accepted a leader. A mere change of term is not one. */
 const findLastLeader = (id: string, { raftEvents }: LogAnalysis) =>
@@ -37,8 +46,45 @@ function isBroken(id: string, logs: LogAnalysis): boolean {
   return lacksLog || findFailedStart(id, logs) !== undefined;
 }
 
+/** Gives the advice for the connections that still fail, and on the quorum. `states` is keyed by ID. */
+export function adviseOnConnections(
+  states: ReadonlyMap<string, LastMemberState>,
+  logs: LogAnalysis,
+): string | null {
+  const links = findLastBrokenLinks(logs).filter(({ member, peer, error, timeMs }) => {
+    const [own, other] = [states.get(member)?.state, states.get(peer)?.state];
+    if (other === undefined || own === "down") return false;
+    // The errors about a member that is down matter only if they would also keep it from returning.
+    const isAfterExit = listMembers(logs.downtimes, timeMs - logs.staleLogMs).includes(peer);
+    if (
+      other === "down" &&
+      !(isAfterExit && (error.isPeerRunning || error.reason === "unresolvedName"))
+    )
+      return false;
+    return error.isPeerRunning || (own === "leaderless" && logs.leader.state !== "leads");
+  });
+
+  const advice = uniq(links.map(({ error }) => `${error.advice}.`));
+  const running = links
+    .filter(({ error }) => error.isPeerRunning)
+    .flatMap(({ member, peer }) => [member, peer]);
+  if (running.length > 0) {
+    const down = [...states].flatMap(([id, { state }]) =>
+      state === "down" && !running.includes(id) && !isBroken(id, logs) ? id : [],
+    );
+    if (down.length > 0) advice.push(`Bring back ${logs.formatNames(down)}.`);
+    return advice.join(" ");
+  }
+  const rejection = findRepeatedRejection(logs);
+  if (rejection !== undefined)
+    advice.push(
+      `${logs.nameOf(rejection.member)} keeps rejecting connections, which may come from its peers. ${rejection.error.advice}.`,
+    );
+  return compact([adviseOnQuorum(states, logs), ...advice]).join(" ") || null;
+}
+
 /** Says which members a quorum needs, if the logs end without one. `states` is keyed by ID. */
-export function adviseOnQuorum(
+function adviseOnQuorum(
   states: ReadonlyMap<string, LastMemberState>,
   logs: LogAnalysis,
 ): string | null {
@@ -92,24 +138,61 @@ const needsQuorum = "PreVote does not help here: no leader can be elected withou
 const needsElection =
   "PreVote does not prevent this: a leader that is gone or unheard must be replaced.";
 
+/** No server before 3.4 can enable PreVote. */
+export const upgradeAdvice =
+  "Upgrade to etcd 3.5 or later, where PreVote is the default. On 3.4, add --pre-vote.";
+
 const effectsOfPreVote: Record<OutageCause["kind"], string> = {
   fatalError: "PreVote does not help against a fatal error.",
   quorumDown: needsQuorum,
   quorumUnreachable: needsQuorum,
+  peersUnreachable:
+    "PreVote does not mend a connection. It only keeps a member that was cut off from deposing a leader when it returns.",
   transfer: "PreVote does not help here: a leadership transfer skips the pre-vote.",
   higherTerm:
-    "PreVote addresses this kind of cause, since a member that cannot win keeps its term. It needs etcd 3.4 or later, with --pre-vote on every member.",
+    "PreVote addresses this kind of cause, since a member that cannot win keeps its term.",
   leaderDown: needsElection,
   leaderStalled: needsElection,
   leaderLostQuorum: needsElection,
   leaderSilent:
     "PreVote does not prevent this if the leader failed. It helps only if a quorum still heard the leader.",
   unknown:
-    "PreVote helps only if a member with a higher term deposed the leader, which these logs do not show.",
+    "Whether PreVote helps is unknown: it does if a member with a higher term deposed the leader.",
 };
 
-/** Says whether PreVote addresses a kind of cause in general. */
-export function adviseOnPreVote({ kind }: OutageCause, { history }: LogAnalysis): string {
-  const isOn = history.members.every((member) => inferPreVote([member]));
-  return `${effectsOfPreVote[kind]} This was not checked by the model.${isOn ? " The logs show that PreVote is on." : ""}`;
+/** Says that PreVote addresses a step-down that the logs show around an outage, or returns null. */
+export function describeDeposal(
+  { startMs, endMs }: LeaderOutage,
+  logs: LogAnalysis,
+): string | null {
+  // Without a known cause, the trouble may have begun before this outage seems to.
+  const events = sliceByTime(logs.electionEvents, startMs - logs.staleLogMs, endMs);
+  for (const { by, member, timeMs } of filterElectionEventsByKind("deposed", events)) {
+    // A leader that was replaced while it was away also learns of a higher term, but not this soon.
+    const wasJustElected = sliceByTime(events, timeMs - logs.maxTimeoutMs, timeMs).some(
+      (event) => event.kind === "elected" && event.member === member,
+    );
+    if (by?.type === "MsgAppResp" && wasJustElected)
+      return `The higher term of ${logs.nameOf(by.from)} deposed ${logs.nameOf(member)}${formatAtTime(timeMs, logs)}. ${effectsOfPreVote.higherTerm}`;
+  }
+  return null;
+}
+
+/** Says whether PreVote addresses an outage's kind of cause in general. */
+export function adviseOnPreVote(
+  outage: LeaderOutage,
+  { kind }: OutageCause,
+  logs: LogAnalysis,
+): string {
+  const { members } = logs.history;
+  const isOn = members.every((member) => inferPreVote([member]));
+  if (isOn && kind === "unknown") return "The logs show that PreVote is on.";
+  const deposal = kind === "unknown" ? describeDeposal(outage, logs) : null;
+  const sentences = [deposal ?? effectsOfPreVote[kind], "This was not checked by the model."];
+  if (isOn) sentences.push("The logs show that PreVote is on.");
+  else if (deposal !== null || kind === "higherTerm") {
+    const isDefault = members.some(({ version }) => (toComparableVersion(version) ?? 0) >= 305);
+    sentences.push(isDefault ? "Remove any --pre-vote=false." : upgradeAdvice);
+  }
+  return sentences.join(" ");
 }

@@ -18,6 +18,7 @@ import { collectLogObservations } from "../history/observations.ts";
 import { resolveTimers, type TimerOptions } from "../history/timers.ts";
 import { deriveThresholds } from "./thresholds.ts";
 import { formatLocalDate, formatTimeOfDay } from "../history/timestamps.ts";
+import { confineToProvedStart, splitAtGaps } from "./certainty.ts";
 
 /**
  * The observations from the logs, together with the downtimes, leaders and outages inferred from them.
@@ -57,7 +58,9 @@ export function analyzeLogHistory(history: LogHistory, timers: TimerOptions = {}
   return {
     ...logs,
     tenures,
-    outages: findLeaderOutages(logs, tenures),
+    outages: findLeaderOutages(logs, tenures)
+      .flatMap((outage) => splitAtGaps(outage, logs))
+      .map((outage) => confineToProvedStart(outage, logs)),
     leader: findFinalLeader(logs, tenures),
     nameOf,
     formatNames: (ids) => formatList(ids.map(nameOf)),

@@ -4,7 +4,7 @@
  * paused or partitioned, so no statement claims either.
  */
 
-import { difference, maxBy, sortBy, uniq } from "es-toolkit";
+import { difference, maxBy, sortBy, uniq, uniqBy } from "es-toolkit";
 
 import type { OutageCause, OutageEvent } from "../../../../traces/format/incident.ts";
 import { isLeaderMessageType } from "../../../../traces/format/election-events.ts";
@@ -28,6 +28,8 @@ import {
 } from "./lifecycle.ts";
 import type { LoggedElectionEvent } from "../history/member-summary.ts";
 import { filterElectionEventsByKind, isTransferEvent } from "../history/observations.ts";
+import { mayHaveBeenDeposed, mayHideEarlierCause } from "./certainty.ts";
+import { describeBrokenLinks, findDecisiveLinks } from "./unreachable.ts";
 
 /** An outage with the events that belong to it. Members are identified by ID. */
 interface OutageContext {
@@ -37,10 +39,12 @@ interface OutageContext {
   /** The downtimes that overlap the outage, or end just before it. */
   readonly downtimes: readonly MemberDowntime[];
   readonly nameOf: (id: string) => string;
+  readonly quoted: Set<string> | undefined;
 }
 
 /** A sentence, and the lines that support it. */
 interface Statement {
+  readonly quotesError?: boolean;
   readonly message: string;
   readonly lines: readonly HistoryEvent[];
 }
@@ -48,10 +52,15 @@ interface Statement {
 /** The maximum number of lines that a statement cites. The first ones and the last are kept. */
 const maxCitedLines = 8;
 
-/** Returns the cause of an outage, and its events in chronological order. */
+/**
+ * Returns the cause of an outage, and its events in chronological order.
+ *
+ * @param quoted - If given, it collects the fatal errors, and each is quoted only once.
+ */
 export function describeOutageCourse(
   outage: LeaderOutage,
   analysis: LogAnalysis,
+  quoted?: Set<string>,
 ): { readonly cause: OutageCause; readonly events: readonly OutageEvent[] } {
   const { startMs, endMs } = outage;
   const { failoverMs, nameOf } = analysis;
@@ -62,6 +71,7 @@ export function describeOutageCourse(
     events: listOutageEvents(outage, analysis),
     downtimes: analysis.downtimes.filter((downtime) => intervalsOverlap(downtime, extended)),
     nameOf,
+    quoted,
   };
   const cite = (lines: readonly HistoryEvent[]) =>
     uniq(lines)
@@ -69,14 +79,18 @@ export function describeOutageCourse(
       .map((line) => citeLine(line, analysis));
 
   const { lines, members, ...cause } = findCause(context);
+  if (cause.kind === "fatalError") quoted?.add(citeLine(lines[0]!, analysis).message);
   const statements = eventFinders.flatMap((find) => find(context));
   return {
-    cause: { ...cause, members: members.map(context.nameOf), evidence: cite(lines) },
+    cause: addBrokenLinks(
+      { ...cause, members: members.map(nameOf), evidence: cite(lines) },
+      context,
+    ),
     events: statements
       .sort((a, b) => a.lines[0]!.position - b.lines[0]!.position)
-      .map(({ message, lines }) => ({
+      .map(({ lines, ...statement }) => ({
         time: formatLogTimeOfDay(analysis, lines[0]!.timeMs),
-        message,
+        ...statement,
         evidence: cite(lines),
       })),
   };
@@ -132,10 +146,52 @@ function findCause(context: OutageContext): Cause {
   if (found !== null) return addEarlierExits(found, context);
   const message =
     leader === undefined
-      ? "The logs begin without a stable leader."
+      ? "The logs do not show how the last leader was lost."
       : `The logs do not show why ${context.nameOf(leader)} ceased to lead.`;
   const lines = [findLogEventAtOrAfter(context.analysis, context.outage.startMs)];
   return { kind: "unknown", members: [], clause: null, message, lines };
+}
+
+/** With these causes, the reason why members cannot reach each other is still open. */
+const lossesOfContact: readonly OutageCause["kind"][] = [
+  "unknown",
+  "quorumDown",
+  "quorumUnreachable",
+  "leaderLostQuorum",
+  "leaderSilent",
+];
+
+/** Completes a cause by the errors of the connections, or replaces it if they say more. */
+function addBrokenLinks(
+  cause: OutageCause,
+  { outage, analysis, nameOf }: OutageContext,
+): OutageCause {
+  if (!lossesOfContact.includes(cause.kind) && cause.kind !== "leaderDown") return cause;
+  const links = findDecisiveLinks(outage, analysis);
+  if (links[0] === undefined) return cause;
+  const message = describeBrokenLinks(links, analysis);
+  const evidence = links.map(({ line }) => line);
+  const unreachable = links.map(({ member, peer, error: { reason } }) => ({
+    member: nameOf(member),
+    peer: nameOf(peer),
+    reason,
+  }));
+  const arePeersRunning = links.every(({ error }) => error.isPeerRunning);
+  if (cause.kind === "unknown" || (arePeersRunning && cause.kind !== "leaderDown")) {
+    const members = unreachable.map(({ peer }) => peer);
+    return { kind: "peersUnreachable", members, clause: null, message, evidence, unreachable };
+  }
+  // That a member which is down refuses connections is no news.
+  const isNews = links.some(
+    ({ peer, error }) => error.reason !== "refused" || !analysis.summaries.has(peer),
+  );
+  if (!isNews) return { ...cause, unreachable };
+  return {
+    ...cause,
+    message: `${cause.message} ${message}`,
+    evidence: uniqBy([...cause.evidence, ...evidence], ({ file, line }) => `${file}:${line}`),
+    unreachable,
+  };
 }
 
 /** Names the members that were already down, if a loss of contact left no quorum only with them. */
@@ -317,6 +373,18 @@ function findTransfer(leader: string, context: OutageContext): Cause | null {
         outage.next?.leader === to || (deposedBy?.from === to && deposedBy.type === "MsgVote"),
     )?.to;
   if (target === undefined) return null;
+  // A gap may hide a leader in between, whose transfer this is.
+  const requests = sliceByTime(
+    analysis.raftEvents("startedElectionForTransfer"),
+    outage.startMs - analysis.electionMs,
+    outage.endMs,
+  );
+  const hasGap = analysis.summaries
+    .get(leader)
+    ?.gaps.some((gap) =>
+      intervalsOverlap(gap, { ...outage, startMs: outage.startMs - analysis.electionMs }),
+    );
+  if (hasGap && !requests.some(({ line }) => line.parsed.fields.from === leader)) return null;
   const stop = downtimes.find(
     ({ member, exit, startMs, exitMs }) =>
       member === leader &&
@@ -327,6 +395,22 @@ function findTransfer(leader: string, context: OutageContext): Cause | null {
   const hasWon =
     outage.next?.leader === target ||
     filterElectionEventsByKind("elected", events).some(({ member }) => member === target);
+  // A transfer that fails costs one election. A longer outage needs another fault, such as its target's.
+  const isLong = Math.min(outage.endMs, analysis.lastMs) - outage.startMs > analysis.failoverMs;
+  const mayHaveExited =
+    downtimes.some(({ member }) => member === target) || !analysis.coverage.shows(target, outage);
+  if (!hasWon && isLong && mayHaveExited) {
+    const message = `The logs do not show why the transfer from ${nameOf(leader)} to ${nameOf(target)} failed.`;
+    return (
+      findLeaderDown(leader, context) ?? {
+        kind: "unknown",
+        members: [leader],
+        clause: null,
+        message,
+        lines: linesOf(transfer),
+      }
+    );
+  }
   const verb = hasWon ? "handed" : "began to hand";
   const action = stop === undefined ? verb : `was stopped, and first ${verb}`;
   return {
@@ -363,7 +447,11 @@ function findHigherTerm(leader: string, context: OutageContext): Cause | null {
   const deposed = filterElectionEventsByKind("deposed", events).find(
     ({ member, timeMs }) => member === leader && timeMs <= outage.startMs,
   );
-  if (deposed?.by == null) return null;
+  if (deposed === undefined) return null;
+  if (deposed.by === null || mayHideEarlierCause(leader, deposed.by, outage, analysis)) {
+    const message = `The leader, ${nameOf(leader)}, no longer led in term ${deposed.newTerm}. The lines that would show why are missing.`;
+    return { kind: "unknown", members: [leader], clause: null, message, lines: [deposed.event] };
+  }
   const sender = deposed.by.from;
   const cutOff = findCutOffMembers(sender, deposed.timeMs, analysis);
   const members = cutOff.length > 0 ? cutOff : [sender];
@@ -465,14 +553,20 @@ function findLeaderOutOfContact(leader: string, context: OutageContext): Cause |
     };
   }
   if (timeout === undefined) return null;
-  const doubt =
-    analysis.summaries.has(leader) || findDisconnection(leader, context)
-      ? ""
-      : ` Only the log of ${name} can show whether it failed or was deposed.`;
+  // A filter may hide that the leader asked for this campaign.
+  const mayBeTransfer =
+    analysis.coverage.isFiltered(timeout.member) &&
+    timeout.timeMs < outage.startMs + analysis.reactionMs;
+  if (mayBeTransfer) return null;
+  const isDoubtful = mayHaveBeenDeposed(leader, outage, analysis);
+  const doubt = isDoubtful
+    ? ` Only the ${analysis.summaries.has(leader) ? "whole " : ""}log of ${name} can show whether it failed or was deposed.`
+    : "";
   return {
-    kind: "leaderSilent",
+    kind: isDoubtful ? "unknown" : "leaderSilent",
     members: [leader],
-    clause: outage.isClusterWide ? `${name} fell silent` : `the last message from ${name}`,
+    clause:
+      outage.isClusterWide && !isDoubtful ? `${name} fell silent` : `the last message from ${name}`,
     message: `${nameOf(timeout.member)} heard nothing from the leader, ${name}, for an election timeout.${doubt}`,
     lines: [timeout.event],
   };
@@ -513,14 +607,15 @@ const eventFinders: readonly ((context: OutageContext) => Statement[])[] = [
   describeElections,
 ];
 
-function describeExits({ downtimes, analysis, nameOf }: OutageContext): Statement[] {
+function describeExits({ downtimes, analysis, nameOf, quoted }: OutageContext): Statement[] {
   return downtimes.map((downtime) => {
     const { member, exit, exitLine } = downtime;
-    let message = describeDowntime(downtime, false, analysis);
+    const described = describeDowntime(downtime, false, analysis, quoted);
+    let { message } = described;
     if (exitLine === null) message = `${nameOf(member)} restarted; no line shows its exit.`;
     else if (exit === "unlogged")
       message += ` ${nameOf(exitLine.member.id)} ${isFailedAttempt(exitLine) ? "could not connect to it" : "saw its connection close"}.`;
-    return { message, lines: listDowntimeLines(downtime) };
+    return { ...described, message, lines: listDowntimeLines(downtime) };
   });
 }
 
@@ -558,20 +653,21 @@ function describeStepDowns({ events, outage, analysis, nameOf }: OutageContext):
     ({ by }) => `${by?.from} ${by?.type}`,
   );
   for (const group of byMessage.values()) {
-    const { by, member } = group[0]!;
-    const leaders = analysis.formatNames(group.map((deposed) => deposed.member));
-    const who = group.length === 1 ? nameOf(member) : `${group.length} leaders`;
+    const { by } = group[0]!;
+    const members = uniq(group.map((deposed) => deposed.member));
+    const leaders = analysis.formatNames(members);
+    let times = group.length > members.length ? ` ${group.length} times` : "";
+    if (times !== "" && members.length > 1) times += " in all";
     if (by === null) {
-      statements.push({ message: `${leaders} stepped down.`, lines: linesOf(group) });
+      statements.push({ message: `${leaders} stepped down${times}.`, lines: linesOf(group) });
       continue;
     }
-    let message = `The term in ${nameOf(by.from)}'s ${by.type} made ${who} step down`;
-    message += group.length === 1 ? "." : `: ${leaders}.`;
+    let message = `The term in ${nameOf(by.from)}'s ${by.type} made ${leaders} step down${times}.`;
     const isMistaken = group.every((deposed) =>
       falseLeads.some(({ member, term }) => member === deposed.member && term === deposed.newTerm),
     );
     if (isMistaken) {
-      const subject = group.length === 1 ? "It" : "Each";
+      const subject = members.length === 1 ? "It" : "Each";
       message += ` ${subject} mistook ${nameOf(by.from)} for the leader (a bug fixed in 3.3).`;
     }
     statements.push({ message, lines: linesOf(group) });
@@ -697,9 +793,13 @@ function describeUnansweredCampaigns(context: OutageContext): Statement[] {
     const hasGap = analysis.summaries.get(member)!.member.raft.some(({ followsGap }) => followsGap);
     const times =
       (hasGap ? "at least " : "") + (failed.length === 1 ? "once" : `${failed.length} times`);
-    const result = isAnswered ? "without getting a quorum of votes" : "and logged no answer";
+    let result = isAnswered ? " without getting a quorum of votes" : " and logged no answer";
+    if (
+      !analysis.coverage.shows(member, { startMs: failed[0]!.timeMs, endMs: failed.at(-1)!.timeMs })
+    )
+      result = "";
     const isPreVote = failed.every(({ kind }) => kind === "preCampaign");
-    const message = `${nameOf(member)} ${isPreVote ? "asked for pre-votes" : "campaigned"} ${times} ${result}.`;
+    const message = `${nameOf(member)} ${isPreVote ? "asked for pre-votes" : "campaigned"} ${times}${result}.`;
     return [{ message, lines: linesOf(failed) }];
   });
 }
@@ -708,7 +808,10 @@ function describeUnansweredCampaigns(context: OutageContext): Statement[] {
 function describeElections({ events, outage, analysis, nameOf }: OutageContext): Statement[] {
   const deposed = collectTerms("deposed", events);
   const campaigns = filterElectionEventsByKind("campaign", events);
-  const hasAllLogs = analysis.hasAllLogs(outage.startMs);
+  const hasAllLogs =
+    analysis.hasAllLogs(outage.startMs) &&
+    outage.previous !== null &&
+    [...analysis.summaries.keys()].every((id) => analysis.coverage.shows(id, outage));
   return filterElectionEventsByKind("elected", events)
     .filter(({ member, term }) => !deposed.has(`${member} ${term}`))
     .map(({ member, term, event, timeMs }) => {
@@ -717,7 +820,8 @@ function describeElections({ events, outage, analysis, nameOf }: OutageContext):
         return { message, lines: [event] };
       }
       const own = campaigns.find((other) => other.member === member && other.term === term);
-      const hasTimedOut = own !== undefined && own.by !== "transfer";
+      const hasTimedOut =
+        own !== undefined && own.by !== "transfer" && !analysis.coverage.isFiltered(member);
       let message = `${nameOf(member)} ${hasTimedOut ? "timed out and " : ""}won term ${term}`;
       const rounds = sliceByTime(campaigns, -Infinity, timeMs).length;
       if (hasAllLogs && rounds > 1 && member === outage.next?.leader && term === outage.next.term)

@@ -40,20 +40,27 @@ export function formatAtTime(timeMs: number, analysis: LogAnalysis, preposition 
  * Describes an exit and any restart. A fatal error, or the host's report of the exit, is quoted.
  *
  * @param showsExitTime - Whether to state the time of the exit, if the logs show it.
+ * @param quoted - The errors that were quoted before, and are not repeated. This one is added.
  */
 export function describeDowntime(
   { member, exit, startMs, earliestStartMs, endMs, exitLine, restartLine }: MemberDowntime,
   showsExitTime: boolean,
   analysis: LogAnalysis,
-): string {
+  quoted = new Set<string>(),
+): { message: string; quotesError?: boolean } {
   let text = `${analysis.nameOf(member)} ${exitPhrases[exit]}`;
   if (showsExitTime && earliestStartMs === startMs) text += formatAtTime(startMs, analysis);
   else if (isFailedAttempt(exitLine))
     text += showsExitTime ? formatAtTime(startMs, analysis, "by") : " by then";
-  if (exitLine !== null && (exit === "crashed" || exit === "reportedByHost"))
-    text += ` ("${citeLine(exitLine, analysis).message}")`;
+  const hasError = exitLine !== null && (exit === "crashed" || exit === "reportedByHost");
+  const error = hasError ? citeLine(exitLine, analysis).message : null;
+  const quotesError = error !== null && !quoted.has(error);
+  if (quotesError) {
+    text += ` ("${error}")`;
+    quoted.add(error);
+  }
   if (restartLine !== null) text += `. It restarted${formatAtTime(endMs, analysis)}`;
-  return `${text}.`;
+  return { message: `${text}.`, ...(quotesError && { quotesError }) };
 }
 
 export const listDowntimeLines = ({ exitLine, restartLine }: MemberDowntime): HistoryEvent[] =>

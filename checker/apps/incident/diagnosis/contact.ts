@@ -31,6 +31,7 @@ export function findMinority(member: string, period: TimeInterval, logs: TimedOb
   for (const id of group)
     for (const peer of all) if (hears(id, peer) || hears(peer, id)) group.add(peer);
   const others = all.filter((id) => !group.has(id));
+  if ([...group].some(logs.coverage.hidesMessages)) return [];
   const isMinority = group.size === 1 || leavesNoQuorum(others, logs, period.startMs);
   return isMinority ? all.filter((id) => group.has(id)) : [];
 }

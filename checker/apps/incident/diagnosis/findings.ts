@@ -11,7 +11,7 @@ import type {
 } from "../../../../traces/format/incident.ts";
 import { formatCountWithNoun, formatDuration, formatList } from "../../../../traces/util/format.ts";
 import { describeUnreadInput } from "../parse/unread.ts";
-import { adviseOnDivergence, adviseOnQuorum } from "./advice.ts";
+import { adviseOnConnections, adviseOnDivergence } from "./advice.ts";
 import { describeOutageCourse } from "./causes.ts";
 import { citeLine, describeDowntime, listDowntimeLines, replaceIdsWithNames } from "./citations.ts";
 import { findLogEventAtOrAfter, formatLogTimeOfDay, type LogAnalysis } from "./analysis.ts";
@@ -22,6 +22,8 @@ import type { MemberDowntime } from "./lifecycle.ts";
 import { describeLapses, findLastStates } from "./member-states.ts";
 import { describeRepairs } from "./repairs.ts";
 import { describeRaisedAlarms, findUnloggedRestart, quoteWarnings } from "./warnings.ts";
+import { showsWholeOutage } from "./certainty.ts";
+import { describePartialLogs } from "./partial-logs.ts";
 
 /** States the results of an analysis. Its `outages` correspond to {@link listReportedOutages}. */
 export function collectLogFindings(analysis: LogAnalysis): LogFindings {
@@ -31,8 +33,10 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
   const states = findLastStates(analysis);
   const end = describeEnd(analysis);
   const { violations, doubt } = findInvariantViolationsInLogs(history);
+  const partial = describePartialLogs(analysis, findDefaultOutage({ outages: described }));
   return {
     unread: compact([describeUnreadInput(history), doubt && `${doubt}.`]).join(" ") || null,
+    ...(partial && { partial }),
     leader: end.state === "leads" ? nameOf(leader.member!) : null,
     end,
     files: history.sources.map(({ file }) => file),
@@ -40,7 +44,7 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
     states: [...states.values()],
     repairs: describeRepairs(analysis),
     alarms: describeRaisedAlarms(analysis),
-    remedy: adviseOnDivergence(analysis) ?? adviseOnQuorum(states, analysis),
+    remedy: adviseOnDivergence(analysis) ?? adviseOnConnections(states, analysis),
     lapses: describeLapses(
       outages.map((outage, i) => ({ ...outage, cause: described[i]!.cause })),
       analysis,
@@ -60,14 +64,20 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
   };
 }
 
-function reportDowntime(downtime: MemberDowntime, analysis: LogAnalysis): LoggedDowntime {
+/** @param quoted - The fatal errors that are not to be quoted again. */
+export function reportDowntime(
+  downtime: MemberDowntime,
+  analysis: LogAnalysis,
+  quoted?: Set<string>,
+): LoggedDowntime {
   const restart = isIntervalOngoing(downtime)
     ? findUnloggedRestart(downtime.member, analysis)
     : null;
   const lines = listDowntimeLines(downtime).map((line) => citeLine(line, analysis));
+  const described = describeDowntime(downtime, true, analysis, quoted);
   return {
-    message:
-      describeDowntime(downtime, true, analysis) + (restart ? ` It ${restart.message}.` : ""),
+    ...described,
+    message: described.message + (restart ? ` It ${restart.message}.` : ""),
     evidence: [...lines, ...(restart?.evidence ?? [])],
     member: analysis.nameOf(downtime.member),
     exit: downtime.exit,
@@ -135,7 +145,9 @@ const coarsestResolutionMs = 1000;
  * Returns the outage that lasts to the end of the logs, or else the longest. Those of the whole
  * cluster are preferred. A leadership transfer is routine, and the log of a stopped leader ends in one.
  */
-export function findDefaultOutage({ outages }: LogFindings): LoggedOutage | undefined {
+export function findDefaultOutage({
+  outages,
+}: Pick<LogFindings, "outages">): LoggedOutage | undefined {
   const present = outages.findLast(({ ongoing }) => ongoing);
   if (
     present &&
@@ -194,7 +206,7 @@ type OutageLength = Pick<LoggedOutage, "durationMs" | "maxDurationMs" | "ongoing
 
 function measureOutage(
   outage: LeaderOutage,
-  { lastMs, leader, leaderless }: LogAnalysis,
+  { lastMs, leader, leaderless, summaries }: LogAnalysis,
 ): OutageLength {
   const ongoing = isIntervalOngoing(outage);
   // If the outage is ongoing but the current leader is unknown, an election may be missing from the
@@ -202,7 +214,11 @@ function measureOutage(
   // no leader.
   const provedMs =
     ongoing && leader.state === "unknown"
-      ? leaderless.reduce((latest, { endMs }) => Math.max(latest, endMs), outage.startMs)
+      ? leaderless.reduce(
+          (latest, { member, endMs }) =>
+            Math.max(latest, Math.min(endMs, summaries.get(member)!.events.at(-1)!.timeMs)),
+          outage.startMs,
+        )
       : Infinity;
   const endMs = Math.max(outage.startMs, Math.min(outage.endMs, lastMs, provedMs));
   const maxMs = Math.round(endMs - outage.earliestStartMs);
@@ -216,7 +232,10 @@ function measureOutage(
 function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): LoggedOutage {
   const { startMs, previous, next, isClusterWide } = outage;
   const { nameOf } = analysis;
-  const measured = measureOutage(outage, analysis);
+  const course = describeOutageCourse(outage, analysis);
+  let measured = measureOutage(outage, analysis);
+  if (!showsWholeOutage(outage, course.cause.kind, analysis))
+    measured = { ...measured, maxDurationMs: null };
   const began = findLogEventAtOrAfter(analysis, startMs);
   const [from = null, to] = [startMs, startMs + measured.durationMs].map((timeMs) =>
     formatLogTimeOfDay(analysis, timeMs, startMs),
@@ -224,7 +243,7 @@ function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): LoggedOuta
   const resolutionMs = began.line.timestamp?.resolutionMs;
   // A member that moves straight from one leader to the next does not show how long the change took.
   const isMeasured = resolutionMs !== undefined && (isClusterWide || measured.durationMs > 0);
-  const course = describeOutageCourse(outage, analysis);
+
   // Without a known cause, the outage may have begun before any line shows it.
   const qualifier = course.cause.clause === null ? "at least " : qualifiers[course.cause.kind];
   // If no member starts again, the logs end with the exits and not with the outage.
@@ -234,7 +253,7 @@ function describeOutage(outage: LeaderOutage, analysis: LogAnalysis): LoggedOuta
       ? formatLength(measured, resolutionMs, analysis.maxTimeoutMs, qualifier)
       : null;
 
-  let message = describeSubject(outage, analysis).replace(/^no /, "No ");
+  let message = isClusterWide ? "No stable leader" : describeSubject(outage, analysis);
   if (length !== null) message += ` for ${length}`;
   if (from !== null && hasUnknownStart(measured, analysis.maxTimeoutMs))
     message += ` (until ${to})`;

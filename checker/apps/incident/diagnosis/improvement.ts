@@ -34,6 +34,7 @@ import { safetyProperties } from "../../../properties/properties.ts";
 import type { Limits } from "../../../explore/limits.ts";
 import { formatCommandHint } from "../../../../traces/util/command-hint.ts";
 import { formatWithThousandsSeparators } from "../../../../traces/util/format.ts";
+import { upgradeAdvice } from "./advice.ts";
 
 export interface ImprovementRequest {
   readonly outage: LoggedOutage;
@@ -456,7 +457,10 @@ function describeBounds(scenario: ScenarioFile, delay = 0): string {
 
 /* The conclusion. */
 
-type Conclusion = Pick<IncidentImprovement, "preVote" | "conclusion" | "answer" | "command">;
+type Conclusion = Pick<
+  IncidentImprovement,
+  "preVote" | "conclusion" | "answer" | "details" | "command"
+>;
 
 const alreadyOn: Conclusion = { preVote: "alreadyOn", conclusion: "PreVote is already on." };
 
@@ -476,9 +480,14 @@ function concludeFromLogs({ scenario, outage, rounds, isStateKnown }: Improvemen
       `no leader can be elected while ${size - running} of ${size} members are down or cut off.`,
       when,
     );
-  if (kind === "quorumUnreachable") return doesNotHelp("the members were not in contact.", when);
+  if (kind === "quorumUnreachable" || (kind === "peersUnreachable" && outage.clusterWide))
+    return doesNotHelp("the members were not in contact.", when);
   if (kind === "transfer") return doesNotHelp("a leadership transfer skips the pre-vote.");
-  if (rounds === 1 && outage.clusterWide && kind !== "higherTerm" && kind !== "unknown")
+  if (
+    rounds === 1 &&
+    outage.clusterWide &&
+    !["higherTerm", "peersUnreachable", "unknown"].includes(kind)
+  )
     return doesNotHelp("the cluster needed an election, and the first one succeeded.");
   return null;
 }
@@ -540,19 +549,15 @@ const isPrevented = (prevention: PlannedCheck | null): boolean =>
     ({ verdict, worst = 0 }) => verdict === "holds" && worst === 0,
   ) === true;
 
-/** Says whether an upgrade removes the livelock, and how rarely it lasts as long as it did. */
-function describeLivelock({ asItWas, upgraded }: Columns): string[] {
+/** Says how rarely the livelock lasts as long as it did. */
+function describeLivelock({ asItWas }: Columns): string[] {
   if (verdictOf(asItWas) !== "violated") return [];
-  const sentences: string[] = [];
   // There is an estimate only if every simulated run recovered.
   const tail = findEstimate(asItWas)?.atLeast[0];
-  if (tail !== undefined)
-    sentences.push(
-      `Without it, only luck ends the livelock: the chance that it lasts ${tail.ms / 1000} s or more is ${formatChance(tail.chance)}.`,
-    );
-  if (upgraded !== null && verdictOf(upgraded) === "violated")
-    sentences.push("An upgrade alone is not enough.");
-  return sentences;
+  if (tail === undefined) return [];
+  return [
+    `Without it, only luck ends the livelock: the chance that it lasts ${tail.ms / 1000} s or more is ${formatChance(tail.chance)}.`,
+  ];
 }
 
 function recommendPreVote(
@@ -560,16 +565,16 @@ function recommendPreVote(
   prevention: PlannedCheck | null,
   remarks: readonly string[] = [],
 ): Conclusion {
-  const advice = upgraded === null ? "Enable" : "Run etcd 3.4 or later with";
-  const answer = `Yes. ${advice} --pre-vote.`;
+  const answer = `Yes. ${upgraded === null ? "Enable --pre-vote." : upgradeAdvice}`;
   const conclusion = [answer, ...remarks].join(" ");
   if (prevention === null || !isPrevented(prevention))
-    return { preVote: "helps", conclusion, answer };
+    return { preVote: "helps", conclusion, answer, details: remarks.join(" ") };
   const args = toCliArguments({ ...prevention.options, property: "ElectionRounds,StepDowns" });
   return {
     preVote: "helps",
     conclusion: `${conclusion} ${describePrevention(prevention.result)}`,
     answer,
+    details: [...remarks, describePrevention(prevention.result)].join(" "),
     command: formatCommandHint(`check ${withPreVote.variant} ${args.join(" ")}`),
   };
 }
@@ -578,7 +583,7 @@ function describePrevention(prevention: CheckResult): string {
   const { scenarioSettings, network } = prevention.checks[0]!;
   const { partitions, restarts, proposals } = scenarioSettings.budgets;
   const faults = prevention.results.every(({ method }) => method === "absent-member")
-    ? "any partitions and reboots of one member"
+    ? "any partitions and reboots of one follower"
     : `${partitions} partition, ${restarts} reboot`;
   const conditions =
     network.delay === "sync"

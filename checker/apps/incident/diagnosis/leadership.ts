@@ -32,6 +32,7 @@ import {
 } from "../history/observations.ts";
 import { toComparableVersion } from "../history/versions.ts";
 import { findMinority, leavesNoQuorum } from "./contact.ts";
+import { readOwnTerm } from "../history/missing-lines.ts";
 
 /**
  * A period in which a leader could serve. It ends when the leader fails, not when the other members
@@ -63,6 +64,8 @@ export interface LeaderOutage extends TimeInterval {
   readonly isClusterWide: boolean;
   /** The first vote request that reached no quorum, if that interrupted an earlier outage. */
   readonly unheardRequest?: HistoryEvent;
+  /** True if it ends where the logs have a gap. */
+  readonly isEndUnseen?: boolean;
 }
 
 /**
@@ -148,7 +151,10 @@ function findTenureEnd(tenure: LeaderTenure, logs: LogEvidence): number {
   const losses = logs.leaderless.filter(
     ({ startMs }) => startMs > tenure.startMs && startMs <= tenure.endMs,
   );
-  const stepDown = losses.find(({ member }) => member === leader);
+  // Without the votes that order them, a follower's line may precede the leader's own campaign.
+  const isOwnElection = ({ next }: MemberLeaderlessInterval) =>
+    next?.leader === leader && next.term === tenure.term && tenure.first.member.id !== leader;
+  const stepDown = losses.find((loss) => loss.member === leader && !isOwnElection(loss));
   let endMs = stepDown?.startMs ?? tenure.endMs;
   const lostQuorum = sliceByTime(logs.electionEvents, endMs, endMs).some(
     ({ kind }) => kind === "lostQuorum",
@@ -174,6 +180,14 @@ function findTenureEnd(tenure: LeaderTenure, logs: LogEvidence): number {
   const timeout = findTimeoutAfterFailure(tenure, losses, lastSignMs, logs);
   if (timeout !== undefined) {
     if (timeout.startMs > endMs + reactionMs) return endMs;
+    // The follower may have been cut off, and a filter may hide that the leader went on.
+    if (
+      logs.coverage.isFiltered(timeout.member) &&
+      logs.hasAllLogs(endMs) &&
+      endMs > timeout.startMs + logs.failoverMs &&
+      endMs < Infinity
+    )
+      return endMs;
     // A leader that logs on for long without stepping down still has its quorum.
     if (endMs === Infinity && findLogEndMs(leader, logs) > timeout.startMs + logs.failoverMs)
       return endMs;
@@ -322,6 +336,12 @@ export function findLeaderOutages(
   const firstLoss = logs.leaderless.find(({ endedSilently }) => !endedSilently);
   const isNewCluster =
     firstLoss !== undefined && firstLoss.isStart && beginsWithFirstStart(firstLoss.first.member);
+  const missesFirstLeader = logs
+    .raftEvents("startingElection")
+    .some(
+      ({ line, timeMs }) =>
+        line.parsed.fields.term >= firstLeaderTerm && timeMs < (tenures[0]?.startMs ?? Infinity),
+    );
   const outages: LeaderOutage[] = [];
   let previous: LeaderTenure | null = null;
   for (const next of [...tenures.flatMap((tenure) => splitAtStalls(tenure, logs)), null]) {
@@ -334,7 +354,9 @@ export function findLeaderOutages(
       const isFirstElection = previous === null && isNewCluster;
       const isBrief = next !== null && next.endMs - next.startMs < logs.maxTimeoutMs;
       if (isBrief && !isFirstElection && !endsByNewFault(next, previous, logs)) continue;
-      const isBootstrap = previous === null && (isNewCluster || next?.term === firstLeaderTerm);
+      const isBootstrap =
+        previous === null &&
+        (isNewCluster || (next?.term === firstLeaderTerm && !missesFirstLeader));
       const gap = { startMs, endMs, previous, next, isBootstrap };
       outages.push(describeOutage(gap, logs));
     }
@@ -379,6 +401,14 @@ function endsByNewFault(
     return followsExit || hasLeaderExited(tenure, logs);
   }
   if (previous === null || previous.term === tenure.term) return false;
+  // The rest rests on the absence of the lines that name a deposer or a stall.
+  if (
+    logs.coverage.isFiltered(leader) &&
+    !sliceByTime(logs.electionEvents, endMs, endMs + logs.maxTimeoutMs).some(
+      (event) => event.kind === "lostQuorum" || isTransferEvent(event),
+    )
+  )
+    return false;
   const deposer = findDeposer(tenure, logs);
   if (deposer === undefined)
     return ![previous, tenure].every((own) => findStall(own.leader, own.endMs, logs));
@@ -413,6 +443,9 @@ function splitAtQuorumLoss(outage: LeaderOutage, logs: LogEvidence): LeaderOutag
     return [...logs.summaries.keys()].every((id) => findMinority(id, period, logs).length > 0);
   });
   if (unheardRequest === undefined || !logs.hasAllLogs(startMs)) return [outage];
+  if (logs.coverage.lacksServerLines) return [outage];
+  const unheard = { startMs: unheardRequest.timeMs, endMs: unheardRequest.timeMs + failoverMs };
+  if (![...logs.summaries.keys()].every((id) => logs.coverage.shows(id, unheard))) return [outage];
   // The loss of contact is a new fault only if the members had contact when the outage began.
   const hasExited = listMembers(logs.downtimes, startMs).includes(previous.leader);
   const hadContact =
@@ -562,6 +595,19 @@ export function findFinalLeader(
     if (lastLineMs > lastMs - staleLogMs) unavailable.push(member);
   }
   const last = tenures.at(-1);
+  // A gap may hide the election of the last term that the logs show.
+  const hidesElection = [...summaries.values()].some(({ gaps, member }) => {
+    const gap = gaps.at(-1);
+    if (gap === undefined || logs.coverage.isFiltered(member.id)) return false;
+    const term = member.raft
+      .map(({ parsed }) => readOwnTerm(parsed))
+      .findLast((any) => any !== undefined);
+    const hasCampaigned = raftEvents("startingElection").some(
+      (line) => line.member === member && line.timeMs > gap.endMs,
+    );
+    return (term ?? 0) > (last?.term ?? 0) && !hasCampaigned;
+  });
+  if (hidesElection) return { state: "unknown", member: null, term: null };
   const hasFollower = [...summaries.keys()].some((id) => !unavailable.includes(id));
   if (last !== undefined && isIntervalOngoing(last) && hasFollower && !hasJustLostQuorum)
     return { state: "leads", member: last.leader, term: last.term };
@@ -571,6 +617,11 @@ export function findFinalLeader(
     ({ member, line }) => line.parsed.fields.from !== member.id,
   );
   const mayBeElecting = vote !== undefined && vote.timeMs >= lastMs - 1 && down.length === 0;
-  const isLeaderless = !mayBeElecting && leavesNoQuorum(unavailable, logs);
+  // A filter may have kept the votes, but not their result.
+  const showsLeaders =
+    logs.claims.some(
+      ({ event }) => event.line.source === "raft" && event.line.parsed.source === "node",
+    ) || logs.coverage.filteredTopics.length === 0;
+  const isLeaderless = showsLeaders && !mayBeElecting && leavesNoQuorum(unavailable, logs);
   return { state: isLeaderless ? "none" : "unknown", member: null, term: null };
 }

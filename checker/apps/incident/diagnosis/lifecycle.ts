@@ -94,13 +94,19 @@ function findDowntimesOfMember(
     // Panics and reboot markers have no timestamp, so use the time at which a peer noticed the exit.
     const timedLine = ownLine?.ms == null ? peerLine : ownLine;
     const startMs = (timedLine ?? restartLine ?? exitLine)!.timeMs;
+    // The log may end before a restart that the others saw.
+    const signs = [...observations.summaries.values()].map(({ contacts }) =>
+      findFirstAfterTime(contacts.get(member.id) ?? [], Math.max(startMs, lastLineMs)),
+    );
+    const hasReturned =
+      restartLine === null && observations.coverage.endedEarly.includes(member.id);
     downtimes.push({
       member: member.id,
       exit: (ownLine && classifyExit(ownLine, member.id)) ?? "unlogged",
       earliestStartMs: timedLine === undefined || isFailedAttempt(timedLine) ? lastLineMs : startMs,
       startMs,
       exitMs: Math.max(startMs, lastLineMs),
-      endMs,
+      endMs: hasReturned ? Math.min(...signs.map((sign) => sign?.timeMs ?? Infinity)) : endMs,
       exitLine,
       restartLine,
     });

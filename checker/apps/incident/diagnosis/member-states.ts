@@ -5,14 +5,14 @@ import { maxBy, uniqBy } from "es-toolkit";
 import type {
   LastMemberState,
   OutageCause,
-  LogStatement,
+  LogFindings,
 } from "../../../../traces/format/incident.ts";
 import type { HistoryEvent } from "../history/causal-order.ts";
 import { containsTime, isIntervalOngoing, sliceByTime } from "../history/intervals.ts";
 import { formatDuration } from "../../../../traces/util/format.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import { citeLine, exitPhrases, formatAtTime } from "./citations.ts";
-import type { LeaderOutage } from "./leadership.ts";
+import type { LeaderOutage, LeaderTenure } from "./leadership.ts";
 import {
   findClosedConnection,
   findLastContactMs,
@@ -22,6 +22,7 @@ import {
   listMembers,
 } from "./lifecycle.ts";
 import { findUnloggedRestart } from "./warnings.ts";
+import { findLastBrokenLinks } from "./unreachable.ts";
 
 type State = Pick<LastMemberState, "state" | "message"> & { readonly line?: HistoryEvent };
 
@@ -35,6 +36,20 @@ export function findLastStates(logs: LogAnalysis): Map<string, LastMemberState> 
     const restart = findUnloggedRestart(id, logs);
     if (restart !== null) {
       states.set(id, { member: logs.nameOf(id), state: "silent", ...restart });
+      continue;
+    }
+    // If a peer's own log does not show its state, the errors of the connections to it do.
+    const link = findLastBrokenLinks(logs).find(
+      ({ peer, error }) => peer === id && error.reason !== "refused",
+    );
+    if (link !== undefined && !logs.summaries.has(id)) {
+      const message = `unreachable from ${logs.nameOf(link.member)}: ${link.error.clause}`;
+      states.set(id, {
+        member: logs.nameOf(id),
+        state: "unreachable",
+        message,
+        evidence: [link.line],
+      });
       continue;
     }
     const { line, ...state } =
@@ -146,7 +161,7 @@ function findRole(id: string, logs: LogAnalysis): State {
 export function describeLapses(
   outages: readonly (LeaderOutage & { readonly cause: OutageCause })[],
   logs: LogAnalysis,
-): LogStatement[] {
+): LogFindings["lapses"] {
   const { leaderless, tenures, failoverMs, nameOf } = logs;
   const lapses = leaderless.flatMap(({ member, startMs, first, isStart, campaigns, next }) => {
     // A starting member may campaign once before the leader connects to it.
@@ -163,6 +178,14 @@ export function describeLapses(
     });
     return isTold ? [] : { member, first, end };
   });
+  // A member that returns to the same leader in the same term shows that it never stepped down.
+  const isConfirmed = ({ leader, term }: LeaderTenure, end: HistoryEvent): boolean =>
+    logs.claims.some(
+      (claim) =>
+        claim.event.timeMs >= end.timeMs &&
+        claim.leader === leader &&
+        claim.term === (term ?? claim.term),
+    );
   return uniqBy(lapses, ({ end }) => end).map(({ member, first, end }) => {
     let message = `${nameOf(member)} had no leader`;
     message += formatAtTime(first.timeMs, logs, "from") + formatAtTime(end.timeMs, logs, "to");
@@ -170,9 +193,14 @@ export function describeLapses(
     if (durationMs >= (first.line.timestamp?.resolutionMs ?? Infinity))
       message += ` (${formatDuration(durationMs)})`;
     const kept = tenures.find(
-      (any) => containsTime(any, first.timeMs) && containsTime(any, end.timeMs),
+      (any) =>
+        containsTime(any, first.timeMs) && containsTime(any, end.timeMs) && isConfirmed(any, end),
     );
     if (kept !== undefined) message += `, while ${nameOf(kept.leader)} stayed the leader`;
-    return { message: `${message}.`, evidence: [first, end].map((line) => citeLine(line, logs)) };
+    return {
+      message: `${message}.`,
+      evidence: [first, end].map((line) => citeLine(line, logs)),
+      ...(kept && { leader: nameOf(kept.leader) }),
+    };
   });
 }

@@ -27,15 +27,14 @@ import {
   truncateEpisode,
   type LogEpisode,
 } from "../reproduction/episodes.ts";
-import {
-  reproduceEpisode,
-  type EpisodeReproduction,
-  type TimerSettings,
-} from "../reproduction/reproduce.ts";
+import { reproduceEpisode, type EpisodeReproduction } from "../reproduction/reproduce.ts";
 import { validateLogsAgainstVariants } from "../conformance/select-variant.ts";
 import { findFilteredLine, rankLikelyVariants } from "../conformance/validate.ts";
 import { stopDescriptions } from "../../../methods/reasons.ts";
 import type { Limits } from "../../../explore/limits.ts";
+import type { ResolvedTimers } from "../history/timers.ts";
+import { readReceipt } from "../history/message-edges.ts";
+import { readOwnTerm } from "../history/missing-lines.ts";
 
 /** The result of the search for an outage's trace. */
 export interface OutageReproduction {
@@ -59,16 +58,22 @@ const isTooLong = (episode: LogEpisode): boolean =>
 /** Searches for the traces of the outages in one history. */
 export class OutageTraceFinder {
   readonly #analysis: LogAnalysis;
-  readonly #timers: TimerSettings;
+  /** Once a guess has given a trace, it is kept for the other outages. */
+  #timers: ResolvedTimers;
   readonly #episodeByLine = new Map<object, LogEpisode>();
   readonly #results = new Map<LogEpisode, EpisodeReproduction>();
   #variant: RaftVariant | undefined;
 
-  constructor(analysis: LogAnalysis, timers: TimerSettings) {
+  constructor(analysis: LogAnalysis, timers: ResolvedTimers) {
     this.#analysis = analysis;
     this.#timers = timers;
     for (const episode of splitIntoEpisodes(analysis))
       for (const { line } of listEpisodeLines(episode)) this.#episodeByLine.set(line, episode);
+  }
+
+  /** The timers of the traces. */
+  get timers(): ResolvedTimers {
+    return this.#timers;
   }
 
   /** Reproduces the episode in which an outage ends or, if it is ongoing, its longest episode. */
@@ -99,7 +104,9 @@ export class OutageTraceFinder {
         `the search needs ${minTraceMembers} to ${maxClusterSize} members, but the cluster had ${size}`,
       );
 
-    const part = this.#shorten(episode, outage);
+    const shortened = this.#shorten(episode, outage);
+    const covered = this.#dropUncoveredEnd(shortened ?? episode);
+    const part = covered ?? shortened;
     this.#variant ??= resolveVariant(await this.#selectVariant(limits));
     const target = { variant: this.#variant, electionTick: this.#timers.electionTick };
     const { members } = part ?? episode;
@@ -111,10 +118,16 @@ export class OutageTraceFinder {
     const matched =
       early !== null && (early.trace !== null || limits.isReached()) ? part! : episode;
     const { match, trace } = this.#results.get(matched) ?? (await this.#reproduce(matched, limits));
-    if (trace === null) return missing(describeFailure(match));
+    if (trace === null) return missing(describeFailure(match) + describeGuess(this.#timers));
+    const isPartial = events.some(
+      ({ kind, event }) =>
+        (kind === "campaign" || kind === "preCampaign") &&
+        this.#episodeByLine.get(event.line) !== episode,
+    );
+    const isWhole = !isPartial && !(matched === part && (covered !== null || isTooLong(episode)));
     const bound = describeBrokenBound(trace);
     const sentences = [
-      `Reproduced: a ${bound === null ? "trace" : "counterexample"} of ${trace.steps.length} model steps matches all ${match.lines} election lines and their timestamps.`,
+      `Reproduced: a ${bound === null ? "trace" : "counterexample"} of ${trace.steps.length} model steps matches ${isWhole ? "all " : ""}${match.lines} election lines and their timestamps.`,
     ];
     const ownLines = new Set<object>(campaigns.map(({ event }) => event.line));
     const others = listEpisodeLines(matched).filter(
@@ -125,21 +138,22 @@ export class OutageTraceFinder {
       sentences.push(
         `That includes ${formatCountWithNoun(others, "round")} before or after the outage.`,
       );
-    const isPartial = campaigns.some(
-      ({ event }) => this.#episodeByLine.get(event.line) !== episode,
-    );
+
     if (isPartial)
       sentences.push(
         `It covers only the part of the outage that begins at ${formatLocation(match.firstLine)}.`,
       );
     if (matched === part) {
       const { location } = listEpisodeLines(part).at(-1)!.line;
-      const when = isTooLong(episode) ? "after the first campaigns" : "after the outage";
+      let when = isTooLong(episode) ? "after the first campaigns" : "after the outage";
+      if (covered !== null) when = "before the election in which a log ends";
       sentences.push(`It ends at ${formatLocation(location)}, ${when}.`);
     }
     const assumptions = listAssumedFaults(trace);
     if (assumptions.length > 0)
       sentences.push(`It assumes that ${assumptions.join(", and that ")}.`);
+    if (this.#timers.isGuessed)
+      sentences.push(`The election timeout of ${formatTimers(this.#timers)} is a guess.`);
     return { message: sentences.join(" "), trace, isPartial };
   }
 
@@ -162,9 +176,42 @@ export class OutageTraceFinder {
     return later === undefined ? null : truncateEpisode(episode, later.position);
   }
 
+  /** Ends an episode before the first campaign in which a member takes part after its log has ended. */
+  #dropUncoveredEnd(episode: LogEpisode): LogEpisode | null {
+    const lastTerms = new Map(
+      this.#analysis.history.members.map(({ id, raft }) => [
+        id,
+        raft.flatMap(({ parsed }) => readOwnTerm(parsed) ?? []).at(-1),
+      ]),
+    );
+    const lines = listEpisodeLines(episode);
+    const uncovered = lines.findIndex(({ line }) => {
+      const receipt = readReceipt(line.parsed);
+      return (
+        receipt?.term != null &&
+        receipt.type !== "MsgPreVote" &&
+        receipt.term > (lastTerms.get(receipt.from) ?? Infinity)
+      );
+    });
+    const campaign = lines.findLast(
+      ({ kind }, i) => kind === "startingElection" && i > 0 && i < uncovered,
+    );
+    return campaign === undefined ? null : truncateEpisode(episode, campaign.position);
+  }
+
   async #reproduce(episode: LogEpisode, limits: Limits): Promise<EpisodeReproduction> {
     const share = limits.with({ maxStates: maxStatesPerEpisode, label: "Reproducing the logs" });
-    const result = await reproduceEpisode(episode, this.#variant!, this.#timers, share);
+    const { alternatives = [] } = this.#timers;
+    const search = (timers: ResolvedTimers, fraction: number) =>
+      reproduceEpisode(episode, this.#variant!, timers, share.share(fraction));
+    let result = await search(this.#timers, alternatives.length > 0 ? 1 / 2 : 1);
+    for (const timers of alternatives) {
+      if (result.trace !== null || limits.isReached()) break;
+      const other = await search(timers, timers === alternatives.at(-1) ? 1 : 1 / 2);
+      if (other.trace !== null) [result, this.#timers] = [other, timers];
+    }
+    if (result.trace !== null && alternatives.length > 0)
+      this.#timers = { ...this.#timers, alternatives: [] };
     this.#results.set(episode, result);
     return result;
   }
@@ -180,6 +227,14 @@ export class OutageTraceFinder {
 }
 
 const formatLocation = ({ file, line }: SourceLocation): string => `${basename(file)}:${line}`;
+
+const formatTimers = ({ electionTick, tickMs }: ResolvedTimers): string =>
+  `${electionTick} × ${tickMs} ms`;
+
+const describeGuess = (timers: ResolvedTimers): string =>
+  timers.alternatives === undefined
+    ? ""
+    : `. The logs do not state the timers, so the election timeout of ${formatTimers(timers)} is a guess: set it with --election-tick and --heartbeat-interval`;
 
 function describeFailure(match: EpisodeReproduction["match"]): string {
   const { stopReason, matchedLines, lines, blockingLine } = match;

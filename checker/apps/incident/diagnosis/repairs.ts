@@ -22,7 +22,11 @@ export const hasLostLog = (period: DataPeriod): boolean =>
   period.previous!.lineage === period.lineage &&
   period.previous!.first.member === period.first.member;
 
-export function describeRepairs(logs: LogAnalysis): LogStatement[] {
+export const describeRepairs = (logs: LogAnalysis): LogStatement[] =>
+  listRepairs(logs).map(({ message, evidence }) => ({ message: `${message}.`, evidence }));
+
+/** The messages end without a period. */
+function listRepairs(logs: LogAnalysis): LogStatement[] {
   const changes = sortBy(
     logs.periods.filter(({ data }) => data !== null),
     [({ sign }) => sign.position],
@@ -37,13 +41,13 @@ export function describeRepairs(logs: LogAnalysis): LogStatement[] {
       const [how, loss] = phrases[data!];
       const names = logs.formatNames(founders.map(({ first }) => first.member.id));
       const id = founders.some(hasOtherClusterId) ? ", under another cluster ID" : "";
-      const message = `${names} began a new history${formatAtTime(sign.timeMs, logs)}, ${how}${id}. It ${loss}.`;
+      const message = `${names} began a new history${formatAtTime(sign.timeMs, logs)}, ${how}${id}. It ${loss}`;
       const evidence = founders.map(({ sign }) => citeLine(sign, logs));
       return lineage === 0 ? [] : { message, evidence };
     },
   );
   for (const { sign, data } of uniqBy(changes.filter(hasLostLog), ({ first }) => first.member)) {
-    const message = `${logs.nameOf(sign.member.id)} lost its log: it restarted${formatAtTime(sign.timeMs, logs)} ${phrases[data!][0]}, in the same cluster.`;
+    const message = `${logs.nameOf(sign.member.id)} lost its log: it restarted${formatAtTime(sign.timeMs, logs)} ${phrases[data!][0]}, in the same cluster`;
     statements.push({ message, evidence: [citeLine(sign, logs)] });
   }
   return statements;
@@ -51,4 +55,4 @@ export function describeRepairs(logs: LogAnalysis): LogStatement[] {
 
 /** Returns the same statements as notes of a validation, which end without a period. */
 export const listRepairNotes = (history: LogHistory): string[] =>
-  describeRepairs(analyzeLogHistory(history)).map(({ message }) => message.slice(0, -1));
+  listRepairs(analyzeLogHistory(history)).map(({ message }) => message);

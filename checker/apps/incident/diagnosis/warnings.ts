@@ -5,7 +5,11 @@ import { basename } from "node:path";
 import { partition, sortBy, sumBy, uniq, uniqBy } from "es-toolkit";
 
 import { memoizeByObject } from "../../../../model/memoize.ts";
-import type { LoggedWarning, LogStatement } from "../../../../traces/format/incident.ts";
+import type {
+  CitedLogLine,
+  LoggedWarning,
+  LogStatement,
+} from "../../../../traces/format/incident.ts";
 import { isExitLine, type ServerWarning } from "../history/history.ts";
 import { isIntervalOngoing, type TimeInterval } from "../history/intervals.ts";
 import { toComparableVersion } from "../history/versions.ts";
@@ -18,6 +22,8 @@ import { listMembers, type MemberInterval } from "./lifecycle.ts";
 
 interface PlacedWarning extends ServerWarning {
   readonly member: string;
+  /** The ID of the member in whose stream it stands, or null if that is unknown. */
+  readonly writer: string | null;
   /** The time on the axis of the analysis, or null if it is unknown. */
   readonly timeMs: number | null;
 }
@@ -25,13 +31,13 @@ interface PlacedWarning extends ServerWarning {
 const countLines = (group: readonly PlacedWarning[]) => sumBy(group, ({ count }) => count);
 
 /** Takes the member and the clock of each warning from the nearest earlier line of its stream. */
-const placeWarnings = memoizeByObject(
+export const placeWarnings = memoizeByObject(
   ({ history, order }: LogAnalysis): readonly PlacedWarning[] => {
     const eventsByFile = groupToMap(order.all, ({ line }) => line.location.file);
     /** Several members may run on one host, which then stands for itself. */
-    function nameWriter(origin: string | null): string | null {
-      const writers = history.members.filter(({ origins }) => origins.includes(origin!));
-      return writers.length === 1 ? writers[0]!.name : origin;
+    function findWriter(origin: string) {
+      const writers = history.members.filter(({ origins }) => origins.includes(origin));
+      return writers.length === 1 ? writers[0] : undefined;
     }
     const placed = history.sources.flatMap(({ file, raft, server, serverWarnings }) => {
       const events = sortBy(eventsByFile.get(file) ?? [], [({ line }) => line.location.line]);
@@ -43,25 +49,32 @@ const placeWarnings = memoizeByObject(
         const { location, timestamp, origin } = warning;
         while ((events[next + 1]?.line.location.line ?? Infinity) <= location.line) next += 1;
         const anchor = events[next] ?? order.all[0];
-        const member =
-          (isShared ? nameWriter(origin) : null) ??
-          events[next]?.member.name ??
-          origin ??
-          basename(file);
+
+        const own = isShared && origin !== null ? findWriter(origin) : events[next]?.member;
+        const [member, writer] = [own?.name ?? origin ?? basename(file), own?.id ?? null];
         const reference = anchor?.line.timestamp;
         if (timestamp === null || timestamp.basis !== reference?.basis)
-          return { ...warning, member, timeMs: events[next]?.timeMs ?? null };
-        return { ...warning, member, timeMs: anchor!.timeMs + timestamp.ms - reference.ms };
+          return { ...warning, member, writer, timeMs: events[next]?.timeMs ?? null };
+        return { ...warning, member, writer, timeMs: anchor!.timeMs + timestamp.ms - reference.ms };
       });
     });
     // Files may overlap.
     return uniqBy(
       sortBy(placed, [({ timeMs }) => timeMs ?? Infinity]),
-      ({ member, timestamp, location, text }) =>
-        [member, timestamp?.ms ?? location.line, text].join(" "),
+      ({ member, timestamp, location, text, failure }) =>
+        [member, timestamp?.ms ?? location.line, text, failure?.peer].join(" "),
     );
   },
 );
+
+export const citeWarning = (
+  { text, member, location }: PlacedWarning,
+  analysis: LogAnalysis,
+): CitedLogLine => ({
+  message: sanitizeToSingleLine(replaceIdsWithNames(text, analysis)),
+  member,
+  ...location,
+});
 
 /** A shutdown waits some seconds for a successor and for its clients, and may warn meanwhile. */
 const maxShutdownMs = 60_000;
@@ -88,9 +101,17 @@ export function findUnloggedRestart(id: string, analysis: LogAnalysis): LogState
     ...(analysis.listVoters(lastMs) ?? []),
     ...[...summaries].filter(([, { events }]) => events[0]!.timeMs <= lastMs).map(([peer]) => peer),
   ].filter((peer) => peer !== id);
+  // A member that returns under another ID still writes to the same file, or on the same host.
+  const { origins } = summaries.get(id)!.member;
+  const files = uniq(events.map(({ line }) => line.location.file));
+  const isOwn = ({ writer, origin, location }: PlacedWarning): boolean =>
+    writer === id ||
+    ((writer === null || !peers.includes(writer)) &&
+      files.includes(location.file) &&
+      (origins.length === 0 || origins.includes(origin!)));
   const later = placeWarnings(analysis).filter(
     (warning) =>
-      warning.member === member &&
+      isOwn(warning) &&
       (warning.timeMs ?? -Infinity) >= lastMs &&
       !peers.includes(warning.memberId ?? id),
   );
@@ -108,7 +129,12 @@ export function findUnloggedRestart(id: string, analysis: LogAnalysis): LogState
       warning.timeMs! > (down?.exitMs ?? Infinity) + maxShutdownMs,
   );
   if (first === undefined) return null;
-  const exit = events.find(({ line, timeMs }) => timeMs > first.timeMs! && isExitLine(line));
+  // If the member warns on after its host reports an exit, the report is about another process.
+  const exit = events.find(({ line, timeMs }) =>
+    line.source === "server" && line.event.kind === "exitReport"
+      ? timeMs >= later.at(-1)!.timeMs!
+      : timeMs > first.timeMs! && isExitLine(line),
+  );
   const running = exit
     ? `ran${formatAtTime(first.timeMs!, analysis, "from")}${formatAtTime(exit.timeMs, analysis, "until")}`
     : `has been running${formatAtTime(first.timeMs!, analysis, "since")}`;
@@ -200,11 +226,9 @@ export function quoteWarnings(
     [rank, (group) => -countLines(group)],
   );
   return groups.map((group) => {
-    const evidence = uniqBy(group, ({ member }) => member).map(({ text, member, location }) => ({
-      message: sanitizeToSingleLine(replaceIdsWithNames(text, analysis)),
-      member,
-      ...location,
-    }));
+    const evidence = uniqBy(group, ({ member }) => member).map((warning) =>
+      citeWarning(warning, analysis),
+    );
     const count = countLines(group);
     const members = formatList(evidence.map(({ member }) => sanitizeToSingleLine(member)));
     const quote = `"${evidence[0]!.message}"`;

@@ -69,13 +69,16 @@ export function computeCausalOrder(history: LogHistory): CausallyOrderedEvents {
   return { all, byMember, clocks, senderByLine };
 }
 
+/** Timestamps in whole seconds can be this far apart even after their correction. */
+const maxClockErrorMs = 2000;
+
 /**
  * Pairs the line that records the receipt of a message with the line that records its sending.
  * Among the possible sending lines, it picks the latest one whose timestamp is not clearly after
  * the receipt.
  */
 function findSendingLine(
-  { from, to, sent, received }: SendReceiveEdge,
+  { from, to, sent, received, isCertain }: SendReceiveEdge,
   clocks: ClockSkewEstimate,
 ): readonly (readonly [RaftLogLine, RaftLogLine])[] {
   const arrivedMs = clocks.toReferenceMs(to, received.timestamp) ?? Number.NaN;
@@ -85,6 +88,9 @@ function findSendingLine(
     (clocks.toReferenceMs(from, line.timestamp) ?? Number.NaN) <=
     arrivedMs + halfResolutionMs(line) + halfResolutionMs(received);
   const line = sent.findLast(isInTime) ?? sent[0];
+  // A candidate repeats its requests, and its log may begin after the one that was received.
+  const sentMs = clocks.toReferenceMs(from, line?.timestamp ?? null) ?? Number.NaN;
+  if (!isCertain && sentMs > arrivedMs + maxClockErrorMs) return [];
   return line === undefined ? [] : [[received, line]];
 }
 
@@ -125,7 +131,18 @@ function mergeQueues(
       ({ line }) => !senderByLine.has(line) || done.has(senderByLine.get(line)!),
     );
     // If all lines are held back, the logs contradict each other, and timestamps decide.
-    const next = (ready.length > 0 ? ready : waiting).reduce((a, b) => (isBefore(b, a) ? b : a));
+    const earliest = (ready.length > 0 ? ready : waiting).reduce((a, b) =>
+      isBefore(b, a) ? b : a,
+    );
+    // Which request a lease line answers is a guess, which must not hold a log back for long.
+    const overdue = waiting.find(
+      ({ line, ms }) =>
+        line.source === "raft" &&
+        line.parsed.kind === "leaseNotExpired" &&
+        (ms ?? Infinity) + maxClockErrorMs < earliest.rank &&
+        !ready.some((any) => any.line === line),
+    );
+    const next = overdue ?? earliest;
     const { member, line, ms } = next;
     heads[queues.findIndex((items, queue) => items[heads[queue]!] === next)]! += 1;
     done.add(line);

@@ -5,6 +5,7 @@
 
 import type { ParsedRaftLine } from "../../../../traces/format/raft-lines.ts";
 import type { SourceLocation } from "../../../../traces/format/incident.ts";
+import type { ConnectionFailure } from "./connection-errors.ts";
 
 /**
  * The parsed logs. Lines of different members are not ordered relative to each other;
@@ -193,6 +194,8 @@ export interface FileParseReport {
   /** The first few Raft lines that match no template. `unknownCount` is their total number. */
   readonly unknown: readonly UnparsedLine[];
   readonly unknownCount: number;
+  /** The number of lines whose end is missing, as after a pager. */
+  readonly cutLines: number;
   /** The timestamps in the last line at Raft's level, "info", or null if there is no such line. */
   readonly lastInfoTimes: readonly LogTimestamp[] | null;
   /** Warnings about gaps in the log, and about overlong, binary or unordered lines. */
@@ -210,6 +213,7 @@ export interface ServerWarning extends Pick<CommonLogLineFields, "location" | "t
   /** The pod, container or host that the line or its file names, or null. */
   readonly origin: string | null;
   readonly isAboutPeer: boolean;
+  readonly failure: ConnectionFailure | null;
   /** The IDs of the member that wrote the line and of its cluster. Each is null unless it is stated. */
   readonly memberId: string | null;
   readonly clusterId: string | null;

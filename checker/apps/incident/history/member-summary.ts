@@ -4,6 +4,7 @@
 
 import type { ParsedRaftLine } from "../../../../traces/format/raft-lines.ts";
 import {
+  causalOrderTimeIncrementMs,
   isRaftHistoryEvent,
   type HistoryEvent,
   type RaftHistoryEvent,
@@ -19,6 +20,8 @@ import {
   type RaftLineInterpretation,
   type PartialMemberState,
 } from "../../../../traces/format/election-events.ts";
+import { findTermJumps, listFilteredTopics, readOwnTerm } from "./missing-lines.ts";
+import { beginsWithDoubtfulLeader, namesDoubtfulSuccessor } from "./mistaken-leaders.ts";
 
 /** An election event with the line that shows it. Members are identified by ID. */
 export type LoggedElectionEvent = ElectionEvent & {
@@ -66,6 +69,7 @@ export interface LoggedLeaderClaim {
 }
 
 export interface ClusterFactsForMemberSummary {
+  readonly members: readonly MemberHistory[];
   /** The elections that appear in the winner's own log, each formatted as "TERM ID". */
   readonly wonTerms: ReadonlySet<string>;
   /** An output map, to which the summarizer adds the interpretation of each Raft line. */
@@ -78,6 +82,9 @@ export interface ClusterFactsForMemberSummary {
  * timeouts, assume that it found a leader and that the line is missing.
  */
 const maxSilentTimeouts = 30;
+
+/** A member without a leader logs a campaign or a vote at least once in this many timeouts. */
+const maxTimeoutsBetweenCampaigns = 3;
 
 /** Raft logs its state at every start, before the member connects to any peer. */
 export const lacksRaftLines = ({ raft, server, processes }: MemberHistory): boolean =>
@@ -94,9 +101,13 @@ export class MemberLogSummary {
   readonly claims: LoggedLeaderClaim[] = [];
   /** For each peer, the lines that show that the member heard from that peer. */
   readonly contacts = new Map<string, HistoryEvent[]>();
+  /** The periods in which the member may have gained or lost a leader without a line in this log. */
+  readonly gaps: TimeInterval[] = [];
 
   readonly #lines: readonly ParsedRaftLine[];
   readonly #context: ClusterFactsForMemberSummary;
+  /** Whether a filter has removed the lines in which the member finds a leader. */
+  readonly #hidesLeaders: boolean;
   #isVoter = true;
   #lineIndex = 0;
   #state: PartialMemberState = {};
@@ -108,6 +119,9 @@ export class MemberLogSummary {
     this.member = member;
     this.#lines = member.raft.map(({ parsed }) => parsed);
     this.#context = context;
+    this.#hidesLeaders =
+      !this.#lines.some(({ source }) => source === "node") &&
+      context.members.some((any) => listFilteredTopics(any).length > 0);
   }
 
   summarize(events: readonly HistoryEvent[]): MemberLogSummary {
@@ -118,6 +132,12 @@ export class MemberLogSummary {
       else this.#readServerLine(event as ServerHistoryEvent);
     }
     this.#closeIfSilent(this.events.at(-1)?.timeMs ?? 0);
+    if (
+      this.#hidesLeaders &&
+      this.#openInterval?.campaigns.length === 0 &&
+      this.#lastRaftEvent !== null
+    )
+      this.#skipGap(Infinity);
 
     return this;
   }
@@ -129,12 +149,18 @@ export class MemberLogSummary {
 
   #beginProcess(event: HistoryEvent): void {
     const wasRunning = this.#process === -1 && !this.member.processes[event.line.process]?.begins;
+    if (this.#hidesLeaders && this.#openInterval !== null) this.#skipGap(event.timeMs);
     this.#process = event.line.process;
     this.#lastRaftEvent = null;
     if (wasRunning) {
       this.#state = inferInitialState(this.#lines, this.member.id);
       const { lead, term } = this.#state;
-      if (lead != null)
+      if (
+        lead != null &&
+        beginsWithDoubtfulLeader(this.member, { lead, term }, this.#context.members)
+      )
+        this.#state = { ...this.#state, lead: null };
+      else if (lead != null)
         this.claims.push({ leader: lead, term: term || null, event, kind: "initial" });
       return;
     }
@@ -149,24 +175,21 @@ export class MemberLogSummary {
     const { id } = this.member;
     if ("from" in parsed.fields && parsed.kind !== "changedLeader")
       this.#hearFrom(String(parsed.fields.from), event);
+    if (this.#followsGap(event)) this.#skipGap(event.timeMs);
     if (leaderOnlyLineKinds.has(parsed.kind)) this.#actAsLeader(event);
     if (parsed.kind === "startingElection") this.#isVoter = true;
     if (parsed.kind === "startingElection" && !followsGap) this.#closeIfSilent(event.timeMs);
 
     const stateBefore = this.#state;
-    const interpretation = interpretRaftLine({
-      member: id,
-      lines: this.#lines,
-      lineIndex: this.#lineIndex++,
-      stateBefore,
-      wonTerms: this.#context.wonTerms,
-    });
+    const isDoubtful = namesDoubtfulSuccessor(this.member, this.#lineIndex, this.#context);
+    const interpretation = this.#interpret(this.#lineIndex++, isDoubtful);
     this.#context.interpretations.set(event.line, { ...interpretation, stateBefore });
     const { electionEvent, stateDelta } = interpretation;
     if (electionEvent !== null) this.#record(electionEvent, event);
     const previous = inferStateBeforeLine(parsed, id).lead ?? null;
     if (
       stateDelta.lead === null ||
+      isDoubtful ||
       electionEvent?.kind === "falseLead" ||
       (electionEvent?.kind === "deposed" && stateDelta.lead === undefined)
     ) {
@@ -187,6 +210,54 @@ export class MemberLogSummary {
     if (parsed.kind === "newRaft") this.#startTerm = parsed.fields.term;
     if (parsed.kind === "switchedConfiguration") this.#isVoter = parsed.fields.voters.includes(id);
     this.#lastRaftEvent = event;
+  }
+
+  /** Interprets a line, and infers a step-down from its result if the line that reports it is missing. */
+  #interpret(lineIndex: number, isDoubtful: boolean): RaftLineInterpretation {
+    const [member, lines, stateBefore] = [this.member.id, this.#lines, this.#state];
+    const { wonTerms } = this.#context;
+    const interpretation = interpretRaftLine({ member, lines, lineIndex, stateBefore, wonTerms });
+    const line = lines[lineIndex]!;
+    const newTerm = readOwnTerm(line);
+
+    const isStepDown =
+      line.kind === "lostLeader" ||
+      (line.kind === "becameFollower" &&
+        newTerm === stateBefore.term &&
+        lines[lineIndex + 1]?.kind === "lostLeader");
+    if (newTerm === undefined || !(isDoubtful || (isStepDown && stateBefore.role === "leader")))
+      return interpretation;
+    const stateDelta = {
+      lead: null,
+      ...interpretation.stateDelta,
+      term: newTerm,
+      role: "follower",
+    } as const;
+    if (stateBefore.role !== "leader") return { electionEvent: null, stateDelta };
+    // Only CheckQuorum makes a leader step down within its term.
+    if (newTerm === stateBefore.term)
+      return { electionEvent: { kind: "lostQuorum", member, term: newTerm }, stateDelta };
+    const { term = newTerm } = stateBefore;
+    return { electionEvent: { kind: "deposed", member, term, newTerm, by: null }, stateDelta };
+  }
+
+  #followsGap({ line, timeMs }: RaftHistoryEvent): boolean {
+    if (!this.#hidesLeaders)
+      return listFilteredTopics(this.member).length === 0 && findTermJumps(this.member).has(line);
+    const silenceMs = timeMs - (this.#lastRaftEvent?.timeMs ?? timeMs);
+    return (
+      this.#openInterval !== null &&
+      silenceMs > maxTimeoutsBetweenCampaigns * this.#context.electionMs
+    );
+  }
+
+  #skipGap(timeMs: number): void {
+    const lastMs = this.#lastRaftEvent?.timeMs ?? timeMs;
+    const marginMs = causalOrderTimeIncrementMs / 2;
+    this.gaps.push({ startMs: lastMs + marginMs, endMs: timeMs - marginMs });
+    // No leader can have become stable in a shorter gap.
+    if (this.#openInterval !== null && timeMs - lastMs > 2 * this.#context.electionMs)
+      this.#openInterval.endMs = lastMs;
   }
 
   #readServerLine(event: ServerHistoryEvent): void {

@@ -24,17 +24,19 @@ import {
   type LoggedElectionEvent,
 } from "./member-summary.ts";
 import { createVoterLookup } from "./membership.ts";
-import { defaultElectionMs, findLoggedTimerMs } from "./timers.ts";
+import { inferElectionMs } from "./timers.ts";
 import type { ElectionEvent } from "../../../../traces/format/election-events.ts";
+import { hasCutRaftLines, measureCoverage, type LogCoverage } from "./coverage.ts";
 
 export interface LogObservations extends Lineages {
   readonly history: LogHistory;
-  /** The election timeout in milliseconds, or etcd's default if no log states it. */
+  /** The election timeout in milliseconds. It is a guess if no log states it. */
   readonly electionMs: number;
   /** Returns the IDs of the voters at a time, or null if no log lists them. */
   readonly listVoters: (timeMs: number) => readonly string[] | null;
   /** Tests whether every member that votes at the given time has a log. */
   readonly hasAllLogs: (timeMs: number) => boolean;
+  readonly coverage: LogCoverage;
   readonly order: CausallyOrderedEvents;
   /** The time of the last line in any log, in milliseconds. */
   readonly lastMs: number;
@@ -63,7 +65,7 @@ type RaftEventOfKind<Kind> = HistoryEvent & {
 /** Orders the lines of all members, summarizes each member's log, and indexes the results. */
 export function collectLogObservations(
   history: LogHistory,
-  electionMs = findLoggedTimerMs(history.members, "electionMs") ?? defaultElectionMs,
+  electionMs = inferElectionMs(history),
 ): LogObservations {
   const order = computeCausalOrder(history);
   const index = groupToMap(order.all, ({ line }) =>
@@ -75,10 +77,16 @@ export function collectLogObservations(
     raftEvents("becameLeader").map(({ member, line }) => `${line.parsed.fields.term} ${member.id}`),
   );
   const interpretations: RaftLineInterpretations = new Map();
-  const listVoters = createVoterLookup(history.members, order);
+  // A pager cuts the long lines that list the voters, and keeps those of the first, smaller configurations.
+  const isCut = history.sources.some(hasCutRaftLines);
+  const known = [...history.members, ...history.absent].map(({ id }) => id);
+  const listVoters = isCut
+    ? () => (known.length > 2 ? known : null)
+    : createVoterLookup(history.members, order);
   const lastMs = order.all.at(-1)?.timeMs ?? 0;
   const summaries = history.members.map((member) =>
     new MemberLogSummary(member, {
+      members: history.members,
       wonTerms,
       interpretations,
       electionMs,
@@ -92,6 +100,7 @@ export function collectLogObservations(
     hasAllLogs: (timeMs) =>
       listVoters(timeMs)?.every((id) => order.byMember.has(id)) ??
       (history.absent.length === 0 && summaries.length >= (history.clusterSize ?? 0)),
+    coverage: measureCoverage(history, summaries, electionMs),
     order,
     interpretations,
     serverEvents,

@@ -1,15 +1,15 @@
 /** Determines a cluster's heartbeat interval and election timeout from its logs. */
 
-import { mean } from "es-toolkit";
+import { mean, median, sortBy, uniq } from "es-toolkit";
 
-import type { LogHistory, MemberHistory } from "./history.ts";
+import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
 import type { LoggedElectionEvent } from "./member-summary.ts";
 
 /** The longest election timeout that etcd accepts (embed/config.go, `maxElectionMs`). */
 export const maxElectionMs = 50_000;
 
 /** Returns a timer of the first member that logs it at startup. */
-export const findLoggedTimerMs = (
+const findLoggedTimerMs = (
   members: readonly MemberHistory[],
   name: "heartbeatMs" | "electionMs",
 ): number | undefined => members.flatMap(({ settings }) => settings[name] ?? [])[0];
@@ -85,6 +85,119 @@ export function estimateTimers({ history, electionEvents }: TimerEvidence) {
   return { electionTick, heartbeatMs };
 }
 
+/** A heartbeat interval in milliseconds, and an election timeout in ticks. */
+interface Timers {
+  readonly tickMs: number;
+  readonly electionTick: number;
+}
+
+/** The lines that show that a member's election timer was reset between two of its campaigns. */
+const timerResets = [
+  "higherTerm",
+  "castVote",
+  "becameLeader",
+  "electedLeader",
+  "changedLeader",
+  "newRaft",
+];
+
+/** Measures the timeouts between one campaign of a member and its next, each with its possible error. */
+function listTimeouts({ members }: LogHistory): { ms: number; errorMs: number }[] {
+  const ids = members.map(({ id }) => id);
+  /** The campaigns of a member without a log show in the requests that the others receive. */
+  function readCampaign({ kind, fields }: RaftLogLine["parsed"]) {
+    if (kind === "startingElection") return { candidate: fields.node, term: fields.term };
+    const isRequest =
+      kind === "higherTerm" && fields.type === "MsgVote" && !ids.includes(fields.from);
+    return isRequest ? { candidate: fields.from, term: fields.messageTerm } : null;
+  }
+  return members.flatMap(({ raft }) => {
+    const lines = raft.filter(
+      ({ parsed: { kind } }) => kind === "startingElection" || timerResets.includes(kind),
+    );
+    return lines.slice(1).flatMap((next, i) => {
+      const line = lines[i]!;
+      const [first, second] = [readCampaign(line.parsed), readCampaign(next.parsed)];
+      if (first === null || second?.candidate !== first.candidate || second.term > first.term + 1)
+        return [];
+      if (next.process !== line.process || line.timestamp === null || next.timestamp === null)
+        return [];
+      return { ms: next.timestamp.ms - line.timestamp.ms, errorMs: line.timestamp.resolutionMs };
+    });
+  });
+}
+
+const usualTicksMs = [100, 500, 250, 200, 300, 400, 150, 50, 1000];
+
+/** etcd requires an election timeout of at least five heartbeat intervals. */
+const minElectionTick = 5;
+
+/** Lists the usual settings that fit most intervals between campaigns, the likeliest first. */
+function listFittingTimers(history: LogHistory, known: Partial<Timers> = {}): Timers[] {
+  const timeouts = listTimeouts(history);
+  const leaseTicks = listLoggedRemainingLeaseTicks(history.members).reduce(
+    (max, ticks) => Math.max(max, ticks),
+    0,
+  );
+  const usualTicks = uniq(
+    [defaultElectionTick, minElectionTick].map((ticks) => Math.max(ticks, leaseTicks)),
+  );
+  const candidates = (known.electionTick ? [known.electionTick] : usualTicks).flatMap(
+    (electionTick) =>
+      (known.tickMs ? [known.tickMs] : usualTicksMs).map((tickMs) => ({ tickMs, electionTick })),
+  );
+  const countMisfits = ({ tickMs, electionTick }: Timers): number =>
+    timeouts.filter(
+      ({ ms, errorMs }) =>
+        ms + errorMs < (electionTick - 0.5) * tickMs ||
+        ms - errorMs > (2 * electionTick - 0.5) * tickMs,
+    ).length;
+  // The ticker is regular, so a timeout is a whole number of ticks.
+  const countOffBeat = ({ tickMs }: Timers): number =>
+    timeouts.filter(
+      ({ ms, errorMs }) => Math.abs(ms - tickMs * Math.round(ms / tickMs)) > errorMs + tickMs / 10,
+    ).length;
+  const typicalMs = median(timeouts.map(({ ms }) => ms));
+  return sortBy(
+    candidates.filter((timers) => countMisfits(timers) < timeouts.length / 2),
+    [
+      countMisfits,
+      countOffBeat,
+      // A lease is renewed with every heartbeat, so it usually has almost all of its ticks left.
+      ({ electionTick }) => (leaseTicks > 0 ? electionTick : 0),
+      ({ tickMs, electionTick }) => Math.abs(1.5 * electionTick * tickMs - typicalMs),
+    ],
+  );
+}
+
+/** Returns the likeliest timers if the intervals between campaigns rule out etcd's defaults. */
+function findUnusualTimers(history: LogHistory, known: Partial<Timers> = {}): Timers | undefined {
+  const fitting = listFittingTimers(history, known);
+  const fitsDefault = fitting.some(
+    ({ tickMs, electionTick }) => tickMs * electionTick === defaultElectionMs,
+  );
+  return fitsDefault || listTimeouts(history).length < 2 ? undefined : fitting[0];
+}
+
+/** Returns the election timeout in milliseconds: the logged one, or else a guess. */
+export function inferElectionMs(history: LogHistory): number {
+  const loggedMs = findLoggedTimerMs(history.members, "electionMs");
+  if (loggedMs !== undefined) return loggedMs;
+  const unusual = findUnusualTimers(history);
+  return unusual === undefined ? defaultElectionMs : unusual.tickMs * unusual.electionTick;
+}
+
+export interface ResolvedTimers extends Timers {
+  /** Where they come from, such as "from the logs". */
+  readonly source: string;
+  /** Whether they are merely one of the settings that fit the intervals between campaigns. */
+  readonly isGuessed?: boolean;
+  /** Unless they are stated, the other settings that are worth trying. */
+  readonly alternatives?: readonly ResolvedTimers[];
+}
+
+const maxAlternatives = 4;
+
 /** The timers that the user states: the heartbeat interval in ms, and the election timeout in ticks. */
 export interface TimerOptions {
   readonly heartbeatInterval?: number;
@@ -96,10 +209,7 @@ export interface TimerOptions {
  * available source: the options, the startup lines in the logs, an estimate from the logs, or
  * etcd's default.
  */
-export function resolveTimers(
-  logs: TimerEvidence,
-  options: TimerOptions,
-): { tickMs: number; electionTick: number; source: string } {
+export function resolveTimers(logs: TimerEvidence, options: TimerOptions): ResolvedTimers {
   const loggedMs = findLoggedTimerMs(logs.history.members, "heartbeatMs");
   const electionMs = findLoggedTimerMs(logs.history.members, "electionMs");
   const loggedTicks = loggedMs && electionMs && Math.floor(electionMs / loggedMs);
@@ -114,10 +224,20 @@ export function resolveTimers(
     };
   }
   const estimated = estimateTimers(logs);
-  const source = estimated === null ? "assumed to be etcd's defaults" : "estimated from the logs";
-  return {
-    tickMs: tickMs ?? estimated?.heartbeatMs ?? defaultTickMs,
-    electionTick: ticks ?? estimated?.electionTick ?? inferElectionTick(logs.history),
-    source: tickMs === undefined && ticks === undefined ? source : `partly ${source}`,
+  const known = { ...(tickMs && { tickMs }), ...(ticks && { electionTick: ticks }) };
+  const unusual = findUnusualTimers(logs.history, known);
+  const first = {
+    tickMs: tickMs ?? estimated?.heartbeatMs ?? unusual?.tickMs ?? defaultTickMs,
+    electionTick:
+      ticks ?? estimated?.electionTick ?? unusual?.electionTick ?? inferElectionTick(logs.history),
   };
+  const partly = tickMs === undefined && ticks === undefined ? "" : "partly ";
+  const guessed = `${partly}guessed from the intervals between campaigns`;
+  const alternatives = listFittingTimers(logs.history, known)
+    .filter((other) => other.tickMs !== first.tickMs || other.electionTick !== first.electionTick)
+    .slice(0, maxAlternatives)
+    .map((other) => ({ ...other, source: guessed, isGuessed: true }));
+  let source = unusual === undefined ? `${partly}assumed to be etcd's defaults` : guessed;
+  if (estimated !== null) source = `${partly}estimated from the logs`;
+  return { ...first, source, isGuessed: estimated === null && unusual !== undefined, alternatives };
 }

@@ -79,7 +79,11 @@ function searchText(text: string, wrappers: LogMessageWrappers, depth: number): 
   const pairs = parseKeyValueLine(text);
   if (pairs !== null) {
     const innerWrappers = [...wrappers, text.slice(0, pairs.offset), pairs.fields];
-    const found = searchPlainText(pairs.message, innerWrappers);
+    // A supervisor such as k0s logs each of etcd's entries as its own message.
+    const found =
+      pairs.message.startsWith("{") && depth <= maxDepth
+        ? searchText(pairs.message, innerWrappers, depth + 1)
+        : searchPlainText(pairs.message, innerWrappers);
     if (found.length > 0) return found;
   }
   return searchPlainText(stripBrackets(text), wrappers);
@@ -201,7 +205,7 @@ const etcdSourcePattern = /\d [\d:]{8} etcd\w*: /;
 
 /** Matches the journal prefix of a process other than etcd, or the klog prefix of Kubernetes. */
 const otherProgramPattern = new RegExp(
-  String.raw`^.{0,200}?(?:\s(?!\S*(?:etcd|k3s|rke2|podman|docker|conmon))[\w.@-]+\[\d+\]: |` +
+  String.raw`^.{0,200}?(?:\s(?!\S*(?:etcd|k0s|k3s|rke2|podman|docker|conmon))[\w.@-]+\[\d+\]: |` +
     String.raw`\b[IWEF]\d{4} \d\d:\d\d:\d\d\.)`,
 );
 

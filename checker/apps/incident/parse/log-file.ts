@@ -21,6 +21,7 @@ import {
 import { inferMemberNameFromPath, parseLogLineMetadata } from "./origin.ts";
 import { ServerWarningCounter } from "./server-warnings.ts";
 import type { SourceLocation } from "../../../../traces/format/incident.ts";
+import { LineRestorer } from "./screen-rows.ts";
 
 /** The number of log records that may still be stored. All files share one budget. */
 interface LogRecordBudget {
@@ -38,7 +39,15 @@ class ParserState {
   readonly unknown: UnparsedLine[] = [];
   readonly warnings: string[] = [];
   readonly serverWarnings = new ServerWarningCounter();
-  readonly count = { lines: 0, raft: 0, server: 0, noise: 0, unknownCount: 0, dropped: 0 };
+  readonly count = {
+    lines: 0,
+    raft: 0,
+    server: 0,
+    noise: 0,
+    unknownCount: 0,
+    cutLines: 0,
+    dropped: 0,
+  };
   /** The member named by the latest section heading (such as `==> etcd-1.log <==`), or null. */
   heading: string | null = null;
   isEtcdLog = false;
@@ -66,9 +75,10 @@ export async function parseLogFiles(
     const state = new ParserState(file);
     budget.files.push(state);
     onProgress?.({ file, line: 0 });
-    const onLine = (text: string): void => {
-      processLine(state, budget, text);
-      const line = state.count.lines;
+    const restorer = new LineRestorer((text, line) => processLine(state, budget, text, line));
+    const onLine = (row: string): void => {
+      restorer.add(row);
+      const line = ++state.count.lines;
       if (line % linesBetweenReports === 0) onProgress?.({ file, line });
     };
     await readLines(chunks, onLine, state.warnings).catch((error: unknown) => {
@@ -76,6 +86,8 @@ export async function parseLogFiles(
       readErrors.set(file, reason);
       state.warnings.unshift(`reading stopped before the end of the file (${reason})`);
     });
+    restorer.finish();
+    state.count.cutLines = restorer.cutLines;
   }
   return { logs: budget.files.map(finishFile), readErrors };
 }
@@ -155,8 +167,13 @@ function dropRepetitions(records: readonly LogRecord[]): LogRecord[] {
   });
 }
 
-function processLine(state: ParserState, budget: LogRecordBudget, text: string): void {
-  const location = { file: state.file, line: ++state.count.lines };
+function processLine(
+  state: ParserState,
+  budget: LogRecordBudget,
+  text: string,
+  line: number,
+): void {
+  const location = { file: state.file, line };
   const isFragment = loneMessageField.test(text);
   const extracted = extractLogMessages(text).filter(({ parsed }) => !isFragment || parsed !== null);
   const [warnings, messages] = partition(extracted, (found) => "warning" in found);
@@ -169,7 +186,10 @@ function processLine(state: ParserState, budget: LogRecordBudget, text: string):
   const { count, unknown } = state;
   state.isEtcdLog ||= warnings.length > 0 || messages.some(isEtcdMessage) || etcdSource.test(text);
   const prefix = text.slice(0, state.lastInfoLine === null ? undefined : maxPrefixLength);
-  if (infoLevel.test(prefix) && !/etcdmain|flags[/:]/.test(prefix)) state.lastInfoLine = text;
+  // A filter for errors keeps the few informational lines that mention one.
+  const mayBeFiltered = state.lastInfoLine === null && /fail|error|warn/i.test(text);
+  if (!mayBeFiltered && infoLevel.test(prefix) && !/etcdmain|flags[/:]/.test(prefix))
+    state.lastInfoLine = text;
   if (messages.length === 0) {
     count.noise += 1;
     state.heading = parseHeading(text) ?? state.heading;

@@ -116,10 +116,14 @@ function inferNameFromFields(fields: StructuredLogFields): string | null {
  */
 const loggerPrefix = /[CEWNIDT] \\?\| (?:[\w./-]+: )?$|\[\S+\] \w+ -> \w+ \w+ $/;
 
+/** Matches the program in a journal's prefix, unless its name can tell members apart, as "etcd-2" can. */
+const otherUnit = /\s(?!\S*etcd)[\w.@-]*[a-z]\[\d+\]: /;
+
 function inferNameFromPrefix(text: string): string | null {
   if (!/[a-z\d]/i.test(text) || text.length > maxPrefixLength || isSentence(text)) return null;
   const words = text
     .replace(loggerPrefix, "")
+    .replace(otherUnit, " ")
     .replace(/\b[AP]M(?=\w)/g, " ")
     .split(/[\s|<>"'`()[\]{},;=\\]+|:(?=\D|$|\d+:)/);
   const names = words.map(inferMemberNameFromPath).filter((name) => name !== null);

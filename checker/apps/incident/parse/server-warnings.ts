@@ -1,13 +1,14 @@
-/** Recognizes etcd's warnings and errors by their level, and counts their repetitions. */
+/** Recognizes etcd's warnings and errors by their level or their text, and counts their repetitions. */
 
 import { difference, uniqBy } from "es-toolkit";
 
 import type { ServerWarning } from "../history/history.ts";
 import { appendError, parseLocalMemberId } from "./server-lines.ts";
 import type { StructuredLogFields } from "./structured-fields.ts";
+import { connectionFailureStart, parseConnectionFailure } from "./connection-failures.ts";
 
-/** The source of a regular expression that finds the level of every warning and error. */
-export const warningMarkers = String.raw`level\W{1,6}(?:warn|error)|[WE] \\?\| |\t(?:warn|error|WARN|ERROR)\t`;
+/** The source of a regular expression that finds a part of every warning and error. */
+export const warningMarkers = String.raw`level\W{1,6}(?:warn|error)|[WE] \\?\| |\t(?:warn|error|WARN|ERROR)\t|${connectionFailureStart.source}`;
 
 /** Matches what precedes the message in capnslog's format and in zap's console format. */
 const textPrefix =
@@ -16,7 +17,7 @@ const textPrefix =
 /** The text of a warning, and the prefix that its logger added. */
 export type ParsedWarning = Pick<
   ServerWarning,
-  "message" | "text" | "severity" | "alarm" | "memberId" | "clusterId"
+  "message" | "text" | "severity" | "alarm" | "memberId" | "clusterId" | "failure"
 > & {
   readonly prefix: string;
 };
@@ -31,7 +32,10 @@ export function parseServerWarning(
 ): ParsedWarning | null {
   const { level, caller, logger, msg } = fields ?? {};
   const isZap = typeof caller === "string" && typeof msg === "string" && msg.includes(line);
-  const prefix = isZap && (level === "warn" || level === "error") ? "" : textPrefix.exec(line)?.[0];
+  const prefix =
+    isZap && (level === "warn" || level === "error")
+      ? ""
+      : (textPrefix.exec(line)?.[0] ?? findPrefixOfFailure(line, fields));
   if (prefix === undefined || (typeof logger === "string" && logger.includes("client")))
     return null;
   const body = line.slice(prefix.length, prefix.length + maxLength).trim();
@@ -61,7 +65,15 @@ export function parseServerWarning(
     alarm,
     memberId: parseLocalMemberId(body, fields),
     clusterId: parseLocalClusterId(body, fields),
+    failure: parseConnectionFailure(line.slice(prefix.length), fields),
   };
+}
+
+/** The journal keeps the level apart from the text, and etcd logs some failures as information. */
+function findPrefixOfFailure(line: string, fields: StructuredLogFields | null): string | undefined {
+  const start = line.search(connectionFailureStart);
+  const isFailure = start !== -1 && parseConnectionFailure(line.slice(start), fields) !== null;
+  return isFailure ? line.slice(0, start) : undefined;
 }
 
 /** A member names its own cluster when it refuses a peer of another, or is refused by one. */
@@ -120,9 +132,10 @@ export class ServerWarningCounter {
   dropped = 0;
 
   add(warning: Omit<ServerWarning, "count">): void {
-    const { message, origin, timestamp, location, severity } = warning;
+    const { message, origin, timestamp, location, severity, failure } = warning;
     const second = timestamp === null ? `:${location.line}` : Math.floor(timestamp.ms / 1000);
-    const key = `${second} ${origin} ${severity} ${message}`;
+    const link = failure && `${failure.peer ?? failure.host} ${failure.error.reason}`;
+    const key = `${second} ${origin} ${severity} ${message} ${link}`;
     const first = this.entries.get(key) ?? { ...warning, count: 0 };
     this.entries.set(key, { ...first, count: first.count + 1 });
     if (this.entries.size <= maxEntries) return;

@@ -12,7 +12,7 @@ export const isMostlyUnread = ({ raft, unknownCount }: FileParseReport): boolean
 
 export function describeUnreadFile({ file, unknown, unknownCount }: FileParseReport): string {
   const lines = formatCountWithNoun(unknownCount, "Raft line");
-  return `${lines} could not be read: give one whole entry per line, as "journalctl -o json" and "jq -c" do. The first is ${file}:${unknown[0]!.line}.`;
+  return `${lines} could not be read: give one whole entry per line, as "journalctl -u etcd --no-pager" and "jq -c" do. The first is ${file}:${unknown[0]!.line}.`;
 }
 
 /** The lines that Raft logs as warnings. */

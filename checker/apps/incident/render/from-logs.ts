@@ -49,7 +49,7 @@ export function buildLogTimeline(analysis: LogObservations, focusMs = 0): Execut
   const ordered = orderStepsCausally(groupLines(shown), analysis.order.senderByLine);
   const ends = findProcessEnds(shown);
   const states = inferFirstStates(historyEvents, analysis);
-  const atStart = selectInitialStates(states);
+  const atStart = selectInitialStates(states, shown, analysis);
   for (const [id, state] of atStart) states.set(id, state);
   // A member that returns under a new ID keeps its name, and its column.
   const initial = new Map<string, PartialMemberState>();
@@ -351,11 +351,29 @@ function inferFirstStates(
 
 /**
  * Keeps the first states that can stand at the start of the timeline, and adds the leaders that they
- * name. A member in a later term than the first may have reached it before its log begins.
+ * name. A member in a later term than the first may have reached it before its log begins. So
+ * may a member have found its leader, if the lines before its first one show that election.
  */
-function selectInitialStates(first: ReadonlyMap<string, PartialMemberState>) {
+function selectInitialStates(
+  first: ReadonlyMap<string, PartialMemberState>,
+  lines: readonly HistoryEvent[],
+  { electionEvents }: LogObservations,
+) {
+  function followsElection(id: string, { term, lead }: PartialMemberState): boolean {
+    const firstMs = lines.find(({ member }) => member.id === id)!.timeMs;
+    return sliceByTime(electionEvents, lines[0]!.timeMs, firstMs).some((event) => {
+      if (event.event.member.id === id || !("term" in event)) return false;
+      if (event.kind === "elected")
+        return event.member === lead && event.term === (term ?? event.term);
+      return (event.kind === "campaign" || event.kind === "granted") && event.term === term;
+    });
+  }
   const firstTerm = [...first.values()].find(({ term }) => term !== undefined)?.term ?? 0;
-  const initial = new Map([...first].filter(([, { term = 0 }]) => term <= firstTerm));
+  const initial = new Map(
+    [...first].filter(
+      ([id, state]) => (state.term ?? 0) <= firstTerm && !followsElection(id, state),
+    ),
+  );
   for (const { lead, term } of [...initial.values()])
     if (lead != null && (first.get(lead)?.term ?? term) === term)
       initial.set(lead, { ...initial.get(lead), ...describeLeader(lead, term) });

@@ -80,8 +80,8 @@ export function IncidentReportView(props: ReportProps) {
   const downtimes = report.downtimes.filter(
     ({ evidence }) => !told.some((lines) => isJsonEqual(lines, evidence)),
   );
-  const { conclusion = "", answer = conclusion } = improvement ?? {};
-  const details = conclusion.slice(answer.length).trim();
+  const { conclusion = "", answer = conclusion, details = "" } = improvement ?? {};
+
   const linked = traces.filter(({ name, isDrawn }) => !isDrawn && name !== "livelock");
   const cite = (statement: LogStatement) => <Cited {...{ statement, report, logs }} />;
   const citeInParagraph = (statement: LogStatement, i: number) => <p key={i}>{cite(statement)}</p>;
@@ -93,6 +93,12 @@ export function IncidentReportView(props: ReportProps) {
       {report.unread !== null && (
         <p class="cause-summary">
           <Prose text={report.unread} />
+        </p>
+      )}
+      {report.partial && (
+        <p class="cause-summary">
+          <Prose text={report.partial.message} /> For whole logs, run{" "}
+          <code>{report.partial.command}</code> on every member.
         </p>
       )}
       {outage !== null && (

@@ -144,7 +144,10 @@ class EpisodeSplitter {
       if (this.#classifyNextLine(cursor) === "restart") {
         this.#readRestart(cursor, position);
       } else {
-        const wasQuiet = ms !== null && previousMs !== null && ms - previousMs > quietMs;
+        const wasQuiet =
+          ms !== null &&
+          previousMs !== null &&
+          ms - previousMs > Math.max(quietMs, 2 * this.logs.electionMs);
         this.#finishIfDisrupted(cursor, wasQuiet, this.#precedesItsRequest(expected, ms));
         this.#readElectionLine(cursor, expected);
       }

@@ -189,6 +189,10 @@ export function findEpisodeOrigin(
   const line = listEpisodeLines(episode)[0]!;
   const member = episode.members.findIndex(({ lines }) => lines?.[0] === line);
   const leader = cluster.find(({ role }) => role === "leader");
+  // A pre-vote keeps the random timeout, so the first of a series may have to be a long one.
+  const [own, ...others] = episode.members.filter(({ lines }) => lines !== null);
+  if (leader === undefined && others.length === 0 && own?.lines?.[1]?.kind === "becamePreCandidate")
+    return { member, line, leadTicks: electionTick };
   const isHealthy = leader !== undefined && cluster.every(({ term }) => term <= leader.term);
   const isSudden = line.kind === "startedElectionForTransfer" || !isHealthy;
   return { member, line, leadTicks: isSudden ? 1 : 2 * electionTick - 2 };

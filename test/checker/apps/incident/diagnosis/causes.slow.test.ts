@@ -23,7 +23,7 @@ import { readSamples } from "./samples.ts";
 
 test("blames a stalled leader, cites its warning, and finds a trace", async () => {
   const { title, outage, trace } = await reproduce(formatLogs(slowDisks));
-  assert.equal(title, "etcd: no stable leader for 2.1 s after a stalled");
+  assert.equal(title, "etcd: no stable leader for at least 2.1 s after a stalled");
   assert.deepEqual(
     outage.cause.evidence.map(({ message }) => message),
     ["slow fdatasync"],

@@ -30,7 +30,12 @@ const readRecording = (seed: number): LogFiles =>
 
 test("Ctrl-C also stops the recording of a trace", async () => {
   const explained = await explain(readRecording(1041));
-  const finder = () => new OutageTraceFinder(explained.logs, { tickMs: 100, electionTick: 10 });
+  const finder = () =>
+    new OutageTraceFinder(explained.logs, {
+      tickMs: 100,
+      electionTick: 10,
+      source: "set by the test",
+    });
   const outage = explained.logs.outages[1]!;
   let polls = 0;
   await finder().find(outage, new Limits({ isInterrupted: () => ++polls < 0 }));

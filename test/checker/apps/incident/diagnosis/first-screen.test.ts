@@ -133,7 +133,7 @@ test("keeps only the directories that tell files apart", () => {
 });
 
 test.for([
-  ["json-pretty", 2, /^.*could not be read.*journalctl -o json"/],
+  ["json-pretty", 2, /^.*could not be read.*journalctl -u etcd --no-pager"/],
   ["warn-level", 3, /^Info lines are missing.*--log-level=info/],
 ] as const)("has no confidence in %s", async ([name, exitCode, expected], context) => {
   const { code, out, err } = await runIncident(context, listFiles(samples[name]!), "--no-out");
@@ -170,7 +170,7 @@ const restarted = samples["survivor-restarted"]!;
 test("without Raft's lines, does not claim that a member never found a leader", async () => {
   const screen = await show(filterLines(restarted, (line) => !line.includes('"raft/')));
   expect(screen).toMatch(/^Raft's lines are missing/);
-  expect(screen).not.toMatch(/since its start|begin without|established TCP/);
+  expect(screen).not.toMatch(/since its start|how the last leader|established TCP/);
 });
 
 test("does not read indented JSON as lines without a time", async () => {
@@ -248,6 +248,13 @@ test.for([
   ],
   [
     [stamp("42:28", mismatch), stamp("45:00", '"msg":"received signal; shutting down"')],
+    "ran from 01:42:28 until 01:45:00, in another cluster",
+  ],
+  [
+    [
+      stamp("42:28", mismatch),
+      "2026-12-29T01:45:00.5Z systemd[1]: etcd.service: Main process exited, code=killed",
+    ],
     "ran from 01:42:28 until 01:45:00, in another cluster",
   ],
 ] as const)("what a member logs after its stop decides its state (%#)", async ([lines, state]) => {

@@ -32,15 +32,15 @@ const withoutElection = filterLines(
 
 test("exits that take the quorum begin a new outage, even before an election", async () => {
   expect(await listOutages(withoutElection)).toEqual([
-    "3.4 s: kv1 rejoined",
-    "20 s: the quorum was lost",
+    "at least 3.4 s: kv1 rejoined",
+    "at least 20 s: the quorum was lost",
   ]);
 });
 
 test("a loss of contact begins a new outage, and nobody is said to be down", async () => {
   const files = filterLines(withoutElection, (line) => !/T09:10:(1.*rafthttp|3[2-9])/.test(line));
   expect(await listOutages(files)).toEqual([
-    "5.1 s: kv1 rejoined",
+    "at least 5.1 s: kv1 rejoined",
     "at least 17.6 s: the members lost contact",
   ]);
   expect((await explain(files)).findings.downtimes).toEqual([]);

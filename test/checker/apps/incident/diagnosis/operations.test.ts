@@ -80,6 +80,7 @@ const lossAndElection = (lostAt: string, electedAt: string, lastAt = electedAt):
   "a.log": [
     `${lostAt} a etcd[1]: aaaaaaaaaaaaaaaa stepped down to follower since quorum is not active`,
     `${electedAt} a etcd[1]: aaaaaaaaaaaaaaaa became leader at term 3`,
+    `${electedAt} a etcd[1]: raft.node: aaaaaaaaaaaaaaaa elected leader aaaaaaaaaaaaaaaa at term 3`,
     `${lastAt} a etcd[1]: peer bbbbbbbbbbbbbbbb became active`,
   ].join("\n"),
 });

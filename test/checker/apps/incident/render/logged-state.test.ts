@@ -62,3 +62,16 @@ test("the first line of a log that begins later says nothing about the start", a
   ]);
   expect([...initial.values()].flatMap(({ term }) => term ?? [])).toEqual([4]);
 });
+
+test("a log that begins later in the same term does not show its leader from the start", async () => {
+  const { initial } = await buildTimeline(
+    [
+      "Jan 10 10:00:00 a etcd[10]: aaaa1111 [term: 5] ignored a MsgApp message with lower term from cccc3333 [term: 4]",
+      ...election.slice(2),
+    ],
+    [
+      "Jan 10 11:00:00 c etcd[10]: cccc3333 [term 5] received MsgTimeoutNow from aaaa1111 and starts an election to get leadership.",
+    ],
+  );
+  expect([...initial.values()].flatMap(({ lead, vote }) => lead ?? vote ?? [])).toEqual([]);
+});

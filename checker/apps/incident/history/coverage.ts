@@ -1,0 +1,98 @@
+/**
+ * Knows of which members, times and kinds of lines the logs are complete. That a line is absent shows
+ * that nothing happened only if the logs would have had it, so such a conclusion must ask here.
+ */
+
+import { uniq } from "es-toolkit";
+
+import { isRaftHistoryEvent, type HistoryEvent } from "./causal-order.ts";
+import type { FileParseReport, LogHistory } from "./history.ts";
+import { intervalsOverlap, type TimeInterval } from "./intervals.ts";
+import type { MemberLogSummary } from "./member-summary.ts";
+import { listFilteredTopics, type LineTopic } from "./missing-lines.ts";
+
+export interface LogCoverage {
+  /** The kinds of line that a filter has removed from some log. */
+  readonly filteredTopics: readonly LineTopic[];
+  /** Tests whether a member's log lacks whole kinds of Raft's lines, or has unreadable ones. */
+  readonly isFiltered: (member: string) => boolean;
+  /** Tests whether those may include the lines that report a message from a peer. */
+  readonly hidesMessages: (member: string) => boolean;
+  /** Whether Raft's lines show a start that the server's do not. Exits and stalls may then be hidden. */
+  readonly lacksServerLines: boolean;
+  /** The members whose logs end although their peers heard from them later. */
+  readonly endedEarly: readonly string[];
+  /** Tests whether a member's log has begun, has not ended, and has no gap in a period. */
+  readonly spans: (member: string, period: TimeInterval) => boolean;
+  /** Tests whether a member's log has every line that Raft wrote in a period, as far as is visible. */
+  readonly shows: (member: string, period: TimeInterval) => boolean;
+}
+
+/** Tests whether a line reports a message whose sender logs that it sends it. */
+const isLoggedBySender = (event: HistoryEvent): boolean =>
+  isRaftHistoryEvent(event) && ["receivedVote", "castVote"].includes(event.line.parsed.kind);
+
+/** A copy of a running server's log may end within a line, so one cut line does not count. */
+export const hasCutRaftLines = ({ cutLines, unknownCount }: FileParseReport): boolean =>
+  cutLines > 1 && unknownCount > 0;
+
+export function measureCoverage(
+  { members, sources }: LogHistory,
+  summaries: readonly MemberLogSummary[],
+  electionMs: number,
+): LogCoverage {
+  const damagedFiles = sources.filter(hasCutRaftLines).map(({ file }) => file);
+  const filteredTopics = uniq(members.flatMap(listFilteredTopics));
+  const logs = new Map(
+    summaries
+      .filter(({ events }) => events.length > 0)
+      .map(({ member, events, claims, gaps }) => {
+        const [first, last] = [events[0]!, events.at(-1)!];
+        const signs = summaries
+          .flatMap(({ contacts }) => contacts.get(member.id) ?? [])
+          .filter(isLoggedBySender);
+        // A member with a leader logs nothing, so a log that begins with one also covers the time before.
+        const beginsLate =
+          signs.some(({ timeMs }) => timeMs < first.timeMs - electionMs) ||
+          (claims[0]?.kind !== "initial" && !member.processes[0]?.begins);
+        const endsEarly = signs.some(({ timeMs }) => timeMs > last.timeMs + electionMs);
+        // Too few lines may be left of one log to show the filter that the others went through.
+        const hasRoles = member.raft.some(({ parsed }) => parsed.kind === "becameFollower");
+        const log = {
+          startMs: beginsLate ? first.timeMs : -Infinity,
+          endMs: endsEarly ? last.timeMs : Infinity,
+          gaps,
+          isFiltered:
+            listFilteredTopics(member).length > 0 ||
+            (filteredTopics.length > 0 && !hasRoles) ||
+            events.some(({ line }) => damagedFiles.includes(line.location.file)),
+        };
+        return [member.id, log];
+      }),
+  );
+  const isFiltered = (member: string) => logs.get(member)?.isFiltered === true;
+  function spans(member: string, period: TimeInterval): boolean {
+    const log = logs.get(member);
+    return (
+      log !== undefined &&
+      log.startMs <= period.startMs &&
+      period.endMs <= log.endMs &&
+      !log.gaps.some((gap) => intervalsOverlap(gap, period))
+    );
+  }
+  return {
+    filteredTopics,
+    lacksServerLines: members.some(
+      ({ raft, server }) =>
+        raft.some(({ parsed }) => parsed.kind === "newRaft") &&
+        !server.some(({ event }) => event.kind === "started"),
+    ),
+    hidesMessages: (member) =>
+      isFiltered(member) &&
+      (damagedFiles.length > 0 || filteredTopics.some((topic) => topic !== "tallies")),
+    isFiltered,
+    endedEarly: [...logs].filter(([, { endMs }]) => endMs < Infinity).map(([id]) => id),
+    spans,
+    shows: (member, period) => spans(member, period) && !isFiltered(member),
+  };
+}

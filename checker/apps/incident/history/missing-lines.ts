@@ -1,0 +1,104 @@
+/**
+ * Finds the lines that a member must have written, but that its log lacks. One step of Raft prints
+ * several lines, and every change of term prints one, so the lines that remain prove the loss.
+ */
+
+import { uniq } from "es-toolkit";
+
+import { memoizeByObject } from "../../../../model/memoize.ts";
+import type { ParsedRaftLine } from "../../../../traces/format/raft-lines.ts";
+import type { MemberHistory, RaftLogLine } from "./history.ts";
+
+type LineKind = ParsedRaftLine["kind"];
+
+const kindsByTopic = {
+  votes: ["sentVoteRequest", "receivedVote"],
+  roles: ["becameFollower", "becameCandidate", "becamePreCandidate"],
+  tallies: ["tally"],
+  higherTerms: ["higherTerm", "quorumNotActive", "newRaft"],
+} as const satisfies Record<string, readonly LineKind[]>;
+
+/** A group of Raft's lines that a filter can remove. */
+export type LineTopic = keyof typeof kindsByTopic;
+
+/** Returns the topics of which Raft prints a line shortly before and shortly after this one. */
+function listCompanions(
+  { kind, fields }: ParsedRaftLine,
+  previous: ParsedRaftLine | undefined,
+): { readonly before?: LineTopic; readonly after?: LineTopic } {
+  switch (kind) {
+    case "startingElection":
+    case "higherTerm":
+      return { after: "roles" };
+    case "becameCandidate":
+    case "becamePreCandidate":
+      return { after: "votes" };
+    case "becameLeader":
+      return { before: "votes" };
+    case "lostLeader":
+    case "changedLeader":
+      return { before: "roles" };
+    case "electedLeader":
+      return previous?.kind === kind ? { before: "roles" } : {};
+    case "sentVoteRequest":
+      return previous?.kind === kind && previous.fields.term !== fields.term
+        ? { before: "roles" }
+        : {};
+    case "receivedVote":
+      if (fields.from !== fields.node) return { after: "tallies" };
+      // Since 3.6, a candidate counts its own vote after the other lines of its campaign.
+      if (previous?.kind === "lostLeader") return {};
+      return previous?.kind !== "sentVoteRequest" ? { before: "roles" } : {};
+    case "becameFollower":
+      return previous?.kind === kind ? { before: "higherTerms" } : {};
+    default:
+      return {};
+  }
+}
+
+/** Returns the topics of which a log must have had lines between its first and last, but has none. */
+export const listFilteredTopics = memoizeByObject(({ raft }: MemberHistory): LineTopic[] => {
+  const kinds = new Set(raft.map(({ parsed }) => parsed.kind));
+  const implied = raft.flatMap(({ parsed }, i) => {
+    const previous = raft[i - 1]?.parsed;
+    const { before = [], after = [] } = listCompanions(parsed, previous);
+    // A log may begin in the middle of a step.
+    const isFirstStep = i < maxLinesInStep && stepEnds.has(previous?.kind);
+    return [isFirstStep ? [] : before, i === raft.length - 1 ? [] : after].flat();
+  });
+  return uniq(implied).filter((topic) => !kindsByTopic[topic].some((kind) => kinds.has(kind)));
+});
+
+const maxLinesInStep = 8;
+
+/** The kinds of line that stand between a change of role and the last line of its step. */
+const stepEnds: ReadonlySet<LineKind | undefined> = new Set([
+  undefined,
+  ...(["sentVoteRequest", "receivedVote", "tally", "castVote", "rejectedVote"] as const),
+]);
+
+/** Returns the term that a member was in after a line, if the line states it. */
+export const readOwnTerm = ({ kind, fields }: ParsedRaftLine): number | undefined =>
+  "term" in fields && (!("index" in fields) || "logTerm" in fields) && kind !== "newRaft"
+    ? fields.term
+    : undefined;
+
+/** Returns the lines before which a member's term rose without the line that reports a new term. */
+export const findTermJumps = memoizeByObject(({ raft }: MemberHistory) => {
+  const jumps = new Set<RaftLogLine>();
+  let known: number | undefined;
+  for (const [i, line] of raft.entries()) {
+    const { kind, fields } = line.parsed;
+    const term = readOwnTerm(line.parsed);
+    if (term === undefined) continue;
+    // A new member, and one that was given other data, can begin in any term.
+    const isStart =
+      known === 0 ||
+      line.process !== raft[i - 1]?.process ||
+      raft[i + 1]?.parsed.kind === "newRaft";
+    const expected = (known ?? Infinity) + (kind === "becameCandidate" ? 1 : 0);
+    if (term > expected && !isStart && !line.followsGap) jumps.add(line);
+    known = kind === "higherTerm" ? fields.messageTerm : term;
+  }
+  return jumps;
+});

@@ -1,0 +1,72 @@
+/** Tests what is said about logs that were filtered, cut or wrapped. */
+
+import { expect, test } from "vitest";
+
+import { adviseOnPreVote } from "../../../../../checker/apps/incident/diagnosis/advice.ts";
+import { buildIncidentReport } from "../../../../../checker/apps/incident/diagnosis/report.ts";
+import { formatLogFindings } from "../../../../../checker/cli/output/incident-screen.ts";
+import { describeText, excerpts, grep, incidentText } from "./weakening.support.ts";
+
+test.for([
+  ["13 s", grep(incidentText, /leader|elect/i)],
+  ["7 s", excerpts["never-led"]!],
+] as const)("the first lines say that an outage of %s is filtered", async ([length, text]) => {
+  const described = await describeText(text);
+  const screen = formatLogFindings(buildIncidentReport(described, null));
+  expect(screen.split("\n", 4).join(" ")).toMatch(
+    new RegExp(`at least ${length}.* are filtered.* journalctl -u etcd --no-pager`),
+  );
+  expect(described.findings.lapses.filter(({ leader }) => leader)).toEqual([]);
+});
+
+test.for([
+  ["mn-0", grep(incidentText, /mn-0 etcd/)],
+  ["oak1", excerpts["deposed-denied"]!],
+] as const)("the advice knows that a higher term deposed %s", async ([leader, text]) => {
+  const { logs, outage } = await describeText(text);
+  expect(adviseOnPreVote(logs.outages.at(-1)!, outage.cause, logs)).toContain(`deposed ${leader}`);
+});
+
+test.for(["two-of-three", "grepped"])(
+  "a deposed leader has not fallen silent: %s",
+  async (name) => {
+    const { findings } = await describeText(excerpts[name]!);
+    expect(findings.outages.map(({ cause }) => cause.kind)).not.toContain("leaderSilent");
+  },
+);
+
+test("mn-1 never led, wherever the incident's file begins", async () => {
+  const lines = incidentText.split("\n").filter((line) => line.includes(" etcd["));
+  for (let first = 0; first < lines.length; first += 1) {
+    const { logs } = await describeText(lines.slice(first).join("\n"));
+    expect
+      .soft(
+        logs.tenures.map(({ leader }) => leader),
+        `from ${lines[first]}`,
+      )
+      .not.toContain("8296553e8d2c027d");
+  }
+});
+
+test("a leader that steps down twice is named once", async () => {
+  const { outage } = await describeText(grep(incidentText, /(sn-2|mn-1) etcd/));
+  expect(outage.events.map(({ message }) => message).join()).toContain(
+    "made sn-2 step down 2 times.",
+  );
+});
+
+test("wrapped lines are joined, and cited by their first row", async () => {
+  const { outage } = await describeText(excerpts["wrapped"]!);
+  expect(outage).toMatchObject({ durationMs: 3200, began: { line: 3 } });
+});
+
+test("terms that pass unseen give no all-clear", async () => {
+  const { title, findings } = await describeText(excerpts["no-outage"]!);
+  expect(title).toContain("unknown");
+  expect(findings.partial?.kind).toBe("gap");
+});
+
+test("a member is named after its host, not its unit", async () => {
+  const { findings } = await describeText(excerpts["unit-as-name"]!);
+  expect(findings.members).toMatchObject([{ name: "birch" }]);
+});

@@ -1,0 +1,193 @@
+/**
+ * Tests the law that fewer lines may only weaken a diagnosis. A cut is compared with the diagnosis of
+ * the whole logs, which score.ts compares with the injected faults and the measured outages.
+ */
+
+import { inferPreVote } from "../../../checker/apps/incident/conformance/validate.ts";
+import { listReportedOutages } from "../../../checker/apps/incident/diagnosis/findings.ts";
+import { describeIncident } from "../../../checker/apps/incident/diagnosis/incident.ts";
+import { readHistoryFromFiles } from "../../../checker/apps/incident/parse/read-files.ts";
+import type { OutageCause } from "../../../traces/format/incident.ts";
+import { generateCuts, type Cut, type CutKind } from "./cuts.ts";
+import type { RecordedLogFile, WallClockInterval } from "./recording.ts";
+
+/** Returns a diagnosis with member IDs and wall-clock times, or null if the logs are rejected. */
+export async function diagnose(files: readonly RecordedLogFile[]) {
+  const read = await readHistoryFromFiles(files);
+  if (!read.ok) return null;
+  const { logs, findings } = describeIncident(read.value, {});
+  const { members, absent } = logs.history;
+  const idOf = (name: string) =>
+    [...members, ...absent].find(({ id }) => logs.nameOf(id) === name)?.id ?? name;
+  const timed = logs.order.all.filter(({ line }) => line.timestamp !== null);
+  const offsets = timed.map(({ line, timeMs }) => line.timestamp!.ms - timeMs);
+  const originMs = offsets.sort((a, b) => a - b)[offsets.length >> 1] ?? 0;
+  const place = ({ startMs, endMs }: WallClockInterval) => ({
+    startMs: originMs + startMs,
+    endMs: originMs + endMs,
+  });
+  return {
+    findings,
+    /** The documented error of a duration. */
+    toleranceMs: logs.maxTimeoutMs,
+    preVote: inferPreVote(members),
+    finalLeader: logs.leader.member,
+    tenures: logs.tenures.map((tenure) => ({ leader: tenure.leader, ...place(tenure) })),
+    downtimes: logs.downtimes.map((down) => ({ member: down.member, ...place(down) })),
+    lapses: findings.lapses.map(({ leader, evidence }) => {
+      const [startMs = 0, endMs = 0] = evidence.map(
+        ({ file, line }) =>
+          timed.find(({ line: { location } }) => location.file === file && location.line === line)!
+            .timeMs,
+      );
+      return { leader: leader && idOf(leader), ...place({ startMs, endMs }) };
+    }),
+    outages: listReportedOutages(logs).map(({ startMs }, i) => {
+      const outage = findings.outages[i]!;
+      const culprits = outage.cause.members.map(idOf);
+      return { ...outage, culprits, ...place({ startMs, endMs: startMs + outage.durationMs }) };
+    }),
+  };
+}
+
+export type Diagnosis = NonNullable<Awaited<ReturnType<typeof diagnose>>>;
+type Outage = Diagnosis["outages"][number];
+
+/** The result is negative if the intervals are apart. */
+const measureOverlapMs = (a: WallClockInterval, b: WallClockInterval): number =>
+  Math.min(a.endMs, b.endMs) - Math.max(a.startMs, b.startMs);
+
+/** What remains true of each cause if less is known. None changes whether PreVote helps. */
+const weakerCauses: Record<OutageCause["kind"], readonly OutageCause["kind"][]> = {
+  fatalError: [],
+  quorumDown: [
+    "leaderDown",
+    "leaderLostQuorum",
+    "leaderSilent",
+    "peersUnreachable",
+    "quorumUnreachable",
+  ],
+  quorumUnreachable: ["leaderLostQuorum", "leaderSilent", "peersUnreachable"],
+  peersUnreachable: ["leaderLostQuorum", "leaderSilent"],
+  transfer: [],
+  higherTerm: [],
+  leaderDown: ["leaderSilent"],
+  leaderStalled: ["leaderSilent", "leaderLostQuorum"],
+  leaderLostQuorum: ["leaderSilent", "peersUnreachable"],
+  leaderSilent: ["peersUnreachable"],
+  unknown: [],
+};
+
+const hasTrueCause = (told: Outage, real: Outage): boolean =>
+  told.cause.kind === real.cause.kind
+    ? told.culprits.every((id) => real.culprits.includes(id))
+    : weakerCauses[real.cause.kind].includes(told.cause.kind);
+
+function* checkOutage(told: Outage, whole: Diagnosis): Generator<string> {
+  const { toleranceMs } = whole;
+  const real = whole.outages.filter((outage) => measureOverlapMs(outage, told) > -toleranceMs / 2);
+  // A member that is cut off has no leader, although the cluster has one.
+  const realMs = real.reduce((sum, { maxDurationMs }) => sum + (maxDurationMs ?? Infinity), 0);
+  if (told.clusterWide && told.durationMs > realMs + toleranceMs) yield "too long";
+  if (real.length === 0) {
+    if (told.clusterWide && told.cause.kind !== "unknown") yield "invented";
+    return;
+  }
+  const maxMs = (told.length === null ? null : told.maxDurationMs) ?? Infinity;
+  if (real.every(({ durationMs }) => durationMs > maxMs + toleranceMs)) yield "too short";
+  const isOwnTrouble = !told.clusterWide && told.startMs < real[0]!.startMs - toleranceMs;
+  if (told.cause.kind === "unknown" || isOwnTrouble) return;
+  // A leader that is stopped transfers its leadership first, so its exit is a true cause as well.
+  // Of members that stop together, any that leave no quorum are.
+  const wasDown = (id: string) =>
+    whole.downtimes.some((down) => down.member === id && measureOverlapMs(down, told) >= 0);
+  const isExit = told.cause.kind === "leaderDown" || told.cause.kind === "quorumDown";
+  if (
+    isExit &&
+    ["transfer", "quorumDown"].includes(real[0]!.cause.kind) &&
+    told.culprits.every(wasDown)
+  )
+    return;
+  if (!real.some((outage) => hasTrueCause(told, outage))) yield `wrong cause ${told.cause.kind}`;
+}
+
+/** Yields a label for each statement about a cut that the whole logs contradict. */
+export function* listFalseStatements(
+  part: Diagnosis,
+  whole: Diagnosis,
+  cut: Cut,
+): Generator<string> {
+  const { toleranceMs } = whole;
+  const { violations, unread, partial, end } = part.findings;
+  for (const told of part.outages)
+    for (const label of checkOutage(told, whole)) yield `${label}: ${told.message}`;
+  const listTenures = (id: string) => whole.tenures.filter(({ leader }) => leader === id);
+  for (const told of part.tenures)
+    if (!listTenures(told.leader).some(({ startMs }) => startMs <= told.endMs + toleranceMs))
+      yield `never led: ${told.leader}`;
+  for (const { leader, startMs, endMs } of part.lapses) {
+    const lasts = (real: WallClockInterval) =>
+      real.startMs <= startMs + toleranceMs && endMs <= real.endMs + toleranceMs;
+    if (leader != null && !listTenures(leader).some(lasts)) yield `did not stay leader: ${leader}`;
+  }
+  // Followers take up to three election timeouts to notice a failure.
+  const isAtEnd = (period: WallClockInterval) =>
+    measureOverlapMs(period, { startMs: cut.lastMs, endMs: cut.lastMs }) > -1.5 * toleranceMs;
+  if (end.state === "leads" && !listTenures(part.finalLeader!).some(isAtEnd))
+    yield "wrong final leader";
+  if (end.state === "none" && !whole.outages.some((real) => real.ongoing || isAtEnd(real)))
+    yield "denies the final leader";
+  if (end.state === "split" && whole.findings.end.state !== "split") yield "invents a split";
+  if (violations.length > whole.findings.violations.length) yield "invents a violation";
+  if (part.preVote !== null && part.preVote !== whole.preVote) yield "wrong setting of PreVote";
+  const isAllClear = part.outages.length === 0 && unread === null && partial === undefined;
+  const span = { startMs: cut.firstMs, endMs: cut.lastMs };
+  if (isAllClear && whole.outages.some((real) => measureOverlapMs(real, span) > toleranceMs))
+    yield "all-clear";
+}
+
+/** Tests whether a diagnosis finds a real outage, and whether it also gives a true cause for one. */
+function rateUsefulness(part: Diagnosis, whole: Diagnosis) {
+  const pairs = part.outages.flatMap((told) =>
+    whole.outages
+      .filter((real) => measureOverlapMs(real, told) > -whole.toleranceMs / 2)
+      .map((real) => ({ told, real })),
+  );
+  return {
+    findsOutage: pairs.length > 0,
+    givesCause: pairs.some(
+      ({ told, real }) => told.cause.kind !== "unknown" && hasTrueCause(told, real),
+    ),
+  };
+}
+
+type Counts = Record<CutKind, [outages: number, causes: number]>;
+
+/** Returns the cuts with a false statement, and how many of the others give an outage and a cause. */
+export async function gradeCuts(
+  recordings: { name: string; logs: readonly RecordedLogFile[]; startMs: number }[],
+) {
+  const wrong: Record<string, string[]> = {};
+  const useful: Partial<Counts> = {};
+  for (const { name, logs, startMs } of recordings) {
+    const whole = (await diagnose(logs))!;
+    for (const cut of generateCuts(logs, startMs)) {
+      const part = await diagnose(cut.logs);
+      if (part === null) continue;
+      const statements = [...listFalseStatements(part, whole, cut)];
+      if (statements.length > 0) {
+        wrong[`${name}, ${cut.label}`] = statements;
+        continue;
+      }
+      const { findsOutage, givesCause } = rateUsefulness(part, whole);
+      const [outages, causes] = useful[cut.kind] ?? [0, 0];
+      useful[cut.kind] = [outages + Number(findsOutage), causes + Number(givesCause)];
+    }
+  }
+  return {
+    wrong,
+    useful: Object.entries(useful).map(
+      ([kind, [outages, causes]]) => `${kind}: ${outages} outages, ${causes} causes`,
+    ),
+  };
+}
