@@ -164,7 +164,7 @@ function noteExclusions(
 }
 
 const countedStepDowns =
-  "step-downs count deposed leaders, not those that crash or resign for lack of a quorum";
+  "step-downs count deposed leaders, not those that crash, hand over or resign for lack of a quorum";
 
 function describeScenario(task: Task, names: readonly string[]): Omit<CheckAssumptions, "model"> {
   const { setup, properties } = task;

@@ -355,8 +355,12 @@ function campaigns({ before, after: { node }, action, sent }: Step): boolean {
 
 const stepsDown = ({ before, after }: Step): boolean => leads(before) && after.up && !leads(after);
 
+/** A leader with a transfer under way may be handing over, which does not count. */
 const isDeposedByMessage = (step: Step): boolean =>
-  stepsDown(step) && "message" in step.action && step.action.message.term > step.before.node.term;
+  stepsDown(step) &&
+  step.before.node.leadTransferee === 0 &&
+  "message" in step.action &&
+  step.action.message.term > step.before.node.term;
 
 function resignsWithoutQuorum(step: Step, { scenario }: ModelSetup): boolean {
   const { node } = step.before;
