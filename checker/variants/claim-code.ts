@@ -1,0 +1,77 @@
+/**
+ * Finds the code of a module that states its invariants and its allowed starts. A check does not demand
+ * that all of it runs: in a correct design, the branch that reports a violation never does.
+ */
+
+import type { AnyNode, Node, Program } from "acorn";
+import { ancestor } from "acorn-walk";
+
+/**
+ * Lists the claims of a compiled module, and the helpers that only they refer to. A helper that a step
+ * may call is part of the protocol. Names are compared without their scopes, which can only keep a
+ * helper off the list.
+ */
+export function listClaimCode(program: Program): Node[] {
+  const claims: Node[] = [];
+  const definitions: { name: string; node: Node }[] = [];
+  const uses: { name: string; node: Node }[] = [];
+  ancestor(program, {
+    ObjectExpression(node) {
+      const find = (...names: string[]) => node.properties.filter((each) => hasKey(each, names));
+      if (find("checkState", "checkTransition").length > 0) claims.push(node);
+      claims.push(...find("allowsStart"));
+      if (find("step").length > 0) claims.push(...find("invariants"));
+    },
+    FunctionDeclaration: (node) => void definitions.push({ name: node.id!.name, node }),
+    VariableDeclarator({ id, init }) {
+      // Any other initializer, such as a call, might hand its functions to the step.
+      if (id.type === "Identifier" && init && /(Function|Object|Array)Expression$/.test(init.type))
+        definitions.push({ name: id.name, node: init });
+    },
+    Identifier(node, _state, ancestors) {
+      const isVariant = ancestors.some((each) => hasKey(each as AnyNode, ["variant"]));
+      if (isVariant || !listsExports(ancestors[1] as AnyNode)) uses.push({ name: node.name, node });
+    },
+  });
+
+  const listUses = (name: string) => uses.filter((use) => use.name === name);
+  const isWithin = ({ node }: { node: Node }, code: Iterable<Node>): boolean =>
+    [...code].some(({ start, end }) => start <= node.start && node.end <= end);
+  // First add all that the claims can reach, and then take out all that other code can reach too.
+  const code = new Set(claims);
+  for (const user of code)
+    for (const { name, node } of definitions)
+      if (listUses(name).some((use) => isWithin(use, [user]))) code.add(node);
+  for (;;) {
+    const shared = definitions.find(
+      ({ name, node }) =>
+        code.has(node) &&
+        !claims.includes(node) &&
+        !listUses(name).every((use) => isWithin(use, code)),
+    );
+    if (shared === undefined) return [...code];
+    code.delete(shared.node);
+  }
+}
+
+const hasKey = (field: AnyNode, names: readonly string[]): boolean =>
+  field.type === "Property" && field.key.type === "Identifier" && names.includes(field.key.name);
+
+/**
+ * Recognizes the two statements in which esbuild lists the exports of the main file, of which a check
+ * runs only `variant`: `__export(exports, { variant: … })` and `0 && (module.exports = { … })`.
+ */
+function listsExports(statement: AnyNode): boolean {
+  if (statement.type !== "ExpressionStatement") return false;
+  const { expression } = statement;
+  if (expression.type === "LogicalExpression") return expression.left.type === "Literal";
+  if (expression.type !== "CallExpression") return false;
+  const {
+    callee,
+    arguments: [, list],
+  } = expression;
+  if (callee.type !== "Identifier" || callee.name !== "__export") return false;
+  return (
+    list?.type === "ObjectExpression" && list.properties.some((each) => hasKey(each, ["variant"]))
+  );
+}

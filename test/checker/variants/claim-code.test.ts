@@ -1,0 +1,59 @@
+/** Tests which helpers of a module have to run before a check passes. */
+
+import { expect, test } from "vitest";
+
+import { compileModule, evaluateModule } from "../../../checker/variants/compile.ts";
+import { writeFile } from "./modules.support.ts";
+
+const arrow = `const helper = (x) => x.a && x.b;`;
+const claim = `invariants: [{ checkState: (s) => (helper(s) ? "bad" : null) }],`;
+
+test.for([
+  ["an invariant calls", false, arrow, claim, ""],
+  ["is also exported", false, `export ${arrow}`, claim, ""],
+  [
+    "is a claim",
+    false,
+    `function helper(s) { return null; }`,
+    `invariants: [{ checkState: helper }],`,
+    "",
+  ],
+  [
+    "another helper calls",
+    false,
+    `const inner = (x) => x.a && helper(x), helper = (x) => inner(x);`,
+    claim,
+    "",
+  ],
+  ["allowsStart calls", false, arrow, `allowsStart: (nodes) => nodes.every(helper),`, ""],
+  ["the step calls too", true, arrow, claim, "helper(node)"],
+  [
+    "the step reaches through another",
+    true,
+    `${arrow} const outer = (x) => helper(x);`,
+    claim,
+    "outer(node)",
+  ],
+  [
+    "the step finds in a table",
+    true,
+    `${arrow} const table = []; table.push(helper);`,
+    claim,
+    "table[0](node)",
+  ],
+  ["nothing calls", true, `export ${arrow}`, "", ""],
+] as const)("a helper that %s has to run: %s", ([, mustRun, helper, fields, step]) => {
+  const file = writeFile(
+    `${helper}\nexport const variant = { ${fields} step(node) { return ${step}; } };`,
+  );
+  const { statements } = evaluateModule(file, compileModule(file).script, true);
+  const lines = new Set(statements.map(({ line }) => line));
+  expect([...lines]).toEqual(mustRun ? [1, 2] : [2]);
+});
+
+test("the step has to run even if a claim refers to the variant", () => {
+  const file =
+    writeFile(`const mine = { invariants: [{ checkState: () => mine.own }], step(node) { return node; } };
+    export { mine as variant };`);
+  expect(evaluateModule(file, compileModule(file).script, true).statements).toHaveLength(1);
+});
