@@ -30,7 +30,11 @@ export function describeReadStep(
     input = `retries ${waiting.includes(action.context) ? "" : "its read as "}${nameRead(action.context)}`;
   if (action.kind === "deliver" || action.kind === "duplicate") {
     const { type, from, context } = action.message;
-    if (context !== undefined && type in readMessages)
+    // A module may use a context for its own purposes. Newer releases number their pending reads.
+    const isOfRead =
+      context !== undefined &&
+      (requests.has(context) || (requests.size > 0 && /^\d+$/.test(context)));
+    if (isOfRead && type in readMessages)
       input = `gets ${from}'s ${readMessages[type]} ${nameRead(context)}`;
   }
   const effects = sent.flatMap(({ type, to, context }) => {
