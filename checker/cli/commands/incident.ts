@@ -3,7 +3,7 @@
  * model, and checks whether PreVote would have helped.
  */
 
-import { readFileSync } from "node:fs";
+import { readFileSync, readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { isatty } from "node:tty";
@@ -12,7 +12,7 @@ import type { Command } from "commander";
 import { pick } from "es-toolkit";
 
 import { toCliArguments } from "../../../traces/format/options.ts";
-import { replaceReportFiles, serializeQuorateDocument } from "../../../traces/format/write.ts";
+import { saveReportFiles, serializeQuorateDocument } from "../../../traces/format/write.ts";
 import type { LogSource } from "../../apps/files/sources.ts";
 import { quoteForShell } from "../../../traces/util/format.ts";
 import { answerTask } from "../../plan/answer.ts";
@@ -57,7 +57,10 @@ export interface IncidentCommandOptions extends IncidentOptions {
 
 const defaultDirectory = join("traces-out", "incident");
 
-export function addIncidentCommand(program: Command, { out, setExitCode }: CommandContext): void {
+export function addIncidentCommand(
+  program: Command,
+  { out, note, setExitCode }: CommandContext,
+): void {
   addLogOptions(addQuietOption(program.command("incident")))
     .description("find out why a cluster had no leader, and whether PreVote would have helped")
     .argument(
@@ -83,7 +86,7 @@ export function addIncidentCommand(program: Command, { out, setExitCode }: Comma
     .option("--no-out", "do not write any file")
     .addOption(createFormatOption("text", "json"))
     .action(async (paths: string[], options: IncidentCommandOptions) => {
-      setExitCode(await runIncidentCommand(paths, options, out));
+      setExitCode(await runIncidentCommand(paths, options, out, note));
     });
 }
 
@@ -128,6 +131,7 @@ export async function runIncidentCommand(
   paths: readonly string[],
   options: IncidentCommandOptions,
   out: (text: string) => void,
+  noteFiles = out,
 ): Promise<number> {
   const startSearches = startCommandClock(options);
   // Other commands need no log parser, so these modules are loaded on demand.
@@ -178,7 +182,7 @@ export async function runIncidentCommand(
     limits.progress.print("Interrupted. The results so far follow.");
   let directory: string | null = null;
   try {
-    if (options.out !== false) directory = await writeReportFiles(analysis, options.out);
+    if (options.out !== false) directory = await writeReportFiles(analysis, options.out, noteFiles);
   } finally {
     // The results are printed even if the files cannot be written.
     const text = formatRemainder(buildIncidentReport(analysis, directory));
@@ -214,7 +218,11 @@ async function runOnTwoThreads(
 }
 
 /** Writes the scenario, the traces and the HTML pages, and returns `directory`. */
-async function writeReportFiles(analysis: IncidentAnalysis, directory: string): Promise<string> {
+async function writeReportFiles(
+  analysis: IncidentAnalysis,
+  directory: string,
+  note: CommandContext["note"],
+): Promise<string> {
   const { renderIncidentFiles } = await import("../../apps/incident/render/pages.tsx");
   const { buildLogPageData } = await import("../../apps/incident/diagnosis/log-page.ts");
   const { renderTracePage } = await import("../../apps/playground/page.ts");
@@ -231,6 +239,9 @@ async function writeReportFiles(analysis: IncidentAnalysis, directory: string): 
   const files = await renderIncidentFiles(directory, content, renderTracePage);
   for (const [name, scenario] of model === null ? [] : listScenarioFiles(model))
     files.set(name, serializeQuorateDocument(scenario, directory));
-  unwrapOrThrowUsageError(replaceReportFiles(directory, isReportFileName, files));
+  unwrapOrThrowUsageError(saveReportFiles(directory, files));
+  const stale = readdirSync(directory).filter((name) => isReportFileName(name) && !files.has(name));
+  if (stale.length > 0)
+    note(`${directory} also has files that are not part of this report: ${stale.join(", ")}.`);
   return directory;
 }

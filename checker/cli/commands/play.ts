@@ -1,13 +1,14 @@
 /** `quorate play`: writes a page in which the reader drives a cluster by hand. */
 
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
 import type { Command } from "commander";
 
-import { sanitizeFileName } from "../../../traces/format/write.ts";
+import { saveReportFiles, sanitizeFileName } from "../../../traces/format/write.ts";
 import { resolveVariant } from "../../plan/options/setup.ts";
 import { listStarts } from "../../apps/playground/starts.ts";
 import { findModuleScript } from "../../variants/load.ts";
+import { unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
 import { saveExport } from "./export.ts";
 import { createIntegerParser, type CommandContext } from "./options.ts";
 
@@ -27,7 +28,9 @@ export function addPlayCommand(program: Command, { out }: CommandContext): void 
         const starts = listStarts(variant, model);
         const script = findModuleScript(variant.rules.module);
         const { renderTracePage } = await import("../../apps/playground/page.ts");
-        saveExport(file, await renderTracePage(starts[0]!.trace, { starts }, script));
+        const page = await renderTracePage(starts[0]!.trace, { starts }, script);
+        if (options.out !== undefined) saveExport(file, page);
+        else unwrapOrThrowUsageError(saveReportFiles(dirname(file), new Map([[fileName, page]])));
         const note = script === null ? "" : " It contains the module's code.";
         out(`Open ${file} in a browser.${note}`);
       },

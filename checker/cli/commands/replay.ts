@@ -62,7 +62,8 @@ interface ReplayCommandOptions extends TraceOptions, SearchLimitOptions {
   readonly format: "text" | "json";
 }
 
-export function addReplayCommand(program: Command, { out, setExitCode }: CommandContext): void {
+export function addReplayCommand(program: Command, context: CommandContext): void {
+  const { out, setExitCode } = context;
   program
     .command("replay")
     .description("verify a trace, or try it on another variant")
@@ -84,7 +85,7 @@ export function addReplayCommand(program: Command, { out, setExitCode }: Command
     .action(async (given: string[], options: ReplayCommandOptions) => {
       const paths = given.flatMap(listTraceFiles);
       if (options.on !== undefined)
-        return setExitCode(await replayOnVariant(paths, options.on, options, out));
+        return setExitCode(await replayOnVariant(paths, options.on, options, context));
       const [unused] = toCliArguments({
         ...pickDefined(options, ["out", "maxStates", "maxSeconds"]),
         ...(options.format === "json" && { json: true }),
@@ -111,7 +112,7 @@ async function replayOnVariant(
   paths: readonly string[],
   name: string,
   options: ReplayCommandOptions,
-  out: (text: string) => void,
+  { out, note }: CommandContext,
 ): Promise<number> {
   const startSearches = startCommandClock(options);
   const replays = paths.map((path, i) => {
@@ -171,7 +172,7 @@ async function replayOnVariant(
       modelOptions: {},
       source: replay.path,
     };
-    savers.push(new TraceFileSaver(options.out ?? false, request));
+    savers.push(new TraceFileSaver(options.out ?? false, request, note));
     const share = limits.allot(replays.length, replays.length - i - 1);
     const result = await check(plan, share, undefined, (partial) => {
       replay.result = partial;

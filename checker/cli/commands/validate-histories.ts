@@ -1,6 +1,6 @@
 /** `quorate validate` on client histories: checks their linearizability and reports on each. */
 
-import { basename } from "node:path";
+import { basename, join } from "node:path";
 
 import type { LogValidationReport } from "../../../traces/format/documents.ts";
 import type { LinearizabilityResult } from "../../../traces/format/linearizability.ts";
@@ -8,7 +8,7 @@ import {
   hashForFileName,
   sanitizeFileName,
   serializeQuorateDocument,
-  writeFileAtomic,
+  saveReportFiles,
 } from "../../../traces/format/write.ts";
 import {
   isSkippedFile,
@@ -128,7 +128,9 @@ async function saveTimeline(
 ): Promise<Result<string>> {
   const { renderClientHistoryPage } = await import("../../apps/jepsen/render/page.tsx");
   const name = `${sanitizeFileName(basename(history.file))}.${hashForFileName(history)}.html`;
-  return writeFileAtomic(directory, name, await renderClientHistoryPage(history, result));
+  const page = await renderClientHistoryPage(history, result);
+  const saved = saveReportFiles(directory, new Map([[name, page]]));
+  return saved.ok ? { ok: true, value: join(directory, name) } : saved;
 }
 
 function formatResult({ nemesis }: ClientHistory, result: LinearizabilityResult): string {

@@ -10,7 +10,7 @@ import { fileURLToPath } from "node:url";
 
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import { writeFileAtomic } from "../../../traces/format/write.ts";
+import { writeFilesAtomic } from "../../../traces/format/write.ts";
 import { unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
 
 interface ResultCache {
@@ -44,7 +44,7 @@ export function openResultCache(
     put: (id, result) => {
       if (!isCacheableJobResult(result)) return;
       unwrapOrThrowUsageError(
-        writeFileAtomic(versionDirectory, `${id}.json`, JSON.stringify(result)),
+        writeFilesAtomic(versionDirectory, [[`${id}.json`, JSON.stringify(result)]]),
         "--store",
       );
     },

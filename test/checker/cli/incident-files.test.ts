@@ -47,7 +47,7 @@ for (const signal of ["SIGINT", "SIGTERM"] as const) {
   );
 }
 
-test("a report replaces the files of an earlier one, and no others", async (context) => {
+test("a report replaces only the files that it has itself, and names the rest of an earlier one", async (context) => {
   const directory = createTempDirectory(context);
   const run = () => runQuorate("incident", twoKilled, "--out", directory, ...withoutSearch);
   const write = (name: string) => writeFileSync(join(directory, name), "mine");
@@ -57,8 +57,11 @@ test("a report replaces the files of an earlier one, and no others", async (cont
     cpSync(trace, join(directory, name));
   cpSync(join(directory, "logs.html"), join(directory, "livelock.html"));
   write("prevote.html");
-  await run();
-  const names = ["index.html", "kept.trace.json", "logs.html", "prevote.html"];
+  const names = readdirSync(directory);
+  assert.match(
+    (await run()).err,
+    /not part of this report: incident.trace.json, livelock.html, outage-12/,
+  );
   assert.deepEqual(readdirSync(directory), names);
 
   write("index.html");

@@ -9,6 +9,11 @@ import { test } from "vitest";
 import { readTraceFile } from "../../../checker/cli/commands/replay.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
+import { TraceFileSaver } from "../../../checker/cli/output/trace-files.ts";
+import { check } from "../../../checker/plan/check.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
+import { eventuallyStableLeader } from "../../../checker/properties/progress-properties.ts";
 
 test("a check deletes no counterexample, and overwrites none of another question", async (context) => {
   const [sources, directory] = [createTempDirectory(context), createTempDirectory(context)];
@@ -58,4 +63,37 @@ test("a worst case does not take the place of a counterexample", async (context)
   const traces = readdirSync(out).filter((name) => name.endsWith(".trace.json"));
   const kinds = traces.map((name) => readTraceFile(join(out, name)).claim.kind);
   assert.deepEqual(kinds.sort(), ["lasso", "witness"]);
+});
+
+test("an interim trace touches no file of another command, and a final one says what it replaces", async (context) => {
+  const directory = createTempDirectory(context);
+  const read = () =>
+    readdirSync(directory).map((name) => readFileSync(join(directory, name), "utf8"));
+  const [variant, modelOptions, properties] = [
+    "etcd-3.4",
+    { electionTick: 3 },
+    [eventuallyStableLeader],
+  ];
+  const result = await check(resolvePlan(variant, modelOptions, properties), new Limits());
+  const notes: string[] = [];
+  const request = { variants: new Map([[variant, variant]]), modelOptions, properties };
+  const createSaver = () => new TraceFileSaver(directory, request, (text) => notes.push(text));
+  const { results } = await createSaver().saveTraces(result);
+  const before = read();
+
+  const { name } = eventuallyStableLeader;
+  const other = { ...result, traces: { [name]: { ...result.traces[name]!, reason: "another" } } };
+  const saver = createSaver();
+  const interim = saver.saveInterimTraces(other).results[0]!.trace!;
+  assert.equal(readTraceFile(join(directory, interim)).reason, "another");
+  await saver.saveTraces({ ...result, traces: {} });
+  saver.removeInterimTraces();
+  assert.deepEqual([read(), notes.length], [before, 0]);
+
+  await saver.saveTraces(other);
+  const { trace, html } = results[0]!;
+  assert.deepEqual(
+    notes,
+    [trace, html].map((file) => `updated ${join(directory, file!)}`),
+  );
 });

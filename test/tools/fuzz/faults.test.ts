@@ -9,7 +9,7 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { ensureDirectory, writeFileAtomic } from "../../../traces/format/write.ts";
+import { ensureDirectory, writeFilesAtomic } from "../../../traces/format/write.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
 import { spawnTypeScriptSnippet } from "../../checker/cli/sweep/processes.ts";
 import { slowTest } from "../../support/suite.ts";
@@ -49,9 +49,9 @@ if (process.platform === "linux") {
   });
 }
 
-test("writeFileAtomic returns an error if the directory cannot be created", () => {
+test("writeFilesAtomic returns an error if the directory cannot be created", () => {
   for (const path of ["/proc/quorate", "/proc/a/b", "/dev/null/x"]) {
-    const written = writeFileAtomic(path, "x.json", "{}");
+    const written = writeFilesAtomic(path, [["x.json", "{}"]]);
     assert.ok(!written.ok);
     assert.match(
       written.error,
@@ -66,7 +66,7 @@ test("output directories are created recursively, but not through a dangling sym
   ensureDirectory(join(parent, "a", "b"));
   assert.deepEqual(readdirSync(join(parent, "a")), ["b"]);
   symlinkSync(join(parent, "nowhere"), join(parent, "link"));
-  assert.ok(!writeFileAtomic(join(parent, "link"), "x", "x").ok);
+  assert.ok(!writeFilesAtomic(join(parent, "link"), [["x", "x"]]).ok);
 });
 
 slowTest("reports an unwritable output path once", async (context) => {
@@ -85,9 +85,9 @@ const killDelayRounds = [0, 1, 2, 3, 4];
 slowTest("an atomic write is never torn by SIGKILL", async (context) => {
   const out = createTempDirectory(context);
   const text = JSON.stringify(toyLassoTrace);
-  const script = `import { writeFileAtomic } from "./traces/format/write.ts"; import { readFileSync } from "node:fs";
+  const script = `import { writeFilesAtomic } from "./traces/format/write.ts"; import { readFileSync } from "node:fs";
     const text = readFileSync(0, "utf8"); console.log("on");
-    for (;;) writeFileAtomic(${JSON.stringify(out)}, "a.json", text);`;
+    for (;;) writeFilesAtomic(${JSON.stringify(out)}, [["a.json", text]]);`;
   for (const delayRounds of killDelayRounds) {
     const child = await spawnTypeScriptSnippet(script);
     child.stdin.end(text);

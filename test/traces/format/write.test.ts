@@ -12,7 +12,7 @@ import {
   serializeQuorateDocument,
   sanitizeFileName,
   formatTraceFileName,
-  writeFileAtomic,
+  writeFilesAtomic,
 } from "../../../traces/format/write.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
@@ -30,10 +30,10 @@ test("writes and overwrites a document without leaving temporary files", () => {
   withTempDirectory((directory) => {
     const out = join(directory, "new", "out");
     for (const name of [formatTraceFileName(toyLassoTrace), formatTraceFileName(toyLassoTrace)]) {
-      const written = writeFileAtomic(out, name, serializeQuorateDocument(toyLassoTrace, out));
+      const written = writeFilesAtomic(out, [[name, serializeQuorateDocument(toyLassoTrace, out)]]);
       assert.ok(written.ok, JSON.stringify(written));
       assert.equal(
-        readFileSync(written.value, "utf8"),
+        readFileSync(join(out, name), "utf8"),
         serializeQuorateDocument(toyLassoTrace, out),
       );
       assert.deepEqual(readdirSync(out), [name]);
@@ -44,13 +44,20 @@ test("writes and overwrites a document without leaving temporary files", () => {
 test("a failed write returns an error and leaves existing files intact", () => {
   withTempDirectory((directory) => {
     mkdirSync(join(directory, "taken", "inner"), { recursive: true });
-    const failed = writeFileAtomic(directory, "taken", "{}");
+    const failed = writeFilesAtomic(directory, [["taken", "{}"]]);
     assert.ok(!failed.ok);
     assert.match(failed.error, /taken: cannot be written \(.+\)\. Choose a writable directory/);
     assert.deepEqual(readdirSync(directory), ["taken"]);
     writeFileSync(join(directory, "file"), "kept");
-    const belowFile = writeFileAtomic(join(directory, "file"), "x.json", "{}");
+    const belowFile = writeFilesAtomic(join(directory, "file"), [["x.json", "{}"]]);
     assert.ok(!belowFile.ok);
+    assert.ok(
+      !writeFilesAtomic(directory, [
+        ["file", "new"],
+        ["no/folder", "{}"],
+      ]).ok,
+    );
+    assert.deepEqual(readdirSync(directory), ["file", "taken"]);
     assert.equal(readFileSync(join(directory, "file"), "utf8"), "kept");
   });
 });
