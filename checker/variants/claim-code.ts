@@ -29,8 +29,8 @@ export function listClaimCode(program: Program): Node[] {
         definitions.push({ name: id.name, node: init });
     },
     Identifier(node, _state, ancestors) {
-      const isVariant = ancestors.some((each) => hasKey(each as AnyNode, ["variant"]));
-      if (isVariant || !listsExports(ancestors[1] as AnyNode)) uses.push({ name: node.name, node });
+      const isVariant = ancestors.some((each) => hasKey(each, ["variant"]));
+      if (isVariant || !listsExports(ancestors[1]!)) uses.push({ name: node.name, node });
     },
   });
 
