@@ -3,7 +3,6 @@
 import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
 import type { Member } from "../../../model/cluster/member.ts";
 import type { SearchResult } from "../../explore/explore.ts";
-import type { Reason } from "../reasons.ts";
 
 /** The result of exploring the state space of a Raft cluster. */
 export type ClusterSearchResult = SearchResult<Member, ClusterEnvironment>;
@@ -27,6 +26,15 @@ interface SearchExtent extends Pick<
  */
 const truncatingBounds = ["capacity", "campaigns", "ownEntries", "largeGap"] as const;
 
+/** Why a graph does not decide a property. These are among the reasons that ../reasons.ts words. */
+export type SearchGap =
+  | { readonly kind: (typeof truncatingBounds)[number]; readonly hits: number }
+  | { readonly kind: "unstableReduction" | "timeDeadlock" }
+  | (Pick<SearchExtent, "states" | "frontier"> & {
+      readonly kind: "searchStopped";
+      readonly limit: NonNullable<SearchExtent["memoryLimit"]> | SearchExtent["stopReason"];
+    });
+
 /**
  * Treats the bound on campaigns as part of the scope instead of a gap. A user's invariant can read
  * the terms, so a livelock has no finite search, and it can hold only within `--max-campaigns`.
@@ -36,13 +44,15 @@ export const withinCampaignBound = <Search extends Pick<SearchExtent, "boundHits
 ): Search => ({ ...search, boundHits: { ...search.boundHits, campaigns: 0 } });
 
 /** Lists each bound that excluded a step of a real execution. */
-export const explainBoundsHit = ({ boundHits = {} }: Pick<SearchExtent, "boundHits">): Reason[] =>
+export const explainBoundsHit = ({
+  boundHits = {},
+}: Pick<SearchExtent, "boundHits">): SearchGap[] =>
   truncatingBounds
     .map((kind) => ({ kind, hits: boundHits[kind] ?? 0 }))
     .filter(({ hits }) => hits > 0);
 
 /** Lists the reasons why a search may have missed executions. It is empty if there are none. */
-export function explainIncompleteSearch(search: SearchExtent): Reason[] {
+export function explainIncompleteSearch(search: SearchExtent): SearchGap[] {
   const { states, frontier, stopReason, memoryLimit } = search;
   if (stopReason === null && frontier === 0) return explainBoundsHit(search);
   const limit = memoryLimit ?? stopReason;

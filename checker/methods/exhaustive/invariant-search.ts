@@ -53,12 +53,12 @@ import {
 } from "../method.ts";
 import {
   withInvariantReductions,
-  withoutAbstraction,
   withoutPartialOrder,
   withoutRelabeling,
   withoutTermNormalization,
 } from "./reductions.ts";
-import { describeReason } from "../reasons.ts";
+import { withoutAbstraction } from "./progress-path.ts";
+import { describeReason, type Reason } from "../reasons.ts";
 
 export const invariantSearch: Method<ClusterInvariant> = {
   name: "exact-invariants",
@@ -330,7 +330,7 @@ function describeAbsenceOfViolation(
   property: ClusterInvariant,
   relevantStates: number,
 ): Finding {
-  const incompleteBecause = explainIncompleteSearch(
+  const incompleteBecause: Reason[] = explainIncompleteSearch(
     isUserProperty(property) ? withinCampaignBound(explored) : explored,
   );
   const notes: string[] = [];

@@ -36,8 +36,12 @@ import { findSccs, unionOfEdgeLabels, unionOfLabelsByComponent } from "./scc.ts"
 import { emptyGraphPath, findShortestPath, type Lasso, type GraphPath } from "./paths.ts";
 import { hasLeaderWithQuorum } from "../../properties/invariants.ts";
 import type { ProgressProperty } from "../../properties/progress-properties.ts";
-import { explainBoundsHit, explainIncompleteSearch, type ExploredGraph } from "./incompleteness.ts";
-import type { Reason } from "../reasons.ts";
+import {
+  explainBoundsHit,
+  explainIncompleteSearch,
+  type ExploredGraph,
+  type SearchGap,
+} from "./incompleteness.ts";
 
 /** The execution that demonstrates a finding: a finite path or a lasso. */
 export type WorstCasePathOrLasso =
@@ -49,7 +53,7 @@ export interface ProgressFinding {
   /** Describes how an execution violates the property, or is null if none does. */
   readonly violation: string | null;
   /** The reasons why the graph may lack a violation that the model has. */
-  readonly incompleteBecause: readonly Reason[];
+  readonly incompleteBecause: readonly SearchGap[];
   /**
    * The largest value of a metric in the graph, or null for a liveness property. A number is the
    * exact worst case if the search was complete, and otherwise a lower bound.
@@ -150,7 +154,10 @@ export function analyzeGoal(
   explored: ExploredGraph,
   isGoal: (state: ClusterState) => boolean,
   network: NetworkModel,
-): { readonly counterexample: WorstCasePathOrLasso | null; readonly incompleteBecause: Reason[] } {
+): {
+  readonly counterexample: WorstCasePathOrLasso | null;
+  readonly incompleteBecause: SearchGap[];
+} {
   const graph = getLabeledGraph(explored, assumesFairTimeouts(network));
   const good = flagStatesWhere(explored, isGoal);
   const results = [graph, ...listGraphsOfForcedCollisions(graph)].map((each) =>
@@ -240,7 +247,7 @@ function confirmStableStates(
   explored: ExploredGraph,
   graph: StateGraph,
   hasLeader: Uint8Array,
-): Reason[] {
+): SearchGap[] {
   const assumed = explored.flagStates((_processIndex, member) => member.isInStableCluster === true);
   if (!assumed.includes(1)) return [];
   const destabilizing = leaderChangeLabels | edgeLabelFlags.campaign;

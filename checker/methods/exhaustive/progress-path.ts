@@ -1,5 +1,6 @@
 /** Turns a path or a lasso of a state graph into an execution of the unreduced model. */
 
+import { overrideSearchConfig, type SearchConfig } from "../../../model/cluster/config.ts";
 import { memberKey } from "../../../model/cluster/member.ts";
 import { startPath, type ClusterStep, type Path } from "../../../model/cluster/path.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
@@ -17,8 +18,11 @@ import {
 import { findShortestPath, type GraphPath } from "./paths.ts";
 import type { WorstCasePathOrLasso } from "./progress-analysis.ts";
 import type { FinishedSearch } from "./finished-search.ts";
-import { withoutAbstraction } from "./reductions.ts";
 import { repeatForever } from "../../judge/cycle.ts";
+
+/** Disables abstraction, which a trace is recorded without. */
+export const withoutAbstraction = (searchConfig: SearchConfig): SearchConfig =>
+  overrideSearchConfig(searchConfig, { abstraction: "none" });
 
 const noConcretePath = "cannot concretize the path";
 const maxWarmUpIterations = 8;

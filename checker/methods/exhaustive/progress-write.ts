@@ -26,7 +26,7 @@ import {
 } from "./client-write.ts";
 import { concretizePath, createUnreducedStateMachine } from "./concretize.ts";
 import { findStableStates } from "./liveness.ts";
-import { withoutAbstraction } from "./reductions.ts";
+import type { Reason } from "../reasons.ts";
 import {
   flagStatesWhere,
   analyzeGoal,
@@ -54,7 +54,7 @@ import {
   eventuallyStableLeader,
 } from "../../properties/progress-properties.ts";
 import { findInitialStateIndex, toMethodSearch, type FinishedSearch } from "./finished-search.ts";
-import { concretizePathTo, repeatSteps } from "./progress-path.ts";
+import { concretizePathTo, repeatSteps, withoutAbstraction } from "./progress-path.ts";
 import type { MethodOutcome } from "../method.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { explainStoppedTime } from "./time-limits.ts";
@@ -192,7 +192,9 @@ async function concludeWrites(
   finding: Finding,
 ): Promise<[Finding, ...Finding[]]> {
   const { setup, explored, isServed } = writes;
-  const reasons = explainIncompleteSearch(explored).filter(({ kind }) => !hasReason(finding, kind));
+  const reasons: Reason[] = explainIncompleteSearch(explored).filter(
+    ({ kind }) => !hasReason(finding, kind),
+  );
   if (reasons.length === 0 && finding.verdict !== "unknown")
     reasons.push(...explainStoppedTime(writes));
   const pending = findStateAvoiding(

@@ -53,10 +53,6 @@ const enableReductions = (
     ...(searchConfig.reductions.abstraction === "none" && { abstraction: "none" }),
   });
 
-/** Disables abstraction, which a trace is recorded without. */
-export const withoutAbstraction = (searchConfig: SearchConfig): SearchConfig =>
-  overrideSearchConfig(searchConfig, { abstraction: "none" });
-
 /** Disables partial-order reduction, which can add needless steps to a counterexample. */
 export const withoutPartialOrder = (searchConfig: SearchConfig): SearchConfig =>
   overrideSearchConfig(searchConfig, { por: false });

@@ -63,8 +63,8 @@ async function search(
     isGoal,
     setup.searchConfig.network,
   );
-  if (incompleteBecause.length === 0) incompleteBecause.push(...explainStoppedTime(finished));
-  const finding = weaken({ property, verdict: "holds" }, incompleteBecause);
+  const reasons = incompleteBecause.length > 0 ? incompleteBecause : explainStoppedTime(finished);
+  const finding = weaken({ property, verdict: "holds" }, reasons);
   const violation = userLivenessViolationText;
   const subject = { property: property.name, propertyFile: basename(property.origin) };
   const trace = counterexample && recordProgressTrace(finished, subject, violation, counterexample);

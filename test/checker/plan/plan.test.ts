@@ -109,8 +109,9 @@ const createRunner =
   async (task) => {
     for (let left = countTurns(); left > 0; left -= 1) await setImmediate();
     const findings = withPremises(task.properties).map((property): Finding => {
+      const claim = { kind: "counterexample", property: property.name } as const;
       if (isViolated(task, property.name))
-        return claimViolation(property, { ...anyTrace, reason: "made up" });
+        return claimViolation(property, { ...anyTrace, claim, reason: "made up" });
       return weaken(
         { property, verdict: "holds" },
         isSampledScope(task.scope) ? [{ kind: "sampled" }] : [],
@@ -295,10 +296,14 @@ test.for<[ModelOptions, string]>([
   "with %j, safety that is proved beside too large a scenario gives %s",
   async ([options, verdict]) => {
     const prove = createRunner(() => false);
-    const runner: TaskRunner = async (task, limits) =>
-      task.scope.kind === "scenario"
-        ? [{ ...describeUnstarted(task)[0]!, searches: [{ states: 1, stopReason: "states" }] }]
-        : await prove(task, limits);
+    const runner: TaskRunner = async (task, limits) => {
+      const [run] = await prove(task, limits);
+      if (task.scope.kind !== "scenario") return [run!];
+      const findings = run!.findings.map((finding) =>
+        weaken(finding, [{ kind: "searchStopped", limit: "states" }]),
+      );
+      return [{ ...run!, findings, searches: [{ states: 1, stopReason: "states" }] }];
+    };
     const plan = resolvePlan("etcd-3.6", options, resolveProperties(["safety"]));
     expect((await check(plan, new Limits(), [runner])).verdict).toBe(verdict);
     const failing = createRunner(({ scope }) => scope.kind === "scenario");

@@ -139,6 +139,7 @@ const rows: readonly Row[] = [
   ...budgets.map((name) => allowBudget(name, { ...withFaults, [name]: 7 })),
   allowBudget("expiries", { network: "async" }),
   allowBudget("heartbeats", { network: "async", expiries: 1 }),
+  allowBudget("powerLosses"),
   [{ targets: ["1"], crashes: 1 }, (task) => scenarioOf(task).targets.join() === "1"],
   [{ pauseTicks: 3, partitions: 1 }, (task) => scenarioOf(task).pauseTicks === 3],
   [{ broken: ["1--2"] }, (task) => scenarioOf(task).broken?.length === 1],
@@ -194,7 +195,8 @@ function isDisclaimed(name: string, task: PlannedTask): boolean {
 test.for(rows)("%j holds in each search, or a note says where it does not", (row) => {
   const [options, follows, properties = []] = row;
   const [name] = Object.keys(options);
-  const plan = resolvePlan(design, options, loadProperties(properties));
+  const variant = name === "powerLosses" ? "etcd-3.6+parallel-fsync" : design;
+  const plan = resolvePlan(variant, options, loadProperties(properties));
   const searches = uniqBy(
     plan.filter(({ skipped }) => skipped === undefined),
     ({ id }) => id,
