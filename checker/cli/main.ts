@@ -64,7 +64,7 @@ function superviseCommand(argv: string[]): void {
     const timer = setTimeout(() => process.kill(process.pid, "SIGKILL"), terminationTimeoutMs);
     void worker.terminate().then(() => clearTimeout(timer));
     if (process.exitCode !== undefined) return;
-    const cause = interruptedMs < deadlineMs ? "on the interrupt" : "at --max-seconds";
+    const cause = interruptedMs < deadlineMs ? "on the interrupt" : "at its time limit";
     const overrun = `the command did not stop ${cause}, so it was ended.`;
     statusLine.print(`quorate: ${reading === null ? overrun : describeSlowReading(reading)}`);
     if (partial.text !== "") printLine(partial.text);

@@ -33,7 +33,7 @@ export const methodTitles: Readonly<Record<MethodName, string>> = {
 export const stopDescriptions = {
   states: "reached --max-states",
   frontier: "is too large to run unless --property asks for it",
-  time: "reached --max-seconds",
+  time: "reached the time limit",
   interrupted: "was interrupted",
   memory: "reached the memory limit",
   machine: "reached the memory limit (half of this machine's memory)",
@@ -128,7 +128,7 @@ const reasons = {
   ),
   unconfirmedLasso: shortfall(() => "the concrete states do not confirm the lasso that was found"),
   leaderWithoutMajority: shortfall(
-    () => "no write was followed under a leader that lasts without a majority",
+    () => "a leader stays in office without a majority, and no write was checked in that case",
   ),
 
   // Proofs
@@ -169,13 +169,16 @@ const reasons = {
   ),
   keptLosingLeader: suspicion<{ members: number; down: number }>(
     ({ members, down }) =>
-      `after random faults, a cluster of ${members} with ${down} down kept losing its leader, but no small start repeats that`,
+      `after random faults, a cluster of ${members} with ${down} down kept losing its leader, but no search from a small initial state reproduced that`,
   ),
   unsettledStart: suspicion<{ start: string; timeouts: number }>(
     ({ start, timeouts }) =>
       `with ${start}, random runs did not settle in ${timeouts} election timeouts, and the search was incomplete`,
   ),
-  unrecordedTrap: suspicion(() => "a trap was found, but no trace could be recorded"),
+  unrecordedTrap: suspicion(
+    () =>
+      "the cluster reached a state from which it cannot recover, but no trace could be recorded",
+  ),
   unrecoveredRuns: shortfall<{ count: number; runs: number; horizonMs: number }>(
     ({ count, runs, horizonMs }) =>
       `${[count, runs].map(formatWithThousandsSeparators).join(" of ")} runs had no stable leader after ` +
@@ -183,7 +186,9 @@ const reasons = {
       "unless the latency is too high for the timeout, check StableLeaderReachable to see whether the cluster is stuck",
   ),
   otherActions: shortfall(() => "these actions do not violate it, but others may"),
-  trapTooLarge: suspicion(() => "the search for a way out is too large"),
+  trapTooLarge: suspicion(
+    () => "there are too many states to decide whether the cluster can recover",
+  ),
 
   // The change that a custom variant makes
   unreachedCode: gap<{ locations: string }>(
@@ -234,6 +239,8 @@ function describeStoppedSearch({ limit, states = 0, frontier = 0 }: StoppedSearc
   // Earlier methods may have used up the time, and the size of this search would then mislead.
   if (states <= 1) return `the search ${cause}`;
   const [found, unexplored] = [states, frontier].map(formatWithThousandsSeparators);
+  // A search can be stopped while it analyzes a complete graph.
+  if (frontier === 0) return `the search ${cause} after finding ${found} states`;
   return `the search ${cause} (${found} states found, ${unexplored} unexplored)`;
 }
 

@@ -174,6 +174,7 @@ function describeScenario(task: Task, names: readonly string[]): Omit<CheckAssum
   if (properties.some(countsStepDowns)) bounds.push(countedStepDowns);
   const summary = [
     `${scenario.members} members`,
+    ...listOverrides(scenario, names),
     summarizeTiming(setup),
     ...faults,
     faults.length === 0 ? "no new faults" : "no other faults",
@@ -182,7 +183,7 @@ function describeScenario(task: Task, names: readonly string[]): Omit<CheckAssum
   if (scenarioHasMembershipChanges(scenario) && !scenarioHasLateApplication(scenario))
     summary.push(`no ${lateApplication}`);
   if (properties.some(submitsWrite)) bounds.push("1 final write for EventuallyCommitted");
-  if (listFairness(task).includes("timeouts")) summary.push("random timeouts stop colliding");
+  if (listFairness(task).includes("timeouts")) summary.push("assumes that split votes stop");
   const unfair = setup.searchConfig.network.fairTimeouts === false && explainUnfairTimeouts(setup);
   if (unfair) summary.push(`timeouts may collide forever, because ${unfair}`);
   return {
@@ -211,6 +212,7 @@ function describeSimulation(
   const bounds = [`a leader that lasts ${stableTimeouts} election timeouts counts as stable`];
   const summary = [
     `${members} members`,
+    ...listOverrides(setup.scenario, names),
     `latency ${minMs} to ${maxMs} ms`,
     `timeout ${electionTick} × ${tickMs} ms`,
     ...faults,
@@ -279,11 +281,13 @@ const describeAnyNetwork = (
 function describeAnyState(task: Task): Omit<CheckAssumptions, "model"> {
   const { setup } = task;
   const start = "any state that satisfies Raft's invariants";
-  const faults = "any faults, if they stop and leave a majority running and fully connected";
+  const faults =
+    "any faults, if they stop and leave a majority running and fully connected, and the others down or wholly cut off";
   return {
     summary:
       `${setup.scenario.members} members; ${summarizeTiming(setup)}; ` +
-      "faults and collisions end, with a majority; no lost disk or reconfiguration",
+      "no lost disk or reconfiguration; assumes that faults and split votes stop, " +
+      "a majority is connected, and the others are down or wholly cut off",
     scenario: start,
     network: describeNetwork(setup),
     clocks: describeClocks(setup),
@@ -323,7 +327,7 @@ function describeSample(
   ].join(", ");
   return {
     ...describeAnyNetwork(sizes[0]!, 1, timeouts),
-    summary: `${members}; avoids known bugs of etcd, and can miss others`,
+    summary: `${members}; random runs, which skip the steps that trigger known etcd bugs`,
     scenario: `${members} with short or long logs; a removed member keeps running`,
     bounds: ["a random sample, which can only find violations"],
     faults: [faults, ...unless("reconfigurations", lateApplication)],
@@ -332,7 +336,7 @@ function describeSample(
 }
 
 const describeStarts = (task: Task): Omit<CheckAssumptions, "model"> => ({
-  summary: `2 to 5 members; ${summarizeTiming(task.setup)}; a majority can elect${task.setup.variant.rules.preVote ? "" : ", and knows which changes are committed"}`,
+  summary: `2 to 5 members; ${summarizeTiming(task.setup)}; a majority is able to elect a leader${task.setup.variant.rules.preVote ? "" : ", and knows which changes are committed"}`,
   scenario:
     "2 to 5 voters and learners, of which some are down, lag, miss a membership change, or have conflicting or compacted logs; " +
     "a majority runs, with a member that can be elected; without PreVote, a voter that has a committed change knows that it is committed",
@@ -369,12 +373,14 @@ function describeRules({ variant, scenario }: ModelSetup, names: readonly string
   const parts = [options];
   if ((scenario.budgets.reads ?? 0) > 0)
     parts.push(retryDescriptions[variant.rules.repeatedRead ?? "newId"]);
-  for (const [id, rules] of Object.entries(scenario.memberOverrides ?? {})) {
-    const settings = Object.entries(rules).map(([name, value]) => `${name}=${value}`);
-    parts.push(`${names[Number(id) - 1]} has ${settings.join(", ")}`);
-  }
-  return parts.join("; ");
+  return [...parts, ...listOverrides(scenario, names)].join("; ");
 }
+
+const listOverrides = ({ memberOverrides = {} }: Scenario, names: readonly string[]): string[] =>
+  Object.entries(memberOverrides).map(([id, rules]) => {
+    const settings = Object.entries(rules).map(([name, value]) => `${name}=${value}`);
+    return `${names[Number(id) - 1]} has ${settings.join(", ")}`;
+  });
 
 function describeNetwork({ searchConfig: { network } }: ModelSetup): string {
   const order = network.order === "fifo" ? "FIFO" : "any order";

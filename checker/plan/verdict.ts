@@ -42,7 +42,7 @@ export const skipRules: Readonly<
   violatedElsewhere: () => ({ reason: "the expected violation was already found", mayPass: true }),
   proved: () => ({ reason: "a proof has made it unnecessary", mayPass: true }),
   quick: () => ({ reason: "the check was quick", mayPass: true }),
-  tooLarge: () => ({ reason: "with a delay, it needs --property", mayPass: true }),
+  tooLarge: () => ({ reason: "slow with a delay; name it in --property", mayPass: true }),
   untimed: () => ({
     reason: "it needs a bound on the delay and on the clock skew",
     mayPass: true,

@@ -72,8 +72,7 @@ export const noStableLeader = "no leader becomes stable";
 export const eventuallyStableLeader: ProgressProperty = {
   kind: "progress",
   name: "EventuallyStableLeader",
-  description:
-    "In every fair execution, one member is eventually the leader, with a quorum, forever.",
+  description: "Once faults stop, some member eventually leads with a quorum, and does so forever.",
   expectation: "eventuallyAlways",
   goal: hasLeaderWithQuorum,
   violation: `livelock: ${noStableLeader}`,
@@ -98,7 +97,7 @@ export const eventuallyCommitted: ProgressProperty = {
   kind: "progress",
   name: "EventuallyCommitted",
   description:
-    "A leader becomes stable, and its log is committed on every running member that is connected to it. So is a client's write, at the leader or forwarded to it.",
+    "A leader becomes stable, and its log is committed on every running member that is connected to it. A client's write is committed too, whether the leader gets it directly or from a follower.",
   expectation: "alwaysEventually",
   goal: isLogCommittedOnAll,
   getPosition: ({ node }) => node.commit,
@@ -137,7 +136,7 @@ export const progressProperties: readonly ProgressProperty[] = [
   {
     kind: "progress",
     name: "StableLeaderReachable",
-    description: "A stable leader is reachable from every state (AG EF stable).",
+    description: "From every state, some execution leads to a stable leader.",
     expectation: "alwaysReachable",
     violation: "a stable leader is no longer reachable",
     hasLassoSearch: false,

@@ -227,10 +227,10 @@ const networkOptions = {
   fairTimeouts: {
     schema: Type.Boolean(),
     syntax: "negation",
-    help: "with --delay N, let timeouts collide with elections forever",
+    help: "with --delay N, drop the assumption that split votes stop",
   },
   collisions: defineCount(
-    "with --delay N, also find worst cases with up to this many collisions of timeouts",
+    "with --delay N, also find worst cases with up to this many timeouts during another member's election",
     createIntegerSchema("an integer from 1 to 9", 1, 9),
   ),
 } as const;
@@ -279,7 +279,7 @@ const boundOptions = {
     createIntegerSchema("an integer from 0 to 2147483647", 0, 2 ** 31 - 1),
   ),
   effort: defineCount(
-    "multiply the random samples by this; default: 1",
+    "take n times as many random steps; default: 1",
     createIntegerSchema("an integer from 1 to 1000", 1, 1000),
   ),
   quick: {
@@ -299,7 +299,7 @@ const limitOptions: Record<keyof SearchLimitOptions, OptionDefinition> = {
   maxSeconds: {
     schema: Type.Number({ description: "a positive number of seconds", exclusiveMinimum: 0 }),
     syntax: "seconds",
-    help: "stop after this time, such as 90s or 10m; default: no limit for a default check, otherwise 60s",
+    help: "stop after this time, such as 90s or 10m; default: 1 to 3 minutes, or none for a plain check of 3 members",
   },
 };
 

@@ -75,7 +75,7 @@ export function addReplayCommand(program: Command, context: CommandContext): voi
     )
     .option(
       "--on <variant>",
-      "repeat a finite counterexample on this variant, or else search it from the same start",
+      "try the trace on this variant: repeat its steps, or search from its initial state",
     )
     .optionsGroup("With --on:")
     .option("--out <dir>", "directory for the variant's own counterexamples")

@@ -2,7 +2,7 @@
 
 import { compact, uniq } from "es-toolkit";
 
-import { endSentence, formatList } from "../../../traces/util/format.ts";
+import { endSentence, formatCountWithNoun, formatList } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import {
   isExpectedNotToHold,
@@ -43,7 +43,10 @@ function explainOutcomes({ variants, culprit }: CheckSummary): string {
 
 /** Returns a predicate for `count` variants, such as "can livelock". */
 function describeVariant({ culprit, rows, results }: VariantSummary, count = 1): string {
-  if (culprit !== undefined) return describeOutcome(culprit, count);
+  if (culprit !== undefined) {
+    const recovery = describeRecovery(culprit, results, count);
+    return (recovery === null ? "" : `${recovery}, but `) + describeOutcome(culprit, count);
+  }
   const accepted = describeAccepted(results, count);
   if (accepted !== null) return accepted;
   if (isOnlyEstimated(rows)) return `recover${count === 1 ? "s" : ""} in a simulation`;
@@ -116,9 +119,31 @@ export function explainCulprit(
   const cured = findCuredLivelock(results)?.task!.scenarioSettings.name;
   if (cured !== undefined && cause === "livelock" && isSharedWithBase(culprit))
     return `${variant} cures the livelock in ${cured}, but ${describeWhere(culprit, "can still livelock")}`;
-  const text = `${variant} ${describeWhere(culprit)}`;
+  const recovery = describeRecovery(culprit, results);
+  const subject = recovery === null ? variant : `${variant} ${recovery}, but has another bug. It`;
+  const text = `${subject} ${describeWhere(culprit)}`;
   if (cause === "livelock" && !culprit.panicked) return `${text}: ${noStableLeader}`;
   return reason === undefined ? text : `${text}: ${reason}`;
+}
+
+/**
+ * Says that a variant recovers from its scenario, so that a violation elsewhere is not mistaken for
+ * the scenario's livelock. Returns null if its base recovers too, or if it is unsafe, which matters more.
+ */
+function describeRecovery(culprit: ScopedResult, results: readonly ScopedResult[], count = 1) {
+  if (culprit.verdict !== "violated" || isSafetyResult(culprit)) return null;
+  const inScenario = results.filter(
+    ({ task, role }) => task?.kind === "scenario" && role !== "added",
+  );
+  const findHolding = (name: string) =>
+    inScenario.find(({ property, verdict }) => property === name && verdict === "holds");
+  const stable = findHolding(eventuallyStableLeader.name);
+  if (!stable || stable.assumes || (stable.base && !isSharedWithBase(stable))) return null;
+  if (inScenario.some(({ verdict, suspected }) => verdict === "violated" || suspected)) return null;
+  const text = `recover${count === 1 ? "s" : ""} from the scenario ${stable.task!.scenarioSettings.name}`;
+  const { upperBound, worst = upperBound, withCollisions } = findHolding("ElectionRounds") ?? {};
+  if (typeof worst !== "number" || withCollisions) return text;
+  return `${text} in at most ${formatCountWithNoun(worst, "election round")}`;
 }
 
 export const findCuredLivelock = (results: readonly ScopedResult[]): ScopedResult | undefined =>

@@ -58,6 +58,13 @@ type Subject = Pick<PropertyResult, "variant" | "question">;
 export const isSameTask = (a: Subject, b: Subject): boolean =>
   a.variant === b.variant && a.question === b.question;
 
+/** Says whether Ctrl-C or the time limit ended the search behind a result. */
+export const findEnding = (result: PropertyResult, { explorations }: CheckReport) =>
+  explorations
+    .filter((search) => isSameTask(search, result) && search.method === result.method)
+    .map(({ stopReason }) => stopReason)
+    .findLast((reason) => reason === "interrupted" || reason === "time");
+
 export function summarizeCheck({
   results,
   checks,
@@ -155,8 +162,10 @@ function selectSupport(
   results: readonly ScopedResult[],
   all: readonly ScopedResult[],
 ): ScopedResult[] {
+  // The proof on any network covers only short logs, so it does not imply the scenario's result.
   const isProved = results.some(
-    ({ verdict, task }) => verdict === "holds" && task?.kind !== "scenario",
+    ({ verdict, task }) =>
+      verdict === "holds" && task?.kind !== "scenario" && task?.kind !== "anyNetwork",
   );
   const isPlainScenario = ({ task }: ScopedResult): boolean =>
     task?.kind === "scenario" &&
@@ -171,6 +180,10 @@ function selectSupport(
     needed.every(isShownElsewhere)
       ? needed.slice(0, 1)
       : needed.filter((result) => !isShownElsewhere(result)),
-    [({ verdict }) => verdict !== "holds", ({ task }) => !task || !isSampledScope(task)],
+    [
+      ({ verdict }) => verdict !== "holds",
+      ({ task }) => !task || !isSampledScope(task),
+      ({ task }) => task?.kind === "anyNetwork",
+    ],
   );
 }

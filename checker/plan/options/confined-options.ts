@@ -40,7 +40,8 @@ function nameSearches(task: PlannedTask): string | null {
   const { kind } = task.scope;
   if (kind === "sample") return "the samples";
   if (kind === "starts") return "the generated starts";
-  if (kind === "anyNetwork" || kind === "anyState") return "the proofs";
+  if (kind === "anyNetwork") return "the proof on any network";
+  if (kind === "anyState") return "the proof from any state";
   return isEverydayFault(task) ? "the everyday faults" : null;
 }
 

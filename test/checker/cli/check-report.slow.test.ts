@@ -45,18 +45,22 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
   );
   assert.equal(code, 1);
   const lines = out.trimEnd().split("\n");
-  assert.deepEqual(lines.slice(0, 5), [
-    "FAIL  etcd-3.1.4 can livelock: no leader becomes stable.",
-    "",
-    "  Safety (10 invariants)  holds      proved on any network, for 1 log entry",
-    "  EventuallyStableLeader  violated   in the scenario rejoin",
-    "  ElectionRounds          unbounded  in the scenario rejoin",
-  ]);
+  assert.deepEqual(
+    lines.slice(0, 6).map((line) => line.replace(/all [\d,]+/, "all N")),
+    [
+      "FAIL  etcd-3.1.4 can livelock: no leader becomes stable.",
+      "",
+      "  Safety (10 invariants)  holds      in all N states of rejoin",
+      "                          holds      proved on any network, for 1-entry logs",
+      "  EventuallyStableLeader  violated   in the scenario rejoin",
+      "  ElectionRounds          unbounded  in the scenario rejoin",
+    ],
+  );
   assert.match(
     out,
-    /^Bounds +any network: 3 members;.*\n +rejoin: 3 members; instant messages; timeout 3 × 300 ms; no new faults$/m,
+    /^Bounds +rejoin: 3 members; instant messages; timeout 3 × 300 ms; no new faults\n +any network: 3 members;/m,
   );
-  assert.ok(lines.length <= 32, out);
+  assert.ok(lines.length <= 33, out);
   assert.match(out, /start +F 151 +F 152 +L 151\n/);
   assert.match(out, /repeats every .*, \d terms? higher[^]*mn-1 campaigns; .* (ignore|reject)/);
   assert.deepEqual(
@@ -126,10 +130,10 @@ test("no later verdict deletes a counterexample", async (context) => {
   assert.deepEqual(await run("etcd-3.4+prevote", liveness), saved);
 });
 
-test("a pass fits in 16 lines, and a failure traces its rows to the livelock", async () => {
+test("a pass fits in 20 lines, and a failure traces its rows to the livelock", async () => {
   const run = async (variant: string) => (await runQuorate("check", variant, "--no-out")).out;
   const out = await run("etcd-3.6");
-  assert.ok(out.startsWith("PASS") && out.trimEnd().split("\n").length <= 16, out);
+  assert.ok(out.startsWith("PASS") && out.trimEnd().split("\n").length <= 20, out);
   assert.match(await run("etcd-3.1.4"), /EventuallyCommitted +violated +by a livelock/);
 });
 

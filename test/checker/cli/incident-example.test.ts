@@ -28,7 +28,7 @@ test("quorate incident prints the results shown in the README and regenerates th
   );
   assert.match(
     out.replaceAll(/\s+/g, " "),
-    /made sn-2 and mn-0 step down 3 times.*lost 3 elections.*counterexample .*all 125 .*ElectionRounds:8.*exhaustive.*interleaving.*causes no election.*To verify that: .*--scenario partition/,
+    /made sn-2 and mn-0 step down 3 times.*lost 3 elections.*counterexample .*all 125 .*takes 9 election rounds.*exhaustive.*interleaving.*causes no election.*To verify that: .*--scenario partition/,
   );
 
   assert.match(out, /States explored( +all [\d,]+){3}\n/);

@@ -67,7 +67,7 @@ test("--max-seconds ends a module that never finishes loading", async (context) 
     `--max-seconds=${limit}`,
   ]);
   assert.deepEqual([code, out], [3, ""]);
-  assert.match(err, /did not stop at --max-seconds/);
+  assert.match(err, /did not stop at its time limit/);
 });
 
 test("SIGTERM keeps the verdicts of the variants before the one that hangs", async (context) => {

@@ -36,7 +36,10 @@ test("a trace to a trap has one stop of faults, replays, and says what the clust
   assert.match(trace.reason, /can never elect a leader/);
   assert.ok(parseQuorateDocument("quorate-trace", JSON.stringify(trace)).ok);
   assert.ok(verifyTrace(trace, null).ok);
-  assert.match(formatCounterexample(trace).join("\n"), /faults stop, but there is no way out/);
+  assert.match(
+    formatCounterexample(trace).join("\n"),
+    /faults stop here, but the cluster cannot recover/,
+  );
 });
 
 slowTest("a sample without a trap is unknown", async () => {

@@ -11,5 +11,5 @@ test("a sample that a limit stops names the limit, not the code that it had no t
   const plan = resolvePlan(join(import.meta.dirname, "cases/verdicts/harmless.mjs"), {});
   const result = await check(plan.slice(0, 1), new Limits({ deadlineMs: 0 }));
   expect(result.verdict).toBe("unknown");
-  expect(summarizeCheck(result).culprit!.reason).toContain("--max-seconds");
+  expect(summarizeCheck(result).culprit!.reason).toContain("time limit");
 });

@@ -317,7 +317,7 @@ test.for<[string, Answer, Fields]>([
   [
     "a proof at its limit",
     [{}, givenUp({ stopReason: "time" }), givenUp({}, stable)],
-    { ...undecided, ...byProof, reason: saying(/--max-seconds/) },
+    { ...undecided, ...byProof, reason: saying(/time limit/) },
   ],
   [
     "a proof that does not apply",

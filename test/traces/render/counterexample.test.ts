@@ -86,7 +86,7 @@ test("the page of a matching trace quotes each line of the log with its number a
   const [page = ""] = html.split('class="panel"');
   assert.match(
     page,
-    /Counterexample: [^]*125 of 125 election lines match[^]*9 rounds break every bound up to ElectionRounds:8, at step 165/,
+    /Counterexample: [^]*125 of 125 election lines match[^]*9 election rounds, and exceeds ElectionRounds:8 at step 165/,
   );
   assert.doesNotMatch(page, /violates/);
   const quotes = [...page.matchAll(/incident\.txt:(\d+)<\/span> (\S+) (.*?)<\/code>/g)];

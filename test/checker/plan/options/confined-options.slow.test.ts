@@ -207,7 +207,10 @@ test.for(rows)("%j holds in each search, or a note says where it does not", (row
 });
 
 test.for([
-  [{ crashes: 0, proposals: 0 }, "--crashes and --proposals do not apply to the proofs"],
+  [
+    { crashes: 0, proposals: 0 },
+    "--crashes and --proposals do not apply to the proof on any network and the proof from any state",
+  ],
   [{ partitions: 0, quick: true }, "--partitions does not apply to the samples"],
   [{ transfers: 1, reads: 0 }, "--transfers applies only to the scenario"],
   [{ members: 4 }, "--members does not apply to the everyday faults and the generated starts"],

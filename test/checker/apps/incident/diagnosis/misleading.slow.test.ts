@@ -8,7 +8,7 @@ import { findTrace, samples } from "./misleading.support.ts";
 test("the trace and the advice refer to the second fault", async () => {
   const { model } = await reproduce(samples["second-fault"]!);
   expect((await findTrace(samples["second-fault"]!)).message).toMatch(
-    /timestamps\. Its \d+ rounds break every bound up to \S+ It assumes that kv1 and kv2 stop\.$/,
+    /timestamps\. It takes \d+ election rounds\. It assumes that kv1 and kv2 stop\.$/,
   );
   expect(model.improvement.conclusion).toMatch(
     /helped before a quorum was back: .* 2 of 3 members are down/,
