@@ -109,7 +109,7 @@ test("a transcript has the files, commands, exit codes and output of a document"
   );
   assert.deepEqual([...files], [["a.json", "{}\n"]]);
   assert.deepEqual(blocks, [
-    [{ line: "quorate list", exitCode: 0, excerpt: null }],
+    [{ line: "quorate list", exitCode: 0, excerpt: null, isInline: true }],
     [
       { line: "false # exit code 1", exitCode: 1, excerpt: null },
       { line: "seq 3", exitCode: 0, excerpt: "1\n…" },

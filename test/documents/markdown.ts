@@ -30,6 +30,8 @@ export interface ShownCommand {
   readonly exitCode: number;
   /** An excerpt of the standard output (see {@link matchesExcerpt}), or null if none is shown. */
   readonly excerpt: string | null;
+  /** Set if the command stands in a sentence or a table, and not in a code block. */
+  readonly isInline?: true;
 }
 
 export interface Transcript {
@@ -52,7 +54,7 @@ export function parseTranscript(markdown: string): Transcript {
   for (const [, info = "", body = "", inline] of markdown.matchAll(code)) {
     const fileName = / file=(\S+)$/.exec(info)?.[1];
     if (inline !== undefined) {
-      if (inline.startsWith("quorate ")) blocks.push([parseCommand(inline)]);
+      if (inline.startsWith("quorate ")) blocks.push([{ ...parseCommand(inline), isInline: true }]);
     } else if (fileName !== undefined) {
       files.set(fileName, body);
     } else if (info === "sh") {

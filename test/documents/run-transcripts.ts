@@ -5,6 +5,7 @@ import { spawn, spawnSync } from "node:child_process";
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 
+import { partition, uniqBy } from "es-toolkit";
 import type { TestContext } from "vitest";
 
 import { repositoryRoot } from "../support/repository.ts";
@@ -59,11 +60,27 @@ interface DocumentCommands {
   readonly commands: readonly ShownCommand[];
 }
 
-/** Returns each document that has commands for `suite`, with those commands. */
+/** Returns a command without its comment, and with `quorate` in place of an npm script. */
+const normalizeCommand = ({ line }: ShownCommand): string =>
+  line
+    .replace(/ +#.*/, "")
+    .replace(/^npm run -s (?:quorate|(\w+)) --/, "quorate $1")
+    .replace("  ", " ");
+
+/**
+ * Returns each document that has commands for `suite`, with those commands. An inline command is left
+ * out if a code block of any document has it, or if it was mentioned before, so that it runs once.
+ */
 export function listDocumentCommands(suite: "slow" | "integration"): DocumentCommands[] {
-  return documentPaths.flatMap((path) => {
-    const { files, blocks } = parseTranscript(readDocument(path));
-    const commands = blocks.filter((block) => selectSuite(block) === suite).flat();
+  const documents = documentPaths.map((path) => ({ path, ...parseTranscript(readDocument(path)) }));
+  const shown = documents.flatMap(({ blocks }) => blocks.flat());
+  const [inline, inBlocks] = partition(shown, ({ isInline }) => isInline === true);
+  const toRun = new Set([...inBlocks, ...uniqBy([...inBlocks, ...inline], normalizeCommand)]);
+  return documents.flatMap(({ path, files, blocks }) => {
+    const commands = blocks
+      .filter((block) => selectSuite(block) === suite)
+      .flat()
+      .filter((command) => toRun.has(command));
     return commands.length === 0 ? [] : [{ path, files, commands }];
   });
 }

@@ -51,6 +51,17 @@ test("quorate incident prints the results shown in the README and regenerates th
   const quoted = [...readme.matchAll(/^\| [^|]+ \| (.*) \|$/gm)].map(([, row]) => row);
   assert.deepEqual(quoted.slice(2), cells);
 
+  for (const [claim, evidence] of [
+    ["no stable leader for 13 seconds", /no stable leader for 13 s/],
+    ["a stale log and a higher term", /a higher term \(152 > 151\) and a stale log/],
+    ["etcd ignores campaigns", /lease made mn-0 and sn-2 ignore/],
+    ["nine campaigns", /in round 9\./],
+    ["about 1 in 1,000", /13 s or more is 1 in 1,000/],
+  ] as const) {
+    assert.ok(readme.includes(claim), claim);
+    assert.match(out.replaceAll(/\s+/g, " "), evidence);
+  }
+
   const index = readFileSync(join(directory, "index.html"), "utf8");
   const links = [...index.matchAll(/href="([^"]+\.(?:html|json))"/g)].map(
     ([, target = ""]) => target,
