@@ -12,6 +12,8 @@ import { addListCommand } from "./commands/list.ts";
 import { addPlayCommand } from "./commands/play.ts";
 import { addSweepCommand } from "./commands/sweep.ts";
 import { addValidateLogsCommand } from "./commands/validate.ts";
+import { explainWrongGuesses } from "./guesses.ts";
+import { minimalFiles } from "./output/minimal-files.ts";
 import { escapeControlCharacters } from "./output/terminal.ts";
 import { UsageError } from "../../traces/util/usage-error.ts";
 import { rejectRetiredName } from "../../traces/util/retired.ts";
@@ -119,6 +121,7 @@ export async function runCli(
   const context = { out, note, setExitCode: (code: number) => void (exitCode = code) };
   for (const addCommand of commands) addCommand(quorate, context);
   quorate.commands.forEach(addJsonAlias);
+  explainWrongGuesses(quorate);
   for (const command of quorate.commands)
     command.showHelpAfterError(`Run "quorate ${command.name()} --help" for usage.`);
   try {
@@ -129,6 +132,7 @@ export async function runCli(
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
     if (!(error instanceof UsageError)) throw error;
     err(`quorate: ${escapeControlCharacters(error.message)}\n`);
+    if (error.fileKind) err(`\nA minimal ${error.fileKind}:${minimalFiles[error.fileKind]}\n`);
     return 2;
   }
 }

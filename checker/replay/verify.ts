@@ -1,17 +1,14 @@
 /** Replays a saved trace, and verifies that it shows the violation or worst case that it reports. */
 
 import type { Path } from "../../model/cluster/path.ts";
-import {
-  leaseReadsSuffix,
-  withLeaseReads,
-  type RaftVariant,
-} from "../../model/cluster/variants.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import { describeDifference, type TraceReplayResult } from "../../traces/format/replay.ts";
 import { UsageError } from "../../traces/util/usage-error.ts";
 import type { Violation } from "../judge/invariants.ts";
 import { judgeTrace } from "../methods/confirm.ts";
-import { withPreVote } from "../plan/options/setup.ts";
+import { variantSuffixes } from "../plan/options/suffixes.ts";
+import { withSuffix } from "../plan/options/setup.ts";
 import type { ClusterInvariant } from "../properties/invariants.ts";
 import { findProperty } from "../properties/properties.ts";
 import type { UserLivenessProperty } from "../properties/user-property.ts";
@@ -85,21 +82,25 @@ export function assertTraceUsesVariantModule(trace: Trace, variant: RaftVariant)
   const expected = trace.rules.module;
   if (expected === undefined) {
     throw new UsageError(
-      `--variant ${name}: the trace contains its rules and does not need a module. Remove --variant.`,
+      `--variant ${name}: the trace was not recorded with a module. Use --on with "quorate replay" to try it on another variant.`,
     );
   }
   if (rules.module === expected) return assertSameRules(trace, variant);
   const actual = rules.module === undefined ? "is not a module" : `has hash ${rules.module}`;
   throw new UsageError(
-    `--variant: ${name} ${actual}. Specify the module that recorded the trace (${trace.variant}, hash ${expected}).`,
+    `--variant: ${name} ${actual}. Specify the module that recorded the trace (${trace.variant}, hash ${expected}). Use --on with "quorate replay" to try it on another variant.`,
   );
 }
 
-/** A module fixes its rules. Only an option can change them, and the variant's name then says so. */
+/** A module fixes its rules. Only a suffix or option can change them, and the variant's name then says so. */
 function assertSameRules(trace: Trace, given: RaftVariant): void {
-  const hasOption = /\+(no-)?prevote\b/.test(trace.variant);
-  const variant = hasOption ? withPreVote(given, trace.rules.preVote) : given;
-  const { rules } = trace.variant.includes(leaseReadsSuffix) ? withLeaseReads(variant) : variant;
+  const added = trace.variant.startsWith(given.name)
+    ? trace.variant.slice(given.name.length)
+    : trace.variant;
+  const { rules } = added
+    .split(/(?=\+)/)
+    .filter((part) => variantSuffixes.some(([suffix]) => suffix === part))
+    .reduce(withSuffix, given);
   const difference = describeDifference(trace.rules, rules);
   if (difference !== null)
     throw new UsageError(

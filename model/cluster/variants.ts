@@ -226,7 +226,3 @@ function withOptions(
 }
 
 export const leaseReadsSuffix = "+lease-reads";
-
-/** Returns a copy of a variant with lease-based reads enabled. etcd's server does not use them. */
-export const withLeaseReads = (variant: RaftVariant): RaftVariant =>
-  withSetting(variant, leaseReadsSuffix, { readOnly: "leaseBased" });

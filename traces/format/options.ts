@@ -163,7 +163,10 @@ export const nameOrDocumentSchema = Type.Unsafe({
   description: "a name, a file path, or the contents of a file",
 });
 
-const defineCount = (help: string, schema: TSchema = countSchema): OptionDefinition => ({
+const defineCount = (
+  help: string,
+  schema: TSchema = createIntegerSchema("a whole number, such as 0 or 2", 0),
+): OptionDefinition => ({
   schema,
   syntax: "n",
   help,
@@ -179,7 +182,7 @@ const initialStateOptions = {
   preVote: {
     schema: Type.Boolean(),
     syntax: "switch",
-    help: "PreVote; default: the variant's setting",
+    help: "PreVote on all members (a scenario's memberOverrides sets it on some)",
   },
   heartbeatInterval: {
     schema: tickMsSchema,
@@ -194,6 +197,11 @@ const initialStateOptions = {
   electionTick: defineCount("election timeout in ticks", electionTickSchema),
 } as const;
 
+const messageCount = createIntegerSchema(
+  "a number of messages per execution, such as 1 (not a rate)",
+  0,
+);
+
 const networkOptions = {
   network: {
     schema: stringEnum("sync", "async"),
@@ -203,7 +211,7 @@ const networkOptions = {
   delay: defineCount(
     "bounded delay: the receiver may tick this many times before a message arrives",
     Type.Union([countSchema, stringEnum("sync", "async")], {
-      description: 'a number of ticks, "sync" or "async"',
+      description: 'a number of ticks (heartbeat intervals), "sync" or "async"',
     }),
   ),
   latency: {
@@ -216,8 +224,8 @@ const networkOptions = {
     syntax: "name",
     help: "delivery order on each link: fifo or any",
   },
-  loss: defineCount("number of messages that may be lost"),
-  dup: defineCount("number of messages that may be delivered twice"),
+  loss: defineCount("number of messages that may be lost", messageCount),
+  dup: defineCount("number of messages that may be delivered twice", messageCount),
   skew: defineCount(
     "maximum clock difference between running members, in ticks (async for no limit)",
     Type.Union([positiveInteger, stringEnum("async")], {

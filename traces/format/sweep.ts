@@ -84,7 +84,7 @@ export const sweepPlanSchema = createDocumentSchema(
   "sweep-plan",
   "The matrix of configurations that quorate sweep checks.",
   {
-    name: nameSchema,
+    name: Type.Optional(nameSchema),
     description: Type.Optional(singleLineTextSchema),
     /**
      * The values of each parameter. Every combination of these values becomes a cell, unless

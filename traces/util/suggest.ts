@@ -3,11 +3,61 @@
 import { minBy } from "es-toolkit";
 import leven from "leven";
 
+/** Words that a new user may try, each with our names of commands, options or fields for it. */
+const synonyms: readonly (readonly [guess: RegExp, ...names: string[]])[] = [
+  [/^(num)?(nodes?|servers|replicas|peers)$|^(n|(cluster)?size|nodecount)$/, "cluster", "members"],
+  [
+    /^(timeout|timelimit|maxtime|time|duration)$/,
+    "max-seconds",
+    "election-timeout",
+    "election-tick",
+  ],
+  [/^(electiontimeout|ticks)$/, "election-tick"],
+  [/^(heartbeat(interval|ms)?|tick(ms)?)$/, "heartbeat-interval", "tickMs"],
+  [/^(max)?(depth|steps)$/, "max-states"],
+  [/^(drop|lose|lost|lossy|lossrate|(packet|message)loss)/, "loss"],
+  [/^duplicat/, "dup"],
+  [/^reorder/, "order"],
+  [/^(clock|drift)/, "skew"],
+  [/^(faults|failures|crash(es)?|kill|nemesis|partitions)$/, "budgets", "crashes", "partitions"],
+  [/^(reboots?|restart|incident)$/, "restarts", "rejoin"],
+  [/^(writes|requests)$/, "proposals"],
+  [/^(threads|workers|parallel|cores|j)$/, "jobs"],
+  [/^(output(dir)?|outdir|o|save|traces?|html|export)$/, "out"],
+  [/^(runs|samples|iterations)$/, "effort"],
+  [/^(debug|v)$/, "verbose"],
+  [/^fast$/, "quick"],
+  [/^(invariants?|propert(y|ies)|props?)$/, "property", "properties"],
+  [/^(base|from)$/, "extends"],
+  [/^(state|status|down|up)$/, "role", "condition"],
+  [/^(overrides|rules|prevote)$/, "memberOverrides"],
+  [/^(no)?livelock$/, "EventuallyStableLeader"],
+  [/^(no)?splitbrain$/, "ElectionSafety", "partition"],
+  [/^(run|verify|test|explore|prove|fuzz|etcd\d.*)$/, "check"],
+  [/^(analy[sz]e|explain|diagnose|logs?|why)$/, "incident"],
+  [/^(show|view|trace|convert|render|visuali[sz]e)$/, "replay", "export"],
+  [/^(ls|variants|scenarios|properties)$/, "list"],
+  [/^(playground|demo|serve|ui)$/, "play"],
+];
+
+/** Returns the known names that differ from `name` only in case and punctuation, or else mean the same. */
+export function findSynonyms(name: string, known: readonly string[]): string[] {
+  const normalize = (text: string) => text.toLowerCase().replaceAll(/[-_+ ]/g, "");
+  const findSpellings = (word: string) =>
+    known.filter((each) => normalize(each) === normalize(word));
+  if (findSpellings(name).length > 0) return findSpellings(name);
+  return synonyms.flatMap(([guess, ...names]) =>
+    guess.test(normalize(name)) ? names.flatMap(findSpellings) : [],
+  );
+}
+
 /**
- * Returns up to three known names that are closest to `name` by edit distance. A known name is
+ * Returns the synonyms of `name`, or else the three known names closest by edit distance. A name is
  * never suggested if the distance exceeds half its length.
  */
 export function suggestSimilarNames(name: string, known: readonly string[]): readonly string[] {
+  const meant = findSynonyms(name, known);
+  if (meant.length > 0) return meant;
   const similar = known
     .map((candidate) => ({ candidate, distance: editDistance(name, candidate) }))
     .filter(({ candidate, distance }) => distance <= candidate.length / 2)
@@ -25,7 +75,7 @@ export const findNearestName = (name: string, known: readonly string[]): string 
     (other) => editDistance(name, other) - (name.toLowerCase().includes(other) ? name.length : 0),
   );
 
-const maxListedNames = 8;
+const maxListedNames = 12;
 
 /**
  * Formats the error message for an unknown name. The message suggests similar names if there are

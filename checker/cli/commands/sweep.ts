@@ -17,7 +17,7 @@ import { createThreadPoolExecutor, type JobOutcome } from "../sweep/executor.ts"
 import { readSweepPlan } from "../sweep/plan.ts";
 import { createRedisQueueExecutor, runRedisQueueWorker } from "../sweep/queue.ts";
 import { getQuorateSourceHash, openResultCache } from "../sweep/store.ts";
-import { UsageError } from "../../../traces/util/usage-error.ts";
+import { loadUserFile, UsageError } from "../../../traces/util/usage-error.ts";
 import {
   addQuietOption,
   createFormatOption,
@@ -143,7 +143,7 @@ async function runSweepJobs(
   { jobs = availableParallelism(), queue, store: directory, quiet }: SweepCommandOptions,
   note: CommandContext["note"],
 ): Promise<{ found: SweepReport; hasUsageError: boolean }> {
-  const { plan, cells } = readSweepPlan(path);
+  const { plan, cells } = loadUserFile("sweep plan", () => readSweepPlan(path));
   for (const { parameters, tasks } of cells)
     listTimeoutNotes(parameters.electionTimeout, tasks[0]!.setup.scenario).forEach(note);
   const sourceVersion = getQuorateSourceHash();
@@ -180,7 +180,7 @@ async function runSweepJobs(
   const report: SweepReport = {
     format: "quorate-sweep",
     version: 2,
-    name: plan.name,
+    name: plan.name ?? "sweep",
     ...(plan.description === undefined ? {} : { description: plan.description }),
     sourceVersion,
     cells: cells.map(({ id, parameters, command }) => ({

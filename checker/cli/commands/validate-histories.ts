@@ -60,6 +60,7 @@ export async function validateClientHistories(
   const startMs = Date.now();
   const histories: LinearizabilityResult[] = [];
   const errors: string[] = [];
+  let fileKind: UsageError["fileKind"];
   const count = (verdict: LinearizabilityResult["verdict"]): number =>
     histories.filter((result) => result.verdict === verdict).length;
   const hasFailed = () => count("not-linearizable") > 0 || logs?.verdict === "nonconforming";
@@ -85,6 +86,7 @@ export async function validateClientHistories(
     const history = await readClientHistory(file, options);
     if (!history.ok) {
       errors.push(history.error);
+      fileKind = "history";
       continue;
     }
     let result = checkLinearizability(history.value, startSearch(defaultMaxSeconds));
@@ -104,7 +106,7 @@ export async function validateClientHistories(
   if (options.format === "text")
     for (const note of listSkipNotes(files.filter(isSkippedFile))) out(formatReportNote(note));
   const more = errors.length > 1 ? ` There were errors in ${errors.length} files.` : "";
-  if (errors.length > 0) throw new UsageError(errors[0]! + more);
+  if (errors.length > 0) throw Object.assign(new UsageError(errors[0]! + more), { fileKind });
   if (hasFailed()) return 1;
   return count("unknown") > 0 || (logs && logs.verdict !== "conforming") ? 3 : 0;
 }

@@ -29,6 +29,8 @@ export function createOptionsValidator(
       validateSchema: false,
     }).compile({
       type: "object",
+      description:
+        required.length > 0 ? `an object such as { ${required.join(", ")} }` : "an object",
       properties,
       required,
       additionalProperties: false,

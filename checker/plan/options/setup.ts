@@ -1,11 +1,6 @@
 /** Builds the model to explore from a variant, a scenario and a search configuration. */
 
-import {
-  leaseReadsSuffix,
-  etcdVariants,
-  withLeaseReads,
-  type RaftVariant,
-} from "../../../model/cluster/variants.ts";
+import { etcdVariants, withSetting, type RaftVariant } from "../../../model/cluster/variants.ts";
 import {
   defaultSearchConfig,
   overrideSearchConfig,
@@ -36,8 +31,9 @@ import {
 } from "../../../traces/format/options.ts";
 import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { formatUnknownNameError } from "../../../traces/util/suggest.ts";
-import { UsageError } from "../../../traces/util/usage-error.ts";
+import { loadUserFile, UsageError } from "../../../traces/util/usage-error.ts";
 import { rejectIneffectiveOptions } from "./ineffective-options.ts";
+import { memberOverridesAdvice, variantSuffixes } from "./suffixes.ts";
 import { createOptionsValidator } from "./options-validator.ts";
 import {
   isJsonFile,
@@ -141,7 +137,7 @@ function parseFaultOptions(
 
 function toVariant(given: string | VariantFile | RaftVariant): RaftVariant {
   if (typeof given === "string") return resolveVariant(given);
-  return "format" in given ? parseVariantDocument(given, "variant") : given;
+  return "extends" in given ? parseVariantDocument(given, "variant") : given;
 }
 
 /** Resolves the name of a built-in scenario, or the path or contents of a scenario file. */
@@ -156,25 +152,46 @@ export function resolveScenario(given: string | ScenarioFile): Scenario {
   );
 }
 
+/** The word after a switch, as in "--pre-vote mn-1", is read as a variant. */
+const variantAdvice = [
+  [/^(true|false|on|off)$/, "A switch takes no value: use --pre-vote or --no-pre-vote."],
+  [/^\+?pre-?vote$/i, "Append it to a release, as in etcd-3.4+prevote."],
+  [/,(etcd|3\.)|^vs$/, `To compare variants, separate them by spaces. ${memberOverridesAdvice}`],
+  [/pre-?vote[:=@([]|^mixed[\w-]*$|^[ms]n-\d|^\d(,\d)*$/i, memberOverridesAdvice],
+] as const;
+
 /**
  * Resolves a variant or mutant name, an etcd version such as 3.5.9, a variant file or a variant
  * module.
  */
 export function resolveVariant(name: string): RaftVariant {
-  if (name.endsWith(leaseReadsSuffix))
-    return withLeaseReads(resolveVariant(name.slice(0, -leaseReadsSuffix.length)));
   const found = findBuiltInVariant(name);
   if (found !== null) return found;
-  if (isModulePath(name)) return loadVariantModuleFile(name, resolveVariant);
+  if (isModulePath(name))
+    return loadUserFile("variant module", () => loadVariantModuleFile(name, resolveVariant));
   if (isJsonFile(name)) return readVariantFile(name);
-  if (isModulePath(name.replace(/\+[\w+-]+$/, "")))
-    throw new UsageError(
-      `${name}: unknown suffix for a variant module. Use --pre-vote or --no-pre-vote, or set variant.extends in the module.`,
-    );
   rejectRetiredName("variant", name);
+  const advice = variantAdvice.find(([guess]) => guess.test(name))?.[1];
+  if (advice !== undefined) throw new UsageError(`unknown variant "${name}". ${advice}`);
+  const plus = name.lastIndexOf("+");
+  if (plus > 0) return withSuffix(resolveVariant(name.slice(0, plus)), name.slice(plus));
   const unknown = formatUnknownNameError("variant", name, variantsAndMutants);
   throw new UsageError(
     `${unknown} Run "quorate list variants" to see the built-in variants. To use a custom variant, specify a .json file or a .ts or .mjs module.`,
+  );
+}
+
+/**
+ * Applies a suffix such as "+no-fsync" to a variant and to its base.
+ *
+ * @throws UsageError if the suffix is unknown, or the variant is too old for it.
+ */
+export function withSuffix(variant: RaftVariant, suffix: string): RaftVariant {
+  const suffixes = new Map(variantSuffixes);
+  const rules = suffixes.get(suffix)?.(variant);
+  if (rules !== undefined) return withSetting(variant, suffix, rules);
+  throw new UsageError(
+    `${variant.name}: ${formatUnknownNameError("suffix", suffix, [...suffixes.keys()])}`,
   );
 }
 

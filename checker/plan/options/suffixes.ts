@@ -42,6 +42,9 @@ export const variantSuffixes = Object.values(suffixesByRule).flatMap((each) =>
   Object.entries(each),
 );
 
+export const memberOverridesAdvice =
+  'To set a rule on some members only, give --scenario a .json file such as {"memberOverrides": {"mn-1": {"preVote": true}}}.';
+
 function requireJointRules({ name, rules }: RaftVariant): Partial<VersionRules> {
   const joint = selectJointRules(rules);
   if (joint !== null) return joint;

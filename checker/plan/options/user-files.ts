@@ -28,7 +28,11 @@ import type {
 import { findInitialClusterStateError, parseQuorateDocument } from "../../../traces/format/read.ts";
 import { formatUnknownNameError } from "../../../traces/util/suggest.ts";
 import { pickDefined } from "../../../traces/format/options.ts";
-import { UsageError, unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
+import {
+  loadUserFile,
+  UsageError,
+  unwrapOrThrowUsageError,
+} from "../../../traces/util/usage-error.ts";
 import {
   propertyCatalog,
   propertyGroups,
@@ -39,7 +43,7 @@ import { adaptUserProperty, type UserProperty } from "../../properties/user-prop
 import { compileModule, evaluateModule, isModulePath } from "../../variants/compile.ts";
 import { findPropertyProblem } from "../../variants/design.ts";
 import { findMistakeInFunctions } from "../../variants/lint.ts";
-import { ensureVariantModuleLoaded } from "../../variants/load.ts";
+import { ensureVariantModuleLoaded, toVariantName } from "../../variants/load.ts";
 import { mutantVariants } from "../../variants/mutants.ts";
 import { listNestedObjectValues } from "../../user-code/purity.ts";
 import { describeSystemError } from "../../../traces/util/format.ts";
@@ -49,8 +53,9 @@ import { variantSuffixes } from "./suffixes.ts";
 export const isJsonFile = (name: string): boolean => name.endsWith(".json");
 
 export const readVariantFile = (path: string): RaftVariant =>
-  buildVariant(readTextFile(path), path);
-export const readScenarioFile = (path: string): Scenario => buildScenario(readTextFile(path), path);
+  loadUserFile("JSON variant", () => buildVariant(readTextFile(path), path));
+export const readScenarioFile = (path: string): Scenario =>
+  loadUserFile("scenario", () => buildScenario(readTextFile(path), path));
 
 /**
  * Validates a variant object as if it were a file. `where` identifies the object in error messages.
@@ -112,7 +117,7 @@ function findListedVariant(name: string): RaftVariant | null {
 
 function buildVariant(text: string, where: string): RaftVariant {
   const {
-    name,
+    name = toVariantName(where),
     description,
     extends: extended,
     rules,
@@ -454,7 +459,7 @@ export function loadProperties(given: readonly (string | UserProperty)[]): Prope
         adaptUserProperty(validateUserProperty(entry, `properties[${i}]`), entry.name),
       );
     } else if (isModulePath(entry)) {
-      userProperties.push(...loadUserProperties(entry));
+      userProperties.push(...loadUserFile("property file", () => loadUserProperties(entry)));
     } else names.push(entry);
   }
   const duplicate = userProperties.find(

@@ -32,7 +32,7 @@ test("an invalid argument prints one error and exits with 2", async () => {
     [["replay", "nowhere.json"], /nowhere\.json: cannot be read/],
     [
       ["check", "etcd-3.4", "--delay", "soon"],
-      /--delay: expected a number of ticks, "sync" or "async", got "soon"/,
+      /--delay: expected a number of ticks .*, "sync" or "async", got "soon"/,
     ],
     [
       ["check", "etcd-3.4", "--max-seconds", "soon"],

@@ -49,10 +49,11 @@ test("every example names its schema", () => {
     }
 });
 
-test("a saved or printed document names its schema", () => {
-  const out = join(repositoryRoot, "..", "some where", "out");
+test("a document names its schema, unless that would reveal a directory of the user", () => {
+  const out = join(repositoryRoot, "some where", "out");
   assertNamesItsSchema(join(out, "a.json"), serializeQuorateDocument(toyLassoTrace, out));
-  assertNamesItsSchema(join(out, "a.json"), serializeQuorateDocument(toyLassoTrace));
+  for (const elsewhere of [undefined, join(repositoryRoot, "..", "out")])
+    assert.doesNotMatch(serializeQuorateDocument(toyLassoTrace, elsewhere), /\$schema/);
 });
 
 test("the schema of a trace has no member numbers", () => {

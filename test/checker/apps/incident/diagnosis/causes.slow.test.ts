@@ -68,7 +68,7 @@ test("an unknown cell comes with its reason and a command", async () => {
   const path = `'${"long --path/".repeat(6)}'`;
   const retry = `RETRY ${path} --max-seconds 600`;
   const screen = formatModelResults(buildIncidentReport(analysis, null), retry).join("\n");
-  assert.match(screen, /Some cells are unknown: .*--max-seconds.*longer:\n {2}RETRY/s);
+  assert.match(screen, /Some cells are unknown: .*time\s+limit.*longer:\n {2}RETRY/s);
   assert.ok(screen.includes(`  RETRY ${path} \\\n    --max-seconds 600\n`), screen);
   assert.match(screen, /States explored +unknown/);
   assert.doesNotMatch(screen, /exhaustive/);

@@ -1,0 +1,95 @@
+/** Answers a command or an option that does not exist with the one that does what it suggests. */
+
+import type { Command } from "commander";
+
+import { formatList } from "../../traces/util/format.ts";
+import { findSynonyms, suggestSimilarNames } from "../../traces/util/suggest.ts";
+import { UsageError } from "../../traces/util/usage-error.ts";
+import { memberOverridesAdvice, variantSuffixes } from "../plan/options/suffixes.ts";
+
+type Advice = readonly (readonly [guess: RegExp, advice: string])[];
+
+const commandAdvice: Advice = [
+  [/^(compare|diff)/, 'To compare variants, name them all: "quorate check etcd-3.4 etcd-3.5".'],
+  [/^(simulate|estimate)/, 'Run "quorate check VARIANT --property RecoveryTime".'],
+  [/^(init|new)$/, '"quorate list scenarios rejoin" prints a scenario file to edit.'],
+  [/^version$/, 'Run "quorate --version".'],
+];
+
+/** What `check` does by other means than an option of its own. */
+const checkAdvice: Advice = [
+  [
+    /rounds|elections|bound$/,
+    "To check a bound on election rounds, use --property ElectionRounds:8.",
+  ],
+  [/^--(safety|liveness)/, "Use --property safety or --property liveness."],
+  [/^--a?sync/, "Use --network sync or --network async."],
+  [/pre-?vote-|mixed|override/, memberOverridesAdvice],
+  [
+    /^--(variant|etcd|release|model|module|compare)/,
+    'Variants are arguments, as in "quorate check etcd-3.4 my-change.mjs".',
+  ],
+];
+
+const findAdvice = (advice: Advice, name: string) =>
+  advice.find(([guess]) => guess.test(name))?.[1];
+
+const askAbout = (names: readonly string[]) =>
+  names.length > 0 ? `Did you mean ${names.join(" or ")}?` : undefined;
+
+const listFlags = ({ options }: Command): string[] =>
+  options.flatMap(({ flags }) => flags.match(/--[\w-]+/g) ?? []);
+
+function suggestSuffix(flag: string): string | undefined {
+  const toSetting = (name: string) =>
+    name.toLowerCase().replaceAll(/^\W+(no|disable|enable)|\W/g, "");
+  const found = variantSuffixes.find(([suffix]) => toSetting(suffix) === toSetting(flag));
+  return found && `A suffix of the variant changes that setting, as in etcd-3.6${found[0]}.`;
+}
+
+function suggestOption(command: Command, given: string): string | undefined {
+  const [flag = "", value = ""] = given.split("=");
+  const flags = listFlags(command);
+  const synonyms = findSynonyms(flag, flags);
+  if (synonyms.includes("--pre-vote") && value !== "")
+    return `Use --pre-vote or --no-pre-vote, without a value. ${memberOverridesAdvice}`;
+  if (flags.includes(flag)) return `${flag} takes no value.`;
+  const owners = command.parent!.commands.filter((other) => listFlags(other).includes(flag));
+  const ownerNames = formatList(owners.map((other) => `"quorate ${other.name()}"`));
+  return (
+    askAbout(synonyms) ??
+    (command.name() === "check" ? findAdvice(checkAdvice, flag) : undefined) ??
+    (["check", "play", "replay"].includes(command.name()) ? suggestSuffix(flag) : undefined) ??
+    (owners.length > 0
+      ? `It is an option of ${ownerNames}.`
+      : askAbout(
+          suggestSimilarNames(
+            flag.slice(2),
+            flags.map((each) => each.slice(2)),
+          ).map((name) => `--${name}`),
+        ))
+  );
+}
+
+/** Makes an unknown command or option throw a `UsageError` with a suggestion. */
+export function explainWrongGuesses(program: Command): void {
+  program.on("command:*", ([name]: [string]) => {
+    const names = program.commands.map((command) => command.name());
+    const advice = findAdvice(commandAdvice, name) ?? askAbout(suggestSimilarNames(name, names));
+    throw new UsageError(
+      `unknown command "${name}". ${advice ?? `Expected one of ${names.join(", ")}.`}`,
+    );
+  });
+  for (const command of program.commands) {
+    const help = listFlags(command).includes("--help-all") ? "--help-all" : "--help";
+    // Commander has no event for this, and its own suggestions omit the options that --help hides.
+    Object.assign(command, {
+      unknownOption(flag: string): never {
+        throw new UsageError(
+          `unknown option ${flag}. ${suggestOption(command, flag) ?? ""}`.trimEnd(),
+          `Run "quorate ${command.name()} ${help}" for all options.`,
+        );
+      },
+    });
+  }
+}

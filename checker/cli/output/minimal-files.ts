@@ -1,0 +1,33 @@
+/** A valid file of each kind that a user writes. It is printed after an error in such a file. */
+
+import type { UserFileKind } from "../../../traces/util/usage-error.ts";
+
+export const minimalFiles: Readonly<Record<UserFileKind, string>> = {
+  "JSON variant": `
+  { "extends": "etcd-3.4", "rules": { "preVote": true } }`,
+  "variant module": `
+  export const variant = {
+    extends: "etcd-3.6",
+    step: (node, input, rules, base) => base(node, input, rules),
+  };`,
+  "property file": `
+  export const property = {
+    name: "SomeoneRuns",
+    description: "At least one member is running.",
+    checkState: ({ members }) =>
+      members.some(({ up }) => up) ? null : "all members are down",
+  };`,
+  scenario: `
+  { "cluster": [
+    { "name": "a", "term": 1, "log": [{ "term": 1, "last": 2 }] },
+    { "name": "b", "term": 1, "log": [{ "term": 1, "last": 2 }] },
+    { "name": "c", "term": 2, "log": [], "condition": "down" }
+  ] }`,
+  "sweep plan": `
+  { "matrix": { "variant": ["etcd-3.4", "etcd-3.5"], "electionTick": [3, 5] } }`,
+  history: `
+  {:process 0, :type :invoke, :f :write, :value 1}
+  {:process 0, :type :ok, :f :write, :value 1}
+  {:process 1, :type :invoke, :f :read, :value nil}
+  {:process 1, :type :ok, :f :read, :value 1}`,
+};

@@ -1,0 +1,122 @@
+/** Tests that a new user's guess works, or that its error shows what does. */
+
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { expect, test, type TestContext } from "vitest";
+
+import { check } from "../../../checker/api.ts";
+import { readSweepPlan } from "../../../checker/cli/sweep/plan.ts";
+import { resolveVariant } from "../../../checker/plan/options/setup.ts";
+import { variantSuffixes } from "../../../checker/plan/options/suffixes.ts";
+import { assertTraceUsesVariantModule } from "../../../checker/replay/verify.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
+import { runQuorate } from "./in-process.ts";
+
+const small = "--election-tick 3 --property ElectionRounds:9 --quiet";
+
+const run = (line: string, file = "") =>
+  runQuorate(...line.split(" ").map((word) => word.replace("FILE", file)));
+
+function saveFile(context: TestContext, name: string, text: string): string {
+  const path = join(createTempDirectory(context), name);
+  writeFileSync(path, text);
+  return path;
+}
+
+test.for([
+  ["check --prevote", "mean --pre-vote?"],
+  ["check --pre-vote=false", "--no-pre-vote"],
+  ["check --pre-vote true", "takes no value"],
+  ["check 3.4,3.5", "by spaces"],
+  ["check --nodes 5", "mean --members?"],
+  ["play --servers=5", "mean --members?"],
+  ["check --partitons 1", "mean --partitions?"],
+  ["check --max-rounds 8", "--property ElectionRounds:8"],
+  ["check --no-check-quorum", "etcd-3.6+no-check-quorum"],
+  ["check --variant etcd-3.4", "Variants are arguments"],
+  ["play --prevote", "etcd-3.6+prevote"],
+  ["incident --delay 1", 'option of "quorate check"'],
+  ["compare a b", "quorate check etcd-3.4 etcd-3.5"],
+  ["analyze a.log", "mean incident?"],
+  ["check etcd-3.4 --pre-vote mn-1", "memberOverrides"],
+  ["check etcd-3.4+prevote:mn-1", "memberOverrides"],
+  ["check etcd-3.4+pre-vote", "mean +prevote?"],
+  ["check --loss 0.1", "a number of messages"],
+  ["replay traces/examples/prevote.trace.json --variant etcd-3.5", "Use --on"],
+] as const)("the error of %s says %s", async ([line, advice]) => {
+  const { code, err } = await run(line);
+  expect(err).toContain(advice);
+  expect(code).toBe(2);
+});
+
+test.for([
+  ["a.json", "{}", `check FILE ${small}`],
+  ["a.json", "{", `check etcd-3.6 --scenario FILE ${small}`],
+  [
+    "a.mjs",
+    "export default {}",
+    "check FILE --scenario rejoin --max-states 1 --property NoPanic",
+    3,
+  ],
+  ["a.mjs", "export {", "check etcd-3.6 --members 2 --election-tick 2 --property FILE"],
+  ["a.edn", "{:process 0, :type :invoke, :f :cas, :value 1}", "validate FILE"],
+] as const)(
+  "the error in %s, %s, shows a valid file",
+  async ([name, text, line, code = 0], context) => {
+    const { err } = await run(line, saveFile(context, name, text));
+    const [, example] = err.split(/^A minimal .*\n/m);
+    expect(await run(line, saveFile(context, name, example!))).toMatchObject({ code, err: "" });
+  },
+);
+
+test("the error in a plan shows a valid plan, or the kind of file that the plan names", async (context) => {
+  const sweep = async (text: string) =>
+    (await run("sweep FILE", saveFile(context, "a.json", text))).err;
+  const [, example] = (await sweep("{}")).split("A minimal sweep plan:");
+  expect(readSweepPlan(saveFile(context, "a.json", example!)).cells).toHaveLength(4);
+  expect(await sweep('{"matrix": {"variant": ["3.6", "b.json"]}}')).toContain(
+    "minimal JSON variant",
+  );
+});
+
+test("a scenario with nodes is pointed to cluster", async (context) => {
+  const { err } = await run("check --scenario FILE", saveFile(context, "a.json", '{"nodes": []}'));
+  expect(err).toContain('did you mean "cluster"');
+});
+
+test("the advice on PreVote for one member works, and the bounds show the override", async (context) => {
+  const [example] = /\{.*\}/.exec((await run("check mixed")).err)!;
+  const { out } = await run(
+    `check etcd-3.4 --scenario FILE ${small}`,
+    saveFile(context, "a.json", example),
+  );
+  expect(out).toContain("mn-1 has preVote=true");
+});
+
+test("a file takes every suffix, and a trace must name those that it has", (context) => {
+  const text = 'export const variant = { extends: "etcd-3.6", step: (n, i, r, b) => b(n, i, r) }';
+  const module = saveFile(context, "a.mjs", text);
+  const json = saveFile(context, "a.json", '{"extends": "etcd-3.6", "rules": {}}');
+  for (const [suffix] of variantSuffixes) {
+    const { rules } = resolveVariant(`etcd-3.6${suffix}`);
+    expect(resolveVariant(json + suffix)).toMatchObject({
+      name: `a${suffix}`,
+      rules,
+      base: { rules },
+    });
+  }
+  const { name, rules } = resolveVariant(`${module}+no-prevote+no-fsync`);
+  expect(rules).toMatchObject({ preVote: false, fsync: "never" });
+  const replayAs = (variant: string) => () =>
+    assertTraceUsesVariantModule({ variant, rules } as Trace, resolveVariant(module));
+  expect(replayAs(name)).not.toThrow();
+  expect(replayAs("a+no-prevote")).toThrow("other rules");
+});
+
+test("the API says in which argument a field belongs", async () => {
+  const variant = "etcd-3.6";
+  await expect(check({ variant, properties: [] } as never)).rejects.toThrow("second argument");
+  await expect(check({ variant }, { members: 3 } as never)).rejects.toThrow("first argument");
+});

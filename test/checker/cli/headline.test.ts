@@ -1,0 +1,75 @@
+/** Tests what the screen of a check says about a recovery, a time, and the reason why it ended. */
+
+import { once } from "es-toolkit";
+import { expect, test } from "vitest";
+
+import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
+import { formatNextCommand } from "../../../checker/cli/output/next-command.ts";
+import { Limits } from "../../../checker/explore/limits.ts";
+import { describeReason } from "../../../checker/methods/reasons.ts";
+import { check as runPlan } from "../../../checker/plan/check.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { buildCheckReport } from "../../../checker/plan/results.ts";
+import type { CheckReport } from "../../../traces/format/documents.ts";
+import { check } from "../../support/api.ts";
+
+const noTrace = () => undefined;
+const format = (report: CheckReport) =>
+  formatCheckReport(report, noTrace, false).join(" ").replaceAll(/\s+/g, " ");
+
+const checkRejoin = once(async () => {
+  const config = { variant: "etcd-3.6", electionTick: 3, members: 2, maxEntries: 1 };
+  const result = await check(config, { properties: ["liveness", "ElectionSafety"] });
+  return buildCheckReport([result], new Map());
+});
+
+test("a violation elsewhere follows the recovery, unless it is one of safety", async () => {
+  const report = await checkRejoin();
+  const stable = report.results.find(({ property }) => property === "EventuallyStableLeader")!;
+  const failWith = (property: string, question: string) =>
+    format({
+      ...report,
+      results: [...report.results, { ...stable, property, question, verdict: "violated" }],
+    });
+  expect(failWith("EventuallyRecovers", "sample")).toMatch(
+    /^FAIL etcd-3.6 recovers from the scenario rejoin in at most 1 election round, but has another bug/,
+  );
+  expect(failWith("LogMatching", "sample")).toMatch(/^FAIL etcd-3.6 violates/);
+  expect(failWith("EventuallyCommitted", stable.question)).toMatch(/^FAIL etcd-3.6 violates/);
+});
+
+test("safety has a row for the scenario and for the proof, and ticks come with seconds", async () => {
+  const text = format(await checkRejoin());
+  expect(text).toMatch(/states of rejoin holds proved on any network, for 1-entry logs/);
+  const [, ticks, seconds] = /at most (\d+) ticks \((\S+) s\)/.exec(text)!;
+  expect(Number(seconds)).toBeCloseTo(0.3 * Number(ticks));
+});
+
+test.for([
+  [{ isInterrupted: () => true }, "interrupted", "To run it again"],
+  [{ deadlineMs: 0 }, "time limit", "the default time limit of 60 s"],
+] as const)(
+  "the reason why a check ended is not repeated in notes (%#)",
+  async ([limits, words, advice]) => {
+    const modelOptions = { members: 5 };
+    const plan = resolvePlan("etcd-3.6", modelOptions);
+    const report = buildCheckReport([await runPlan(plan, new Limits(limits))], new Map());
+    const [answer, footer] = format(report).split(" Bounds ");
+    expect(answer).toContain(words);
+    expect(footer).not.toContain(words);
+    const given = { variants: ["etcd-3.6"], plans: [plan], modelOptions, property: [], expect: [] };
+    expect(formatNextCommand(report, given, noTrace).join(" ")).toContain(advice);
+  },
+);
+
+test("a stopped search does not say that nothing is unexplored", () => {
+  expect(describeReason({ kind: "searchStopped", limit: "time", states: 9, frontier: 0 })).toBe(
+    "the search reached the time limit after finding 9 states",
+  );
+});
+
+test("--delay is not said to miss the proof that uses it", () => {
+  expect(resolvePlan("etcd-3.6", { delay: 1 })[0]!.note).toBe(
+    "--delay does not apply to the proof on any network and the samples",
+  );
+});
