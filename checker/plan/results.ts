@@ -300,7 +300,9 @@ function addNotes(finding: Finding, task: Task, runs: readonly MethodRun[]): Fin
       examined.includes(finding.property.name) &&
       findings.every(({ property }) => property !== finding.property),
   );
-  const added = differenceWith(failedProofs.map(explainFailure), finding.reasons, isEqual);
+  const isRepeated = (a: Reason, b: Reason): boolean =>
+    "limit" in a && "limit" in b ? a.limit === b.limit : isEqual(a, b);
+  const added = differenceWith(failedProofs.map(explainFailure), finding.reasons, isRepeated);
   return { ...finding, notes: [...(finding.notes ?? []), ...added.map(describeReason)] };
 }
 
