@@ -35,7 +35,7 @@ test("the API rejects unknown keys and invalid values", async () => {
   const cases: [config: unknown, options: unknown, expected: RegExp][] = [
     [variant, {}, /^config: .*an object/],
     [{}, {}, /"variant"/],
-    [{ variant: { rules: {} } }, {}, /format/],
+    [{ variant: { rules: {} } }, {}, /variant: .*missing required field "extends"/],
     [{ variant, prevote: false }, {}, /"preVote"/],
     [{ variant, regime: { delay: 0 } }, {}, /"regime"/],
     [{ variant, loss: -1 }, {}, /^loss/],
