@@ -49,7 +49,7 @@ const plans: Readonly<Record<CheckKind, readonly PlanEntry[]>> = {
   builtInVariant: [
     { stage: 0, build: tasks.proveSafety },
     { stage: 0, build: tasks.proveLiveness },
-    { stage: 0, build: tasks.searchScenarios },
+    { stage: 0, build: tasks.searchScenariosInParts },
     { stage: 0, build: tasks.omitUntimedProgress },
     { stage: 1, build: tasks.sampleSafety, fraction: 0.03 },
     { stage: 1, build: tasks.sampleRecovery, fraction: 1 / 6 },

@@ -17,7 +17,7 @@ export type Discovery = "violation" | "unsafety" | "livenessProof";
 
 /** A task, with its place in a check. A method sees only the `Task`. */
 export interface PlannedTask extends Task {
-  /** Identifies the task's results. The tasks that make up one sample share an ID. */
+  /** Identifies the task's results. The parts of one sample or search share an ID. */
   readonly id: string;
   /** The scope's name in reports, such as "any network" or "rejoin, sync, crashes 1". */
   readonly scopeName: string;

@@ -36,7 +36,7 @@ import {
 import { findBest, findRun } from "./answer.ts";
 import { describeAssumptions, describeUnspentBudgets } from "./assumptions.ts";
 import { blameScenario } from "./blame.ts";
-import { mergeSamples, sampleCounts } from "./merge-samples.ts";
+import { mergeTasks, sampleCounts } from "./merge-tasks.ts";
 import {
   addUncheckedCode,
   findUncheckedCode,
@@ -72,7 +72,7 @@ export interface CheckResult extends Pick<
 export function buildCheckResult(
   planned: ReadonlyMap<PlannedTask, readonly MethodRun[]>,
 ): CheckResult {
-  const runsByTask = mergeSamples(planned);
+  const runsByTask = mergeTasks(planned);
   const unchecked = findUncheckedCode(runsByTask);
   const checks: CheckResult["checks"][number][] = [];
   const results: PropertyResult[] = [];

@@ -1,4 +1,4 @@
-/** Combines the tasks in which a sample was taken. */
+/** Combines the tasks that share an ID: the parts of a sample, or of the search of a scenario. */
 
 import { sumBy, uniq } from "es-toolkit";
 
@@ -19,7 +19,7 @@ export const sampleCounts = [
 ] as const;
 
 /** Returns one task for each ID, with its runs. A sample then has a single run, unless it was skipped. */
-export function mergeSamples(
+export function mergeTasks(
   runsByTask: ReadonlyMap<PlannedTask, readonly MethodRun[]>,
 ): Map<PlannedTask, readonly MethodRun[]> {
   const merged = new Map<PlannedTask, readonly MethodRun[]>();
@@ -30,7 +30,12 @@ export function mergeSamples(
     const empty = runs.find(({ skipsRest }) => skipsRest === "excluded");
     const hasViolation = runs.some(({ findings }) => findings.some(isViolated));
     const skipped = group.find((each) => each.skipped)?.skipped;
-    if (!isSampledScope(task.scope) || runs.length === 0) merged.set(task, runsByTask.get(task)!);
+    if (!isSampledScope(task.scope)) {
+      // Each part has properties of its own, so one that is skipped must be reported as such.
+      const properties = group.flatMap((each) => each.properties);
+      if (skipped === undefined) merged.set({ ...task, properties }, runs);
+      else for (const each of group) merged.set(each, runsByTask.get(each)!);
+    } else if (runs.length === 0) merged.set(task, []);
     else if (empty && !hasViolation) merged.set(task, [empty]);
     else merged.set({ ...task, ...(skipped && { skipped }) }, [mergeRuns(runs, task)]);
   }
