@@ -39,6 +39,7 @@ const rare = [
   "ignored-snapshot-acks-log",
   "read-acks-counted",
   "votes-new-only",
+  "final-votes-new-only",
 ];
 
 for (const path of [...unsafe, ...rare.map((name) => `rare/${name}.variant.mjs`)]) {
