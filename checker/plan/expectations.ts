@@ -40,8 +40,9 @@ export function followsFromLivelock(
   results: readonly PropertyResult[],
 ): boolean {
   const property = findProperty(name);
-  if (verdict !== "violated" || !property || !presupposesStableLeader(property)) return false;
+  if (verdict !== "violated" || !property || property === eventuallyStableLeader) return false;
   if (cause !== undefined) return true;
+  if (!presupposesStableLeader(property)) return false;
   // If the property has its own counterexample, a livelock explains that only if no execution with a
   // stable leader could violate the property.
   const needsElections = property.kind === "progress" && property.followsFromUnchangedLeader;

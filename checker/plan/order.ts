@@ -11,6 +11,7 @@ import {
   progressSearch,
   stricterNetworkSearch,
   writeSearchBesideLivelock,
+  goalSearchBesideLivelock,
 } from "../methods/exhaustive/progress-search.ts";
 import { userLivenessSearch } from "../methods/exhaustive/user-liveness.ts";
 import type { Method, Task } from "../methods/method.ts";
@@ -55,6 +56,7 @@ export const methodOrder: readonly Method[] = [
   invariantSearch,
   progressSearch,
   writeSearchBesideLivelock,
+  goalSearchBesideLivelock,
   userLivenessSearch,
   recoverySimulation,
   repetition,
