@@ -155,6 +155,11 @@ const reasons = {
     ({ steps }) =>
       `the module was seen to change a step (${steps.join(", ")}) only for longer logs than the proof searched; raise --max-entries`,
   ),
+  sampledOwnState: shortfall<{ limit: number }>(
+    ({ limit }) =>
+      `the module's own state takes more than ${limit} values, so the proof could only sample them; ` +
+      "add --scenario to search a scenario",
+  ),
   mayBeVacuous: shortfall(
     () =>
       "no violation exists, but no random execution exercises the property, so it may be vacuous",
@@ -178,6 +183,11 @@ const reasons = {
   unrecordedTrap: suspicion(
     () =>
       "the cluster reached a state from which it cannot recover, but no trace could be recorded",
+  ),
+  undecidedTrap: suspicion<{ members: number; task: string; timeouts: number }>(
+    ({ members, task, timeouts }) =>
+      `after random faults, a cluster of ${members} did not ${task} in ${timeouts} election timeouts, ` +
+      "and the search for a way out is too large; try fewer --members or a smaller --election-tick",
   ),
   unrecoveredRuns: shortfall<{ count: number; runs: number; horizonMs: number }>(
     ({ count, runs, horizonMs }) =>

@@ -155,15 +155,13 @@ function conclude(
 }
 
 /**
- * Keeps what the findings that the judge has withdrawn still show, if a later method has replaced them:
- * the invariants that their traces violate and, unless that method has decided, the suspicion.
+ * Keeps what suspected and withdrawn findings still show, if a later method has replaced them: the
+ * invariants that their traces violate and, unless that method has decided, the suspicion.
  */
 function addWithdrawn(best: Finding, runs: readonly MethodRun[]): Finding {
   const withdrawn = runs
-    .flatMap(({ findings }) => findings)
-    .filter(
-      (each) => each.property === best.property && hasReason(each, "rejected", "rejectedDeadlock"),
-    );
+    .flatMap(({ findings }) => findings.filter(({ property }) => property === best.property))
+    .filter((each) => isSuspected(each) || hasReason(each, "rejectedDeadlock"));
   const alsoViolates = uniq([best, ...withdrawn].flatMap((each) => each.alsoViolates ?? []));
   if (best.verdict !== "unknown" || isSuspected(best)) return { ...best, alsoViolates };
   return { ...addReasons(best, withdrawn.flatMap(listReasons).filter(isSuspicion)), alsoViolates };

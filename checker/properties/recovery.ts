@@ -28,7 +28,7 @@ export const eventuallyRecovers = {
   kind: "recovery",
   name: "EventuallyRecovers",
   description:
-    "Once faults stop with a majority connected, the cluster can elect a leader, catch up, commit a write, answer a read and change its membership.",
+    "Once faults stop with a majority connected, the cluster can elect a leader, catch up, commit a write, answer a read, change its membership and transfer its leadership.",
 } as const;
 export type RecoveryProperty = typeof eventuallyRecovers;
 
@@ -42,13 +42,32 @@ export interface RecoveryGoal {
   /** `write` is the history of the request "propose", once that has been made. */
   readonly isMet?: (members: readonly Member[], write?: WriteHistory) => boolean;
   /** The kind of action that makes the request, and the budget that allows it once. */
-  readonly request?: "propose" | "read" | "change";
+  readonly request?: "propose" | "read" | "change" | "transfer";
   readonly budgets?: Partial<FaultBudgets>;
   /** The role of the members that an attempt asks. Default: leader. */
   readonly askedRole?: NodeState["role"];
   /** Tests whether a member has served the request between two of its states. */
   readonly isServed?: (before: Member, after: Member) => boolean;
 }
+
+/**
+ * A design may have a voter that never leads, such as a witness. So a transfer is owed only if there
+ * are two followers to choose from, and one that can succeed is enough.
+ */
+export const transferGoal: RecoveryGoal = {
+  name: "transfer",
+  task: "transfer its leadership to a healthy follower",
+  isMet: (members) => listTransferTargets(members).length < 2,
+  request: "transfer",
+  budgets: { transfers: 1 },
+  isServed: (before, after) => before.node.role !== "leader" && after.node.role === "leader",
+};
+
+/** Lists the running members that can reach the leader, and could be elected in its place. */
+export const listTransferTargets = (members: readonly Member[]): Member[] =>
+  listMembersLinkedToLeader(members).filter(
+    (member) => member.node.role !== "leader" && mayBeElected(toObservableMemberState(member)),
+  );
 
 /** Catching up precedes the write, because a write can wake replication that would sleep forever. */
 export const recoveryGoals: readonly RecoveryGoal[] = [
@@ -114,6 +133,7 @@ export const recoveryGoals: readonly RecoveryGoal[] = [
     budgets: { reconfigurations: 1 },
     isServed: (before, after) => !isEqual(viewApplied(before.node), viewApplied(after.node)),
   },
+  transferGoal,
 ];
 
 /** Tests whether a cluster must be able to reach a goal, if faults stop now. */

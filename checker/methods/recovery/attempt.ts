@@ -3,7 +3,7 @@
 import type { WriteHistory } from "../../../model/cluster/environment.ts";
 import { createMember, type Member } from "../../../model/cluster/member.ts";
 import { listArbitraryChanges } from "../../../model/cluster/membership-changes.ts";
-import type { NodeId } from "../../../model/raft/ids.ts";
+import { noNode, type NodeId } from "../../../model/raft/ids.ts";
 import { listSingleChanges } from "../../../model/raft/membership.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState, SingleChange } from "../../../model/raft/node.ts";
@@ -12,17 +12,22 @@ import {
   isExcused,
   isGoalOwed,
   isRemovedLeader,
+  listTransferTargets,
   mustRecover,
   recoveryGoals,
+  transferGoal,
   type RecoveryGoal,
 } from "../../properties/recovery.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
 import { rarely, sometimes, usually, type Dice } from "../dice.ts";
 import { isVote, pickChange } from "../sampling/random.ts";
-import type { Execution, ScheduleAction, ScheduleRunner } from "../sampling/runner.ts";
+import { Execution, type ScheduleAction, type ScheduleRunner } from "../sampling/runner.ts";
 
 /** How long a cluster may take for all goals, in election timeouts. */
-const maxTimeouts = 16;
+export const maxTimeouts = 16;
+
+/** A transfer has attempts of its own, because its new leader would hide what is wrong with the old one. */
+const usualGoals = recoveryGoals.filter((goal) => goal !== transferGoal);
 
 /** The limit on deliveries between two ticks, for messages that would circulate without end. */
 const maxDeliveries = 300;
@@ -61,6 +66,18 @@ export class RecoveryAttempt {
   resumeApplying(): this {
     for (const { id } of this.listRunning())
       this.#apply({ kind: "resumeApply", member: id, draw: 0 });
+    return this;
+  }
+
+  /**
+   * Lets clients give up on their pending reads, as they do when faults stop, since older servers never
+   * repeat a lost request. That is no action, so the execution can no longer be recorded.
+   */
+  abandonReads(): this {
+    const { nodes, reads, past, history, length } = this.execution;
+    if (reads === null) return this;
+    const loops = reads.loops.map((loop) => loop && { ...loop, waiting: [] });
+    this.execution = new Execution(nodes, { ...reads, loops }, past, history, length);
     return this;
   }
 
@@ -118,13 +135,13 @@ export class RecoveryAttempt {
    * @returns The first goal that was not reached in time, or null. The attempt is then in a state in
    *   which the cluster owes that goal: the last one, or else the first.
    */
-  run(): RecoveryGoal | null {
+  run(wanted = usualGoals): RecoveryGoal | null {
     const { rules } = this.runner;
     const { execution: first, down } = this;
     const members = listMembers(first, down);
     // An execution has reads only if its scenario has a budget for them.
     const goals = new Set(
-      recoveryGoals
+      wanted
         .filter(({ request }) => request !== "read" || this.execution.reads !== null)
         .filter(({ request }) => request === undefined || this.runner.allows(request))
         .filter((goal) => goal.isApplicable?.(members) !== false),
@@ -188,8 +205,16 @@ export class RecoveryAttempt {
     askedRole = "leader",
     subjects = this.runner.rules.members,
   ): void {
+    const { execution, down } = this;
     for (const node of this.listRunning().filter(({ role }) => role === askedRole)) {
       const common = { member: node.id, draw: this.#draw() };
+      if (kind === "transfer") {
+        const targets = listTransferTargets(listMembers(execution, down));
+        // Another request would abort the pending one.
+        if (node.leadTransferee === noNode)
+          this.#apply({ kind, ...common, to: this.dice.pick(targets).node.id });
+        continue;
+      }
       if (kind !== "change") {
         this.#apply({ kind, ...common });
         continue;

@@ -2,11 +2,12 @@
  * Searches for a trap. It tries to recover from the rarest states of random executions (attempt.ts),
  * and gives the attempts that fail to an exhaustive search (trap.ts). Only that search can refute
  * recovery, because a cluster without PreVote may take hundreds of timeouts and still recover.
+ * If that search is too large, longer attempts must find a way out, or the check cannot pass.
  * If it is also asked for a stable leader, it watches the clusters that have recovered (livelocks.ts).
  * It tests the task's invariants on all of these random steps.
  */
 
-import { sortBy, uniq } from "es-toolkit";
+import { range, sortBy, uniq } from "es-toolkit";
 
 import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { isPromotable } from "../../../model/raft/membership.ts";
@@ -21,6 +22,7 @@ import {
 import {
   eventuallyRecovers,
   isCaughtUp,
+  transferGoal,
   type RecoveryGoal,
   type RecoveryProperty,
 } from "../../properties/recovery.ts";
@@ -40,16 +42,19 @@ import { shrinkFailure, type Failure } from "../sampling/shrink.ts";
 import type { SamplingOptions } from "../sampling/starts.ts";
 import { RandomSearch } from "../sampling/random-search.ts";
 import { followSchedule } from "../sampling/trace.ts";
-import { listMembers, RecoveryAttempt } from "./attempt.ts";
+import { listMembers, maxTimeouts, RecoveryAttempt } from "./attempt.ts";
 import { LeaderWatch, minStableElectionTick } from "./livelocks.ts";
 import { recordTrap, searchWayOut } from "./trap.ts";
-import { claimViolation, leaveUnknown, type Finding } from "../finding.ts";
+import { claimViolation, leaveUnknown } from "../finding.ts";
+import type { Reason } from "../reasons.ts";
 
 /** The work is done in batches, so that the smallest suspicions can be searched first. */
 const batches = 6;
 const stepsPerBatch = 50_000;
 const searchCostPerBatch = 10_000;
 const attemptsPerExecution = 4;
+/** The number of times that an attempt is prolonged, if no search can tell whether it is trapped. */
+const prolongations = 16;
 
 type Sampled = RecoveryProperty | ProgressProperty | ClusterInvariant;
 
@@ -80,7 +85,8 @@ async function searchTraps(
 ): Promise<MethodOutcome> {
   const { setup, scope, properties } = task;
   const dice = new Dice(scope.seed);
-  let [undecided, searchCredit] = [0, 0];
+  const undecided = new Set<Suspicion>();
+  let searchCredit = 0;
   let stopReason: SearchStopReason | null = null;
   let trace: Trace | null = null;
   let [hasFoundTrap, isUnsafe] = [false, false];
@@ -116,7 +122,8 @@ async function searchTraps(
       const attempts = states.map((state) =>
         new RecoveryAttempt(runner, dice, state).resumeApplying().crashMinority(),
       );
-      for (const attempt of takeRarest(attempts)) {
+      const rarest = takeRarest(attempts);
+      for (const attempt of rarest) {
         if (isUnsafe) break;
         attempt.collideTimeouts();
         let goal = attempt.run();
@@ -134,16 +141,22 @@ async function searchTraps(
         const attempt = new RecoveryAttempt(runner, new Dice(sample.steps), outdated);
         conclude(attempt, attempt.resumeApplying().compactFollowers().run());
       }
+      const healthy = rarest.find(isReadyForTransfer);
+      if (healthy !== undefined && !isUnsafe) {
+        const { execution, down } = healthy;
+        const attempt = new RecoveryAttempt(runner, new Dice(sample.steps), execution, down);
+        conclude(attempt, attempt.run([transferGoal]));
+      }
       stopReason = await limits.poll(sample.steps);
     }
     searchCredit += searchCostPerBatch * scope.effort;
-    undecided += suspicions.length;
+    for (const suspicion of suspicions) undecided.add(suspicion);
     for (const suspicion of sortBy(suspicions, [estimateStates])) {
       if (searchCredit <= 0 || isRefuted() || limits.isReached()) break;
       const { runner, execution, down } = suspicion.attempt;
       const found = searchWayOut(runner.start.setup, listMembers(execution, down), suspicion.goal);
       searchCredit -= found.cost;
-      if (found.outcome === "wayOut") undecided -= 1;
+      if (found.outcome === "wayOut") undecided.delete(suspicion);
       if (found.outcome !== "trap") continue;
       hasFoundTrap = true;
       trace = await shrinkAndRecord(suspicion, { ...scope, setup }, variantSteps, limits);
@@ -152,11 +165,13 @@ async function searchTraps(
   }
 
   if (isUnsafe) await sample.report(variantSteps);
+  let doubt: Reason | null = null;
+  for (const suspicion of undecided) {
+    if (doubt !== null || isRefuted() || (stopReason ??= await limits.poll()) !== null) break;
+    doubt = prolongAttempt(suspicion, variantSteps);
+  }
   const reason = explainIncompleteSample(stopReason, isRefuted());
-  const doubt =
-    "an attempt to recover ran out of time, and no exhaustive search decided whether there is a way out";
-  const notes = undecided > 0 && !isRefuted() ? [doubt] : [];
-  let recovery: Finding = { ...leaveUnknown(eventuallyRecovers, reason), notes };
+  let recovery = leaveUnknown(eventuallyRecovers, doubt ?? reason);
   if (trace !== null) recovery = claimViolation(eventuallyRecovers, trace);
   else if (hasFoundTrap) recovery = leaveUnknown(eventuallyRecovers, { kind: "unrecordedTrap" });
   return {
@@ -181,6 +196,22 @@ async function searchTraps(
       },
     ],
   };
+}
+
+/** Returns null if more time shows a way out, and otherwise why a trap is still suspected. */
+function prolongAttempt({ attempt, goal }: Suspicion, steps: VariantSteps): Reason | null {
+  const runner = new ScheduleRunner(attempt.runner.start, steps.unchecked, []);
+  const longer = new RecoveryAttempt(runner, attempt.dice, attempt.execution, attempt.down);
+  if (range(prolongations).some(() => longer.abandonReads().run([goal]) === null)) return null;
+  const [members, timeouts] = [runner.rules.members.length, prolongations * maxTimeouts];
+  return { kind: "undecidedTrap", members, task: goal.task, timeouts };
+}
+
+/** With a shorter timeout, leaders change by themselves, which would count as a way out. */
+function isReadyForTransfer({ runner, execution, down }: Failure): boolean {
+  if (runner.rules.electionTick < minStableElectionTick) return false;
+  const members = listMembers(execution, down);
+  return isCaughtUp(members) && !transferGoal.isMet!(members);
 }
 
 /** Tests whether a leader will send entries that their receiver has committed, and so may compact. */
@@ -252,7 +283,9 @@ async function shrinkAndRecord(
       const members = listMembers(execution, down);
       // A request is suspected only in a healthy cluster, which has nothing else left to commit.
       if (goal.request !== undefined && !isCaughtUp(members)) return false;
-      if (new RecoveryAttempt(runner, dice, execution, down).run() !== goal) return false;
+      const wanted = goal === transferGoal ? [goal] : undefined;
+      if (wanted && !isReadyForTransfer({ runner, execution, down })) return false;
+      if (new RecoveryAttempt(runner, dice, execution, down).run(wanted) !== goal) return false;
       return !searchesAll || searchWayOut(runner.start.setup, members, goal).outcome === "trap";
     }
     const shrunk = await shrinkFailure(original, options, isStuck, limits);

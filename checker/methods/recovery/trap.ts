@@ -29,6 +29,7 @@ import {
   eventuallyRecovers,
   isExcused,
   isGoalOwed,
+  listTransferTargets,
   type RecoveryGoal,
 } from "../../properties/recovery.ts";
 import { TermNormalizationError } from "../../variants/normalization-audit.ts";
@@ -220,11 +221,13 @@ export function recordTrap(
   let ticks = 2 * setup.scenario.electionTick * trap.localStates.filter(({ up }) => up).length;
   while (rest.steps.length < maxStepsInTrap) {
     const enabled = rest.listEnabled();
+    const targets = listTransferTargets(rest.state.localStates).map(({ node }) => node.id);
     const next =
       enabled.find(({ action }) => action.kind === "deliver") ??
       enabled.find(
         ({ action, after }) =>
           action.kind === goal.request &&
+          (action.kind !== "transfer" || targets.includes(action.to)) &&
           after.localStates[action.member - 1]!.node.role === (goal.askedRole ?? "leader"),
       ) ??
       enabled.findLast(({ action }) => action.kind === "tick" || action.kind === "reportSnapshot");

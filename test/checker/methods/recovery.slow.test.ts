@@ -20,6 +20,7 @@ const unreachableGoals = {
   [`${stuck}/no-resume.variant.mjs`]: "catchUp",
   [`${stuck}/scylladb-10379.variant.mjs`]: "follow",
   [`${stuck}/one-read.variant.mjs`]: "read",
+  [`${stuck}/dragonboat-223.variant.mjs`]: "transfer",
   [`${stuck}/patient.variant.ts`]: "elect",
   [`${stuck}/snapshot-keeps-members.variant.mjs`]: "apply",
   [`${stuck}/promotes-when-elected.variant.mjs`]: "elect",
@@ -51,10 +52,17 @@ test.for([
   assert.ok(verifyTrace(trace!, null).ok);
 });
 
-for (const variant of ["etcd-3.4+prevote", "etcd-3.5", "etcd-3.6+joint", "etcd-3.6", "etcd-3.7"]) {
+for (const variant of [
+  "etcd-3.1.4",
+  "etcd-3.4+prevote",
+  "etcd-3.5",
+  "etcd-3.6+joint",
+  "etcd-3.6",
+  "etcd-3.7",
+]) {
   test(`${variant} recovers in every attempt`, async () => {
     const { result } = await checkRecovery(variant, 0.2);
-    assert.deepEqual([result.verdict, result.notes], ["unknown", undefined]);
+    assert.deepEqual([result.verdict, result.suspected], ["unknown", undefined]);
   });
 }
 

@@ -38,6 +38,7 @@ const endingAt = (term: number, last: number): Fields => ({
   log: { ...withVoters([1, 2]).log, runs: [{ term, last }] },
 });
 const leaving = withVoters([1, 2], [], { kind: "remove", member: 1 });
+const withLearner = withVoters([1, 2], [3]);
 const unaware = withVoters([2], [1]);
 
 specifyStates(
@@ -230,6 +231,23 @@ specifyServed("followerRead", {
   },
 });
 
+specifyMet("transfer", {
+  yes: {
+    "there is only one follower": [leading(), {}],
+    "the second one is down": [leading(), {}, down()],
+    "it is a learner": [leading(withLearner), withLearner, withLearner],
+  },
+  no: { "two followers could take over": [leading(), {}, {}] },
+});
+
+specifyServed("transfer", {
+  yes: { "a member takes over": [{ role: "candidate" }, leading()] },
+  no: {
+    "it only campaigns": [{}, { role: "candidate" }],
+    "the leader stays": [leading(), leading()],
+  },
+});
+
 specifyServed("change", {
   yes: { "a change is applied": [removing(3), applied(removing(3))] },
   no: {
@@ -244,6 +262,7 @@ test.for([
   ["read", "read", "reads"],
   ["followerRead", "read", "reads"],
   ["change", "change", "reconfigurations"],
+  ["transfer", "transfer", "transfers"],
 ] as const)("the goal %s has the budget for its request", ([name, request, budget]) => {
   expect(findGoal(name)).toMatchObject({ request, budgets: { [budget]: 1 } });
 });
