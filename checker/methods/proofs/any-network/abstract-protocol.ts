@@ -61,7 +61,7 @@ interface Dependencies {
 }
 
 /** The maximum number of values of `own`, or of the timers, that a kind of step is run with. */
-const maxVariedValues = 32;
+export const maxVariedValues = 32;
 
 export const kindOf = (input: InputWithoutTimeoutDraws): string =>
   input.kind === "deliver" ? input.message.type : input.kind;
@@ -123,6 +123,19 @@ export class AbstractProtocol {
     this.hasTooManyVariations ||= known.timers.length > maxVariedValues;
     this.#dependencies.set(kind, known);
     this.refinements += 1;
+  }
+
+  /** Whether `own` takes so many values that others may well be reachable, as with a counter. */
+  get hasTooManyOwnValues(): boolean {
+    return this.ownValues.length > maxVariedValues;
+  }
+
+  /** Runs a step with one value of `own`, and refines the abstraction if that gives a new outcome. */
+  tryOwnValue(node: NodeState, input: InputWithoutTimeoutDraws, own: VariantModuleState): void {
+    if (this.#dependencies.get(kindOf(input))?.onOwn) return;
+    const outcome = this.runVariation(node, input, { own });
+    if (!this.listOutcomes(node, input).some((known) => isSameOutcome(known, outcome)))
+      this.refine(input, { own });
   }
 
   /** Returns the outcome of an input at an abstract node in one variation. */

@@ -58,6 +58,7 @@ export interface AsyncSafetyOutcome extends SearchOutcome {
   readonly brokenAssumption: BrokenAssumption | null;
   /** The kinds of step that a module was seen to change only for logs beyond `maxEntries`. */
   readonly unsearchedChanges: readonly string[];
+  readonly hasTooManyOwnValues: boolean;
   readonly transitions: number;
   /** The number of concrete steps whose counterparts in the abstraction were looked up. */
   readonly testedSteps: number;
@@ -132,6 +133,7 @@ export async function checkAsyncSafety(
       unexercised: audit.unexercised,
       brokenAssumption: findBrokenAssumption(),
       unsearchedChanges: audit.coverage?.listUnsearchedChanges() ?? [],
+      hasTooManyOwnValues: protocol.hasTooManyOwnValues,
       transitions: local.steps.length,
       testedSteps: audit.steps,
     };

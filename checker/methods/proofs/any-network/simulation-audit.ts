@@ -134,6 +134,22 @@ export class SimulationAudit {
       }
       if (i % 100 === 0) yield;
     }
+    yield* this.#tryOwnValues(searched);
+  }
+
+  /**
+   * Runs every searched step with every value of `own`, including those that this produces. If it ends
+   * with few values, they are closed under the steps of the search, and none was left to chance.
+   */
+  *#tryOwnValues(searched: readonly SearchedStep[]): Generator<void> {
+    const { protocol } = this;
+    for (const own of protocol.ownValues) {
+      if (own === undefined || protocol.hasTooManyOwnValues) continue;
+      for (const [i, { node, input }] of searched.entries()) {
+        protocol.tryOwnValue(node, input, own);
+        if (i % 100 === 0) yield;
+      }
+    }
   }
 
   /**

@@ -5,6 +5,7 @@
 
 import { featureGroups } from "../../../../model/cluster/features.ts";
 import { explainIncompleteSearch } from "../../exhaustive/incompleteness.ts";
+import { maxVariedValues } from "./abstract-protocol.ts";
 import { describeBrokenAssumption, summarizeBrokenAssumption } from "./assumptions.ts";
 import { checkAsyncSafety, type AsyncSafetyOutcome } from "./async-safety.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
@@ -82,6 +83,7 @@ function explainIncompleteProof(
   if (stop?.kind === "searchStopped" && stop.frontier === 0)
     return { ...stop, kind: "auditStopped" };
   if (stop !== undefined) return stop;
+  if (outcome.hasTooManyOwnValues) return { kind: "sampledOwnState", limit: maxVariedValues };
   if (outcome.unsearchedChanges.length > 0)
     return { kind: "changesLongerLogs", steps: outcome.unsearchedChanges };
   return unexercised.includes(property) && !vacuous.includes(property)

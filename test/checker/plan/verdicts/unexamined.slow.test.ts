@@ -18,6 +18,9 @@ import { compare, isDecided, listDisagreements } from "../../../reference/compar
 import { check } from "../../../support/api.ts";
 import { tryProof } from "../../../support/proofs.ts";
 import { repositoryRoot } from "../../../support/repository.ts";
+import { checkTasks } from "../../variants/design.support.ts";
+import { writeFile } from "../../variants/modules.support.ts";
+import { runCheckAndParseReport } from "../../variants/support.ts";
 import { findCase, readCase } from "./laws.support.ts";
 
 const [stable, committed] = ["EventuallyStableLeader", "EventuallyCommitted"];
@@ -103,4 +106,31 @@ test("a livelock in a graph overrules a proof", async () => {
   const runs = await answerTask(task!, new Limits());
   expect(runs.find(({ method }) => method === "any-state")!.findings).toEqual(findings);
   expect(listResults(task!, runs)).toMatchObject([{ verdict: "violated" }]);
+});
+
+test("safety is not proved from a sample of a module's own values", async () => {
+  const plan = resolvePlan(findCase("vote-expires.mjs"), { maxEntries: 1 });
+  const { results } = await checkTasks(plan, ["any-network"], 0.3);
+  for (const { verdict, reason } of results) {
+    expect(verdict).toBe("unknown");
+    expect(reason).toContain("the module's own state takes more than 32 values");
+  }
+});
+
+test.for([
+  ["accepts the goals that only it prevents", "etcd-3.4", 0],
+  [
+    "does not accept a member that stays behind under a stable leader",
+    writeFile(`export const variant = { extends: "etcd-3.4", step: (node, input, rules, base) =>
+      node.id === 2 && input.message?.type === "MsgApp" && input.message.term >= node.term
+        ? { node, sent: [], events: [] } : base(node, input, rules) };`),
+    1,
+  ],
+] as const)("an expected livelock %s", async ([, variant, exitCode]) => {
+  const { code, result } = await runCheckAndParseReport(
+    variant,
+    `--election-tick 3 --property ${stable},EventuallyCaughtUp --expect ${stable}=violated`,
+  );
+  expect([code, result(stable).verdict]).toEqual([exitCode, "violated"]);
+  expect(result("EventuallyCaughtUp").cause).toBe(exitCode === 0 ? "livelock" : undefined);
 });
