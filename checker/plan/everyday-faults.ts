@@ -11,6 +11,8 @@ interface EverydayFault {
   /** The name of the scope. It completes a sentence, as in "it can livelock if …". */
   readonly name: string;
   readonly options: ModelOptions & { readonly delay?: number };
+  /** The same fault under other leaders, for a module that excludes the usual start. */
+  readonly otherScenarios: readonly ScenarioFile[];
   readonly properties: readonly string[];
   /** It is omitted if one of these budgets is 0. */
   readonly needs: readonly BudgetName[];
@@ -22,19 +24,35 @@ interface EverydayFault {
 
 const names = defaultMemberIdentities(3).map(({ name }) => name);
 
-/** Returns three members with equal logs. The one that they followed has crashed, and stays down. */
-const createOutage = (name: string, down: string): ScenarioFile => ({
+const equalState = { term: 1, log: [{ term: 1, last: 1 }], commit: 1 };
+
+/** Returns three members with equal logs, of which one has crashed and stays down. */
+const createOutage = (name: string, down: string, hasLed = true): ScenarioFile => ({
   format: "quorate-scenario",
   version: 2,
   name,
-  description: `The leader ${down} has crashed, and stays down.`,
+  description: `The ${hasLed ? "leader" : "member"} ${down} has crashed, and stays down.`,
   extends: "rejoin",
   cluster: names.map((member) => ({
     name: member,
-    term: 1,
-    log: [{ term: 1, last: 1 }],
-    commit: 1,
-    ...(member === down ? { condition: "down" } : { lead: down }),
+    ...equalState,
+    ...(member === down ? { condition: "down" } : hasLed && { lead: down }),
+  })),
+});
+
+/** Returns the scenario `partition` with another leader. */
+const createPartition = (leader: string, target: string): ScenarioFile => ({
+  format: "quorate-scenario",
+  version: 2,
+  name: `partition-under-${leader}`,
+  description: `A healthy cluster in which ${target} may be partitioned, campaign, crash, restart and rejoin.`,
+  extends: "partition",
+  targets: [target],
+  cluster: names.map((name) => ({
+    name,
+    ...equalState,
+    vote: leader,
+    ...(name === leader ? { role: "leader" } : { lead: leader }),
   })),
 });
 
@@ -43,6 +61,7 @@ export const everydayFaults: readonly EverydayFault[] = [
     id: `${name}-down`,
     name: `${name} stays down`,
     options: { scenario: createOutage(`${name}-down`, name) },
+    otherScenarios: [createOutage(`${name}-down`, name, false)],
     properties: ["EventuallyStableLeader", "EventuallyCommitted"],
     needs: ["crashes" as const],
     isLarge: false,
@@ -51,6 +70,7 @@ export const everydayFaults: readonly EverydayFault[] = [
     id: "split-votes",
     name: "the leader stays down and votes split",
     options: { scenario: createOutage("split-votes", names.at(-1)!), delay: 1 },
+    otherScenarios: names.slice(0, -1).map((name) => createOutage("split-votes", name)),
     properties: ["EventuallyStableLeader"],
     needs: ["crashes"],
     isLarge: true,
@@ -59,6 +79,7 @@ export const everydayFaults: readonly EverydayFault[] = [
     id: "follower-returns",
     name: "a follower drops out and returns",
     options: { scenario: "partition" },
+    otherScenarios: [createPartition(names[0]!, names[1]!), createPartition(names[1]!, names[0]!)],
     properties: ["StepDowns:0"],
     needs: ["partitions", "heals"],
     isLarge: true,

@@ -20,6 +20,7 @@ import {
   safetyProperties,
   visibleHarms,
 } from "../properties/properties.ts";
+import { isEverydayFault } from "./everyday-faults.ts";
 import type { PlannedTask } from "./planned-task.ts";
 import { allowsPass } from "../methods/reasons.ts";
 
@@ -57,13 +58,19 @@ export const skipRules: Readonly<
     reason: `--${lackedBudget} 0 omits the searches that need ${lackedBudget}`,
     mayPass: true,
   }),
-  // The sample of random steps must run all of a module, so no check passes on an empty one.
-  excluded: ({ setup, role, scope }) => ({
-    reason: isSampledScope(scope)
-      ? `the module excludes every ${scope.kind === "starts" ? "generated" : "random"} start`
-      : `the module excludes the start of ${setup.scenario.name}`,
-    mayPass: role !== "asked" && scope.kind !== "sample" && scope.kind !== "trace",
-  }),
+  // A design may rule out the incident's start. But any cluster gets to those of the everyday faults,
+  // and an empty sample has examined nothing.
+  excluded: (task) => {
+    const { setup, role, scope } = task;
+    const isSample = isSampledScope(scope);
+    return {
+      reason: isSample
+        ? `the module excludes every ${scope.kind === "starts" ? "generated" : "random"} start`
+        : `the module excludes the start of ${setup.scenario.name}` +
+          (isEverydayFault(task) ? "; allowsStart must allow a healthy cluster of three" : ""),
+      mayPass: role !== "asked" && !isSample && scope.kind !== "trace" && !isEverydayFault(task),
+    };
+  },
   cannotHost: ({ setup, role, scope }) => ({
     reason: `${setup.scenario.name} cannot host this module`,
     mayPass: role !== "asked" && scope.kind !== "trace",

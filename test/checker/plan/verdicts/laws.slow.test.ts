@@ -18,6 +18,7 @@ import type { Method, Task } from "../../../../checker/methods/method.ts";
 import { resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
 import { resolveProperties } from "../../../../checker/plan/options/user-files.ts";
 import { methodOrder } from "../../../../checker/plan/order.ts";
+import { resolvePlan } from "../../../../checker/plan/plan.ts";
 import { askInScenario } from "../../../../checker/plan/tasks.ts";
 import { createUnreducedCluster } from "../../../../model/cluster/cluster.ts";
 import { edgeLabelFlags, faultOrRepairLabels } from "../../../../model/cluster/edge-labels.ts";
@@ -26,6 +27,8 @@ import { UsageError } from "../../../../traces/util/usage-error.ts";
 import { check } from "../../../support/api.ts";
 import { tryProof } from "../../../support/proofs.ts";
 import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
+import { checkTasks } from "../../variants/design.support.ts";
+import { writeFile } from "../../variants/modules.support.ts";
 import {
   anyReachedState,
   anyRelease,
@@ -152,6 +155,47 @@ stateLaw(
       isUndecided ||= limited[0]!.verdict === "unknown";
     }
     return isUndecided;
+  },
+);
+
+/** Returns the verdict of one task of a module's quick check. */
+const checkQuickly = async (file: string, id: string, options: ModelOptions) =>
+  (await checkTasks(resolvePlan(file, { ...options, quick: true }), [id], 0.2)).verdict;
+
+stateLaw(
+  "law 2: a quick check does not pass a trap that is too large to search",
+  {
+    known: { "seven members": { members: 7, electionTick: 10, seed: 1 } },
+    generated: fc.record({
+      members: fc.integer({ min: 3, max: 7 }),
+      electionTick: fc.integer({ min: 3, max: 10 }),
+      seed: fc.nat(),
+    }),
+    risky: 1,
+  },
+  async (options) => {
+    const file = findCase("drops-follower-reads.mjs");
+    assert.notEqual(await checkQuickly(file, "recovery", options), "pass");
+    return true;
+  },
+);
+
+stateLaw(
+  "law 2: an excluded start does not hide what an election leads to",
+  {
+    known: { "no member begins as the leader": [1, 2, 3], "the usual leader does not": [3] },
+    generated: fc.subarray([1, 2, 3], { minLength: 1 }),
+    risky: 2,
+  },
+  async (ids) => {
+    // Members answer vote requests although they have a leader, which one that returns can thus depose.
+    const file = writeFile(`export const variant = { extends: "etcd-3.6",
+      allowsStart: (nodes) => !nodes.some(({ id, role }) => role === "leader" && [${ids.join()}].includes(id)),
+      step: (node, input, rules, base) =>
+        base(node, input, input.kind === "deliver" ? { ...rules, checkQuorum: false } : rules) };`);
+    const verdict = await checkQuickly(file, "follower-returns", { electionTick: 3 });
+    assert.equal(verdict, ids.length === 3 ? "unknown" : "fail");
+    return true;
   },
 );
 
