@@ -137,11 +137,10 @@ export function followTrace(
 
 /** Lists each field of a member that two steps change in different ways. */
 function listDifferingFields(
-  { before, after }: ClusterStep,
-  recorded: TraceStep,
+  own: TraceStep["changes"],
+  other: TraceStep["changes"],
   members: Trace["members"],
 ): string[] {
-  const [own, other] = [diffStates(before, after, members), recorded.changes];
   return members.flatMap(({ name }) => {
     const [a = {}, b = {}] = [own.members[name], other.members[name]];
     return union(Object.keys(a), Object.keys(b)).filter(
@@ -175,14 +174,19 @@ function followAction(
     const hasTarget = "to" in action || "change" in action || "link" in action || "link" in wanted;
     return !hasTarget || recordsAction(recorded, action, members);
   }
+  // A timer can expire without a message, if its member is the only voter or waits for its disk.
+  const showsExpiry = (sent: readonly unknown[], changes: TraceStep["changes"]): boolean =>
+    sent.length > 0 ||
+    ["term", "disk"].some((field) => field in (changes.members[recorded.member] ?? {}));
+  const hasExpired = showsExpiry(recorded.sent, recorded.changes);
   // The same changes count most, then whether a timer expires, then the same action and role.
-  function rate(step: ClusterStep): number {
-    const { action, sent, after } = step;
-    const differing = listDifferingFields(step, recorded, members);
+  function rate({ action, sent, before, after }: ClusterStep): number {
+    const changes = diffStates(before, after, members);
+    const differing = listDifferingFields(changes, recorded.changes, members);
     return sum([
       // Another module's own state is not comparable, and only breaks a tie.
       differing.every((field) => field === "own") ? 8 : 0,
-      "fires" in action && sent.length > 0 === recorded.sent.length > 0 ? 4 : 0,
+      "fires" in action && showsExpiry(sent, changes) === hasExpired ? 4 : 0,
       recordsAction(recorded, action, members) ? 2 : 0,
       after.localStates[id - 1]!.node.role === recorded.members[recorded.member]!.role ? 1 : 0,
       1 / (2 + differing.length),
