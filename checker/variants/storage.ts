@@ -5,6 +5,7 @@ import { isPlainObject } from "es-toolkit";
 import { applyStall, syncPoints, withoutDisk, type Storage } from "../../model/raft/disk.ts";
 import type { RaftStepResult } from "../../model/raft/inputs.ts";
 import type { NodeState } from "../../model/raft/node.ts";
+import { copyNode, copyWith } from "../../model/raft/update.ts";
 import { HelperCallError } from "./helper-calls.ts";
 import type { ConcreteTimeoutStepFunction } from "./step-call.ts";
 import type { ModuleWithStep } from "./types.ts";
@@ -21,9 +22,17 @@ export function withStorage(module: ModuleWithStep): ModuleWithStep {
     module.durable ?? [],
   );
   const step: Step = (node, input, rules, base) => {
-    if (node.disk === undefined) return inner(node, input, rules, base);
-    const result = inner(node, input, rules, (each, ...rest) => base(withoutDisk(each), ...rest));
-    return applyStall(node, result, rules, storage);
+    const { disk } = node;
+    if (disk === undefined) return inner(node, input, rules, base);
+    const result = inner(node, input, rules, (each, ...rest) => {
+      const next = base(withoutDisk(each), ...rest);
+      // A node without its disk would tell the module that everything is synced.
+      return copyWith(next, { node: copyNode(next.node, { disk }) });
+    });
+    // The contract of the step explains a malformed result.
+    const isResult =
+      isPlainObject(result) && isPlainObject(result.node) && Array.isArray(result.sent);
+    return isResult ? applyStall(node, result, rules, storage) : result;
   };
   return { ...module, step: step as unknown as typeof module.step };
 }
@@ -83,6 +92,9 @@ function assertStoredFields(
     : stored;
   const field = Object.keys(write).find((name) => !known.includes(name));
   if (field !== undefined) reject("writes", `the field "${field}"`, `only ${stored.join(", ")}`);
+  for (const name of ["term", "vote", "log", "commit"] as const)
+    if (name in write && write[name] === undefined)
+      reject("writes", `${name}: undefined`, "the value to store");
   const { own = {} } = write;
   if (!isPlainObject(own)) reject("writes", `own: ${describeValue(own)}`, "an object");
   const all = Object.keys(node.own ?? {});

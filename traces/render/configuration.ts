@@ -48,7 +48,10 @@ const listSettings = (settings: object): string[] =>
   Object.entries(settings).map(([name, value]) => `${name}=${value}`);
 
 function describeRules({ variant, rules }: Trace): string {
-  const { name, changes } = findClosestVariant(rules);
+  // A module with `storage` gets this rule only as a default, which its `sync` replaces.
+  const { fsync, ...others } = rules;
+  const isDefault = rules.module !== undefined && fsync === "beforeSend";
+  const { name, changes } = findClosestVariant(isDefault ? others : rules);
   if (rules.module !== undefined) changes.push(`module ${rules.module.slice(0, 8)}`);
   const actual = changes.length === 0 ? name : `${name} with ${changes.join(", ")}`;
   return actual === variant ? variant : `${variant} (${actual})`;

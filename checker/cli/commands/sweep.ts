@@ -37,6 +37,7 @@ import {
   describeResult,
   formatAssumptions,
   listQualifications,
+  notePowerLosses,
 } from "../output/result-text.ts";
 import { summarySeparator } from "../../../traces/format/documents.ts";
 
@@ -300,7 +301,9 @@ function listMeasurements(cells: readonly SweepCell[], isCsv: boolean): [string,
     if (row.topic === "property" && !row.evidence[0]!.optional)
       return listResultCells(row.evidence[0]!, isCsv);
     const title = row.topic === "safety" ? "safety" : row.title;
-    return [[title, describeRow(row, false)[0]!] satisfies [string, Cell]];
+    const cell = describeRow(row, false)[0]!;
+    const text = [cell.text, ...notePowerLosses(row.evidence[0]!)].join("; ");
+    return [[title, { ...cell, text }] satisfies [string, Cell]];
   });
   const missing = cells.find(({ result }) => result === null);
   if (missing === undefined) return measured;

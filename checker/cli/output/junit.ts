@@ -2,7 +2,7 @@
 
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { formatScopeBounds } from "./bounds.ts";
-import { describeResult, formatAssumptions } from "./result-text.ts";
+import { describeResult, formatAssumptions, notePowerLosses } from "./result-text.ts";
 import { summarizeCheck, type ScopedResult } from "./summary.ts";
 import { listUnexpectedResults } from "../../plan/verdict.ts";
 
@@ -27,7 +27,7 @@ function formatTestCase(result: ScopedResult, isExpected: boolean): readonly str
   const start = `    <testcase classname="${escapeXml(`${variant}.${scope}`)}" name="${escapeXml(property)}"`;
   const isDecided = verdict === "holds" ? !result.basis?.missesChange : verdict === result.expected;
   if (isExpected && isDecided) {
-    if (result.assumes === undefined) return [`${start}/>`];
+    if (result.assumes === undefined && notePowerLosses(result).length === 0) return [`${start}/>`];
     const text = escapeXml([describeResult(result), ...formatAssumptions([result])].join("\n"));
     return [`${start}>`, `      <system-out>${text}</system-out>`, "    </testcase>"];
   }

@@ -3,10 +3,13 @@
 import { groupBy, omit, partition, pick, uniq } from "es-toolkit";
 
 import { selectLiveValues } from "../../../model/cluster/member-transition.ts";
+import type { RaftVariant } from "../../../model/cluster/variants.ts";
+import { mayLoseWrites } from "../../../model/raft/disk.ts";
 import type { CheckReport, PropertyResult, Trace } from "../../../traces/format/documents.ts";
 import { readScenario } from "../../../traces/format/record.ts";
 import { describeTraceConfiguration } from "../../../traces/render/configuration.ts";
 import { formatCounterexample } from "../../../traces/render/counterexample.ts";
+import { describeWrites } from "../../../traces/render/disk.ts";
 import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
 import { computeMembership, receivedMessageOf } from "../../../traces/render/step-events.ts";
 import type { TimelineStep } from "../../../traces/render/timeline.ts";
@@ -29,7 +32,7 @@ import { decideVerdict } from "../../plan/verdict.ts";
 interface ReplayAnswer {
   readonly path: string;
   readonly trace: Trace;
-  readonly variant: { readonly name: string };
+  readonly variant: RaftVariant;
   /** The arguments of `check` that select that variant. */
   readonly args: readonly string[];
   /** The arguments of `replay` with which the trace is read. */
@@ -44,7 +47,12 @@ const isLivelock = ({ claim, ...trace }: Trace): boolean =>
   claim.kind === "lasso" &&
   verifyTrace({ ...trace, claim: { ...claim, property: eventuallyStableLeader.name } }).ok;
 
-function describeAnswer({ trace, variant: { name }, report, findTrace }: ReplayAnswer): string {
+function describeAnswer({
+  trace,
+  variant: { name, rules },
+  report,
+  findTrace,
+}: ReplayAnswer): string {
   const [result] = report.results;
   if (result === undefined)
     return `${name} was only compared, because the trace claims no violation.`;
@@ -58,10 +66,15 @@ function describeAnswer({ trace, variant: { name }, report, findTrace }: ReplayA
   const { culprit = result } = decideVerdict(report.results);
   if (culprit !== result)
     return `${name} violates ${culprit.property} instead of ${property}: ${culprit.reason}.`;
+  const hasStall = trace.steps.some(({ action }) => action.kind === "stallDisk");
+  const caveat =
+    hasStall && !mayLoseWrites(rules)
+      ? ", but it does not say when it syncs, so it is taken to wait for every write"
+      : "";
   return {
     fail: `${name} still violates ${property}: ${reason}.`,
     unknown: `${name} may still violate ${property}: ${reason}.`,
-    pass: `${name} does not violate ${property} with these actions.`,
+    pass: `${name} does not violate ${property} with these actions${caveat}.`,
   }[report.verdict];
 }
 
@@ -223,6 +236,7 @@ function listResults({ member, after, traceStep }: TimelineStep): Record<string,
     ...Object.fromEntries(
       sent.map(([name, messages]) => [name, messages.map(formatMessageFields)]),
     ),
+    "separate writes": state.disk && describeWrites(state.disk),
     ...omit(state, ["own", "inbox", "timeoutOpen", "progress"]),
     // Built-in rules clear the values that no step reads again, and modules do not.
     ...selectLiveValues(state as Parameters<typeof selectLiveValues>[0]),

@@ -181,6 +181,8 @@ function selectSupport(
       ? needed.slice(0, 1)
       : needed.filter((result) => !isShownElsewhere(result)),
     [
+      // A table shows only the first result, and one without power losses says nothing about storage.
+      ({ task }) => task?.assumptions.hasPowerLosses !== true,
       ({ verdict }) => verdict !== "holds",
       ({ task }) => !task || !isSampledScope(task),
       ({ task }) => task?.kind === "anyNetwork",

@@ -40,6 +40,7 @@ import {
   type FaultBudgets,
 } from "../../../model/cluster/budgets.ts";
 import { guaranteesOf } from "../../../model/cluster/guarantees.ts";
+import { mayLoseWrites } from "../../../model/raft/disk.ts";
 import { isDecidableWithPowerLosses, modelsStorage } from "../power-losses.ts";
 
 /**
@@ -204,6 +205,9 @@ export function findUnusableBudgets(setup: ModelSetup): Map<keyof FaultBudgets, 
       "powerLosses",
       `a lost write shows only after a restart; add --restarts ${neededRestarts}`,
     );
+  const canLose = (id: number) => mayLoseWrites({ ...rules, ...scenario.memberOverrides?.[id] });
+  if (hasRunningTarget && !scenario.targets.some(canLose))
+    unusable.set("powerLosses", "the writes of every fault target take no time; set --targets");
   if (!modelsStorage(setup))
     unusable.set(
       "powerLosses",

@@ -1,6 +1,6 @@
 /** Tests that the samples find published bugs of storage, and that the reference agrees with the search. */
 
-import { readdirSync } from "node:fs";
+import { readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { expect, test } from "vitest";
@@ -13,6 +13,8 @@ import { scaleSamples } from "../../support/api.ts";
 import { resolveWholeSample } from "../../support/plan.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { getTestSeed } from "../../support/seeded.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
+import { runQuorate } from "../cli/in-process.ts";
 
 const cases = join(import.meta.dirname, "cases");
 const listCases = (folder: string) =>
@@ -62,3 +64,20 @@ test.for([
     ).toBe(verdict);
   },
 );
+
+test("a sweep says which rows had power losses", async (context) => {
+  const store = createTempDirectory(context);
+  const plan = join(store, "plan.json");
+  const matrix = {
+    variant: ["etcd-3.6+no-fsync"],
+    scenario: [soleVoter.scenario],
+    crashes: [1],
+    powerLosses: [0, 1],
+  };
+  writeFileSync(
+    plan,
+    JSON.stringify({ format: "quorate-sweep-plan", version: 2, name: "p", matrix }),
+  );
+  const { out } = await runQuorate("sweep", plan, "--jobs", "1", "--store", store);
+  expect(out).toMatch(/holds; no power losses\n.*violated; with power losses/);
+});

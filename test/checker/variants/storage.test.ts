@@ -1,25 +1,35 @@
 /** Tests the options, the reports and the modules of power losses, on a cluster with one voter. */
 
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { expect, test } from "vitest";
+import { expect, test, type TestContext } from "vitest";
 
 import { replay, update, type VariantModule } from "../../../checker/api.ts";
+import { summarizeCheck } from "../../../checker/cli/output/summary.ts";
 import { resolveVariant } from "../../../checker/plan/options/setup.ts";
 import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { hasPowerLosses } from "../../../model/cluster/scenarios.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
+import { describeTraceConfiguration } from "../../../traces/render/configuration.ts";
 import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
 import { check } from "../../support/api.ts";
 import { repositoryRoot } from "../../support/repository.ts";
+import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "../cli/in-process.ts";
 
 const scenario = join(repositoryRoot, "checker/examples/bugs/sole-voter.scenario.json");
 
 const checkModule = (fields: Omit<VariantModule, "extends">) =>
   check({ variant: { extends: "etcd-3.6", ...fields }, scenario }, { properties: ["NoPanic"] });
+
+function saveJson(context: TestContext, value: unknown): string {
+  const path = join(createTempDirectory(context), "input.json");
+  writeFileSync(path, JSON.stringify(value));
+  return path;
+}
 
 const narrate = (trace: Trace) =>
   buildTraceTimeline(trace).steps.map(({ description }) => description);
@@ -77,6 +87,77 @@ test("a pass says whether a write could be lost", async () => {
   expect(await run("etcd-3.6+no-fsync", "--power-losses", "0", "--crashes", "1")).toMatch(
     /^PASS .*, but no write could be lost\. .*; no power losses .* --power-losses 1/,
   );
+});
+
+test("JUnit says that no write could be lost", async () => {
+  const variant = "etcd-3.6+no-fsync";
+  const options = "--power-losses 0 --crashes 1 --format junit".split(" ");
+  const junit = await runQuorate("check", variant, "--scenario", scenario, ...options);
+  expect(junit.out).toContain("<system-out>holds; no power losses");
+});
+
+test("a row begins with the result that had power losses", async () => {
+  const config = { variant: "etcd-3.6+parallel-fsync", scenario };
+  const reports = [await check({ ...config, powerLosses: 0, crashes: 1 }), await check(config)];
+  const { variants } = summarizeCheck({
+    results: reports.flatMap(({ results }) => results),
+    checks: reports.flatMap(({ checks }) => checks),
+  });
+  const { evidence } = variants[0]!.rows[0]!;
+  expect(evidence.map(({ task }) => task!.assumptions.hasPowerLosses)).toEqual([true, false]);
+});
+
+test("a power loss needs a target whose writes take time", (context) => {
+  const file = saveJson(context, {
+    format: "quorate-scenario",
+    version: 2,
+    extends: "power-loss",
+    memberOverrides: { "mn-0": { fsync: "never" } },
+  });
+  const plan = (options: ModelOptions) => () =>
+    resolvePlan("etcd-3.6", { scenario: file, ...options }, []);
+  expect(plan({})).toThrow("the writes of every fault target take no time");
+  expect(plan({ targets: ["mn-0"] })).not.toThrow();
+});
+
+test.for([
+  // Unlike etcd 3.5, it sends a message when the sole voter's timer expires.
+  ["etcd-3.6+no-fsync", /^FAIL .* still violates/],
+  ["etcd-3.5.5+parallel-fsync", /^PASS .* with these actions\. /],
+  ["etcd-3.5.4", /^PASS .* does not say when it syncs/],
+] as const)("a lost write is repeated on %s", async ([variant, expected], context) => {
+  const { traces } = await check({ variant: "etcd-3.5.4+parallel-fsync", scenario });
+  const file = saveJson(context, traces["StateMachineSafety"]);
+  const { out } = await runQuorate("replay", file, "--on", variant);
+  expect(out.replaceAll(/\s+/g, " ")).toMatch(expected);
+});
+
+test("a module reads what is synced from the node after a step too", async () => {
+  const storage: VariantModule["storage"] = {
+    sync: (_, after) =>
+      after.commit > (after.disk?.synced ?? after).commit ? "beforeSend" : "background",
+  };
+  expect((await check({ variant: { extends: "etcd-3.6", storage }, scenario })).verdict).toBe(
+    "pass",
+  );
+});
+
+test("a trace says that a module syncs later than its base", async () => {
+  const storage = { sync: () => "afterSend" as const };
+  const { traces } = await check({ variant: { extends: "etcd-3.6", storage }, scenario });
+  const trace = traces["StateMachineSafety"]!;
+  expect(trace.steps.flatMap(({ differences = [] }) => differences)).toContainEqual({
+    field: "sync",
+    value: "acts before it waits for the disk",
+    base: "waits for the disk first",
+  });
+  expect(describeTraceConfiguration(trace).Rules).not.toContain("beforeSend");
+});
+
+test("a malformed result is explained on a stalled disk too", async () => {
+  const step: VariantModule["step"] = (node, input, rules, base) =>
+    node.disk ? (undefined as never) : base(node, input, rules);
+  await expect(checkModule({ storage: {}, step })).rejects.toThrow("malformed result");
 });
 
 test("a trace replays, names what was lost, and shows a member that is down with its disk", async () => {
@@ -143,7 +224,8 @@ test.for<[string, unknown]>([
   ["storage.writes() returned an array with string items", { writes: () => ["term"] }],
   ['storage.writes() returned the field "lead"', { writes: () => [{ lead: 1 }] }],
   ['storage.writes() returned the field "own.x"', { writes: () => [{ own: { x: 1 } }] }],
-  ['missing required field "term"', { writes: () => [{ term: undefined }] }],
+  ["a function of storage threw SyntaxError", { sync: (): unknown => JSON.parse("") }],
+  ["storage.writes() returned term: undefined", { writes: () => [{ term: undefined }] }],
   ["malformed write: vote: expected a member ID", { writes: () => [{ vote: 9 }] }],
   ["malformed write: log", { writes: () => [{ log: [] }] }],
 ])("a module gets the error: %s", async ([message, storage]) => {
