@@ -7,6 +7,13 @@ import { isCandidateLogStale, type ParsedRaftLine } from "./raft-lines.ts";
 /** A member's state, as far as it is known. */
 export type PartialMemberState = Partial<TraceMemberState>;
 
+/** What is known to have kept a member from granting a vote, apart from the candidate's log. */
+export interface VoteObstacle {
+  readonly hasOldTerm?: boolean;
+  readonly votedFor?: string;
+  readonly hasLeader?: boolean;
+}
+
 /** An event that is relevant to elections. Members are identified by ID, or by name for display. */
 export type ElectionEvent = { readonly member: string } &
   /** The member starts a campaign for `term`. A pre-candidate has not yet entered that term. */
@@ -28,7 +35,7 @@ export type ElectionEvent = { readonly member: string } &
         readonly by: { readonly from: string; readonly type: string } | null;
         readonly newTerm: number;
       }
-    | {
+    | ({
         readonly kind: "granted" | "rejected" | "ignored" | "ignoredInLease" | "ignoredLowerTerm";
         readonly candidate: string;
         /** The term of the vote request, or null if the line omits it. */
@@ -38,7 +45,7 @@ export type ElectionEvent = { readonly member: string } &
         readonly isPreVote: boolean;
         /** Whether the member's state lacks the vote that it has just granted. */
         readonly isUnrecorded?: boolean;
-      }
+      } & VoteObstacle)
     | { readonly kind: "follows"; readonly term: number; readonly lead: string | null }
     /** The member follows a leader that was never elected, which is possible before etcd 3.3. */
     | { readonly kind: "falseLead"; readonly term: number; readonly lead: string }
@@ -331,11 +338,19 @@ function interpretOtherLine(line: ParsedRaftLine, member: string): ElectionEvent
   switch (line.kind) {
     case "castVote":
     case "rejectedVote": {
-      const { from: candidate, term } = line.fields;
+      const { from: candidate, term, vote } = line.fields;
       const kind = line.kind === "castVote" ? "granted" : "rejected";
       const hasStaleLog = kind === "rejected" && isCandidateLogStale(line.fields);
       // For a pre-vote, the line contains the voter's term and not the candidate's.
-      return { kind, ...request, candidate, term: isPreVote ? null : term, hasStaleLog };
+      const event = {
+        kind,
+        ...request,
+        candidate,
+        term: isPreVote ? null : term,
+        hasStaleLog,
+      } as const;
+      const hasVoted = kind === "rejected" && !isPreVote && vote !== "0" && vote !== candidate;
+      return hasVoted ? { ...event, votedFor: vote } : event;
     }
     case "leaseNotExpired":
       return { kind: "ignoredInLease", ...request, candidate: line.fields.from, term: null };

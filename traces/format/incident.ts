@@ -70,8 +70,13 @@ const cause = strictObject({
 });
 export type OutageCause = InferReadonly<typeof cause>;
 
-/** Something that happened in an outage. `time` is the time of day of its first line. */
-const outageEvent = strictObject({ ...statementFields, quotesError, time: textOrNull });
+/** Something that happened in an outage. `time` is the time of day of its first line, at the member `clock`. */
+const outageEvent = strictObject({
+  ...statementFields,
+  quotesError,
+  time: textOrNull,
+  clock: text,
+});
 export type OutageEvent = InferReadonly<typeof outageEvent>;
 
 /**

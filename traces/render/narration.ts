@@ -149,8 +149,10 @@ function describeEvent(event: TimelineEvent, events: readonly TimelineEvent[], i
   switch (event.kind) {
     case "received":
       return `gets ${event.message.from}'s ${nameMessage(event.message)}`;
-    case "rejectedMessage":
-      return events.indexOf(event) > 1 || deposer ? "rejects the message" : "rejects it";
+    case "rejectedMessage": {
+      const reason = isBrief || !event.unmatched ? "" : ` (no match for entry ${event.unmatched})`;
+      return `rejects ${events.indexOf(event) > 1 || deposer ? "the message" : "it"}${reason}`;
+    }
     case "lose":
       return `misses ${event.message.from}'s ${nameMessage(event.message)}, which is lost`;
     case "preCampaign":
@@ -235,11 +237,20 @@ function describeVote(event: VoteResponse, candidate: string, voters: number): s
   if (event.isUnrecorded) granted += " without recording the vote";
   return {
     granted,
-    rejected: `reject${s} ${request}${event.hasStaleLog ? " (stale log)" : ""}`,
+    rejected: `reject${s} ${request}${explainRejection(event, voters)}`,
     ignored: `ignore${s} ${request}`,
     ignoredInLease: `ignore${s} ${request} (lease)`,
     ignoredLowerTerm: `ignore${s} ${request} (old term)`,
   }[event.kind];
+}
+
+function explainRejection(event: VoteResponse, voters: number): string {
+  const { member, votedFor } = event;
+  if (event.hasStaleLog) return " (stale log)";
+  if (event.hasOldTerm) return " (old term)";
+  if (event.hasLeader) return " (the term has a leader)";
+  if (votedFor === member) return ` (already voted for ${voters === 1 ? "itself" : "themselves"})`;
+  return votedFor === undefined ? "" : ` (already voted for ${votedFor})`;
 }
 
 const ofTerm = (term: number | null, noun = "term"): string =>

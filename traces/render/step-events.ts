@@ -5,12 +5,12 @@
 
 import { isEqual, uniq, without } from "es-toolkit";
 
-import { membershipOf } from "../../model/raft/membership.ts";
+import { isPromotable, membershipOf } from "../../model/raft/membership.ts";
 import type { Membership, NodeState } from "../../model/raft/node.ts";
 import type { Named } from "../format/member-names.ts";
 import { isElectionType, isResponseType, isVoteRequestType } from "../../model/raft/message.ts";
 import type { Trace, TraceStep } from "../format/documents.ts";
-import { isLeaderMessageType } from "../format/election-events.ts";
+import { isLeaderMessageType, type VoteObstacle } from "../format/election-events.ts";
 import type { TraceMemberState, TraceMessage } from "../format/model-schema.ts";
 import { isCandidateLogStale } from "../format/raft-lines.ts";
 import { describeReadStep, labelReadRequests } from "./reads.ts";
@@ -77,7 +77,8 @@ export function createEventDeriver(trace: Trace) {
         text: `finds only the first writes of a step on disk (${describeWrites(before.disk!, writes)})`,
       };
     yield* deriveStepDown(transition);
-    yield* deriveResponse(transition, scenarioSettings.electionTick);
+    const { electionTick } = { ...scenarioSettings, ...scenarioSettings.memberOverrides?.[member] };
+    yield* deriveResponse(transition, electionTick);
     yield* deriveCampaign(transition, grants);
     yield* deriveLogChanges(transition);
     yield* deriveLeader(transition, won);
@@ -163,7 +164,10 @@ function* deriveResponse(transition: Transition, electionTick: number): Events {
   const { type, from, term = 0, logTerm: messageLogTerm = 0, index: messageIndex = 0 } = message;
   const replies = sent.filter(({ to }) => to === from);
   if (!isVoteRequest(message)) {
-    if (replies.some(({ reject }) => reject)) yield { kind: "rejectedMessage", member };
+    const isMismatch =
+      type === "MsgApp" && !differs && findTerm(before, messageIndex) !== messageLogTerm;
+    if (replies.some(({ reject }) => reject))
+      yield { kind: "rejectedMessage", member, unmatched: isMismatch ? messageIndex : null };
     else if (isLeaderMessageType(type) && term < before.term && !differs)
       yield { kind: replies.length > 0 ? "answeredOldLeader" : "ignoredOldLeader", member };
     return;
@@ -173,7 +177,7 @@ function* deriveResponse(transition: Transition, electionTick: number): Events {
   const response = replies.find(isVoteResponse);
   const hasLease = before.lead !== null && before.electionElapsed < electionTick;
   const isUnrecorded = !request.isPreVote && after.term <= term && after.vote !== from;
-  if (response?.reject) yield { kind: "rejected", ...request };
+  if (response?.reject) yield { kind: "rejected", ...request, ...findObstacle(transition) };
   else if (response !== undefined) yield { kind: "granted", ...request, isUnrecorded };
   else if (after.disk && after.disk.status !== "idle")
     yield { kind: "note", member, text: `does not answer ${from}'s request for a vote` };
@@ -181,6 +185,15 @@ function* deriveResponse(transition: Transition, electionTick: number): Events {
   else if (hasLease && term > after.term && !differs?.includes("sent"))
     yield { kind: "ignoredInLease", ...request };
   else yield { kind: "ignored", ...request };
+}
+
+/** Finds what rules out a vote, apart from the logs. A module may have reasons of its own. */
+function findObstacle({ before, message, differs }: Transition): VoteObstacle {
+  const { from, term = 0 } = message!;
+  if (term > before.term || differs?.includes("sent")) return {};
+  if (term < before.term) return { hasOldTerm: true };
+  if (before.vote !== null) return before.vote === from ? {} : { votedFor: before.vote };
+  return { hasLeader: before.lead !== null };
 }
 
 function* deriveCampaign(transition: Transition, grants: ReadonlySet<string>): Events {
@@ -272,6 +285,11 @@ function* deriveOtherEffects({ member, action, before, after, sent }: Transition
 /** Tests whether a member is a follower that takes itself for a learner. */
 export const isLearner = (name: string, state: Partial<TraceMemberState>): boolean =>
   state.role === "follower" && computeMembership(state)?.learners.includes(name) === true;
+
+/** Tests whether a member campaigns when its election timeout expires. */
+export const mayCampaign = (name: string, state: TraceMemberState): boolean =>
+  computeMembership(state) === undefined ||
+  isPromotable({ ...state, id: name } as unknown as NodeState, { members: [] });
 
 /** Returns the membership in effect at a member, or undefined if the membership is fixed. */
 export function computeMembership(state: Partial<TraceMemberState>): Named<Membership> | undefined {

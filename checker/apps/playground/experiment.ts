@@ -10,6 +10,7 @@ import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import { leaderChangeLabels } from "../../../model/cluster/edge-labels.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import type { PreVoteExperiment } from "../../../traces/render/html/page-data.ts";
+import { formatStepUrlHash } from "../../../traces/render/html/page-helpers.tsx";
 import { UsageError } from "../../../traces/util/usage-error.ts";
 import { openBranch } from "./branch.ts";
 import {
@@ -58,8 +59,14 @@ export function runPreVoteExperiment(
       const steps = [...branch.steps.slice(branch.shared), ...runUntilStable(branch, seed).steps];
       return steps.some(({ edgeLabels }) => edgeLabels & leaderChangeLabels);
     }).length;
-  const formatQuery = (position: Position): string =>
-    `?${new URLSearchParams({ [linkParameter]: formatLink(moveAtEnd(position, "run", 0)) })}`;
+  function formatQuery(position: Position): string {
+    const run = moveAtEnd(position, "run", 0);
+    const deposition = run.branch.steps.findIndex(
+      ({ edgeLabels }, i) => i >= run.branch.shared && edgeLabels & leaderChangeLabels,
+    );
+    const hash = deposition === -1 ? "" : formatStepUrlHash(deposition);
+    return `?${new URLSearchParams({ [linkParameter]: formatLink(run) })}${hash}`;
+  }
   try {
     const start = { branch: openBranch(trace), moves: [] };
     const asItWas = rejoin(start, id);

@@ -33,6 +33,7 @@ export const withKey = (key: keyof typeof moveKeys, isActive = true) => ({
 const allKeys = {
   "1–7": "Choose the member, by its row",
   ...moveKeys,
+  P: "Play or pause (also Space)",
   "← →": "Previous or next row (also k and j)",
   e: "Show every step",
   w: "Show or hide the moves",

@@ -60,13 +60,13 @@ export function presentBranch(branch: Branch) {
     .map(({ from, setup: { variant } }) => ({
       step: from,
       text: `All members now run ${variant.name}`,
-      hasLeases: variant.rules.checkQuorum,
     }));
   const isStartMarked = changes[0]?.step === shared || original.steps.length === 0;
   const markers = isStartMarked
     ? changes
     : [{ step: shared, text: "The branch begins" }, ...changes];
-  const timeline: ExecutionTimeline = { ...buildTraceTimeline(trace), markers };
+  const timerRules = stages.map(({ from, cluster }) => ({ from, members: cluster.memberRules }));
+  const timeline: ExecutionTimeline = { ...buildTraceTimeline(trace), markers, timerRules };
   return { trace, timeline, violations };
 }
 

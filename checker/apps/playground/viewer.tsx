@@ -144,10 +144,10 @@ export function WhatIfViewer(props: ViewerProps) {
       <div role="alert">{violated && `This branch violates ${violated}.`}</div>
     </section>
   );
-  return <ExecutionViewer {...shown} {...{ renderTools, toolsButton }} opensAtEnd={isBranch} />;
+  return <ExecutionViewer {...shown} {...{ renderTools, toolsButton }} />;
 }
 
-function present({ branch }: Position, original: ViewerProps["data"]) {
+function present({ branch, moves }: Position, original: ViewerProps["data"]) {
   const { trace, timeline, violations } = presentBranch(branch);
   const data = { ...original, trace, violations };
   const variants = branch.stages
@@ -173,5 +173,6 @@ function present({ branch }: Position, original: ViewerProps["data"]) {
     header.subtitle = `Network: ${Network}. Clocks: ${Clocks}.`;
     if (violated === "") paragraphs.push(start.hint);
   }
-  return { data, timeline, violated, header };
+  const firstNewStep = moves.at(-1)?.after ?? branch.steps.length;
+  return { data, timeline, violated, header, firstNewStep };
 }

@@ -54,6 +54,15 @@ export async function assertAccessible(
   );
 }
 
+/** Asserts that an element of the step list is wholly visible, below the heads of the lanes. */
+export async function assertInView(page: Page, selector: string): Promise<void> {
+  const [box, heads, list] = await Promise.all(
+    [selector, ".lane-heads", ".timeline"].map((each) => page.locator(each).first().boundingBox()),
+  );
+  assert.ok(box!.y >= heads!.y + heads!.height, `${selector} is under the heads`);
+  assert.ok(box!.y + box!.height <= list!.y + list!.height, `${selector} is below the list`);
+}
+
 /** Presses a button that saves a file, and returns the file's path. */
 export async function saveFile(page: Page, button: string): Promise<string> {
   const [download] = await Promise.all([page.waitForEvent("download"), pressButton(page, button)]);

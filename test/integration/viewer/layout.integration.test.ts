@@ -9,6 +9,7 @@ import { afterAll, describe, test } from "vitest";
 import type { ScenarioFile, UserProperty } from "../../../checker/api.ts";
 import { renderTracePage } from "../../../checker/apps/playground/page.ts";
 import { check } from "../../support/api.ts";
+import { assertInView } from "./assertions.ts";
 import { closeBrowser, openHtmlInBrowser, pressButton, waitForText } from "./browser.ts";
 import { generateIncidentCaseStudyFiles } from "../../traces/render/report.ts";
 
@@ -367,6 +368,47 @@ describe("HTML report layout", () => {
     const hash = String(await link.getAttribute("href")).replace("logs.html", "");
     const { page } = await openHtmlInBrowser((await report())["logs.html"]!, { hash });
     await page.locator(".step-panel .location", { hasText: location }).waitFor();
+  });
+
+  test("each link of index.html opens with its event or its log line in view", async () => {
+    const index = await openReport("index.html", 1366);
+    assert.equal(await index.locator(".matched tbody tr").count(), 12);
+    assert.match(await index.innerText(".phases"), /05:51:22 on \S+ clock/);
+    const citations = await index.$$eval("a.location", (links) =>
+      links.map((link) => (link as HTMLAnchorElement).hash),
+    );
+    const logs = await openHtmlInBrowser((await report())["logs.html"]!, { height: 660 });
+    for (const hash of new Set(citations)) {
+      await logs.page.evaluate(
+        (next) =>
+          new Promise((resolve) => {
+            addEventListener("hashchange", resolve);
+            location.hash = next;
+          }),
+        hash,
+      );
+      await assertInView(logs.page, ".quote.selected");
+    }
+    for (const [name, row] of [
+      ["mn-1 deposes mn-0", "[aria-current]:has-text('deposes mn-0')"],
+      ["mn-0 stays the leader", ".row.key:has-text('follows mn-0')"],
+    ] as const) {
+      const href = await index.getByRole("link", { name }).getAttribute("href");
+      const hash = href!.replace("incident.html", "");
+      const { page } = await openHtmlInBrowser((await report())["incident.html"]!, { hash });
+      await assertInView(page, `${row} .description`);
+    }
+  });
+
+  test.for([1366, 390])("a failure's command opens next to its cell at %i px", async (width) => {
+    const page = await openReport("index.html", width);
+    const button = page.locator(".fail button").first();
+    await button.press("Enter");
+    const cell = (await button.boundingBox())!;
+    const box = (await page.locator(":popover-open").boundingBox())!;
+    const gap = Math.max(box.y - cell.y - cell.height, cell.y - box.y - box.height);
+    assert.ok(gap >= 0 && gap < 10 && box.x >= 0 && box.x + box.width <= width);
+    await page.close();
   });
 
   test("every page reports the same outage duration", async () => {

@@ -10,7 +10,7 @@ import type { Page } from "playwright-core";
 import { afterAll, describe, test } from "vitest";
 
 import { runQuorate } from "../../checker/cli/in-process.ts";
-import { assertAccessible, saveAndReplay, saveFile, withPage } from "./assertions.ts";
+import { assertAccessible, assertInView, saveAndReplay, saveFile, withPage } from "./assertions.ts";
 import { closeBrowser, pressButton, waitForText } from "./browser.ts";
 
 /** Returns the page that `quorate play` writes for arguments that are separated by spaces. */
@@ -64,6 +64,7 @@ describe("a teacher's lessons", () => {
       await pressButton(page, "times out", "S3");
       await pressButton(page, "Deliver everything");
       assert.deepEqual(await readRoles(page), ["down", "candidate", "candidate"]);
+      await waitForText(page, ".row", /S3 rejects .*\(already voted for itself\)/);
       assert.equal(await page.locator(".marker").count(), 0);
       assert.match(
         (await page.textContent("#help"))!,
@@ -80,7 +81,11 @@ describe("a teacher's lessons", () => {
         await chooseStart(page, "A leader in the minority");
         await pressKeys(page, "1m 2m p 1r 3t d");
         assert.deepEqual(await readLogs(page), ["1* 1", "1* 1", "1* 2*", "1* 2*", "1* 2*"]);
+        assert.match(await page.innerText(".moment"), /Partition: S1, S2 \| S3, S4, S5/);
+        assert.equal(await page.locator(".drawing .wall").count(), 1);
         await pressKeys(page, "h s");
+        assert.doesNotMatch(await page.innerText(".moment"), /Partition/);
+        await assertInView(page, ".row.key:has-text('overwrites') .description");
         for (const log of await readLogs(page)) assert.match(log, /^1\* 2\*/);
         await waitForText(page, ".row", /S1 .*overwrites its entry 2/);
         await saveAndReplay(page);
@@ -112,15 +117,26 @@ describe("a teacher's lessons", () => {
   });
 
   test("the guide's keys commit a write, and elect a first leader", async () => {
-    await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
+    await withPage(await writePage("raft-basic --members 5"), {}, async ({ page }) => {
       await pressKeys(page, "1r d c s");
-      assert.deepEqual((await readRoles(page)).sort(), ["down", "follower", "leader"]);
+      assert.deepEqual((await readRoles(page)).sort(), [
+        "down",
+        "follower",
+        "follower",
+        "follower",
+        "leader",
+      ]);
+      await assertInView(page, ".row.key:has-text('is elected') .description");
+      assert.ok((await page.locator(".drawing .idle").count()) > 0);
+      assert.ok((await page.locator(".drawing .arrow:has-text('MsgHeartbeat')").count()) < 20);
       assert.equal((await readLogs(page))[0], "1* 1*");
       // The last row spans two election timeouts, and the panel shows the state at its end.
       assert.ok(Number(/tick (\d+)/.exec(await page.innerText(".step-time"))![1]) > 25);
       await chooseStart(page, "A new cluster");
       await pressKeys(page, "1t 2a 1a");
-      assert.deepEqual(await readRoles(page), ["leader", "follower", "follower"]);
+      assert.equal(await page.innerText(".ballots"), "votes ✓✓···");
+      await pressKeys(page, "3a 1a");
+      assert.equal((await readRoles(page))[0], "leader");
     });
   });
 

@@ -33,9 +33,9 @@ const icons: Partial<Readonly<Record<TimelineEventKind, Icon>>> = {
   elected: { label: "elected", path: star, tone: "good" },
   falseLead: { label: "follows a non-leader", path: diamond, tone: "bad" },
   crash: { label: "crash", path: cross, tone: "bad" },
-  losePower: { label: "power loss", path: cross, tone: "bad" },
+  losePower: { label: "power loss", path: "M3 -10L-7 2H-1L-3 10L7 -2H1Z", tone: "bad" },
   stallDisk: { label: "disk stalls", path: diamond, tone: "plain" },
-  cut: { label: "partition", path: cross, tone: "bad" },
+  cut: { label: "partition", path: "M-11 -2h6v4h-6ZM5 -2h6v4H5ZM1 -9h3L-1 9h-3Z", tone: "plain" },
   heal: { label: "partition healed", path: play, tone: "plain" },
   pause: { label: "paused", path: "M-7 -7H7V7H-7Z", tone: "bad" },
   resume: { label: "resumed", path: play, tone: "plain" },
@@ -133,7 +133,8 @@ export const renderIconLegendItem = (kind: TimelineEventKind) => (
 
 /** Explains the shapes and icons that occur in the drawings of a timeline. */
 export function DiagramLegend({ timeline }: { readonly timeline: ExecutionTimeline }) {
-  const { initial, steps, arrows, hasLeases } = timeline;
+  const { initial, steps, arrows, timerRules } = timeline;
+  const hasLeases = timerRules.some(({ members }) => members.some((rules) => rules.checkQuorum));
   const kinds = listOccurringEventKindsWithIcons(steps.flatMap(({ events }) => events));
   const named = [
     ...initial,
@@ -154,16 +155,14 @@ export function DiagramLegend({ timeline }: { readonly timeline: ExecutionTimeli
     [true, "candidate", "striped", band],
     [true, "leader", "band leader", band],
     [states.some(({ up }) => up === false), "down", "down", line],
-    [
-      states.some(({ isolated, broken }) => isolated || broken),
-      "links cut",
-      "isolated",
-      "M5 0V16M19 0V16",
-    ],
+    [states.some(({ isolated, broken }) => isolated || broken), "links cut", "wall", line],
     [true, "knows a leader", "lead", line],
     [hasLeases, "lease: ignores vote requests", "lead lease", line],
     [kinds.includes("falseLead"), "its leader was not elected", "lead false", line],
     [true, "message", "arrow", arrow],
+    [arrows.some(({ isRoutine }) => isRoutine), "routine", "arrow routine", arrow],
+    [arrows.length > 0, "of this step", "arrow selected", arrow],
+    [outcomes.has("inFlight"), "in flight", "arrow inFlight", arrow],
     [answers.has("granted"), "vote granted", "arrow granted", "M1 8H13V4L22 8L13 12V8"],
     [answers.has("rejected"), "rejected", "arrow rejected", "M1 8H21M21 1V15"],
     [outcomes.has("ignored"), "ignored", "arrow ignored", arrow],
@@ -173,6 +172,8 @@ export function DiagramLegend({ timeline }: { readonly timeline: ExecutionTimeli
       "arrow lost",
       "M1 8H18M14 4L22 12M22 4L14 12",
     ],
+    [true, "idle heartbeats", "idle", "M0 2h24v12H0Z"],
+    [timerRules.length > 0, "timeout range (ticks)", "timeout", "M0 4h24v8H0Z"],
     [
       arrows.some(({ isSendInferred }) => isSendInferred),
       "send time inferred",

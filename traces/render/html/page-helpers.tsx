@@ -140,6 +140,8 @@ export function useKeyboardShortcuts(actions: Readonly<Record<string, () => void
         /Up|Down|Home|End/.test(event.key) ? "select, [type=number]" : "[type=number]",
       );
       if (isOwn && !/^[a-z?]$/.test(event.key)) return;
+      if (event.key === " " && (event.target as Element).matches("button, summary, select, input"))
+        return;
       event.preventDefault();
       action();
     };

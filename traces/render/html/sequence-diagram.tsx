@@ -3,14 +3,18 @@
  * message.
  */
 
-import { clamp, compact, lowerCase, pick } from "es-toolkit";
+import { clamp, compact, lowerCase, maxBy, pick, uniqBy } from "es-toolkit";
 
 import { isJsonEqual } from "../../util/json-diff.ts";
 import type { PartialMemberState } from "../../format/election-events.ts";
+import { groupToMap } from "../../util/group.ts";
+import { findSides } from "../partition.ts";
+import type { StepRangeSummary } from "../summarize.ts";
+import { readTimers } from "../timers.ts";
 import { isLearner } from "../step-events.ts";
 import {
   classifyAnswer,
-  hasLeasesAt,
+  getStatesAfter,
   type SequenceDiagramMessage,
   type ExecutionTimeline,
 } from "../timeline.ts";
@@ -52,14 +56,21 @@ interface DrawingProps {
   /** Returns the vertical position of a step. Steps out of range map to the nearest edge. */
   readonly y: (index: number) => number;
   readonly times: readonly { readonly index: number; readonly label: string }[];
+  /** The rows in which nothing notable happens. */
+  readonly idleRows: readonly StepRangeSummary[];
 }
 
 /** Draws the lanes, messages, event icons and labels of a range of steps. */
 export function SequenceDiagram(props: DrawingProps) {
   const { timeline, lanes, geometry, from, to, height, y } = props;
   const isShown = (span: StepSpan<unknown>): boolean => span.to >= from && span.from < to;
-  const arrows = timeline.arrows
-    .filter(({ sendStep, endStep }) => sendStep < to && (endStep ?? sendStep) >= from)
+  const messages = timeline.arrows.filter(
+    ({ sendStep, endStep }) => sendStep < to && (endStep ?? sendStep) >= from,
+  );
+  const idleBands = props.idleRows.flatMap((row) => listIdleBands(row, messages));
+  const merged = new Set(idleBands.flatMap((band) => band.merged));
+  const arrows = messages
+    .filter((arrow) => !merged.has(arrow))
     .flatMap((arrow) => routeArrow(arrow, props) ?? []);
   // Draw an icon only for the most important event of each step. The step list next to the diagram
   // describes the others.
@@ -80,6 +91,14 @@ export function SequenceDiagram(props: DrawingProps) {
           <rect width="3" height="7" />
         </pattern>
       </defs>
+      <Partitions {...props} />
+      {idleBands.map(({ row, term, members }, i) => {
+        const xs = lanes.flatMap(({ name }, lane) =>
+          members.has(name) ? computeLaneCenterX(geometry, lane) : [],
+        );
+        const path = `M${xs[0]} ${y(row.firstStep)}H${xs.at(-1)}V${y(row.lastStep)}H${xs[0]}Z`;
+        return <path key={i} class={`idle ${termCssClassOf(term)}`} d={path} />;
+      })}
       <TimeLabels {...props} />
       <Cycle {...props} />
       {lanes.map(({ name, bands, leads }, i) => (
@@ -107,6 +126,67 @@ export function SequenceDiagram(props: DrawingProps) {
   );
 }
 
+/**
+ * Merges each leader's repeated heartbeats within a row into one band, across the members that they
+ * reach. The first loss on each link keeps its arrow, and so does a heartbeat whose answer has one.
+ */
+function listIdleBands(row: StepRangeSummary, messages: readonly SequenceDiagramMessage[]) {
+  const sent = messages.filter(
+    ({ sendStep }) => row.firstStep <= sendStep && sendStep <= row.lastStep,
+  );
+  const isIdle = ({ type, isRoutine, endStep }: SequenceDiagramMessage): boolean =>
+    isRoutine && type.startsWith("MsgHeartbeat") && (endStep ?? Infinity) <= row.lastStep;
+  const answered = new Set(sent.filter((arrow) => !isIdle(arrow)).map(({ sendStep }) => sendStep));
+  return [...groupToMap(sent.filter(isIdle), ({ term }) => term)].flatMap(([term, idle]) => {
+    const firsts = uniqBy(idle, ({ from, to }) => `${from} ${to}`);
+    if (firsts.length === idle.length) return [];
+    const arrived = idle.filter(({ outcome }) => outcome === "delivered");
+    const members = new Set([idle[0]!.from, ...arrived.flatMap(({ from, to }) => [from, to])]);
+    const merged = idle.filter((arrow) =>
+      arrow.outcome === "delivered" ? !answered.has(arrow.endStep!) : !firsts.includes(arrow),
+    );
+    return { row, term, members, merged };
+  });
+}
+
+/** Fences in each side of a partition but the largest, and marks the ends of other broken links. */
+function Partitions({ timeline, lanes, geometry, from, to, y }: DrawingProps) {
+  const changes = timeline.steps
+    .slice(from, to)
+    .filter(({ traceStep }) =>
+      Object.values(traceStep?.changes.members ?? {}).some(
+        ({ isolated, broken }) => isolated ?? broken,
+      ),
+    );
+  // The links of a partition break in consecutive steps, of which only the result is drawn.
+  const ends = changes
+    .map(({ index }) => index)
+    .filter((index, i, all) => all[i + 1] !== index + 1);
+  return [from - 1, ...ends].map((start, i, starts) => {
+    const { sides, links } = findSides(getStatesAfter(timeline, start));
+    const [top, bottom] = [y(start), y(starts[i + 1] ?? to)];
+    const drawLines = (xs: number[]): string => xs.map((x) => `M${x} ${top}V${bottom}`).join("");
+    const sideOf = (lane: number) => sides.find((side) => side.includes(lanes[lane]!.name));
+    return lanes.map(({ name }, lane) => {
+      const x = computeLaneCenterX(geometry, lane);
+      const [left, margin] = [x - geometry.lane / 2, geometry.band / 2 + 8];
+      return (
+        <g key={`${start} ${name}`}>
+          {sideOf(lane) !== maxBy(sides, ({ length }) => length) && (
+            <rect class="side" x={left} y={top} width={geometry.lane} height={bottom - top} />
+          )}
+          {lane > 0 && sideOf(lane) !== sideOf(lane - 1) && (
+            <path class="wall" d={drawLines([left])} />
+          )}
+          {links.some((link) => link.from === name || link.to === name) && (
+            <path class="wall partial" d={drawLines([x - margin, x + margin])} />
+          )}
+        </g>
+      );
+    });
+  });
+}
+
 /** The fill pattern of candidates and pre-candidates. */
 const stripes = {
   width: 7,
@@ -131,12 +211,12 @@ function TimeLabels({ times, geometry: { gutter, width }, y }: DrawingProps) {
 export const computeLaneCenterX = ({ gutter, lane }: DiagramGeometry, index: number): number =>
   gutter + lane * (index + 0.5);
 
-/** Draws a bracket for each iteration of the cycle, if the trace ends in one. */
-function Cycle({ timeline: { loop }, y, from, to }: DrawingProps) {
+/** Draws a bracket for the cycle, if the trace ends in one, and another for its repeats. */
+function Cycle({ timeline: { loop, steps }, y, from, to }: DrawingProps) {
   if (loop === null) return null;
   const x = 4;
   return [loop.from, loop.from + loop.length].map((start, iteration) => {
-    const end = start + loop.length - 1;
+    const end = (iteration === 0 ? start + loop.length : steps.length) - 1;
     if (end < from || start >= to) return null;
     const [top, bottom] = [y(start) - 9, y(end) + 9];
     return (
@@ -161,20 +241,16 @@ function BandShape({
   geometry: { band },
   y,
 }: LaneShapeProps<RoleBand>) {
-  const { term, role, up, isolated } = value;
+  const { term, role, up } = value;
   const [top, bottom] = [y(from), y(to)];
   if (!up) return <path class="down" d={`M${x} ${top}V${bottom}`} />;
   const height = Math.max(0, bottom - top);
   const box = { x: x - band / 2, y: top, width: band, height };
   const isCampaigning = role === "candidate" || role === "preCandidate";
-  const [left, right] = [x - band / 2 - 4, x + band / 2 + 4];
   return (
     <g class={termCssClassOf(term)}>
       <rect class={`band ${value.isLearner ? "learner" : (role ?? "")}`} {...box} />
       {isCampaigning ? <rect class="striped" {...box} /> : null}
-      {isolated ? (
-        <path class="isolated" d={`M${left} ${top}V${bottom}M${right} ${top}V${bottom}`} />
-      ) : null}
     </g>
   );
 }
@@ -317,7 +393,7 @@ interface StepSpan<Value> {
   readonly value: Value;
 }
 
-type RoleBand = Pick<PartialMemberState, "term" | "role" | "up" | "isolated"> & {
+type RoleBand = Pick<PartialMemberState, "term" | "role" | "up"> & {
   readonly isLearner: boolean;
 };
 
@@ -347,9 +423,11 @@ export const buildSequenceDiagramLanes = (
         ),
       ),
     );
-    const leads = splitIntoConstantSpans(timeline, name, (fields, index) =>
-      leadOf(fields, index, timeline, falseLeads),
-    );
+    const leads = splitIntoConstantSpans(timeline, name, ({ lead, up, term }, index) => {
+      if (lead == null || up === false) return null;
+      const hasLease = Boolean(readTimers(timeline, index, name)?.lease);
+      return { lead, isFalse: falseLeads.has(`${term} ${lead}`), hasLease };
+    });
     return {
       name,
       bands: splitIntoConstantSpans(timeline, name, (state) => bandOf(name, state)),
@@ -358,28 +436,10 @@ export const buildSequenceDiagramLanes = (
   });
 
 function bandOf(name: string, state: PartialMemberState): RoleBand {
-  const { up = true, isolated = false, broken } = state;
   return {
     ...pick(state, ["term", "role"]),
-    up,
-    isolated: isolated || broken !== undefined,
+    up: state.up ?? true,
     isLearner: isLearner(name, state),
-  };
-}
-
-function leadOf(
-  fields: PartialMemberState,
-  index: number,
-  timeline: ExecutionTimeline,
-  falseLeads: ReadonlySet<string>,
-): KnownLeader | null {
-  const { lead, up = true, electionElapsed = Infinity, role, term } = fields;
-  if (lead == null || !up) return null;
-  const isWithinTimeout = electionElapsed < (timeline.electionTick ?? 0);
-  return {
-    lead,
-    isFalse: falseLeads.has(`${term} ${lead}`),
-    hasLease: hasLeasesAt(timeline, index) && isWithinTimeout && role !== "leader",
   };
 }
 

@@ -90,6 +90,7 @@ export function describeOutageCourse(
       .sort((a, b) => a.lines[0]!.position - b.lines[0]!.position)
       .map(({ lines, ...statement }) => ({
         time: formatLogTimeOfDay(analysis, lines[0]!.timeMs),
+        clock: nameOf(findLogEventAtOrAfter(analysis, lines[0]!.timeMs).member.id),
         ...statement,
         evidence: cite(lines),
       })),

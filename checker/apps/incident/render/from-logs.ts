@@ -119,9 +119,9 @@ export function buildLogTimeline(analysis: LogObservations, focusMs = 0): Execut
     initial,
     steps,
     arrows,
-    electionTick: null,
     tickMs: null,
-    hasLeases: false,
+    timerRules: [],
+    clockOwner: analysis.order.clocks.offsets.map(({ reference }) => nameOf(reference))[0],
     loop: null,
   };
 }

@@ -22,7 +22,7 @@ import { isJsonEqual } from "../../../../traces/util/json-diff.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../../../../traces/render/timeline.ts";
 import { formatCitations } from "./citations.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
-import { buildTraceTimeline } from "../../../../traces/render/from-trace.ts";
+import { outlineCounterexample } from "../../../../traces/render/counterexample.ts";
 import {
   TimeAxisView,
   IntervalBarView,
@@ -31,6 +31,7 @@ import {
 } from "../../../../traces/render/html/chart.tsx";
 import {
   findStepForLogLine,
+  presentTrace,
   escapeInvisibleCharacters,
   type LogPageData,
   type PageLink,
@@ -124,7 +125,10 @@ export function IncidentReportView(props: ReportProps) {
               <ol class="phases">
                 {outage.events.map((event, i) => (
                   <li key={i}>
-                    <code>{event.time}</code> {cite(event)}
+                    <code>
+                      {event.time && <Prose text={`${event.time} on ${event.clock}'s clock`} />}
+                    </code>{" "}
+                    {cite(event)}
                   </li>
                 ))}
               </ol>
@@ -145,6 +149,7 @@ export function IncidentReportView(props: ReportProps) {
           </section>
         )}
       </div>
+      <MatchedEvents {...props} />
       {improvement !== undefined && <Checks {...{ improvement, scenario: report.scenario }} />}
       {outage === null && (
         <p class="track-head">
@@ -202,6 +207,62 @@ function Invitation({ traces }: Pick<ReportProps, "traces">) {
         </>
       )}
     </p>
+  );
+}
+
+/** A longer table is folded, so that the checks below it are still found. */
+const maxUnfoldedEvents = 20;
+
+/** Lists the events of the matching trace as `replay` does, each with the log lines that it prints. */
+function MatchedEvents({ traces, report, logs }: ReportProps) {
+  const trace = traces.find(({ name }) => name === "incident")?.trace;
+  if (trace === undefined) return null;
+  const { timeline } = presentTrace(trace);
+  const { events } = outlineCounterexample(trace, timeline);
+  const rows = events.map(({ first, last, text }) => {
+    const evidence = timeline.steps
+      .slice(first.index, last.index + 1)
+      .flatMap(({ member, lines }) =>
+        lines.flatMap((line) =>
+          line.location ? { ...line.location, member, message: line.text } : [],
+        ),
+      );
+    const href = `incident.html${formatStepUrlHash(last.index)}`;
+    return (
+      <tr key={last.index}>
+        <td>{renderLink({ text: `${last.index + 1}`, href })}</td>
+        <td>{`${(first.timeMs! / 1000).toFixed(1)} s`}</td>
+        <td class="event">
+          <Cited statement={{ message: `${text}.`, evidence }} {...{ report, logs }} />
+        </td>
+        {[...last.after].map(([name, state]) => {
+          const [old, now] = [first.before.get(name)!, state].map(({ up, role, term }) =>
+            up ? `${role} ${term}` : "down",
+          );
+          return <td key={name}>{old === now ? "·" : now}</td>;
+        })}
+      </tr>
+    );
+  });
+  const headings = ["Step", "Time", "Event", ...timeline.initial.keys()];
+  return (
+    <details open={rows.length <= maxUnfoldedEvents}>
+      <summary>
+        <h2>{`The model's ${formatCountWithNoun(rows.length, "event")}, and the log lines that they match`}</h2>
+      </summary>
+      <table class="matched">
+        <thead>
+          <tr>
+            {headings.map((text, i) => (
+              <th key={i} scope="col">
+                {escapeInvisibleCharacters(text)}
+              </th>
+            ))}
+          </tr>
+        </thead>
+        <tbody>{rows}</tbody>
+      </table>
+    </details>
   );
 }
 
@@ -412,7 +473,7 @@ function buildTracks({ logs, traces }: ReportProps): readonly Track[] {
     },
   ];
   for (const { name, title, trace } of traces.filter(({ isDrawn }) => isDrawn)) {
-    const timeline = buildTraceTimeline(trace);
+    const { timeline } = presentTrace(trace);
     const originMs = trace.history === undefined ? 0 : Math.max(0, findStartMs(timeline) ?? 0);
     const firstStep = timeline.steps.findIndex(({ timeMs }) => (timeMs ?? 0) >= originMs);
     tracks.push({ title, timeline, firstStep, originMs, links: linkToTrace(name) });

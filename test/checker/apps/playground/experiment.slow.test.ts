@@ -20,7 +20,10 @@ import { incidentTrace } from "./traces.ts";
 /** Follows a link, and repeats its last move, "Run until stable", with other seeds. */
 function listOutcomes(query: string, seeds: number): string[] {
   const start = { branch: openBranch(incidentTrace), moves: [] };
-  const { previous, moves } = followLink(start, new URLSearchParams(query).get(linkParameter)!);
+  const { previous, moves } = followLink(
+    start,
+    new URL(query, "file:///").searchParams.get(linkParameter)!,
+  );
   return Array.from(
     { length: seeds },
     (_, i) => makeMove(previous!, { ...moves.at(-1)!, argument: String(7919 * i + 10) }).outcome!,

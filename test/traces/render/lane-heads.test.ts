@@ -1,0 +1,96 @@
+/** Tests what a page reads from a trace: timers, the sides of a partition, and the cycle. */
+
+import assert from "node:assert/strict";
+import { readFileSync } from "node:fs";
+
+import { test } from "vitest";
+
+import type { Trace } from "../../../traces/format/documents.ts";
+import type { PartialMemberState } from "../../../traces/format/election-events.ts";
+import { formatCounterexample } from "../../../traces/render/counterexample.ts";
+import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
+import { presentTrace } from "../../../traces/render/html/page-data.ts";
+import { findSides } from "../../../traces/render/partition.ts";
+import { readTimers } from "../../../traces/render/timers.ts";
+import { incidentTrace } from "../../checker/apps/playground/traces.ts";
+
+/** Reads the timers of the follower mn-0 in a changed start of the incident. */
+function readStart(fields: object, settings: Partial<Trace> = {}) {
+  const trace = structuredClone({ ...incidentTrace, ...settings, steps: [] });
+  const timer = { electionElapsed: 2, timeout: 6, timeoutOpen: true };
+  Object.assign(trace.initial.members["mn-0"]!, timer, fields);
+  return readTimers(buildTraceTimeline(trace), -1, "mn-0");
+}
+
+test("a timeout is a range until it is drawn, and a module can widen it", () => {
+  assert.deepEqual(readStart({}), {
+    elapsed: 2,
+    timeout: { min: 6, max: 9 },
+    lease: 3,
+    longest: 9,
+  });
+  assert.deepEqual(readStart({ timeoutOpen: false })!.timeout, { min: 6, max: 6 });
+  assert.deepEqual(readStart({ maxTimeout: 30 })!.timeout, { min: 6, max: 30 });
+});
+
+test("a member's own settings decide its range and its lease", () => {
+  const memberOverrides = { "mn-0": { electionTick: 6, checkQuorum: false } };
+  const scenarioSettings = { ...incidentTrace.scenarioSettings, memberOverrides };
+  const { timeout, lease } = readStart({}, { scenarioSettings })!;
+  assert.deepEqual([timeout, lease], [{ min: 6, max: 11 }, null]);
+});
+
+test("no timer is shown that cannot expire, or whose ticks were not counted", () => {
+  assert.equal(readStart({ role: "leader" }), null);
+  assert.equal(readStart({ up: false }), null);
+  assert.equal(readStart({}, { network: { ...incidentTrace.network, timers: "free" } }), null);
+  const readWith = (voters: string[], learners: string[]) =>
+    readStart({
+      applied: 1,
+      log: { base: { term: 1, last: 1, membership: { voters, learners } }, runs: [] },
+    })!.timeout;
+  assert.equal(readWith(["sn-2"], ["mn-0"]), null);
+  assert.notEqual(readWith(["sn-2", "mn-0"], []), null);
+});
+
+test("each campaign of the incident starts within the range shown, and each lease is seen", () => {
+  const timeline = buildTraceTimeline(incidentTrace);
+  const listTimersBefore = (wanted: string) =>
+    timeline.steps
+      .filter(({ events }) => events.some(({ kind }) => kind === wanted))
+      .map(({ index, member }) => readTimers(timeline, index - 1, member)!);
+  assert.deepEqual(
+    listTimersBefore("campaign").map(({ elapsed, timeout }) => timeout!.min - elapsed),
+    Array(9).fill(1),
+  );
+  assert.deepEqual(
+    listTimersBefore("ignoredInLease").map(({ lease }) => lease! > 0),
+    Array(6).fill(true),
+  );
+});
+
+const cutFrom = (names: string, oneWay = false) => ({
+  broken: [...names].map((to) => ({ to, oneWay })),
+});
+
+test.for<[PartialMemberState, string, number]>([
+  [{}, "abc", 0],
+  [{ isolated: true }, "b|ac", 0],
+  [cutFrom("ac"), "b|ac", 0],
+  [cutFrom("a"), "abc", 1],
+  [cutFrom("ac", true), "abc", 2],
+])("if b has %j, the sides are %s, with %i other broken links", ([b, expected, count]) => {
+  const { sides, links } = findSides(new Map(Object.entries({ a: {}, b, c: {} })));
+  assert.deepEqual([sides.map((side) => side.join("")).join("|"), links.length], [expected, count]);
+});
+
+test("a page numbers and words the cycle as the terminal does", () => {
+  const file = new URL("../../../traces/examples/livelock.trace.json", import.meta.url);
+  const trace = JSON.parse(readFileSync(file, "utf8")) as Trace;
+  const [, heading, table] = /---- +(.*)([^]*)/.exec(formatCounterexample(trace).join("\n"))!;
+  const steps = table!.match(/(?<=^ *)\d+/gm)!;
+  const { timeline, cycleTexts } = presentTrace(trace);
+  assert.equal(cycleTexts[0], `The cycle of steps ${steps[0]} to ${steps.at(-1)} ${heading}:`);
+  assert.match(cycleTexts[1]!, /is elected.*deposes/);
+  assert.ok(timeline.loop!.from < Number(steps[0]));
+});

@@ -1,0 +1,118 @@
+/** Renders the head of each lane: a member's name, term, election timer, lease and votes. */
+
+import type { PartialMemberState } from "../../format/election-events.ts";
+import { findSides } from "../partition.ts";
+import { isLearner } from "../step-events.ts";
+import { getStatesAfter, type ExecutionTimeline } from "../timeline.ts";
+import { formatTimeout, readTimers } from "../timers.ts";
+import { toCssPercent } from "./chart.tsx";
+import { TermBadge } from "./icons.tsx";
+import { escapeInvisibleCharacters } from "./page-data.ts";
+import { Prose } from "./page-helpers.tsx";
+import type { DiagramGeometry } from "./sequence-diagram.tsx";
+
+interface HeadsProps {
+  readonly timeline: ExecutionTimeline;
+  readonly geometry: DiagramGeometry;
+  /** The heads show the state after `lastStep`, and the resets of timers from `firstStep` on. */
+  readonly firstStep: number;
+  readonly lastStep: number;
+}
+
+/** Screen readers find the same values in the table of the panel. */
+export function LaneHeads(props: HeadsProps) {
+  const { timeline, geometry, lastStep } = props;
+  const states = getStatesAfter(timeline, lastStep);
+  const { sides, links } = findSides(states);
+  const cuts = links.map(({ from, to, oneWay }) => `${from} ${oneWay ? "→" : "↔"} ${to}`);
+  const [isTrace, hasTimers] = [timeline.tickMs !== null, timeline.timerRules.length > 0];
+  return (
+    <div class={geometry.lane < 76 ? "lane-heads narrow" : "lane-heads"} aria-hidden="true">
+      <div class="captions" style={{ width: `${geometry.gutter}px` }}>
+        <span>term</span>
+        {hasTimers && <span>election timer</span>}
+      </div>
+      {[...states].map(([name, state]) => {
+        const { role, term, up } = state;
+        let mark = role === "leader" ? "★ " : "";
+        if (isLearner(name, state)) mark = geometry.lane > 80 ? "learner " : "○ ";
+        return (
+          <div key={name} class="head" style={{ width: `${geometry.lane}px` }}>
+            <b title={escapeInvisibleCharacters(name)}>{escapeInvisibleCharacters(name)}</b>
+            <TermBadge term={term} text={up === false ? "down" : `${mark}${term ?? "?"}`} />
+            {isTrace && <Meters {...props} name={name} state={state} />}
+          </div>
+        );
+      })}
+      <div class="moment">
+        {lastStep < 0 ? "At the start" : `After step ${lastStep + 1}`}
+        {isTrace && !hasTimers && <p>This search counted no ticks, so the timers are unknown.</p>}
+        <p class="sides" hidden={sides.length === 1}>
+          <Prose text={`Partition: ${sides.map((side) => side.join(", ")).join(" | ")}`} />
+        </p>
+        <p class="sides" hidden={cuts.length === 0}>
+          <Prose text={`Broken links: ${cuts.join(", ")}`} />
+        </p>
+      </div>
+    </div>
+  );
+}
+
+type MetersProps = HeadsProps & { readonly name: string; readonly state: PartialMemberState };
+
+function Meters({ timeline, firstStep, lastStep, name, state: { role, votes, up } }: MetersProps) {
+  const { elapsed = 0, longest = 1, timeout, lease } = readTimers(timeline, lastStep, name) ?? {};
+  // A reset by a leader's message is routine. One by a vote request postpones the next campaign.
+  const lostTicks = timeline.steps
+    .slice(firstStep, lastStep + 1)
+    .filter(({ member, events }) => member === name && events.some((event) => "candidate" in event))
+    .filter(({ after }) => after.get(name)!.electionElapsed === 0)
+    .map(({ index }) => readTimers(timeline, index - 1, name)?.elapsed)
+    .findLast(Boolean);
+  const toPercent = (ticks: number): string => toCssPercent(Math.min(1, ticks / longest));
+  const isCampaigning = up && (role === "candidate" || role === "preCandidate");
+  const renderBallot = (voter: { readonly name: string }) => {
+    const answer = votes!.find(({ from }) => from === voter.name);
+    if (answer === undefined) return <i>·</i>;
+    return answer.granted ? <i class="yes">✓</i> : <i class="no">✗</i>;
+  };
+  return (
+    <>
+      <div class="timer" hidden={timeline.timerRules.length === 0}>
+        {!timeout && "–"}
+        {timeout && (
+          <>
+            <div class="gauge">
+              <i
+                class="timeout"
+                style={{ left: toPercent(timeout.min), right: toPercent(longest - timeout.max) }}
+              />
+              <i class="undone" style={{ width: toPercent(lostTicks ?? 0) }} />
+              <i class="elapsed" style={{ width: toPercent(elapsed) }} />
+            </div>
+            {elapsed}
+            <small>{` of ${formatTimeout(timeout)}`}</small>
+          </>
+        )}
+      </div>
+      <div class="standing">
+        {isCampaigning && (
+          <span class="ballots">
+            <small>{role === "candidate" ? "votes " : "pre "}</small>
+            {timeline.members.map(renderBallot)}
+          </span>
+        )}
+        {!!lease && (
+          <span class="leased">
+            lease<small>{` ${lease} left`}</small>
+          </span>
+        )}
+        {lostTicks && (
+          <span class="reset">
+            reset<small>{` from ${lostTicks}`}</small>
+          </span>
+        )}
+      </div>
+    </>
+  );
+}
