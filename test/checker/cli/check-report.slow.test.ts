@@ -151,7 +151,7 @@ test.for([
   [
     "a proof beside an unfinished sample",
     "etcd-3.6 --election-tick 3 --max-entries 1 --max-states 50",
-    /invariants\) +unknown .*\n +holds +proved on any network/,
+    /invariants\) +unknown .*\n.* rejoin\n +holds +proved on any network/,
   ],
   [
     "an expected violation in a comparison",
