@@ -211,7 +211,7 @@ export function findUnusableBudgets(setup: ModelSetup): Map<keyof FaultBudgets, 
   if (!modelsStorage(setup))
     unusable.set(
       "powerLosses",
-      `the writes of ${variant.name} take no time; add +parallel-fsync or +no-fsync to a release, or storage to a module`,
+      `the writes of ${variant.name} take no time; add +parallel-fsync or +no-fsync to the variant, or storage to a module`,
     );
   if (!targets.some(({ up }) => !up || budgets.crashes > 0 || hasPowerLosses(scenario))) {
     unusable.set("restarts", "no fault target is ever down; add --crashes");

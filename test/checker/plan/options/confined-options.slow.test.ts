@@ -188,8 +188,12 @@ function isDisclaimed(name: string, task: PlannedTask): boolean {
     sample: "samples",
     starts: "starts",
     scenario: "everyday",
+    anyNetwork: "proof on any network",
   };
-  return clause.endsWith("only to the scenario") || clause.includes(words[kind] ?? "proofs");
+  return (
+    clause.endsWith("only to the scenario") ||
+    clause.includes(words[kind] ?? "proof from any state")
+  );
 }
 
 test.for(rows)("%j holds in each search, or a note says where it does not", (row) => {
