@@ -19,6 +19,8 @@ const filters = [
   /leader|elect/i,
   /leader/,
   /elect/,
+  /election/,
+  /peer/,
   /became/,
   /term/,
   /vote/i,
@@ -33,11 +35,11 @@ export function* generateCuts(logs: readonly RecordedLogFile[], startMs: number)
   function cut(
     kind: CutKind,
     label: string,
-    keep: (line: TimedLine, file: number) => boolean,
+    keep: (line: TimedLine, file: number, index: number) => boolean,
     rewrite = (text: string) => text,
   ): Cut {
     const kept = files
-      .map(({ name, lines }, i) => ({ name, lines: lines.filter((line) => keep(line, i)) }))
+      .map(({ name, lines }, i) => ({ name, lines: lines.filter((line, j) => keep(line, i, j)) }))
       .filter(({ lines }) => lines.length > 0);
     const rewriteLine = ({ text }: TimedLine) => ({ text: rewrite(text) });
     return {
@@ -76,6 +78,11 @@ export function* generateCuts(logs: readonly RecordedLogFile[], startMs: number)
   );
   for (const filter of filters)
     yield cut("filter", `grep ${filter.source}`, ({ text }) => filter.test(text));
+  yield cut("filter", "grep -C2 leader", (_, file, i) =>
+    files[file]!.lines.slice(Math.max(0, i - 2), i + 3).some(({ text }) => text.includes("leader")),
+  );
+  yield cut("end", "tail -20", (_, file, i) => i >= files[file]!.lines.length - 20);
+  yield cut("beginning", "70% of each file", (_, file, i) => i < files[file]!.lines.length * 0.7);
   const isGrepped = ({ text }: TimedLine) => filters[0]!.test(text);
   const isLate = ({ timeMs }: TimedLine) => timeMs >= timeAt(50);
   yield cut("mixed", "grep from 50%", (line) => isGrepped(line) && isLate(line));

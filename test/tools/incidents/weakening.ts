@@ -32,8 +32,21 @@ export async function diagnose(files: readonly RecordedLogFile[]) {
     toleranceMs: logs.maxTimeoutMs,
     preVote: inferPreVote(members),
     finalLeader: logs.leader.member,
-    tenures: logs.tenures.map((tenure) => ({ leader: tenure.leader, ...place(tenure) })),
-    downtimes: logs.downtimes.map((down) => ({ member: down.member, ...place(down) })),
+    tenures: logs.tenures.map((tenure) => ({
+      leader: tenure.leader,
+      term: tenure.term,
+      ...place(tenure),
+    })),
+    leaderless: logs.leaderless.map((loss) => ({ member: loss.member, ...place(loss) })),
+    downtimes: logs.downtimes.map((down) => ({
+      member: down.member,
+      name: logs.nameOf(down.member),
+      ...place({ ...down, startMs: down.earliestStartMs }),
+    })),
+    stalls: logs.serverEvents("stalled").map(({ member, timeMs, line }) => ({
+      member: member.id,
+      ...place({ startMs: timeMs - line.event.durationMs, endMs: timeMs }),
+    })),
     lapses: findings.lapses.map(({ leader, evidence }) => {
       const [startMs = 0, endMs = 0] = evidence.map(
         ({ file, line }) =>
@@ -42,10 +55,18 @@ export async function diagnose(files: readonly RecordedLogFile[]) {
       );
       return { leader: leader && idOf(leader), ...place({ startMs, endMs }) };
     }),
-    outages: listReportedOutages(logs).map(({ startMs }, i) => {
+    outages: listReportedOutages(logs).map((period, i) => {
+      const { startMs, witnesses } = period;
       const outage = findings.outages[i]!;
       const culprits = outage.cause.members.map(idOf);
-      return { ...outage, culprits, ...place({ startMs, endMs: startMs + outage.durationMs }) };
+
+      return {
+        ...outage,
+        culprits,
+        witnesses,
+        leader: period.previous?.leader,
+        ...place({ startMs, endMs: startMs + outage.durationMs }),
+      };
     }),
   };
 }
@@ -81,21 +102,48 @@ const weakerCauses: Record<OutageCause["kind"], readonly OutageCause["kind"][]> 
 const hasTrueCause = (told: Outage, real: Outage): boolean =>
   told.cause.kind === real.cause.kind
     ? told.culprits.every((id) => real.culprits.includes(id))
-    : weakerCauses[real.cause.kind].includes(told.cause.kind);
+    : weakerCauses[real.cause.kind].includes(told.cause.kind) &&
+      (!told.cause.kind.startsWith("leader") || told.leader === real.leader);
+
+/** Returns the longest time in a period in which a member ran, and followed a working leader. */
+function measureServedMs(id: string, period: WallClockInterval, whole: Diagnosis): number {
+  const own = [...whole.leaderless, ...whole.downtimes, ...whole.stalls].filter(
+    ({ member }) => member === id,
+  );
+  let [longestMs, sinceMs] = [0, period.startMs];
+  for (const { startMs, endMs } of [...own, ...whole.outages].sort(
+    (a, b) => a.startMs - b.startMs,
+  )) {
+    longestMs = Math.max(longestMs, Math.min(startMs, period.endMs) - sinceMs);
+    sinceMs = Math.max(sinceMs, endMs);
+  }
+  return Math.max(longestMs, period.endMs - sinceMs);
+}
 
 function* checkOutage(told: Outage, whole: Diagnosis): Generator<string> {
   const { toleranceMs } = whole;
   const real = whole.outages.filter((outage) => measureOverlapMs(outage, told) > -toleranceMs / 2);
+  const realMs = real.reduce(
+    (sum, { maxDurationMs, durationMs }) => sum + (maxDurationMs ?? durationMs),
+    0,
+  );
   // A member that is cut off has no leader, although the cluster has one.
-  const realMs = real.reduce((sum, { maxDurationMs }) => sum + (maxDurationMs ?? Infinity), 0);
-  if (told.clusterWide && told.durationMs > realMs + toleranceMs) yield "too long";
+  const isOwnLength = told.witnesses.some((id) => measureServedMs(id, told, whole) <= toleranceMs);
+  if (told.durationMs > realMs + toleranceMs && (told.clusterWide || !isOwnLength))
+    yield "too long";
+
   if (real.length === 0) {
     if (told.clusterWide && told.cause.kind !== "unknown") yield "invented";
     return;
   }
   const maxMs = (told.length === null ? null : told.maxDurationMs) ?? Infinity;
   if (real.every(({ durationMs }) => durationMs > maxMs + toleranceMs)) yield "too short";
-  const isOwnTrouble = !told.clusterWide && told.startMs < real[0]!.startMs - toleranceMs;
+  // The cause of the cluster's outage need not be that of a member that had no leader before it.
+  const before = { startMs: real[0]!.startMs - toleranceMs, endMs: real[0]!.startMs };
+  const wasCutOff =
+    told.cause.kind === "peersUnreachable" &&
+    told.witnesses.every((id) => measureServedMs(id, before, whole) === 0);
+  const isOwnTrouble = !told.clusterWide && (told.startMs < before.startMs || wasCutOff);
   if (told.cause.kind === "unknown" || isOwnTrouble) return;
   // A leader that is stopped transfers its leadership first, so its exit is a true cause as well.
   // Of members that stop together, any that leave no quorum are.
@@ -122,9 +170,23 @@ export function* listFalseStatements(
   for (const told of part.outages)
     for (const label of checkOutage(told, whole)) yield `${label}: ${told.message}`;
   const listTenures = (id: string) => whole.tenures.filter(({ leader }) => leader === id);
-  for (const told of part.tenures)
-    if (!listTenures(told.leader).some(({ startMs }) => startMs <= told.endMs + toleranceMs))
-      yield `never led: ${told.leader}`;
+  for (const told of part.tenures) {
+    const real = listTenures(told.leader).filter(
+      ({ startMs }) => startMs <= told.endMs + toleranceMs,
+    );
+    if (real.length === 0) yield `never led: ${told.leader}`;
+    else if (told.term !== null && !real.some(({ term }) => (term ?? told.term) === told.term))
+      yield `wrong term: ${told.leader} in ${told.term}`;
+  }
+  for (const told of part.downtimes)
+    if (
+      !whole.downtimes.some(
+        (real) =>
+          [real.member, real.name].includes(told.member) &&
+          measureOverlapMs(real, told) > -toleranceMs,
+      )
+    )
+      yield `invents an exit: ${told.member}`;
   for (const { leader, startMs, endMs } of part.lapses) {
     const lasts = (real: WallClockInterval) =>
       real.startMs <= startMs + toleranceMs && endMs <= real.endMs + toleranceMs;
@@ -135,7 +197,11 @@ export function* listFalseStatements(
     measureOverlapMs(period, { startMs: cut.lastMs, endMs: cut.lastMs }) > -1.5 * toleranceMs;
   if (end.state === "leads" && !listTenures(part.finalLeader!).some(isAtEnd))
     yield "wrong final leader";
-  if (end.state === "none" && !whole.outages.some((real) => real.ongoing || isAtEnd(real)))
+  if (
+    end.state === "none" &&
+    whole.tenures[0]!.startMs < cut.lastMs &&
+    !whole.outages.some((real) => real.ongoing || isAtEnd(real))
+  )
     yield "denies the final leader";
   if (end.state === "split" && whole.findings.end.state !== "split") yield "invents a split";
   if (violations.length > whole.findings.violations.length) yield "invents a violation";

@@ -173,7 +173,7 @@ export function describeDeposal(
       (event) => event.kind === "elected" && event.member === member,
     );
     if (by?.type === "MsgAppResp" && wasJustElected)
-      return `The higher term of ${logs.nameOf(by.from)} deposed ${logs.nameOf(member)}${formatAtTime(timeMs, logs)}. ${effectsOfPreVote.higherTerm}`;
+      return `The higher term of ${logs.nameOf(by.from)} deposed ${logs.nameOf(member)}${formatAtTime(timeMs, logs)}. PreVote prevents such a step-down, but the outage may have had another cause.`;
   }
   return null;
 }

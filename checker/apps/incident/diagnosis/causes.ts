@@ -28,7 +28,7 @@ import {
 } from "./lifecycle.ts";
 import type { LoggedElectionEvent } from "../history/member-summary.ts";
 import { filterElectionEventsByKind, isTransferEvent } from "../history/observations.ts";
-import { mayHaveBeenDeposed, mayHideEarlierCause } from "./certainty.ts";
+import { listGaps, mayHaveBeenDeposed, mayHideEarlierCause } from "./certainty.ts";
 import { describeBrokenLinks, findDecisiveLinks } from "./unreachable.ts";
 
 /** An outage with the events that belong to it. Members are identified by ID. */
@@ -128,6 +128,9 @@ const listCampaigns = (events: readonly LoggedElectionEvent[]): Campaign[] =>
 
 type Cause = Statement & Pick<OutageCause, "kind" | "members" | "clause">;
 
+/** These causes assume that the last known leader served until the outage. */
+const inferredCauses: readonly OutageCause["kind"][] = ["higherTerm", "leaderSilent", "leaderDown"];
+
 function findCause(context: OutageContext): Cause {
   const leader = context.outage.previous?.leader;
   const found =
@@ -144,9 +147,14 @@ function findCause(context: OutageContext): Cause {
         findLeaderDown(leader, context) ??
         findLeaderOutOfContact(leader, context) ??
         findLeaderDisconnected(leader, context)));
-  if (found !== null) return addEarlierExits(found, context);
+  // A gap may hide an earlier fault, or another leader.
+  const { startMs } = context.outage;
+  const before = { startMs: startMs - context.analysis.electionMs, endMs: startMs };
+  const followsGap = listGaps(before, context.analysis).some(({ endMs }) => endMs < Infinity);
+  if (found !== null && !(followsGap && inferredCauses.includes(found.kind)))
+    return addEarlierExits(found, context);
   const message =
-    leader === undefined
+    leader === undefined || followsGap
       ? "The logs do not show how the last leader was lost."
       : `The logs do not show why ${context.nameOf(leader)} ceased to lead.`;
   const lines = [findLogEventAtOrAfter(context.analysis, context.outage.startMs)];
@@ -178,7 +186,14 @@ function addBrokenLinks(
     reason,
   }));
   const arePeersRunning = links.every(({ error }) => error.isPeerRunning);
-  if (cause.kind === "unknown" || (arePeersRunning && cause.kind !== "leaderDown")) {
+  // Connections to a leader that has stalled time out as well.
+  const mayBeStall = links.every(
+    ({ peer, error }) => peer === outage.previous?.leader && error.reason === "timeout",
+  );
+  if (
+    (cause.kind === "unknown" && !mayBeStall) ||
+    (arePeersRunning && cause.kind !== "leaderDown")
+  ) {
     const members = unreachable.map(({ peer }) => peer);
     return { kind: "peersUnreachable", members, clause: null, message, evidence, unreachable };
   }
@@ -430,7 +445,10 @@ function findLeaderStalled(
   const stall = findStall(leader, outage.startMs, analysis);
   if (stall === undefined) return null;
   const duration = formatDuration(stall.line.event.durationMs);
-  const hasKeptTerm = outage.next?.leader === leader && outage.next.term === outage.previous?.term;
+  const hasKeptTerm =
+    outage.isClusterWide &&
+    outage.next?.leader === leader &&
+    outage.next.term === outage.previous?.term;
   const again = hasKeptTerm ? findStall(leader, stall.timeMs, analysis) : undefined;
   const sequel = hasKeptTerm ? ` It kept its term${again ? ", but stalled again" : ""}.` : "";
   return {
@@ -449,7 +467,11 @@ function findHigherTerm(leader: string, context: OutageContext): Cause | null {
     ({ member, timeMs }) => member === leader && timeMs <= outage.startMs,
   );
   if (deposed === undefined) return null;
-  if (deposed.by === null || mayHideEarlierCause(leader, deposed.by, outage, analysis)) {
+  if (
+    deposed.by === null ||
+    (!isLeaderMessageType(deposed.by.type) &&
+      mayHideEarlierCause(leader, deposed.by, outage, analysis))
+  ) {
     const message = `The leader, ${nameOf(leader)}, no longer led in term ${deposed.newTerm}. The lines that would show why are missing.`;
     return { kind: "unknown", members: [leader], clause: null, message, lines: [deposed.event] };
   }

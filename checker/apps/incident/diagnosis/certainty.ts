@@ -3,11 +3,15 @@
  * were whole. Each function here asks whether a missing line could have changed one conclusion.
  */
 
+import { difference } from "es-toolkit";
+
+import { quorumSize } from "../../../../model/raft/quorum.ts";
 import type { OutageCause } from "../../../../traces/format/incident.ts";
 import { causalOrderTimeIncrementMs, isRaftHistoryEvent } from "../history/causal-order.ts";
 import {
-  containsTime,
+  compareByStartTime,
   intervalsOverlap,
+  isIntervalOngoing,
   sliceByTime,
   type TimeInterval,
 } from "../history/intervals.ts";
@@ -36,25 +40,43 @@ const showsLeader = (
         claim.leader === leader && (claim.kind === "initial" || claim.event.timeMs <= timeMs),
     );
 
+/** Lists the gaps of all logs that touch a period. What removed lines of one log may have of all. */
+export const listGaps = (period: TimeInterval, { summaries }: LogEvidence): TimeInterval[] =>
+  [...summaries.values()]
+    .flatMap(({ gaps }) => gaps.filter((gap) => intervalsOverlap(gap, period)))
+    .sort(compareByStartTime);
+
 /** Cuts out of an outage each time in which a leader could have served without a line that shows it. */
 export function splitAtGaps(outage: LeaderOutage, logs: LogEvidence): LeaderOutage[] {
+  const gaps = listGaps(outage, logs);
+  if (gaps.length === 0) return [outage];
   const losses = logs.leaderless.filter((loss) => intervalsOverlap(loss, outage));
+  function isProved(timeMs: number): boolean {
+    const members = listMembers(losses, timeMs);
+    if (!outage.isClusterWide) return members.length > 0;
+    const gone = [...members, ...listMembers(logs.downtimes, timeMs)];
+    const voters = listKnownVoters(timeMs, logs);
+    return difference(voters, gone).length < quorumSize(voters.length);
+  }
   const parts: LeaderOutage[] = [];
   let rest = outage;
-  const gaps = [...logs.summaries.values()].flatMap((summary) => summary.gaps);
-  for (const gap of gaps.sort((a, b) => a.startMs - b.startMs)) {
-    if (!containsTime(rest, gap.startMs) || listMembers(losses, gap.startMs).length > 0) continue;
-    const resumedMs = losses.find(({ startMs }) => startMs > gap.startMs)?.startMs;
-    if ((resumedMs ?? rest.endMs) - gap.startMs < logs.maxTimeoutMs) continue;
-    parts.push({ ...rest, endMs: gap.startMs, next: null, isEndUnseen: true });
-    if (resumedMs === undefined) return parts;
-    rest = {
-      ...rest,
-      startMs: resumedMs,
-      earliestStartMs: -Infinity,
-      previous: null,
-      isBootstrap: false,
-    };
+  for (const gap of gaps) {
+    const unseenMs = Math.max(gap.startMs, rest.startMs);
+    if (unseenMs > gap.endMs || isProved(unseenMs)) continue;
+    const resumedMs = losses.find(
+      ({ startMs }) => startMs > unseenMs && isProved(startMs),
+    )?.startMs;
+    if ((resumedMs ?? rest.endMs) - unseenMs < logs.maxTimeoutMs) continue;
+    parts.push({ ...rest, endMs: unseenMs, next: null, isEndUnseen: true });
+    rest = { ...rest, earliestStartMs: -Infinity, previous: null, isBootstrap: false };
+    if (resumedMs === undefined) {
+      // A member that campaigns to the end still has an outage of its own.
+      const own = losses.find(isIntervalOngoing);
+      if (own === undefined || !isIntervalOngoing(rest)) return parts;
+      const startMs = Math.max(unseenMs, own.startMs);
+      return [...parts, { ...rest, startMs, isClusterWide: false, witnesses: [own.member] }];
+    }
+    rest = { ...rest, startMs: resumedMs };
   }
   return [...parts, rest];
 }
@@ -147,7 +169,6 @@ export function mayHideEarlierCause(
 ): boolean {
   const { startMs, endMs } = outage;
   const before = { startMs: startMs - logs.electionMs, endMs: startMs };
-  if (logs.summaries.get(leader)?.gaps.some((gap) => intervalsOverlap(gap, before))) return true;
   // The lease makes a leader ignore every vote request but that of a transfer's target.
   const showsBefore =
     logs.summaries.get(leader)!.events[0]!.timeMs < before.startMs &&
@@ -158,7 +179,9 @@ export function mayHideEarlierCause(
     !listMembers(logs.leaderless, before.startMs).includes(sender)
   )
     return true;
-  if (!logs.coverage.lacksServerLines) return false;
+  if (showsBefore && !logs.coverage.lacksServerLines) return false;
+  // The voters of a sender that wins at once had already missed the leader.
+  if (outage.next?.leader === sender && endMs < startMs + logs.reactionMs) return true;
   // A member that takes no part in the election may have exited, and left the leader without a quorum.
   const active = sliceByTime(logs.electionEvents, startMs, endMs + logs.electionMs).map(
     ({ member }) => member,
@@ -233,11 +256,9 @@ export function showsWholeOutage(
   cause: OutageCause["kind"],
   logs: Leadership,
 ): boolean {
-  const { summaries, coverage, maxTimeoutMs } = logs;
+  const { coverage, maxTimeoutMs } = logs;
   const nearby = { startMs: outage.startMs - maxTimeoutMs, endMs: outage.endMs + maxTimeoutMs };
-  const hasGap = [...summaries.values()].some(({ gaps }) =>
-    gaps.some((gap) => intervalsOverlap(gap, nearby)),
-  );
+  const hasGap = listGaps(nearby, logs).length > 0;
   if (hasGap || (outage.witnesses.some(coverage.isFiltered) && !beginsWithOwnExit(outage, logs)))
     return false;
   return showsStart(outage, cause, logs) && showsEnd(outage, cause, logs);

@@ -90,7 +90,11 @@ export function findLeaderTenures(logs: LogEvidence): LeaderTenure[] {
   }
   return starts.map((tenure, i) => {
     const untilNext = { ...tenure, endMs: starts[i + 1]?.startMs ?? Infinity };
-    const endMs = findTenureEnd(untilNext, logs);
+    // After a gap in its own log, the leader is in a later term.
+    const gap = logs.summaries
+      .get(tenure.leader)
+      ?.gaps.find(({ startMs }) => startMs > tenure.startMs);
+    const endMs = Math.min(findTenureEnd(untilNext, logs), gap?.endMs ?? Infinity);
     const startMs = findServiceStart({ ...tenure, endMs }, logs);
     return { ...tenure, startMs, endMs: Math.max(tenure.startMs, endMs) };
   });
@@ -148,8 +152,18 @@ function beginsTenure(
 function findTenureEnd(tenure: LeaderTenure, logs: LogEvidence): number {
   const { meanStepDownMs, reactionMs, summaries } = logs;
   const { leader } = tenure;
+  // A log that begins amid campaigns does not show when its member last heard a leader.
+  const isOlder = (loss: MemberLeaderlessInterval) =>
+    loss.lostLeader === null &&
+    loss.member !== leader &&
+    loss === summaries.get(loss.member)!.leaderless[0] &&
+    summaries
+      .get(leader)
+      ?.leaderless.some(
+        ({ lostLeader, startMs }) => lostLeader === leader && startMs > loss.startMs,
+      );
   const losses = logs.leaderless.filter(
-    ({ startMs }) => startMs > tenure.startMs && startMs <= tenure.endMs,
+    (loss) => loss.startMs > tenure.startMs && loss.startMs <= tenure.endMs && !isOlder(loss),
   );
   // Without the votes that order them, a follower's line may precede the leader's own campaign.
   const isOwnElection = ({ next }: MemberLeaderlessInterval) =>
@@ -444,7 +458,7 @@ function splitAtQuorumLoss(outage: LeaderOutage, logs: LogEvidence): LeaderOutag
   });
   if (unheardRequest === undefined || !logs.hasAllLogs(startMs)) return [outage];
   if (logs.coverage.lacksServerLines) return [outage];
-  const unheard = { startMs: unheardRequest.timeMs, endMs: unheardRequest.timeMs + failoverMs };
+  const unheard = { startMs, endMs: unheardRequest.timeMs + failoverMs };
   if (![...logs.summaries.keys()].every((id) => logs.coverage.shows(id, unheard))) return [outage];
   // The loss of contact is a new fault only if the members had contact when the outage began.
   const hasExited = listMembers(logs.downtimes, startMs).includes(previous.leader);
@@ -516,6 +530,8 @@ function describeOutage(
   const hasNoOtherLeader =
     next !== null &&
     next.first.member.id === next.leader &&
+    next.term !== null &&
+    (next.term !== gap.previous?.term || logs.coverage.spans(next.leader, gap)) &&
     (logs.hasAllLogs(gap.endMs) || next.term === gap.previous?.term);
   // The logs may end after the exit of the leader, before any follower has timed out.
   const hasJustExited =
@@ -608,7 +624,10 @@ export function findFinalLeader(
     return (term ?? 0) > (last?.term ?? 0) && !hasCampaigned;
   });
   if (hidesElection) return { state: "unknown", member: null, term: null };
-  const hasFollower = [...summaries.keys()].some((id) => !unavailable.includes(id));
+  // A leader that runs keeps warning of the peers that it cannot reach.
+  const isStale = (id: string) =>
+    id === last?.leader && summaries.get(id)!.events.at(-1)!.timeMs < lastMs - staleLogMs;
+  const hasFollower = [...summaries.keys()].some((id) => !unavailable.includes(id) && !isStale(id));
   if (last !== undefined && isIntervalOngoing(last) && hasFollower && !hasJustLostQuorum)
     return { state: "leads", member: last.leader, term: last.term };
 

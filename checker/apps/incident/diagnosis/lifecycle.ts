@@ -59,7 +59,7 @@ export const listMembers = (all: readonly MemberInterval[], fromMs: number, toMs
   all.flatMap(({ member, startMs, endMs }) => (startMs <= toMs && fromMs <= endMs ? member : []));
 
 function findDowntimesOfMember(
-  { member, events }: MemberLogSummary,
+  { member, events, gaps }: MemberLogSummary,
   observations: TimedObservations,
 ): MemberDowntime[] {
   const processes = [...groupToMap(events, ({ line }) => line.process).values()];
@@ -100,13 +100,19 @@ function findDowntimesOfMember(
     );
     const hasReturned =
       restartLine === null && observations.coverage.endedEarly.includes(member.id);
+    const returnMs = hasReturned
+      ? Math.min(...signs.map((sign) => sign?.timeMs ?? Infinity))
+      : endMs;
+    // If it logs on after a gap, that hides its restart.
+    const gap = gaps.find((any) => startMs < any.endMs && any.endMs < lastLineMs);
+    const exitMs = Math.max(startMs, gap?.startMs ?? lastLineMs);
     downtimes.push({
       member: member.id,
       exit: (ownLine && classifyExit(ownLine, member.id)) ?? "unlogged",
       earliestStartMs: timedLine === undefined || isFailedAttempt(timedLine) ? lastLineMs : startMs,
       startMs,
-      exitMs: Math.max(startMs, lastLineMs),
-      endMs: hasReturned ? Math.min(...signs.map((sign) => sign?.timeMs ?? Infinity)) : endMs,
+      exitMs,
+      endMs: gap === undefined ? returnMs : exitMs,
       exitLine,
       restartLine,
     });

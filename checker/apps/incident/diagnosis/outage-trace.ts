@@ -33,8 +33,7 @@ import { findFilteredLine, rankLikelyVariants } from "../conformance/validate.ts
 import { stopDescriptions } from "../../../methods/reasons.ts";
 import type { Limits } from "../../../explore/limits.ts";
 import type { ResolvedTimers } from "../history/timers.ts";
-import { readReceipt } from "../history/message-edges.ts";
-import { readOwnTerm } from "../history/missing-lines.ts";
+import { findUnloggedMessages } from "../history/missing-lines.ts";
 
 /** The result of the search for an outage's trace. */
 export interface OutageReproduction {
@@ -178,21 +177,9 @@ export class OutageTraceFinder {
 
   /** Ends an episode before the first campaign in which a member takes part after its log has ended. */
   #dropUncoveredEnd(episode: LogEpisode): LogEpisode | null {
-    const lastTerms = new Map(
-      this.#analysis.history.members.map(({ id, raft }) => [
-        id,
-        raft.flatMap(({ parsed }) => readOwnTerm(parsed) ?? []).at(-1),
-      ]),
-    );
+    const unlogged = findUnloggedMessages(this.#analysis.history.members);
     const lines = listEpisodeLines(episode);
-    const uncovered = lines.findIndex(({ line }) => {
-      const receipt = readReceipt(line.parsed);
-      return (
-        receipt?.term != null &&
-        receipt.type !== "MsgPreVote" &&
-        receipt.term > (lastTerms.get(receipt.from) ?? Infinity)
-      );
-    });
+    const uncovered = lines.findIndex(({ line }) => unlogged.has(line));
     const campaign = lines.findLast(
       ({ kind }, i) => kind === "startingElection" && i > 0 && i < uncovered,
     );

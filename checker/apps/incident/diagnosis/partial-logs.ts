@@ -7,6 +7,7 @@ import { formatCountWithNoun } from "../../../../traces/util/format.ts";
 import { findTermJumps, readOwnTerm, type LineTopic } from "../history/missing-lines.ts";
 import { formatLocalDate, formatTimeOfDay } from "../history/timestamps.ts";
 import type { LogAnalysis } from "./analysis.ts";
+import { firstLeaderTerm } from "../history/lineages.ts";
 
 const examples: Record<LineTopic, string> = {
   votes: "votes",
@@ -79,30 +80,42 @@ function findGap({ history, order, nameOf }: LogAnalysis, hasOutage: boolean): S
 }
 
 /** Tests whether a running member of an established cluster has no leader when its log begins. */
-const beginsInElection = ({ outages, leaderless, history }: LogAnalysis): boolean =>
-  history.members.length + history.absent.length > 1 &&
-  outages[0]?.previous === null &&
-  !outages[0].isBootstrap &&
-  leaderless[0]?.isStart === false;
+function beginsInElection({ outages, leaderless, history }: LogAnalysis): boolean {
+  if (history.members.length + history.absent.length < 2) return false;
+  if (outages[0]?.previous === null)
+    return !outages[0].isBootstrap && leaderless[0]?.isStart === false;
+  return history.members.every(
+    ({ raft: [first], processes }) =>
+      first?.parsed.kind === "electedLeader" &&
+      first.parsed.fields.term > firstLeaderTerm &&
+      !processes[first.process]!.begins,
+  );
+}
 
 /** Finds the missing log or time that could have shown an outage's cause. */
 function findMissingPart(logs: LogAnalysis, outage: LoggedOutage | undefined): Shortfall | null {
+  const { history, coverage, formatNames } = logs;
+  if (coverage.endedEarly.length > 0)
+    return {
+      kind: "excerpt",
+      message: `These logs lack the later lines of ${formatNames(coverage.endedEarly)}.`,
+    };
   if (outage === undefined)
     return beginsInElection(logs)
       ? { kind: "excerpt", message: "These logs begin during an election." }
       : null;
   if (outage.cause.kind !== "unknown") return null;
-  const { history, coverage, formatNames } = logs;
   if (outage.previousLeader === null)
     return { kind: "excerpt", message: "These logs do not reach back to the last stable leader." };
   const absent = history.absent.map(({ id }) => id);
   if (absent.length > 0)
     return { kind: "excerpt", message: `These logs lack the lines of ${formatNames(absent)}.` };
-  if (coverage.endedEarly.length === 0) return null;
-  return {
-    kind: "excerpt",
-    message: `These logs lack the later lines of ${formatNames(coverage.endedEarly)}.`,
-  };
+  const late = [...logs.summaries.keys()].filter(
+    (id) => !coverage.spans(id, { startMs: 0, endMs: 0 }),
+  );
+  return late.length === 0
+    ? null
+    : { kind: "excerpt", message: `These logs lack the earlier lines of ${formatNames(late)}.` };
 }
 
 /** The cause of an outage may precede its first line by minutes. */

@@ -66,9 +66,14 @@ const listReports = memoizeByObject((logs: LogAnalysis): BrokenLink[] => {
 
 const rankOf = ({ error }: BrokenLink): number => connectionErrors.indexOf(error);
 
-/** Keeps the first report of the most specific reason for each peer. */
+/** etcd probes a peer every 5 s, so reports this close describe the same state. */
+const probeIntervalMs = 5000;
+
+/** Keeps the most specific of each peer's first reports. A much later reason is another fault. */
 const selectByPeer = (reports: readonly BrokenLink[]): BrokenLink[] =>
-  [...groupToMap(reports, ({ peer }) => peer).values()].map((own) => minBy(own, rankOf)!);
+  [...groupToMap(reports, ({ peer }) => peer).values()].map((own) =>
+    minBy(sliceByTime(own, -Infinity, own[0]!.timeMs + 3 * probeIntervalMs), rankOf)!,
+  );
 
 const listContacts = (
   { member, peer }: BrokenLink,
@@ -120,9 +125,6 @@ export function findDecisiveLinks(outage: LeaderOutage, logs: LogAnalysis): Brok
   return minBy(relevant, ({ links }) => Math.max(...links.map(rankOf)))?.links ?? [];
 }
 
-/** etcd probes a peer every 5 s, so reports this close to the last one describe the same state. */
-const probeIntervalMs = 5000;
-
 /** Returns the latest reason for each peer that a member has not heard from since. */
 export const findLastBrokenLinks = memoizeByObject((logs: LogAnalysis): BrokenLink[] => {
   const open = listReports(logs).filter(
@@ -147,7 +149,9 @@ export function findRepeatedRejection(logs: LogAnalysis) {
       leaderless.includes(writer!) &&
       (timeMs ?? -Infinity) > logs.lastMs - probeIntervalMs,
   );
-  if (sumBy(recent, ({ count }) => count) < minPeerRetries) return undefined;
+  // No client sends a cluster ID.
+  const isFromServer = recent[0]?.failure!.error.reason === "otherCluster";
+  if (!isFromServer && sumBy(recent, ({ count }) => count) < minPeerRetries) return undefined;
   return { member: recent[0]!.writer!, error: recent[0]!.failure!.error };
 }
 

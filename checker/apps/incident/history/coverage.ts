@@ -3,13 +3,11 @@
  * that nothing happened only if the logs would have had it, so such a conclusion must ask here.
  */
 
-import { uniq } from "es-toolkit";
-
 import { isRaftHistoryEvent, type HistoryEvent } from "./causal-order.ts";
 import type { FileParseReport, LogHistory } from "./history.ts";
 import { intervalsOverlap, type TimeInterval } from "./intervals.ts";
 import type { MemberLogSummary } from "./member-summary.ts";
-import { listFilteredTopics, type LineTopic } from "./missing-lines.ts";
+import { detectFilter, findUnloggedMessages, type LineTopic } from "./missing-lines.ts";
 
 export interface LogCoverage {
   /** The kinds of line that a filter has removed from some log. */
@@ -20,7 +18,7 @@ export interface LogCoverage {
   readonly hidesMessages: (member: string) => boolean;
   /** Whether Raft's lines show a start that the server's do not. Exits and stalls may then be hidden. */
   readonly lacksServerLines: boolean;
-  /** The members whose logs end although their peers heard from them later. */
+  /** The members whose logs end although their peers heard from them in a later term. */
   readonly endedEarly: readonly string[];
   /** Tests whether a member's log has begun, has not ended, and has no gap in a period. */
   readonly spans: (member: string, period: TimeInterval) => boolean;
@@ -42,7 +40,8 @@ export function measureCoverage(
   electionMs: number,
 ): LogCoverage {
   const damagedFiles = sources.filter(hasCutRaftLines).map(({ file }) => file);
-  const filteredTopics = uniq(members.flatMap(listFilteredTopics));
+  const { topics: filteredTopics, filtered } = detectFilter(members);
+  const endedEarly = [...new Set(findUnloggedMessages(members).values())];
   const logs = new Map(
     summaries
       .filter(({ events }) => events.length > 0)
@@ -55,16 +54,12 @@ export function measureCoverage(
         const beginsLate =
           signs.some(({ timeMs }) => timeMs < first.timeMs - electionMs) ||
           (claims[0]?.kind !== "initial" && !member.processes[0]?.begins);
-        const endsEarly = signs.some(({ timeMs }) => timeMs > last.timeMs + electionMs);
-        // Too few lines may be left of one log to show the filter that the others went through.
-        const hasRoles = member.raft.some(({ parsed }) => parsed.kind === "becameFollower");
         const log = {
           startMs: beginsLate ? first.timeMs : -Infinity,
-          endMs: endsEarly ? last.timeMs : Infinity,
+          endMs: endedEarly.includes(member.id) ? last.timeMs : Infinity,
           gaps,
           isFiltered:
-            listFilteredTopics(member).length > 0 ||
-            (filteredTopics.length > 0 && !hasRoles) ||
+            filtered.includes(member) ||
             events.some(({ line }) => damagedFiles.includes(line.location.file)),
         };
         return [member.id, log];
@@ -91,7 +86,7 @@ export function measureCoverage(
       isFiltered(member) &&
       (damagedFiles.length > 0 || filteredTopics.some((topic) => topic !== "tallies")),
     isFiltered,
-    endedEarly: [...logs].filter(([, { endMs }]) => endMs < Infinity).map(([id]) => id),
+    endedEarly,
     spans,
     shows: (member, period) => spans(member, period) && !isFiltered(member),
   };

@@ -20,7 +20,13 @@ import {
   type RaftLineInterpretation,
   type PartialMemberState,
 } from "../../../../traces/format/election-events.ts";
-import { findTermJumps, listFilteredTopics, readOwnTerm } from "./missing-lines.ts";
+import {
+  detectFilter,
+  findTermJumps,
+  findUnloggedMessages,
+  hasLineOfKind,
+  readOwnTerm,
+} from "./missing-lines.ts";
 import { beginsWithDoubtfulLeader, namesDoubtfulSuccessor } from "./mistaken-leaders.ts";
 
 /** An election event with the line that shows it. Members are identified by ID. */
@@ -75,6 +81,10 @@ export interface ClusterFactsForMemberSummary {
   /** An output map, to which the summarizer adds the interpretation of each Raft line. */
   readonly interpretations: RaftLineInterpretations;
   readonly electionMs: number;
+  /** The time of the last line in any log. */
+  readonly lastMs: number;
+  /** Whether a pager has made Raft lines unreadable. */
+  readonly hasCutLines: boolean;
 }
 
 /**
@@ -106,8 +116,9 @@ export class MemberLogSummary {
 
   readonly #lines: readonly ParsedRaftLine[];
   readonly #context: ClusterFactsForMemberSummary;
-  /** Whether a filter has removed the lines in which the member finds a leader. */
-  readonly #hidesLeaders: boolean;
+  /** Whether the line in which the member found a leader may be missing. In whole logs, silence is a pause. */
+  readonly #mayHideLeaders: boolean;
+  readonly #isFiltered: boolean;
   #isVoter = true;
   #lineIndex = 0;
   #state: PartialMemberState = {};
@@ -119,9 +130,17 @@ export class MemberLogSummary {
     this.member = member;
     this.#lines = member.raft.map(({ parsed }) => parsed);
     this.#context = context;
-    this.#hidesLeaders =
-      !this.#lines.some(({ source }) => source === "node") &&
-      context.members.some((any) => listFilteredTopics(any).length > 0);
+    const { members } = context;
+    const { topics, filtered } = detectFilter(members);
+    this.#isFiltered = filtered.includes(member);
+    const keepsLeaders =
+      this.#lines.some(({ source }) => source === "node") &&
+      members.some((any) => hasLineOfKind(any, "electedLeader"));
+    const isCut =
+      context.hasCutLines ||
+      findUnloggedMessages(members).size > 0 ||
+      members.some((any) => findTermJumps(any).size > 0);
+    this.#mayHideLeaders = topics.length > 0 ? !keepsLeaders : isCut;
   }
 
   summarize(events: readonly HistoryEvent[]): MemberLogSummary {
@@ -131,14 +150,10 @@ export class MemberLogSummary {
       if (isRaftHistoryEvent(event)) this.#readRaftLine(event);
       else this.#readServerLine(event as ServerHistoryEvent);
     }
-    this.#closeIfSilent(this.events.at(-1)?.timeMs ?? 0);
-    if (
-      this.#hidesLeaders &&
-      this.#openInterval?.campaigns.length === 0 &&
-      this.#lastRaftEvent !== null
-    )
+    const hasOnlyVoted = this.#isFiltered && this.#openInterval?.campaigns.length === 0;
+    if (this.#isSilentUntil(hasOnlyVoted ? Infinity : this.#context.lastMs))
       this.#skipGap(Infinity);
-
+    this.#closeIfSilent(this.events.at(-1)?.timeMs ?? 0);
     return this;
   }
 
@@ -149,10 +164,12 @@ export class MemberLogSummary {
 
   #beginProcess(event: HistoryEvent): void {
     const wasRunning = this.#process === -1 && !this.member.processes[event.line.process]?.begins;
-    if (this.#hidesLeaders && this.#openInterval !== null) this.#skipGap(event.timeMs);
+    if (this.#isSilentUntil(event.timeMs)) this.#skipGap(event.timeMs);
     this.#process = event.line.process;
     this.#lastRaftEvent = null;
     if (wasRunning) {
+      // Without the lines that report a change, a later line says nothing about the beginning.
+      if (this.#isFiltered && !this.#lines.some(isChange)) return;
       this.#state = inferInitialState(this.#lines, this.member.id);
       const { lead, term } = this.#state;
       if (
@@ -242,17 +259,19 @@ export class MemberLogSummary {
   }
 
   #followsGap({ line, timeMs }: RaftHistoryEvent): boolean {
-    if (!this.#hidesLeaders)
-      return listFilteredTopics(this.member).length === 0 && findTermJumps(this.member).has(line);
-    const silenceMs = timeMs - (this.#lastRaftEvent?.timeMs ?? timeMs);
-    return (
-      this.#openInterval !== null &&
-      silenceMs > maxTimeoutsBetweenCampaigns * this.#context.electionMs
-    );
+    const hasJumped = !this.#isFiltered && findTermJumps(this.member).has(line);
+    return hasJumped || this.#isSilentUntil(timeMs);
+  }
+
+  /** Tests whether the member has stopped campaigning, so that it may have found a leader unseen. */
+  #isSilentUntil(timeMs: number): boolean {
+    if (!this.#mayHideLeaders || this.#openInterval === null) return false;
+    const lastMs = this.#lastRaftEvent?.timeMs ?? this.#openInterval.startMs;
+    return timeMs - lastMs > maxTimeoutsBetweenCampaigns * this.#context.electionMs;
   }
 
   #skipGap(timeMs: number): void {
-    const lastMs = this.#lastRaftEvent?.timeMs ?? timeMs;
+    const lastMs = this.#lastRaftEvent?.timeMs ?? this.#openInterval?.startMs ?? timeMs;
     const marginMs = causalOrderTimeIncrementMs / 2;
     this.gaps.push({ startMs: lastMs + marginMs, endMs: timeMs - marginMs });
     // No leader can have become stable in a shorter gap.
@@ -341,11 +360,12 @@ export class MemberLogSummary {
   }
 }
 
+const isChange = ({ source, kind }: ParsedRaftLine): boolean =>
+  source === "node" || roleChanges.has(kind);
+
 /** Infers the state of a member that was already running when its log begins. */
 function inferInitialState(lines: readonly ParsedRaftLine[], id: string): PartialMemberState {
-  const firstChange = lines.findIndex(
-    ({ source, kind }) => source === "node" || roleChanges.has(kind),
-  );
+  const firstChange = lines.findIndex(isChange);
   const unchanged = firstChange === -1 ? [...lines] : lines.slice(0, firstChange);
   const namesPredecessor = (line?: ParsedRaftLine) =>
     line?.kind === "changedLeader" && line.fields.lead === id;

@@ -3,11 +3,12 @@
  * several lines, and every change of term prints one, so the lines that remain prove the loss.
  */
 
-import { uniq } from "es-toolkit";
+import { maxBy, uniq } from "es-toolkit";
 
 import { memoizeByObject } from "../../../../model/memoize.ts";
 import type { ParsedRaftLine } from "../../../../traces/format/raft-lines.ts";
 import type { MemberHistory, RaftLogLine } from "./history.ts";
+import { readReceipt } from "./message-edges.ts";
 
 type LineKind = ParsedRaftLine["kind"];
 
@@ -35,6 +36,7 @@ function listCompanions(
       return { after: "votes" };
     case "becameLeader":
       return { before: "votes" };
+
     case "lostLeader":
     case "changedLeader":
       return { before: "roles" };
@@ -57,7 +59,7 @@ function listCompanions(
 }
 
 /** Returns the topics of which a log must have had lines between its first and last, but has none. */
-export const listFilteredTopics = memoizeByObject(({ raft }: MemberHistory): LineTopic[] => {
+function listMissingTopics({ raft }: MemberHistory): LineTopic[] {
   const kinds = new Set(raft.map(({ parsed }) => parsed.kind));
   const implied = raft.flatMap(({ parsed }, i) => {
     const previous = raft[i - 1]?.parsed;
@@ -66,7 +68,32 @@ export const listFilteredTopics = memoizeByObject(({ raft }: MemberHistory): Lin
     const isFirstStep = i < maxLinesInStep && stepEnds.has(previous?.kind);
     return [isFirstStep ? [] : before, i === raft.length - 1 ? [] : after].flat();
   });
+
   return uniq(implied).filter((topic) => !kindsByTopic[topic].some((kind) => kinds.has(kind)));
+}
+
+export const hasLineOfKind = ({ raft }: MemberHistory, ...kinds: LineKind[]): boolean =>
+  raft.some(({ parsed }) => kinds.includes(parsed.kind));
+
+/** Returns the topics that a filter has removed from some log, and the members whose logs it touched. */
+export const detectFilter = memoizeByObject((members: readonly MemberHistory[]) => {
+  const missing = members.map(listMissingTopics);
+  // Each start and campaign has a change of role. One of them may be at the edge of an excerpt.
+  const steps = members.flatMap(({ raft, server }) => [
+    ...raft.filter(({ parsed: { kind } }) => kind === "newRaft" || kind === "startingElection"),
+    ...server.filter(
+      ({ event, order }) => event.kind === "tickAdvance" && order < (raft[0]?.order ?? 0),
+    ),
+  ]);
+  const lacksRoles =
+    steps.length > 1 && !members.some((member) => hasLineOfKind(member, ...kindsByTopic.roles));
+  const topics = uniq(missing.flat().concat(lacksRoles ? "roles" : []));
+  // Too few lines may be left of one log to show the filter that the others went through.
+  const filtered = members.filter(
+    (member, i) =>
+      missing[i]!.length > 0 || (topics.length > 0 && !hasLineOfKind(member, "becameFollower")),
+  );
+  return { topics, filtered };
 });
 
 const maxLinesInStep = 8;
@@ -101,4 +128,25 @@ export const findTermJumps = memoizeByObject(({ raft }: MemberHistory) => {
     known = kind === "higherTerm" ? fields.messageTerm : term;
   }
   return jumps;
+});
+
+/** Finds the lines that report a message from a later term than its sender's log reaches, with that sender. */
+export const findUnloggedMessages = memoizeByObject((members: readonly MemberHistory[]) => {
+  const lastTerms = new Map(
+    members.map(({ id, raft }) => [
+      id,
+      maxBy(
+        raft.flatMap(({ parsed }) => readOwnTerm(parsed) ?? []),
+        Number,
+      ),
+    ]),
+  );
+  const senders = new Map<RaftLogLine, string>();
+  for (const line of members.flatMap(({ raft }) => raft)) {
+    const receipt = readReceipt(line.parsed);
+    // A pre-vote carries a term that its sender has not reached.
+    if (receipt?.term == null || receipt.type?.startsWith("MsgPreVote")) continue;
+    if (receipt.term > (lastTerms.get(receipt.from) ?? Infinity)) senders.set(line, receipt.from);
+  }
+  return senders;
 });

@@ -42,10 +42,10 @@ export function namesDoubtfulSuccessor(
   const { lead, term } = parsed.fields;
   if (listElectedLeaders(members).has(`${term} ${lead}`)) return false;
   const later = member.raft.find((line, i) => i > index && line.parsed.source === "node");
-  // A member logs "elected leader" only if it has none.
-  if (later?.timestamp == null || timestamp === null || later.parsed.kind === "electedLeader")
-    return true;
-  return later.timestamp.ms - timestamp.ms <= maxMistakenTimeouts * electionMs;
+  if (later?.timestamp == null || timestamp === null) return true;
+  // A member logs "elected leader" only if it has none, so it gave this one up some time before.
+  const maxTimeouts = maxMistakenTimeouts * (later.parsed.kind === "electedLeader" ? 3 : 1);
+  return later.timestamp.ms - timestamp.ms <= maxTimeouts * electionMs;
 }
 
 /** Tests whether a running member's log has a campaign before any line about its leader. */

@@ -77,12 +77,18 @@ export function collectLogObservations(
     raftEvents("becameLeader").map(({ member, line }) => `${line.parsed.fields.term} ${member.id}`),
   );
   const interpretations: RaftLineInterpretations = new Map();
-  // A pager cuts the long lines that list the voters, and keeps those of the first, smaller configurations.
-  const isCut = history.sources.some(hasCutRaftLines);
+  // A pager or a filter may keep only part of the lines that list the voters, which a leader is among.
+  const listLoggedVoters = createVoterLookup(history.members, order);
+  const lacksVoter =
+    serverEvents("started").length + serverEvents("removed").length === 0 &&
+    raftEvents("electedLeader").some(
+      ({ line, timeMs }) => listLoggedVoters(timeMs)?.includes(line.parsed.fields.lead) === false,
+    );
   const known = [...history.members, ...history.absent].map(({ id }) => id);
-  const listVoters = isCut
-    ? () => (known.length > 2 ? known : null)
-    : createVoterLookup(history.members, order);
+  const listVoters =
+    lacksVoter || history.sources.some(hasCutRaftLines)
+      ? () => (known.length > 2 ? known : null)
+      : listLoggedVoters;
   const lastMs = order.all.at(-1)?.timeMs ?? 0;
   const summaries = history.members.map((member) =>
     new MemberLogSummary(member, {
@@ -90,6 +96,8 @@ export function collectLogObservations(
       wonTerms,
       interpretations,
       electionMs,
+      lastMs,
+      hasCutLines: history.sources.some(({ cutLines }) => cutLines > 1),
     }).summarize(order.byMember.get(member.id) ?? []),
   );
 

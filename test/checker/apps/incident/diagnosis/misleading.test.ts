@@ -27,20 +27,20 @@ test("a fault that ends a brief tenure begins a new outage", async () => {
 
 const withoutElection = filterLines(
   secondFault,
-  (line) => !/T09:10:10|lost leader.*term 8/.test(line),
+  (line) => !/T09:10:10\.8[7-9]|lost leader.*term 8/.test(line),
 );
 
 test("exits that take the quorum begin a new outage, even before an election", async () => {
   expect(await listOutages(withoutElection)).toEqual([
-    "at least 3.4 s: kv1 rejoined",
-    "at least 20 s: the quorum was lost",
+    "3.4 s: kv1 rejoined",
+    "20 s: the quorum was lost",
   ]);
 });
 
 test("a loss of contact begins a new outage, and nobody is said to be down", async () => {
   const files = filterLines(withoutElection, (line) => !/T09:10:(1.*rafthttp|3[2-9])/.test(line));
   expect(await listOutages(files)).toEqual([
-    "at least 5.1 s: kv1 rejoined",
+    "5.1 s: kv1 rejoined",
     "at least 17.6 s: the members lost contact",
   ]);
   expect((await explain(files)).findings.downtimes).toEqual([]);

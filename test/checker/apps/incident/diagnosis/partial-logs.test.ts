@@ -70,3 +70,47 @@ test("a member is named after its host, not its unit", async () => {
   const { findings } = await describeText(excerpts["unit-as-name"]!);
   expect(findings.members).toMatchObject([{ name: "birch" }]);
 });
+
+/** Formats Raft's messages, each with its second, as a log of etcd 3.3. */
+const formatLog = (...lines: [second: number, message: string][]): string =>
+  lines
+    .map(([second, message]) => `2025-04-07 14:20:${second}.000000 I | raft: ${message}\n`)
+    .join("");
+
+test.for(["raft.node: a1 lost leader b2 at term", "a1 is starting a new election at term"])(
+  "the silence between filtered lines is no outage: %s",
+  async (message) => {
+    const { findings } = await describeText(
+      formatLog([10, `${message} 5`], [30, `${message} 6`], [50, `${message} 7`]),
+    );
+    expect(findings.partial?.kind).toBe("filtered");
+    expect(Math.max(...findings.outages.map(({ durationMs }) => durationMs))).toBeLessThanOrEqual(
+      1000,
+    );
+  },
+);
+
+test("the leader before a gap is not blamed for the outage after it", async () => {
+  const { findings } = await describeText(
+    formatLog(
+      [10, "raft.node: a1 elected leader a1 at term 3"],
+      [40, "a1 [term: 8] received a MsgAppResp message with higher term from b2 [term: 9]"],
+      [40, "a1 became follower at term 9"],
+      [40, "raft.node: a1 lost leader c3 at term 9"],
+      [41, "raft.node: a1 elected leader b2 at term 9"],
+    ),
+  );
+  expect(findings.outages.map(({ cause }) => cause.kind)).toEqual(["unknown"]);
+});
+
+test("a log that begins with the result of an election gives no all-clear", async () => {
+  const { title } = await describeText(
+    formatLog([10, "raft.node: a1 elected leader b2 at term 90"]),
+  );
+  expect(title).toContain("unknown");
+});
+
+test("a log that ends before its member's last vote is called cut", async () => {
+  const { findings } = await describeText(grep(incidentText, /^(?!.*05:51:2\d sn-2)/));
+  expect(findings.partial?.message).toContain("later lines of sn-2");
+});

@@ -48,3 +48,13 @@ test("errors are no cause if they are old, or leave a quorum", async () => {
   ])
     expect((await describeText(other)).outage.cause.kind).toBe("unknown");
 });
+
+test("an error that first appears long into an outage is not its cause", async () => {
+  const text = excerpts["no-cause"]!;
+  const later = grep(text, /prober/)
+    .replaceAll("T14:20:0", "T14:20:2")
+    .replaceAll("no route to host", "x509: certificate has expired");
+  const { outage, findings } = await describeText(`${text}\n${later}`);
+  expect(outage.cause.unreachable?.map(({ reason }) => reason)).toEqual(["noRoute", "noRoute"]);
+  expect(findings.remedy).toContain("Renew");
+});

@@ -12,12 +12,12 @@ test("no cut of etcd#9464 tells another story", async () => {
   expect(useful).toMatchInlineSnapshot(`
     [
       "members: 6 outages, 4 causes",
-      "end: 4 outages, 1 causes",
-      "beginning: 4 outages, 4 causes",
+      "end: 5 outages, 2 causes",
+      "beginning: 5 outages, 3 causes",
       "middle: 1 outages, 1 causes",
-      "filter: 8 outages, 2 causes",
+      "filter: 10 outages, 2 causes",
       "mixed: 7 outages, 0 causes",
-      "oneLog: 6 outages, 5 causes",
+      "oneLog: 6 outages, 4 causes",
       "wrapped: 3 outages, 3 causes",
       "pager: 2 outages, 1 causes",
     ]
@@ -33,6 +33,13 @@ test("the comparison notices a false length, cause, leader and all-clear", async
     { outages: [{ ...outage, durationMs: 30_000 }] },
     { outages: [{ ...outage, cause: { ...outage.cause, kind: "leaderSilent" } }] },
     { tenures: [{ ...whole.tenures[0]!, leader: outage.culprits[0]! }] },
+    {
+      outages: [
+        { ...outage, durationMs: 30_000, endMs: outage.startMs + 30_000, clusterWide: false },
+      ],
+    },
+    { tenures: [{ ...whole.tenures.at(-1)!, term: 999 }] },
+    { downtimes: [{ ...whole.downtimes[0]!, member: whole.finalLeader! }] },
     { preVote: true },
     { outages: [] },
   ];
