@@ -40,11 +40,12 @@ const plans: Readonly<Record<CheckKind, readonly PlanEntry[]>> = {
   explicit: [
     { stage: 0, build: tasks.proveSafety },
     { stage: 0, build: tasks.sampleUserInvariants, fraction: 0.25 },
+    { stage: 0, build: tasks.samplePowerLosses, fraction: 0.03 },
     { stage: 0, build: tasks.searchScenarios },
     { stage: 0, build: tasks.omitUntimedProgress },
     { stage: 0, build: tasks.estimateRecoveryTime },
     { stage: 0, build: tasks.sampleRecovery },
-    { stage: 6, build: tasks.samplePowerLosses },
+    { stage: 6, build: tasks.samplePowerLosses, fraction: 0.97 },
   ],
   builtInVariant: [
     { stage: 0, build: tasks.proveSafety },

@@ -139,7 +139,14 @@ const rows: readonly Row[] = [
   ...budgets.map((name) => allowBudget(name, { ...withFaults, [name]: 7 })),
   allowBudget("expiries", { network: "async" }),
   allowBudget("heartbeats", { network: "async", expiries: 1 }),
-  allowBudget("powerLosses", { restarts: 1 }),
+  [
+    { powerLosses: 7, restarts: 1 },
+    // Power losses cover only safety. The rows about progress say that they had none.
+    (task) =>
+      task.properties.every(({ kind }) => kind === "progress")
+        ? describeAssumptions(task).hasPowerLosses === false
+        : scenarioOf(task).budgets.powerLosses === 7,
+  ],
   [{ targets: ["1"], crashes: 1 }, (task) => scenarioOf(task).targets.join() === "1"],
   [{ pauseTicks: 3, partitions: 1 }, (task) => scenarioOf(task).pauseTicks === 3],
   [{ broken: ["1--2"] }, (task) => scenarioOf(task).broken?.length === 1],
