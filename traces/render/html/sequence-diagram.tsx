@@ -208,7 +208,7 @@ function TimeLabels({ times, geometry: { gutter, width }, y }: DrawingProps) {
 }
 
 /** Returns the x coordinate of the center of the lane with the given index, in pixels. */
-export const computeLaneCenterX = ({ gutter, lane }: DiagramGeometry, index: number): number =>
+const computeLaneCenterX = ({ gutter, lane }: DiagramGeometry, index: number): number =>
   gutter + lane * (index + 0.5);
 
 /** Draws a bracket for the cycle, if the trace ends in one, and another for its repeats. */
