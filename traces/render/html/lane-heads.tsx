@@ -79,8 +79,7 @@ function Meters({ timeline, firstStep, lastStep, name, state: { role, votes, up 
   return (
     <>
       <div class="timer" hidden={timeline.timerRules.length === 0}>
-        {!timeout && "–"}
-        {timeout && (
+        {timeout ? (
           <>
             <div class="gauge">
               <i
@@ -93,6 +92,8 @@ function Meters({ timeline, firstStep, lastStep, name, state: { role, votes, up 
             {elapsed}
             <small>{` of ${formatTimeout(timeout)}`}</small>
           </>
+        ) : (
+          <span>–</span>
         )}
       </div>
       <div class="standing">

@@ -35,10 +35,10 @@ export const PageHeader = ({ title, paragraphs, subtitle, links, holdsModule }: 
   </header>
 );
 
-/** Shows untrusted text. A line does not break within a hyphenated word, such as a member's name. */
+/** Shows untrusted text. A line does not break within a range or a hyphenated word, such as a name. */
 export const Prose = ({ text }: { readonly text: string }) =>
   escapeInvisibleCharacters(text)
-    .split(/(?<!\S)([^\s-]*-\S+)/)
+    .split(/(?<!\S)([^\s–-]*[–-]\S+)/)
     .map((part, i) =>
       i % 2 === 0 ? (
         part
