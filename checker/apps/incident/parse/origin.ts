@@ -116,8 +116,11 @@ function inferNameFromFields(fields: StructuredLogFields): string | null {
  */
 const loggerPrefix = /[CEWNIDT] \\?\| (?:[\w./-]+: )?$|\[\S+\] \w+ -> \w+ \w+ $/;
 
-/** Matches the program in a journal's prefix, unless its name can tell members apart, as "etcd-2" can. */
-const otherUnit = /\s(?!\S*etcd)[\w.@-]*[a-z]\[\d+\]: /;
+/**
+ * Matches the program in a journal's prefix, unless its name can tell members apart, as "etcd-2"
+ * can. On CoreOS, the program is "etcd2" on every host.
+ */
+const otherUnit = /\s(?:etcd2|(?!\S*etcd)[\w.@-]*[a-z])\[\d+\]: /;
 
 function inferNameFromPrefix(text: string): string | null {
   if (!/[a-z\d]/i.test(text) || text.length > maxPrefixLength || isSentence(text)) return null;
@@ -144,7 +147,7 @@ const maxPrefixLength = 1000;
 /** Matches words that are not member names, such as levels, packages and common file names. */
 const genericWordPattern = new RegExp(
   "^(?:\\^c|\\d+(?:st|nd|rd|th)|january|february|march|april|june|july|august|september|october|november|december|\\d+:\\d+|[\\d:.+-]*[:+-]|\\d*z?|[a-z]|\\W+|info|warn(?:ing)?|error|err|debug|debu|notice|fatal|panic|" +
-    "stdout|stderr|std|raft(?:\\d*|log)|sender|etcd(?:2|server|main)?|server|rafthttp|wal|embed|line|am|pm|utc|mon|tue|wed|" +
+    "stdout|stderr|std|raft(?:\\d*|log)|sender|etcd(?:server|main)?|server|rafthttp|wal|embed|line|am|pm|utc|mon|tue|wed|" +
     "thu|fri|sat|sun|localhost|k3s|rke2|k8s|pods?|containers?|namespace|kube-system|var|data|tmp|" +
     "logs?|text|txt|messages|syslog|journal|journalctl|output|out|stdin|current|previous|" +
     "previous\\.insecure|podlogs|kernel|systemd|podman|dockerd?|conmon|containerd|msg|message|level|ts|" +
