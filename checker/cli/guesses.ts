@@ -13,6 +13,10 @@ const commandAdvice: Advice = [
   [/^(compare|diff)/, 'To compare variants, name them all: "quorate check etcd-3.4 etcd-3.5".'],
   [/^(simulate|estimate)/, 'Run "quorate check VARIANT --property RecoveryTime".'],
   [/^(init|new)$/, '"quorate list scenarios rejoin" prints a scenario file to edit.'],
+  [
+    /^(traces?|record|generate)$/,
+    '"quorate check" saves counterexamples as traces, and the page of "quorate play" saves any execution. "quorate replay" and "quorate export" read them.',
+  ],
   [/^version$/, 'Run "quorate --version".'],
 ];
 
@@ -30,6 +34,15 @@ const checkAdvice: Advice = [
     'Variants are arguments, as in "quorate check etcd-3.4 my-change.mjs".',
   ],
 ];
+
+const optionAdvice: Readonly<Record<string, Advice>> = {
+  check: checkAdvice,
+  incident: [
+    [/^--(since|until|from|to|start|end|after|before)\b/, "Choose an outage with --outage N."],
+    [/version|release|variant|^--etcd/, "The release is inferred from the logs."],
+  ],
+  play: [[/lesson|example|preset/, "Choose a lesson in the page's menu, or use --scenario."]],
+};
 
 const findAdvice = (advice: Advice, name: string) =>
   advice.find(([guess]) => guess.test(name))?.[1];
@@ -58,7 +71,7 @@ function suggestOption(command: Command, given: string): string | undefined {
   const ownerNames = formatList(owners.map((other) => `"quorate ${other.name()}"`));
   return (
     askAbout(synonyms) ??
-    (command.name() === "check" ? findAdvice(checkAdvice, flag) : undefined) ??
+    findAdvice(optionAdvice[command.name()] ?? [], flag) ??
     (["check", "play", "replay"].includes(command.name()) ? suggestSuffix(flag) : undefined) ??
     (owners.length > 0
       ? `It is an option of ${ownerNames}.`

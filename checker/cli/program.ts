@@ -13,7 +13,7 @@ import { addPlayCommand } from "./commands/play.ts";
 import { addSweepCommand } from "./commands/sweep.ts";
 import { addValidateLogsCommand } from "./commands/validate.ts";
 import { explainWrongGuesses } from "./guesses.ts";
-import { minimalFiles } from "./output/minimal-files.ts";
+import { fileNotes, minimalFiles } from "./output/minimal-files.ts";
 import { escapeControlCharacters } from "./output/terminal.ts";
 import { UsageError } from "../../traces/util/usage-error.ts";
 import { rejectRetiredName } from "../../traces/util/retired.ts";
@@ -132,6 +132,7 @@ export async function runCli(
     if (error instanceof CommanderError) return error.exitCode === 0 ? 0 : 2;
     if (!(error instanceof UsageError)) throw error;
     err(`quorate: ${escapeControlCharacters(error.message)}\n`);
+    if (error.fileKind && fileNotes[error.fileKind]) err(`\n${fileNotes[error.fileKind]}`);
     if (error.fileKind) err(`\nA minimal ${error.fileKind}:${minimalFiles[error.fileKind]}\n`);
     return 2;
   }

@@ -20,6 +20,8 @@ const synonyms: readonly (readonly [guess: RegExp, ...names: string[]])[] = [
   [/^reorder/, "order"],
   [/^(clock|drift)/, "skew"],
   [/^(faults|failures|crash(es)?|kill|nemesis|partitions)$/, "budgets", "crashes", "partitions"],
+  [/^(events|steps|actions|schedule|timeline)$/, "budgets"],
+  [/^(raft|(raft)?paper|basic|vanilla)$/, "raft-basic"],
   [/^(reboots?|restart|incident)$/, "restarts", "rejoin"],
   [/^(writes|requests)$/, "proposals"],
   [/^(threads|workers|parallel|cores|j)$/, "jobs"],
@@ -35,7 +37,7 @@ const synonyms: readonly (readonly [guess: RegExp, ...names: string[]])[] = [
   [/^(no)?splitbrain$/, "ElectionSafety", "partition"],
   [/^(run|verify|test|explore|prove|fuzz|etcd\d.*)$/, "check"],
   [/^(analy[sz]e|explain|diagnose|logs?|why)$/, "incident"],
-  [/^(show|view|trace|convert|render|visuali[sz]e)$/, "replay", "export"],
+  [/^(show|view|convert|render|visuali[sz]e)$/, "replay", "export"],
   [/^(ls|variants|scenarios|properties)$/, "list"],
   [/^(playground|demo|serve|ui)$/, "play"],
 ];

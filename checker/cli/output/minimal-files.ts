@@ -31,3 +31,10 @@ export const minimalFiles: Readonly<Record<UserFileKind, string>> = {
   {:process 1, :type :invoke, :f :read, :value nil}
   {:process 1, :type :ok, :f :read, :value 1}`,
 };
+
+/** Where to put what users expect in a kind of file, but has no field there. */
+export const fileNotes: Readonly<Partial<Record<UserFileKind, string>>> = {
+  "JSON variant": "Timers and sizes are options, such as --election-timeout 3s and --members 5.",
+  "variant module": "For recipes that change Raft in step(), see checker/docs/variants.md.",
+  scenario: 'Faults are counted, not scheduled, as in "budgets": { "crashes": 1 }.',
+};

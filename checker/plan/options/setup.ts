@@ -158,6 +158,10 @@ const variantAdvice = [
   [/^\+?pre-?vote$/i, "Append it to a release, as in etcd-3.4+prevote."],
   [/,(etcd|3\.)|^vs$/, `To compare variants, separate them by spaces. ${memberOverridesAdvice}`],
   [/pre-?vote[:=@([]|^mixed[\w-]*$|^[ms]n-\d|^\d(,\d)*$/i, memberOverridesAdvice],
+  [
+    /\.(ya?ml|conf|env|toml)$/,
+    `etcd's configuration is not read. Give the release and its settings, as in "quorate check etcd-3.5 --no-pre-vote --heartbeat-interval 100ms --election-timeout 1s".`,
+  ],
 ] as const;
 
 /**
@@ -171,6 +175,8 @@ export function resolveVariant(name: string): RaftVariant {
     return loadUserFile("variant module", () => loadVariantModuleFile(name, resolveVariant));
   if (isJsonFile(name)) return readVariantFile(name);
   rejectRetiredName("variant", name);
+  if (builtInScenarios.some((scenario) => scenario.name === name))
+    throw new UsageError(`"${name}" is a scenario, not a variant. Use --scenario ${name}.`);
   const advice = variantAdvice.find(([guess]) => guess.test(name))?.[1];
   if (advice !== undefined) throw new UsageError(`unknown variant "${name}". ${advice}`);
   const plus = name.lastIndexOf("+");

@@ -43,6 +43,15 @@ test.for([
   ["check etcd-3.4 --pre-vote mn-1", "memberOverrides"],
   ["check etcd-3.4+prevote:mn-1", "memberOverrides"],
   ["check etcd-3.4+pre-vote", "mean +prevote?"],
+  ["check etcd.conf.yml", "--election-timeout 1s"],
+  ["play raft", "mean raft-basic?"],
+  ["play figure-8", "--scenario figure-8"],
+  ["play --lesson figure-8", "menu"],
+  ["list lessons", "quorate play"],
+  ["play traces/examples/prevote.trace.json", "--to html"],
+  ["trace etcd-3.6", "saves any execution"],
+  ["incident --since 10:00", "--outage"],
+  ["incident --etcd-version 3.5", "from the logs"],
   ["check --loss 0.1", "a number of messages"],
   ["replay traces/examples/prevote.trace.json --variant etcd-3.5", "Use --on"],
 ] as const)("the error of %s says %s", async ([line, advice]) => {
@@ -84,6 +93,24 @@ test("the error in a plan shows a valid plan, or the kind of file that the plan 
 test("a scenario with nodes is pointed to cluster", async (context) => {
   const { err } = await run("check --scenario FILE", saveFile(context, "a.json", '{"nodes": []}'));
   expect(err).toContain('did you mean "cluster"');
+});
+
+test.for([
+  ["check --scenario FILE", '{"events": []}', /mean "budgets".*not scheduled/s],
+  ["check FILE", '{"extends": "3.5", "rules": {"electionTimeout": 1}}', /--election-timeout/],
+  ["check FILE", '{"format": "quorate-scenario"}', /--scenario FILE/],
+] as const)("%s says where %s belongs", async ([line, text, advice], context) => {
+  expect((await run(line, saveFile(context, "a.json", text))).err).toMatch(advice);
+});
+
+test.for([
+  ["etcd2.log", "", "etcd2"],
+  ["etcd.log", "etcd2  | ", "etcd2"],
+  ["etcd.log", "Mar 01 10:00:00 core-1 etcd2[812]: ", "core-1"],
+] as const)("in %s, the prefix '%s' names the member %s", async ([file, prefix, name], context) => {
+  const text = `${prefix}2024-03-01 10:00:00.000000 I | raft: 91bc3c398fb3c146 became leader at term 3\n`;
+  const { out } = await run("incident FILE --json --no-out", saveFile(context, file, text));
+  expect(JSON.parse(out)).toMatchObject({ members: [{ name }] });
 });
 
 test("the advice on PreVote for one member works, and the bounds show the override", async (context) => {

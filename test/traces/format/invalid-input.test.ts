@@ -53,7 +53,10 @@ test("reports the location and the expected value when schema validation fails",
     ],
     [{ extends: undefined }, 'top level: missing required field "extends".'],
     [{ version: 3 }, "version: expected 2, got 3."],
-    [{ format: "quorate-report" }, 'format: expected "quorate-variant", got "quorate-report".'],
+    [
+      { format: "quorate-report" },
+      'format: expected "quorate-variant", got "quorate-report". A report names its traces in results[].trace.',
+    ],
     [{ format: 7 }, 'format: expected "quorate-variant", got 7.'],
     [
       { name: "a\nb" },
