@@ -26,7 +26,6 @@ import { trapSearch } from "../methods/recovery/trap-search.ts";
 import { repetition } from "../methods/repetition.ts";
 import { randomSearch } from "../methods/sampling/safety-sample.ts";
 import { isWorstCase, type Property } from "../properties/properties.ts";
-import { getVariantTraits } from "../variants/traits.ts";
 
 /** Each method is given the properties that those before it have left undecided. */
 export const methodOrder: readonly Method[] = [
@@ -95,7 +94,7 @@ function limitStates(method: Method, getMaxStates: (task: Task) => number): Meth
         ? method.plan(task).filter(([first]) => first?.kind !== "user")
         : [],
     async run(task, limits, announce) {
-      const factor = getVariantTraits(task.setup.variant).isAudited ? moduleFactor : 1;
+      const factor = task.setup.variant.rules.module === undefined ? 1 : moduleFactor;
       const limit = Math.min(factor * getMaxStates(task), limits.portable.maxStates);
       const limited = limits.with({ maxStates: limit, maxFrontier });
       const outcome = await method.run(task, limited, announce);

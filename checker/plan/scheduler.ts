@@ -10,7 +10,7 @@ import { sortBy } from "es-toolkit";
 
 import type { Limits } from "../explore/limits.ts";
 import { isSampledScope } from "../methods/method.ts";
-import { getVariantTraits } from "../variants/traits.ts";
+import { hasUserModule } from "../variants/mutants.ts";
 import { CheckState, type TaskRunner } from "./check-state.ts";
 import { lastQuickStage } from "./plan.ts";
 import type { Plan, PlannedTask } from "./planned-task.ts";
@@ -92,7 +92,7 @@ export class Scheduler {
     const later = group.checks.filter((other) => other !== check && other.start === undefined);
     let limits = allotInBatches(group.limits, group.checks, later, this.runners.length);
     // A user's module may never return. Its thread is then ended in time for the later checks.
-    if (state.plan.some(({ setup }) => getVariantTraits(setup.variant).mayHang))
+    if (state.plan.some(({ setup }) => hasUserModule(setup.variant.rules)))
       limits = limits.with({ finalDeadlineMs: limits.options.deadlineMs });
     const hasLaterStage = state.plan.some(({ stage }) => stage > 0);
     return { limits, firstStage: limits.share(hasLaterStage ? firstStageShare : 1) };
