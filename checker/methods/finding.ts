@@ -8,7 +8,7 @@ import type {
 } from "../../traces/format/documents.ts";
 import { pickDefined } from "../../traces/format/options.ts";
 import type { Property } from "../properties/properties.ts";
-import { isSuspicion, type Reason, type Vacuity } from "./reasons.ts";
+import { allowsPass, isSuspicion, type Reason, type Vacuity } from "./reasons.ts";
 
 /**
  * What a search or a proof found out about one property. Only an unknown finding can have reasons for
@@ -132,8 +132,8 @@ const copyCommonFields = (finding: Finding): AnyFinding => ({
  * Returns what remains of a finding if executions may have been missed. A violation stays one, any other
  * finding becomes unknown, and a worst case becomes a lower bound.
  *
- * @param reasons - They replace those of the finding, apart from its suspicions. If there are none, the
- *   finding is returned as it is.
+ * @param reasons - They replace those of the finding, apart from its gaps and suspicions. If there are
+ *   none, the finding is returned as it is.
  */
 export function weaken(finding: Finding, reasons: readonly Reason[]): Finding {
   const [first, ...others] = reasons;
@@ -142,7 +142,7 @@ export function weaken(finding: Finding, reasons: readonly Reason[]): Finding {
   const isAttained = worstCase !== undefined && worstCase.bound !== "atMost";
   const lowerBound = isAttained && ({ worstCase: { ...worstCase, bound: "atLeast" } } as const);
   if (isViolated(finding)) return { ...finding, ...lowerBound };
-  const kept = listReasons(finding).filter((old) => isSuspicion(old) && !reasons.includes(old));
+  const kept = listReasons(finding).filter((old) => !allowsPass(old) && !reasons.includes(old));
   return {
     ...copyCommonFields(finding),
     verdict: "unknown",

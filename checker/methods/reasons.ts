@@ -102,6 +102,9 @@ const reasons = {
   moreCampaigns: shortfall<{ searched: number }>(
     ({ searched }) => `no violation within ${searched} campaigns, but more are possible`,
   ),
+  unconfirmedState: gap(
+    () => "it needs a search of histories, because a state seems to violate it",
+  ),
   needsHistories: shortfall<{ doubt: string }>(
     ({ doubt }) => `it needs a search of histories, because ${doubt}`,
   ),
@@ -109,12 +112,12 @@ const reasons = {
   // Searches for progress
   untimed: shortfall(() => "that needs bounded clock skew"),
   stricterNetwork: shortfall(() => "only a stricter network was searched"),
-  timeDeadlock: shortfall(() => timeDeadlockText),
+  timeDeadlock: gap(() => timeDeadlockText),
   soloCampaigns: shortfall(
     () =>
       "only the limit soloCampaigns ends the campaigns of a member whose partition cannot heal; increase --heals",
   ),
-  timelessCycle: shortfall(
+  timelessCycle: gap(
     () =>
       "time can stop forever, for example because members exchange messages indefinitely, or a module refuses a membership change",
   ),
@@ -122,11 +125,12 @@ const reasons = {
     () =>
       "these rules break the assumptions of the stable-leader reduction; use --no-reduction abstraction",
   ),
-  spuriousPath: shortfall(() => "the search found a path that no real execution follows"),
+  spuriousWorstCase: shortfall(() => "no real execution attains the worst case that was found"),
+  spuriousPath: gap(() => "the search found a path that no real execution follows"),
   spuriousWrite: suspicion(
     () => "a write may never be committed, but no concrete execution was found",
   ),
-  unconfirmedLasso: shortfall(() => "the concrete states do not confirm the lasso that was found"),
+  unconfirmedLasso: gap(() => "the concrete states do not confirm the lasso that was found"),
   leaderWithoutMajority: shortfall(
     () => "a leader stays in office without a majority, and no write was checked in that case",
   ),

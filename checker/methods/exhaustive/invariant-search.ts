@@ -191,12 +191,11 @@ export async function searchInvariants(
     const retry = isBounded ? searchInvariants : searchWithGrowingBound;
     return await retry({ ...setup, searchConfig }, properties, limits, announce);
   }
-  const doubts = outcome.findings.map((finding, i) => {
+  const doubts = outcome.findings.map((finding, i): Reason | null => {
     if (isViolated(finding)) return null;
-    const isUnconfirmed = explored.violations[i] !== null;
-    return isUnconfirmed
-      ? "a state seems to violate it"
-      : past.explainDoubt(properties[i]!, explored);
+    if (explored.violations[i] !== null) return { kind: "unconfirmedState" };
+    const doubt = past.explainDoubt(properties[i]!, explored);
+    return doubt === null ? null : { kind: "needsHistories", doubt };
   });
   const doubtful = properties.filter((_, i) => doubts[i] !== null);
   if (doubtful.length === 0) return outcome;
@@ -211,8 +210,7 @@ export async function searchInvariants(
     if (doubts[i] === null) return first;
     const second = histories.findings.find(({ property }) => property === first.property);
     if (second !== undefined && second.verdict !== "unknown") return second;
-    const reason = { kind: "needsHistories", doubt: doubts[i]! } as const;
-    return weaken(first, [reason, ...listReasons(second ?? first)]);
+    return weaken(first, [doubts[i]!, ...listReasons(second ?? first)]);
   });
   return { findings, searches: [...outcome.searches, ...histories.searches] };
 }

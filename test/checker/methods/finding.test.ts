@@ -53,9 +53,9 @@ test.for<[string, Finding, object]>([
     { ...doubted, estimate },
   ],
   [
-    "only suspicions outlast the new reason",
-    unknown(name, shortfall, suspicion),
-    unknown(name, gap, suspicion),
+    "only suspicions and gaps outlast the new reason",
+    unknown(name, shortfall, suspicion, { kind: "timelessCycle" }),
+    unknown(name, gap, suspicion, { kind: "timelessCycle" }),
   ],
 ])("if executions were missed, %s", ([, finding, expected]) => {
   expect(weaken(finding, [gap])).toEqual(expected);
