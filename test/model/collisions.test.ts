@@ -1,7 +1,11 @@
 /** Specifies the messages during which a timeout is a collision. Their receiver follows member 2 in term 5. */
 
-import { awaitsElectionMessage } from "../../model/cluster/collisions.ts";
-import { buildInFlightMessage, buildMember } from "../support/builders.ts";
+import { awaitsElectionMessage, labelChance } from "../../model/cluster/collisions.ts";
+import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
+import { edgeLabelFlags } from "../../model/cluster/edge-labels.ts";
+import type { ModelMemberTransition } from "../../model/cluster/member-transition.ts";
+import type { Member } from "../../model/cluster/member.ts";
+import { buildInFlightMessage, buildMember, buildSearchConfig } from "../support/builders.ts";
 import { specify } from "../support/specify.ts";
 
 function isPartOfElection(message: Parameters<typeof buildInFlightMessage>): boolean {
@@ -20,5 +24,26 @@ specify("a message is part of an election", isPartOfElection, {
     "an append from the known leader": ["MsgApp"],
     "an append from a deposed leader": ["MsgApp", { from: 3, term: 4 }],
     "a heartbeat of a later term": ["MsgHeartbeat", { term: 6 }],
+  },
+});
+
+function isLeftToChance([members, config]: [Member[], SearchConfigOverrides?]): boolean {
+  const { time, chance } = edgeLabelFlags;
+  const outcomes = members.map(
+    (localState) => ({ localState, edgeLabels: time }) as ModelMemberTransition,
+  );
+  const labeled = labelChance(outcomes, buildSearchConfig({ delay: 1, ...config }).network);
+  return labeled.some(({ edgeLabels }) => edgeLabels === (time | chance));
+}
+
+const [early, late] = [buildMember({ timeout: 5 }), buildMember({ timeout: 6 })];
+
+specify("the outcomes of an input are a matter of chance", isLeftToChance, {
+  yes: { "their timeouts differ": [[early, late]] },
+  no: {
+    "there are none": [[]],
+    "they are the same": [[early, early]],
+    "the member is isolated": [[early, late].map((each) => ({ ...each, isolated: true }))],
+    "timeouts are not assumed to be fair": [[early, late], { fairTimeouts: false }],
   },
 });

@@ -3,8 +3,16 @@
  * is in term 5, knows no leader, and has committed half of the log 444555.
  */
 
-import { mayBeDamaged } from "../../model/cluster/damage.ts";
-import { buildMemberSpecs, buildScenario, type MemberSpecOverrides } from "../support/builders.ts";
+import { hasFalseAcknowledgment, mayBeDamaged } from "../../model/cluster/damage.ts";
+import {
+  buildLeader,
+  buildLog,
+  buildMemberSpecs,
+  buildNode,
+  buildPeerProgress,
+  buildScenario,
+  type MemberSpecOverrides,
+} from "../support/builders.ts";
 import { specify } from "../support/specify.ts";
 
 const classify = (members: MemberSpecOverrides[], scenario = {}): string =>
@@ -80,3 +88,24 @@ specify(
     damaged: { "one is a learner": [1, 3] },
   },
 );
+
+function isFalselyCounted({ match = 4, term = 5, log = "444555" }): boolean {
+  const progress = [buildPeerProgress(1), buildPeerProgress(2, { match })];
+  return hasFalseAcknowledgment([
+    buildLeader({ progress }),
+    buildNode({ id: 2, term, log: buildLog(log) }),
+  ]);
+}
+
+specify("a leader's record that a peer has entry 4 is false", isFalselyCounted, {
+  yes: {
+    "the peer lacks it": short,
+    "its snapshot ends with another entry there": { log: "4444|" },
+    "it is in an earlier term": { term: 4 },
+  },
+  no: {
+    "the peer has it": {},
+    "it has compacted it": { log: "44455|" },
+    "there is no such record": { ...behind, match: 0 },
+  },
+});

@@ -32,6 +32,8 @@ export interface Move extends Fields {
   readonly at?: number;
   readonly kind?: ClusterAction["kind"];
   readonly message?: Message;
+  /** Further fields of the action. */
+  readonly details?: object;
   readonly labels?: readonly (keyof typeof edgeLabelFlags)[];
   readonly sent?: readonly Message[];
   /** On a path, what changes in the environment. */
@@ -60,13 +62,19 @@ function buildTransition(member: Member, move: Move): ModelMemberTransition {
   const {
     kind = "tick",
     message,
+    details,
     labels = [],
     sent = [],
     ...fields
   } = omit(move, ["at", "shared"]);
   return {
     kind,
-    action: { kind, member: member.node.id, ...(message && { message }) } as ClusterAction,
+    action: {
+      kind,
+      member: member.node.id,
+      ...(message && { message }),
+      ...details,
+    } as ClusterAction,
     localState: update(member, fields),
     edgeLabels: labels.reduce((bits, label) => bits | edgeLabelFlags[label], 0),
     sharedEffect: null,

@@ -14,7 +14,11 @@ import { adaptUserProperty, type MemberView } from "../../../checker/properties/
 import type { FaultBudgets } from "../../../model/cluster/budgets.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { TraceClaim } from "../../../traces/format/documents.ts";
-import { buildFixtureSetup, buildInFlightMessage } from "../../support/builders.ts";
+import {
+  buildFixtureSetup,
+  buildInFlightMessage,
+  buildNodeMembershipFields,
+} from "../../support/builders.ts";
 import {
   buildPath,
   buildToyModel,
@@ -41,8 +45,10 @@ interface Case extends Partial<Pick<TraceClaim, "kind" | "goal">> {
   /** What the model allows after the execution, provided that it has the budget `needs`. */
   readonly future?: ToyRules | "too large";
   readonly needs?: keyof FaultBudgets;
-  /** The timeouts that each step could have drawn. */
+  /** The timeouts that each tick could have drawn. */
   readonly timeouts?: readonly number[];
+  /** Whether the rules are a module's, and the membership may change. */
+  readonly reconfigures?: true;
 }
 
 function build(given: Case): Parameters<typeof judge> {
@@ -82,9 +88,18 @@ function build(given: Case): Parameters<typeof judge> {
     ...(goal && { goal }),
     ...(named === null && { propertyFile: "mine.ts" }),
   };
-  const setup = buildFixtureSetup({ delay: "sync", ...given.network });
+  const setup = buildFixtureSetup(
+    { delay: "sync", ...given.network },
+    given.reconfigures && { budgets: { reconfigurations: 1 } },
+    given.reconfigures && { module: "mine" },
+  );
   const cluster = buildToyModel(
-    given.timeouts && (() => given.timeouts!.map((timeout) => ({ timeout }))),
+    given.timeouts &&
+      (() =>
+        given.timeouts!.map((timeout, i) => ({
+          timeout,
+          details: { fires: i > 0, draws: [timeout] },
+        }))),
   );
   const execution = { setup, cluster, path: buildPath(members, moves) };
   return [execution, claim, typeof named === "string" ? findProperty(named) : named];
@@ -207,6 +222,7 @@ specifyRulings(
   {
     refuted: {
       "as it is": {},
+      "chance decides only one of its steps": { cycle: [tick, { ...timeout, kind: "advance" }] },
       "it does so only in the far future": { cycle: [tick], later: [[tick], [tick, timeout]] },
       "the property is a count": { property: "ElectionRounds", cycle: [campaign, timeout] },
       "the property is a user's": { property: eventually(() => false) },
@@ -214,6 +230,9 @@ specifyRulings(
     },
     violation: {
       "timeouts are not assumed to be fair": { network: { delay: 1, fairTimeouts: false } },
+      "chance decides only a step that it does not take": {
+        cycle: [{ ...labeled("time", "timeout"), kind: "advance" }],
+      },
       "every draw gives the same timeout": { timeouts: [5, 5] },
       "only an isolated member draws timeouts": { members: [{ isolated: true }, inElection, {}] },
       "the network is synchronous": { network: {} },
@@ -381,6 +400,32 @@ specifyRulings(
         ],
       },
     },
+  },
+);
+
+const manualJoint = { kind: "enterJoint", changes: [], autoLeave: false } as const;
+const { log: jointLog } = buildNodeMembershipFields([1, 2, 3], [], manualJoint);
+
+/** Requests a joint change, and then commits a write on all members. */
+function writeAfterJoint(autoLeave: boolean): Case {
+  const log = { ...jointLog, runs: [...jointLog.runs, { term: 5, last: 7 }] };
+  const request: Move = { kind: "change", details: { change: { ...manualJoint, autoLeave } } };
+  return {
+    steps: [request, { ...propose, log }, ...[1, 2, 3].map((at) => ({ at, log, commit: 7 }))],
+  };
+}
+
+specifyRulings(
+  "a cycle on which a module stays in joint consensus, whose entry lacks autoLeave",
+  {
+    ...lasso,
+    property: "EventuallyCommitted",
+    members: settled.map((member) => ({ ...member, log: jointLog, applied: 6 })),
+    reconfigures: true,
+  },
+  {
+    "violation if clusterHadSettled": { "the request had it": writeAfterJoint(true) },
+    refuted: { "the request lacked it too": writeAfterJoint(false) },
   },
 );
 

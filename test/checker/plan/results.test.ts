@@ -6,6 +6,7 @@ import { expect, test, vi } from "vitest";
 import type { Finding } from "../../../checker/methods/finding.ts";
 import type { MethodRun, MethodSearch } from "../../../checker/methods/method.ts";
 import { describeReason, type Reason } from "../../../checker/methods/reasons.ts";
+import { mergeTasks } from "../../../checker/plan/merge-tasks.ts";
 import * as moduleCoverage from "../../../checker/plan/module-coverage.ts";
 import type { PlannedTask } from "../../../checker/plan/planned-task.ts";
 import { buildCheckReport, buildCheckResult, listResults } from "../../../checker/plan/results.ts";
@@ -58,10 +59,12 @@ const rejected = unknown("NoPanic", suspicion);
 specify("a task that must decide", decide, {
   pass: {
     "a later method decides": [{}, givenUp(), unknown(), holds()],
+    "an invariant that was not asked for is unknown": [{}, holds(), unknown("LogMatching")],
     "an earlier method has decided": [{}, holds(), unknown()],
     "a complete search clears a suspicion": [{}, sampled(rejected), holds()],
   },
   fail: {
+    "a write violates an invariant that was not asked for": [{}, holds(), violated("LogMatching")],
     "a violation follows a proof": [{}, buildRun([holds()], proof), violated()],
     "a proof follows a violation": [{}, violated(), buildRun([holds()], proof)],
   },
@@ -96,6 +99,13 @@ test.for<Reason>([
   { kind: "unsettledStart", start: "", timeouts: 1 },
   { kind: "unrecordedTrap" },
   { kind: "trapTooLarge" },
+  { kind: "undecidedTrap", members: 5, task: "", timeouts: 1 },
+  { kind: "timeDeadlock" },
+  { kind: "timelessCycle" },
+  { kind: "spuriousPath" },
+  { kind: "spuriousWrite" },
+  { kind: "unconfirmedLasso" },
+  { kind: "unconfirmedState" },
   { kind: "unreachedCode", locations: "" },
   { kind: "unchangedSteps", differsElsewhere: false },
   { kind: "unchangedRules", base: "" },
@@ -120,6 +130,46 @@ specify(
   },
 );
 
+test("a part of a sample that has no start does not hide the violation of another", () => {
+  expect(conclude([sample, noStart], [sample, sampled(violated())]).verdict).toBe("fail");
+});
+
+test("the parts of a sample add up, under the user's seed", () => {
+  const part = (seed: number, statements: bigint, differs: boolean) =>
+    build([
+      { ...sample, userSeed: 7 },
+      { ...sampled(unknown(), { seed, executions: 2 }), coverage: { statements, differs } },
+    ]);
+  const omitted = build([{ ...sample, skipped: "quick" }]);
+  const [merged] = mergeTasks(new Map([part(1, 0b01n, false), part(2, 0b10n, true), omitted]));
+  const [task, [run]] = merged!;
+  expect([task.skipped, run!.method]).toEqual(["quick", "random-search"]);
+  expect(run!.searches).toEqual([{ states: 20, executions: 4, seed: 7, stopReason: null }]);
+  expect(run!.coverage).toEqual({ statements: 0b11n, differs: true });
+});
+
+const second = asking("LogMatching");
+
+specify(
+  "the second part of the search of a scenario",
+  (part: Answer) => {
+    const { verdict, results, checks } = conclude([{}, holds()], part);
+    expect([results.length, results[0]!.verdict, checks.length]).toEqual([2, "holds", 1]);
+    return verdict;
+  },
+  {
+    pass: {
+      "its property holds": [second, holds("LogMatching")],
+      "its expected violation was found elsewhere": [{ ...second, skipped: "violatedElsewhere" }],
+    },
+    fail: { "it finds a violation": [second, violated("LogMatching")] },
+    unknown: {
+      "it never began": [second, unknown("LogMatching", gap)],
+      "it was stopped": [{ ...second, skipped: "stopped" }],
+    },
+  },
+);
+
 const added = { role: "added" } as const;
 const replayed = { ...added, scope: { kind: "trace", trace: buildTrace("NoPanic") } } as const;
 
@@ -128,6 +178,7 @@ specify("a task that is skipped", decide, {
     "the expected violation was found": [{ skipped: "violatedElsewhere" }],
     "a proof has answered it": [{ skipped: "proved" }],
     "the check is quick": [{ skipped: "quick" }],
+    "that omits a whole sample": [{ ...sample, skipped: "quick" }],
     "it is too large": [{ skipped: "tooLarge" }],
     "the model has no time": [{ skipped: "untimed" }],
     "etcd itself would fail": [{ skipped: "unfair" }],
@@ -139,6 +190,11 @@ specify("a task that is skipped", decide, {
     "the check has stopped": [{ skipped: "stopped" }],
     "the module excludes the user's scenario": [{}, noStart],
     "it excludes every random start": [{ ...added, ...sample }, noStart],
+    "it excludes the start of an everyday fault": [{ ...added, id: "split-votes" }, noStart],
+    "it excludes every generated start": [
+      { ...added, scope: { kind: "starts", seed: 1, effort: 1 } },
+      noStart,
+    ],
     "it excludes the start of a trace": [replayed, noStart],
     "the user's scenario cannot host it": [{ skipped: "cannotHost" }],
     "a trace cannot host it": [{ ...replayed, skipped: "cannotHost" }],
@@ -246,10 +302,15 @@ test.for<[string, Answer, Fields]>([
   ["a search after a failed proof", [lenient, givenUp(), holds()], {}],
   [
     "a violation",
-    [{}, violated("NoPanic", { start: "two members", base })],
-    { ...failure, start: "two members", base },
+    [{}, violated("NoPanic", { start: "two members", panicked: ["a"], base })],
+    { ...failure, start: "two members", panicked: ["a"], base },
   ],
   ["a violation that the base lacks", [{}, violated("NoPanic", { base }), violated()], failure],
+  [
+    "a refined violation",
+    [{}, violated(), violated("NoPanic", { isRefined: true, cause: "livelock" })],
+    { ...failure, cause: "livelock" },
+  ],
   [
     "a violation beside a livelock",
     [asking(rounds), violated(rounds), sampled(livelock)],
@@ -333,6 +394,16 @@ test.for<[string, Answer, Fields]>([
       { ...unknown(), notes: ["a note"] },
     ],
     { ...undecided, notes: ["a note", saying(/more executions than can occur/)] },
+  ],
+  [
+    "a search and two proofs at their limits",
+    [
+      {},
+      givenUp({ stopReason: "time" }),
+      givenUp({ stopReason: "states" }),
+      unknown("NoPanic", { kind: "searchStopped", limit: "time" }),
+    ],
+    { ...undecided, reason: saying(/time limit/), notes: [saying(/--max-states/)] },
   ],
   [
     "a method without a search",
@@ -515,12 +586,12 @@ test("a scope has its bounds and notes, and only a complete search names unspent
   const actions = { transfer: 0 };
   const { checks } = conclude(
     [{ setup, note: "a note" }, searched(holds(), { actions })],
-    [{ id: "two", setup }, searched(unknown(), { actions })],
+    [{ id: "split-votes", setup }, searched(unknown(), { actions })],
     [{ id: "three", setup, scope }, holds()],
   );
   expect(checks).toMatchObject([
     { kind: "scenario", notes: [saying(/do not occur.*transfers/), "a note"] },
-    { kind: "scenario", notes: [] },
+    { kind: "everydayFault", notes: [] },
     { kind: "anyNetwork", maxEntries: 2, notes: [] },
   ]);
 });

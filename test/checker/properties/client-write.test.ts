@@ -5,15 +5,34 @@ import { expect, test } from "vitest";
 import {
   anyWrite,
   appendsUnasked,
+  explainPendingWrite,
+  followWrite,
+  forwardsWrite,
   isOrdinaryAction,
   isWritePending,
   listUnsubmittedWrites,
+  mustEndJoint,
   recordWriteStep,
 } from "../../../checker/properties/client-write.ts";
 import { clusterActionKinds, type ClusterAction } from "../../../model/cluster/actions.ts";
+import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { createSharedEffect } from "../../../model/cluster/member-transition.ts";
-import { buildMember, buildNodeMembershipFields } from "../../support/builders.ts";
-import { buildPath, buildState, type Fields, type Move } from "../../support/executions.ts";
+import {
+  buildFixtureSetup,
+  buildLeader,
+  buildMember,
+  buildMemberSpecs,
+  buildMessage,
+  buildNodeMembershipFields,
+  type ScenarioFixtureOverrides,
+} from "../../support/builders.ts";
+import {
+  buildPath,
+  buildState,
+  buildToyModel,
+  type Fields,
+  type Move,
+} from "../../support/executions.ts";
 import { specify } from "../../support/specify.ts";
 
 const leader = { role: "leader" } as const;
@@ -23,7 +42,8 @@ function isPendingAfter(moves: Move[]): boolean {
     [leader, {}, {}].map((fields) => ({ ...fields, commit: 6 })),
     moves,
   );
-  const observed = path.steps.map(({ action: { kind, member }, before, after }) => ({
+  const observed = path.steps.map(({ action: { kind, member }, sent, before, after }) => ({
+    forwards: forwardsWrite(sent),
     isSubmission: kind === "propose",
     before: before.localStates[member - 1]!.node,
     after: after.localStates[member - 1]!.node,
@@ -36,6 +56,7 @@ function isPendingAfter(moves: Move[]): boolean {
 }
 
 const submit = (at: number): Move => ({ kind: "propose", at });
+const forward: Move = { sent: [buildMessage("MsgAppResp"), buildMessage("MsgProp")] };
 const append: Move = { log: "4445555" };
 const commit = (at: number, log = "4445555"): Move => ({ at, log, commit: 7 });
 const onTwo = [submit(1), append, commit(1), commit(2)];
@@ -67,6 +88,18 @@ specify("a write is pending", isPendingAfter, {
       ...[1, 2, 3].map((id) => commit(id, "4445556")),
     ],
     "a follower that knows no leader drops it": [submit(2), { at: 2, lead: 0 }],
+    "it is forwarded, and the leader drops it": [{ ...submit(2), ...forward }, {}],
+    "a follower drops it, and takes another follower for the leader": [
+      submit(2),
+      { at: 2, lead: 3 },
+    ],
+    "the leader has removed itself, and does not commit it": [
+      submit(1),
+      append,
+      commit(2),
+      commit(3),
+      buildNodeMembershipFields([2, 3]),
+    ],
     "it is forwarded and appended": [submit(2), append],
     "the third member has only appended it": [...onTwo, { ...append, at: 3 }],
     "the third commits its index without an entry": [...onTwo, { at: 3, commit: 7 }],
@@ -91,6 +124,11 @@ specify("a write is pending", isPendingAfter, {
     "the third installs a snapshot that ends with it": [...onTwo, commit(3, "4445555|")],
     "the third installs a later snapshot": [...onTwo, commit(3, "44455556|")],
     "the third stops because it was removed": [...onTwo, { at: 3, up: false }],
+    "the leader has removed the third": [...onTwo, buildNodeMembershipFields([1, 2])],
+    "a follower turns it down in joint consensus": [
+      joint,
+      { ...submit(2), sent: [buildMessage("MsgAppResp")] },
+    ],
     "only a follower stays in joint consensus": [...onAll, { ...joint, at: 2 }],
     "a follower that knows a leader drops it": [submit(2)],
   },
@@ -143,5 +181,99 @@ specify("a leader appends an entry that could be mistaken for the write", isMist
     "the client asks": { isSubmission: true },
     "the client has asked": { isSubmitted: true },
     "it appends nothing": { log: "444555" },
+  },
+});
+
+/** Returns the history that a cluster keeps of a step of member 1. */
+function follow(member: Fields, move: Move, old: object = {}) {
+  const { localStates, shared } = buildState([member]);
+  const cluster = followWrite(buildToyModel(() => [move]));
+  const { sharedEffect } = cluster.transitions(0, localStates[0]!).transitions[0]!;
+  const write = { ...anyWrite, ...old };
+  return sharedEffect ? cluster.guard({ ...shared, write }, sharedEffect).shared!.write! : write;
+}
+
+specify(
+  "a write has lost its leader",
+  ([id, member, move]: [number | null, Fields, Move]) =>
+    follow(member, move, { leader: id }).isLeaderLost,
+  {
+    yes: {
+      "that leader steps down": [1, leader, { role: "follower" }],
+      "it is elected again": [1, leader, { term: 6 }],
+      "another member is elected": [2, {}, leader],
+    },
+    no: {
+      "its leader appends": [1, leader, append],
+      "an older leader steps down": [2, leader, { role: "follower" }],
+      "a follower campaigns": [1, {}, { role: "candidate", term: 6 }],
+      "it is meant for any leader": [null, {}, leader],
+    },
+  },
+);
+
+test("a write counts as forwarded until the leader appends it", () => {
+  const forwarded = follow({}, forward, follow({}, submit(1), { leader: 1, connected: [1] }));
+  const { localStates } = buildState([leader]);
+  expect(explainPendingWrite(forwarded, localStates)).toMatch(/never appended/);
+  expect(explainPendingWrite(follow(leader, append, forwarded), localStates)).toMatch(
+    /never committed/,
+  );
+});
+
+test("following a write keeps the other effects of a step, and their budgets", () => {
+  const cluster = followWrite(
+    createUnreducedCluster(buildFixtureSetup({}, { budgets: { proposals: 1 } })),
+  );
+  const { transitions } = cluster.transitions(0, { ...buildMember(), node: buildLeader() });
+  const effect = transitions.find(({ kind }) => kind === "propose")!.sharedEffect!;
+  const { shared } = cluster.guard(cluster.initial[0].shared, effect);
+  expect(shared!.write).toMatchObject({ receiver: 1 });
+  expect(cluster.guard(shared!, effect).shared).toBeNull();
+  expect(cluster.guard(shared!, createSharedEffect(buildMember())).shared!.write).toBe(
+    shared!.write,
+  );
+});
+
+const manual = { kind: "enterJoint", changes: [], autoLeave: false } as const;
+const automatic = { ...manual, autoLeave: true };
+
+/** By default, a module's leader has applied a joint change that lacks `autoLeave`. */
+interface JointCase extends ScenarioFixtureOverrides {
+  readonly member?: Fields;
+  readonly shared?: { hasManualJoint?: true; requestedChanges?: number };
+  readonly isBuiltIn?: true;
+}
+
+function mustEnd({ member, shared, isBuiltIn, ...scenario }: JointCase): boolean {
+  const applied = { ...buildNodeMembershipFields([1, 2, 3], [], manual), applied: 6 };
+  const state = buildState([{ ...leader, ...applied, ...member }, {}, {}]);
+  const setup = buildFixtureSetup({}, scenario, isBuiltIn ? {} : { module: "mine" });
+  return mustEndJoint(setup, { ...state, shared: { ...state.shared, ...shared } });
+}
+
+specify("joint consensus must end after a write", mustEnd, {
+  yes: {
+    "its entry says so": { member: joint, isBuiltIn: true },
+    "no request lacked autoLeave": {},
+    "the last planned one so far had it": {
+      steps: [manual, automatic, manual],
+      shared: { requestedChanges: 2 },
+    },
+  },
+  no: {
+    "the built-in rules have written the entry": { isBuiltIn: true },
+    "it is not applied": { member: { ...joint, applied: 3 } },
+    "a request lacked autoLeave": { shared: { hasManualJoint: true } },
+    "the last planned one lacked it": {
+      steps: [automatic, manual, { kind: "leaveJoint" }],
+      shared: { requestedChanges: 3 },
+    },
+    "an initial entry lacks it": {
+      cluster: buildMemberSpecs([{}]).map((member) => ({
+        ...member,
+        log: buildNodeMembershipFields([1, 2, 3], [], manual).log.runs as typeof member.log,
+      })),
+    },
   },
 });

@@ -9,9 +9,13 @@ import { buildPath, buildToyModel } from "../../support/executions.ts";
 import { specify } from "../../support/specify.ts";
 
 const { states } = buildPath(
-  [{ own: { mode: "a", mixed: 0 } }],
+  [{ own: { mode: "a", mixed: 0, late: false, emptied: [], filled: false, list: [1] } }],
   [
-    { term: 7, log: "4445557", own: { mode: "b", mixed: "none" } },
+    {
+      term: 7,
+      log: "4445557",
+      own: { mode: "b", mixed: "none", late: 1, emptied: false, filled: [], list: [2] },
+    },
     { term: 9, log: "44455579" },
   ],
 );
@@ -24,6 +28,7 @@ function repeat(isTrue: (member: MemberView) => boolean): string {
 specify("a condition that should stay false", repeat, {
   exact: {
     "it reads a constant": ({ role }) => role === "leader",
+    "it counts a list of growing numbers": ({ own }) => (own!["list"] as number[]).length !== 1,
     "it lists the fields": (member) => !Object.keys(member).includes("term"),
     "it compares an object with itself": (member) => new Set([member.log, member.log]).size > 1,
   },
@@ -37,6 +42,9 @@ specify("a condition that should stay false", repeat, {
     "it is true from some term on": ({ term }) => term > 1e9,
     "it is true periodically": ({ term }) => term % 1000 === 3,
     "it reads a list that grows": ({ log }) => log.runs.length > 9,
+    "it reads a flag that becomes a number": ({ own }) => own!["late"] === -1,
+    "it reads a flag that becomes a list": ({ own }) => own!["filled"] === 1,
+    "it reads a list that becomes a flag": ({ own }) => own!["emptied"] === 1,
     "it reads a text that changes": ({ own }) => own!["mode"] === "z",
     "it reads a number that becomes a text": ({ own }) => own!["mixed"] === 1,
   },

@@ -262,7 +262,10 @@ test("a cycle with growing terms violates only a condition that stays false", as
 
 test("timeouts are fair only if they are random and can outlast a round trip", () => {
   const load = (variant: VariantModule) => loadVariantModuleObject(variant, resolveVariant);
-  const explain = (variant: VariantModule | string, options: { delay: number }) =>
+  const explain = (
+    variant: VariantModule | string,
+    options: { delay: number; scenario?: string },
+  ) =>
     explainUnfairTimeouts(
       buildModel(typeof variant === "string" ? variant : load(variant), options),
     );
@@ -271,6 +274,18 @@ test("timeouts are fair only if they are random and can outlast a round trip", (
   assert.match(explain("etcd-3.6", { delay: 4 })!, /round trip of 10 ticks/);
   for (const role of ["follower", "candidate"])
     assert.match(explain(fixTimeoutOf(role), { delay: 0 })!, /not random/);
+  const eightOrNineTicks: VariantModule = {
+    extends: "etcd-3.5",
+    step(before, input, rules, base) {
+      const { node, ...result } = base(before, input, rules);
+      return { ...result, node: { ...node, timeout: Math.max(8, node.timeout) } };
+    },
+  };
+  assert.equal(explain(eightOrNineTicks, { delay: 0, scenario: "partition" }), null);
+  assert.match(
+    explain(eightOrNineTicks, { delay: 1, scenario: "partition" })!,
+    /no more than the delay/,
+  );
 });
 
 test("--no-fair-timeouts is an error if it has no effect", async () => {

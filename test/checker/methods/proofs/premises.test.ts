@@ -1,6 +1,6 @@
 /** Specifies what each proof assumes of a model and of its steps. No proof runs beyond its first state. */
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 
 import { LimitReachedError, Limits } from "../../../../checker/explore/limits.ts";
 import { ProofFailure, type Method } from "../../../../checker/methods/method.ts";
@@ -10,11 +10,13 @@ import {
   obeysVotingRules,
 } from "../../../../checker/methods/proofs/any-network/assumptions.ts";
 import { anyStateProof } from "../../../../checker/methods/proofs/any-state/any-state-proof.ts";
+import * as untimed from "../../../../checker/methods/proofs/untimed/prove.ts";
 import {
   assertTimerInRange,
   UntimedSteps,
 } from "../../../../checker/methods/proofs/untimed/steps.ts";
 import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed-proof.ts";
+import { findProperty } from "../../../../checker/properties/properties.ts";
 import type { SearchConfigOverrides } from "../../../../model/cluster/config.ts";
 import { stepWithoutOutput, withTimeoutDraws } from "../../../../model/raft/inputs.ts";
 import type { Message } from "../../../../model/raft/message.ts";
@@ -30,6 +32,7 @@ import {
   type MemberSpecOverrides,
   type ScenarioFixtureOverrides,
 } from "../../../support/builders.ts";
+import { buildState } from "../../../support/executions.ts";
 import { specify } from "../../../support/specify.ts";
 
 /** By default, member 1 leads three with PreVote on a synchronous network, and only member 2 may fail. */
@@ -147,6 +150,47 @@ specify(
 specify("the untimed proof applies", (model: Model) => applies(untimedProof, model), {
   yes: { "there are two members": { initial: [leader, {}] } },
   no: { "there is one": { initial: [leader], targets: [1] } },
+});
+
+type Facts = Partial<untimed.UntimedProof>;
+
+const committing = (commit: number) =>
+  buildState([{ ...leader, commit: 6 }, { commit }]).localStates;
+const lagging = { recurrentStates: [committing(6), committing(5)] };
+const shown: untimed.UntimedProof = {
+  states: 1,
+  invariants: [],
+  isUnviolated: true,
+  bounds: new Map(),
+  recurrentStates: [committing(6)],
+  commitsWrite: true,
+};
+
+/** The start is damaged, so the proof must be repeated with an early write. */
+async function provesWrite(facts: { settled?: Facts; early?: Facts | Error }): Promise<boolean> {
+  vi.spyOn(untimed, "proveWithoutTickCounters").mockImplementation(({ scenario }) => {
+    const found = scenario.budgets.proposals > 0 ? facts.early : facts.settled;
+    return found instanceof Error ? Promise.reject(found) : Promise.resolve({ ...shown, ...found });
+  });
+  const cluster = buildMemberSpecs([{ ...leader, lead: 1, vote: 1 }, { lead: 1 }, { lead: 2 }]);
+  const setup = buildFixtureSetup({ delay: "sync" }, { cluster });
+  const properties = [findProperty("EventuallyCommitted")!];
+  const task = { setup, properties, scope: { kind: "scenario" } } as const;
+  return (await untimedProof.run(task, new Limits())).findings.length > 0;
+}
+
+specify("the untimed proof shows that a write commits", provesWrite, {
+  yes: { "it does so both early and in a settled cluster": {} },
+  no: {
+    "a settled cluster may drop it": { settled: { commitsWrite: false } },
+    "a member may lag forever": { settled: lagging },
+    "elections may never end": { settled: { recurrentStates: null } },
+    "an early write may stay uncommitted": { early: lagging },
+    "it may cause endless elections": { early: { recurrentStates: null } },
+    "it may violate an invariant": { early: { isUnviolated: false } },
+    "the proof does not cover it": { early: new ProofFailure("") },
+    "that proof is too large": { early: new LimitReachedError("states") },
+  },
 });
 
 type NodeFields = FixtureOverrides<NodeState>;

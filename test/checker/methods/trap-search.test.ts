@@ -1,0 +1,47 @@
+/** Specifies what becomes of an attempt to recover that has failed. Made-up outcomes replace the searches. */
+
+import { vi } from "vitest";
+
+import { Limits } from "../../../checker/explore/limits.ts";
+import { listReasons } from "../../../checker/methods/finding.ts";
+import { RecoveryAttempt } from "../../../checker/methods/recovery/attempt.ts";
+import { trapSearch } from "../../../checker/methods/recovery/trap-search.ts";
+import * as traps from "../../../checker/methods/recovery/trap.ts";
+import { eventuallyRecovers, recoveryGoals } from "../../../checker/properties/recovery.ts";
+import { buildFixtureSetup } from "../../support/builders.ts";
+import { specify } from "../../support/specify.ts";
+
+interface Case {
+  readonly outcome: "wayOut" | "undecided";
+  readonly cost?: number;
+  readonly recoversLater?: true;
+}
+
+async function findReason({ outcome, cost = 0, recoversLater }: Case): Promise<string> {
+  vi.spyOn(traps, "searchWayOut").mockReturnValue({ outcome, cost, states: 1 });
+  // A first attempt names no goals.
+  vi.spyOn(RecoveryAttempt.prototype, "run").mockImplementation((goals) =>
+    goals && recoversLater ? null : recoveryGoals[0]!,
+  );
+  const scope = {
+    kind: "sample",
+    sizes: [3],
+    seed: 1,
+    electionTicks: [5],
+    effort: 0.0001,
+  } as const;
+  const task = { setup: buildFixtureSetup(), scope, properties: [eventuallyRecovers] };
+  const { findings } = await trapSearch.run(task, new Limits());
+  return listReasons(findings[0]!)[0]!.kind;
+}
+
+specify("after attempts that have failed, recovery", findReason, {
+  sampled: {
+    "a search finds a way out of each": { outcome: "wayOut" },
+    "a longer attempt does": { outcome: "undecided", recoversLater: true },
+  },
+  undecidedTrap: {
+    "neither does": { outcome: "undecided" },
+    "the first search leaves no credit for the others": { outcome: "wayOut", cost: Infinity },
+  },
+});

@@ -1,0 +1,54 @@
+/** Specifies which findings of one task make a check skip a later one. */
+
+import { Limits } from "../../../checker/explore/limits.ts";
+import type { Finding } from "../../../checker/methods/finding.ts";
+import { CheckState } from "../../../checker/plan/check-state.ts";
+import type { PlannedTask } from "../../../checker/plan/planned-task.ts";
+import { findProperty } from "../../../checker/properties/properties.ts";
+import { buildRun, buildTask, holds, unknown, violated } from "../../support/findings.ts";
+import { specify } from "../../support/specify.ts";
+
+type Case = [found: Finding, first?: Partial<PlannedTask>, later?: Partial<PlannedTask>];
+
+async function describeLaterTask([finding, fields, laterFields]: Case): Promise<string> {
+  const first = buildTask({ properties: [finding.property], ...fields });
+  const later = buildTask({ id: "two", stoppedBy: ["violation", "livenessProof"], ...laterFields });
+  const state = new CheckState([first, later]);
+  await state.run(
+    first,
+    () => Promise.resolve([buildRun([finding])]),
+    () => new Limits(),
+  );
+  return state.conclude().results.at(-1)!.notChecked ?? "runs";
+}
+
+const stable = "EventuallyStableLeader";
+const anyState = { scope: { kind: "anyState" } } as const;
+const anyNetwork = {
+  scope: { kind: "anyNetwork", maxEntries: 2, sizes: [3], seed: 1, electionTicks: [5], effort: 1 },
+} as const;
+const expected = { accepted: ["NoPanic"] };
+const shared = violated("NoPanic", { base: { variant: "base", verdict: "violated" } });
+const asked = { stoppedBy: ["unsafety"] } as const;
+
+specify("a later task", describeLaterTask, {
+  proved: { "liveness holds from any state": [holds(stable), anyState] },
+  stopped: {
+    "a property is violated": [violated()],
+    "the user asked for it, but the protocol is unsafe": [violated(), anyNetwork, asked],
+  },
+  violatedElsewhere: { "its only property is violated as expected": [violated(), expected] },
+  runs: {
+    "the proof of liveness has failed": [unknown(stable), anyState],
+    "liveness holds only in a scenario": [holds(stable)],
+    "the user asked for it, and only a scenario has failed": [violated(), {}, asked],
+    "the base has the violation too": [shared],
+    "it has the expected one too": [shared, expected],
+    "the expected violation was not found": [holds(), expected],
+    "it has another property besides the expected one": [
+      violated(),
+      expected,
+      { properties: ["NoPanic", stable].map((name) => findProperty(name)!) },
+    ],
+  },
+});

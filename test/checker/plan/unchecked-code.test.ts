@@ -1,0 +1,43 @@
+/** Specifies which runs count as a check of a module's code. A sample has run the first of two statements. */
+
+import { vi } from "vitest";
+
+import type { Finding } from "../../../checker/methods/finding.ts";
+import { findUncheckedCode } from "../../../checker/plan/module-coverage.ts";
+import type { PlannedTask } from "../../../checker/plan/planned-task.ts";
+import { eventuallyRecovers } from "../../../checker/properties/recovery.ts";
+import * as load from "../../../checker/variants/load.ts";
+import { buildRun, buildTask, holds, unknown, vacuous } from "../../support/findings.ts";
+import { specify } from "../../support/specify.ts";
+
+const sample = {
+  scope: { kind: "sample", sizes: [3], seed: 1, electionTicks: [5], effort: 1 },
+} as const;
+
+function findGap([task, finding, differs = true]: [
+  Partial<PlannedTask>,
+  Finding,
+  boolean?,
+]): string {
+  const statements = [1, 2].map((line) => ({ file: "mine.ts", line, bit: BigInt(line) }));
+  vi.spyOn(load, "listModuleStatements").mockReturnValue(statements);
+  const runs = new Map([
+    [buildTask(sample), [buildRun([unknown()], { coverage: { statements: 1n, differs: false } })]],
+    [buildTask(task), [buildRun([finding], { coverage: { statements: 2n, differs } })]],
+  ]);
+  return findUncheckedCode(runs)!.gap?.kind ?? "checked";
+}
+
+specify("the second statement", findGap, {
+  checked: {
+    "a complete search has run it": [{}, holds()],
+    "that search was vacuous": [{}, vacuous()],
+    "a sample of safety has run it": [sample, unknown()],
+  },
+  unreachedCode: {
+    "only an unfinished search has run it": [{}, unknown()],
+    "only an everyday fault has": [{ id: "split-votes" }, holds()],
+    "only a search for traps has": [{ ...sample, properties: [eventuallyRecovers] }, unknown()],
+  },
+  unchangedSteps: { "it ran, but changed no step": [{}, holds(), false] },
+});
