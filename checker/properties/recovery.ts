@@ -52,7 +52,8 @@ export interface RecoveryGoal {
 
 /**
  * A design may have a voter that never leads, such as a witness. So a transfer is owed only if there
- * are two followers to choose from, and one that can succeed is enough.
+ * are two followers to choose from, and one that can succeed is enough. A design may also refuse
+ * transfers, so no trap is sought under a leader that ignores every such request.
  */
 export const transferGoal: RecoveryGoal = {
   name: "transfer",

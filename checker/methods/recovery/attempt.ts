@@ -8,6 +8,7 @@ import { listSingleChanges } from "../../../model/raft/membership.ts";
 import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState, SingleChange } from "../../../model/raft/node.ts";
 import { recordWriteStep, anyWrite } from "../../properties/client-write.ts";
+import { isLeaderWithQuorum } from "../../properties/invariants.ts";
 import {
   isExcused,
   isGoalOwed,
@@ -168,7 +169,9 @@ export class RecoveryAttempt {
         return goal;
       }
       hasAskedForChange ||= goal.request === "change";
-      if (goal.request !== undefined) this.#request(goal.request, goal.askedRole);
+      if (goal.request === "transfer") {
+        if (this.#refusesTransfer(before)) return null;
+      } else if (goal.request !== undefined) this.#request(goal.request, goal.askedRole);
       this.#tickAll();
       const after = listMembers(this.execution, this.down);
       if (after.some((member, i) => goal.isServed?.(before[i]!, member))) goals.delete(goal);
@@ -199,22 +202,27 @@ export class RecoveryAttempt {
     return this;
   }
 
+  /** Asks the leader for a transfer to each follower, until it reacts. Returns whether it ignores them all. */
+  #refusesTransfer(members: readonly Member[]): boolean {
+    const leader = members.find(isLeaderWithQuorum)!.node;
+    // Another request would abort the pending one.
+    if (leader.leadTransferee !== noNode) return false;
+    return this.dice.shuffle(listTransferTargets(members)).every(({ node: { id: to } }) => {
+      this.#apply({ kind: "transfer", member: leader.id, to, draw: this.#draw() });
+      const isSilent = this.#pending.length === 0;
+      this.#deliverAll();
+      return isSilent && isPlainDataEqual(leader, this.execution.nodes[leader.id - 1]);
+    });
+  }
+
   /** @param subjects - The members that a membership change may concern. */
   #request(
-    kind: NonNullable<RecoveryGoal["request"]>,
+    kind: "propose" | "read" | "change",
     askedRole = "leader",
     subjects = this.runner.rules.members,
   ): void {
-    const { execution, down } = this;
     for (const node of this.listRunning().filter(({ role }) => role === askedRole)) {
       const common = { member: node.id, draw: this.#draw() };
-      if (kind === "transfer") {
-        const targets = listTransferTargets(listMembers(execution, down));
-        // Another request would abort the pending one.
-        if (node.leadTransferee === noNode)
-          this.#apply({ kind, ...common, to: this.dice.pick(targets).node.id });
-        continue;
-      }
       if (kind !== "change") {
         this.#apply({ kind, ...common });
         continue;
