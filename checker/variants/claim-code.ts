@@ -15,6 +15,15 @@ export function listClaimCode(program: Program): Node[] {
   const claims: Node[] = [];
   const definitions: { name: string; node: Node }[] = [];
   const uses: { name: string; node: Node }[] = [];
+  /** A call might hand its functions to the step, unless it freezes them or builds a claim. */
+  function keepsItsFunctions(value: AnyNode): boolean {
+    if (value.type !== "CallExpression")
+      return /(Function|Class|Object|Array)Expression$/.test(value.type);
+    const { callee } = value;
+    if (callee.type === "MemberExpression") return isNamed(callee.property, "freeze");
+    const called = definitions.filter(({ name }) => isNamed(callee, name)).map(({ node }) => node);
+    return claims.some((node) => isWithin({ node }, called));
+  }
   ancestor(program, {
     ObjectExpression(node) {
       const find = (...names: string[]) => node.properties.filter((each) => hasKey(each, names));
@@ -24,8 +33,7 @@ export function listClaimCode(program: Program): Node[] {
     },
     FunctionDeclaration: (node) => void definitions.push({ name: node.id!.name, node }),
     VariableDeclarator({ id, init }) {
-      // Any other initializer, such as a call, might hand its functions to the step.
-      if (id.type === "Identifier" && init && /(Function|Object|Array)Expression$/.test(init.type))
+      if (id.type === "Identifier" && init && keepsItsFunctions(init))
         definitions.push({ name: id.name, node: init });
     },
     Identifier(node, _state, ancestors) {
@@ -35,8 +43,6 @@ export function listClaimCode(program: Program): Node[] {
   });
 
   const listUses = (name: string) => uses.filter((use) => use.name === name);
-  const isWithin = ({ node }: { node: Node }, code: Iterable<Node>): boolean =>
-    [...code].some(({ start, end }) => start <= node.start && node.end <= end);
   // First add all that the claims can reach, and then take out all that other code can reach too.
   const code = new Set(claims);
   for (const user of code)
@@ -54,6 +60,12 @@ export function listClaimCode(program: Program): Node[] {
   }
 }
 
+const isWithin = ({ node }: { node: Node }, code: Iterable<Node>): boolean =>
+  [...code].some(({ start, end }) => start <= node.start && node.end <= end);
+
+const isNamed = (node: AnyNode, name: string): boolean =>
+  node.type === "Identifier" && node.name === name;
+
 const hasKey = (field: AnyNode, names: readonly string[]): boolean =>
   field.type === "Property" && field.key.type === "Identifier" && names.includes(field.key.name);
 
@@ -70,7 +82,7 @@ function listsExports(statement: AnyNode): boolean {
     callee,
     arguments: [, list],
   } = expression;
-  if (callee.type !== "Identifier" || callee.name !== "__export") return false;
+  if (!isNamed(callee, "__export")) return false;
   return (
     list?.type === "ObjectExpression" && list.properties.some((each) => hasKey(each, ["variant"]))
   );
