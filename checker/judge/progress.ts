@@ -6,7 +6,11 @@
 
 import { isEqual, omit } from "es-toolkit";
 
-import { assumesFairTimeouts, awaitsElectionMessage } from "../../model/cluster/collisions.ts";
+import {
+  assumesFairTimeouts,
+  awaitsElectionMessage,
+  expireTogether,
+} from "../../model/cluster/collisions.ts";
 import {
   edgeLabelFlags as labels,
   faultOrRepairLabels,
@@ -82,8 +86,12 @@ function isLeftToChance({ cluster }: Execution, { action, before }: ClusterStep)
   const outcomes = cluster
     .transitions(action.member - 1, member)
     .transitions.filter((other) => isEqual(toInput(other.action), toInput(action)))
-    .map(({ localState }) => nodeStateKey(localState.node));
-  return !member.isolated && new Set(outcomes).size > 1;
+    .map(({ localState }) => localState.node);
+  return (
+    !member.isolated &&
+    new Set(outcomes.map(nodeStateKey)).size > 1 &&
+    !expireTogether(outcomes, cluster.steps)
+  );
 }
 
 const hasLeader = ({ localStates }: ClusterState): boolean => hasLeaderWithQuorum(localStates);

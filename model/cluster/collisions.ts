@@ -11,11 +11,16 @@
  * collisions is excused only if chance decides one of its steps, at a member that is not isolated.
  */
 
+import { isEqual, omit } from "es-toolkit";
+
 import { isElectionType } from "../raft/message.ts";
+import type { NodeState } from "../raft/node.ts";
 import type { NetworkModel } from "./config.ts";
 import { edgeLabelFlags } from "./edge-labels.ts";
 import type { ModelMemberTransition } from "./member-transition.ts";
 import type { Member } from "./member.ts";
+import type { StepCache } from "./step-cache.ts";
+import { startsElection } from "./variant-modules.ts";
 
 /**
  * Tests whether liveness assumes that an execution has finitely many collisions. A synchronous
@@ -32,13 +37,32 @@ export function awaitsElectionMessage({ node, inbox }: Member): boolean {
   });
 }
 
+const withoutTimeout = (node: NodeState) => omit(node, ["timeout", "timeoutOpen", "maxTimeout"]);
+
+/** Tests whether nodes differ only in timeouts that a module overrides, so that all expire on one tick. */
+export function expireTogether(nodes: readonly NodeState[], steps: StepCache): boolean {
+  const first = nodes[0]!;
+  if (nodes.some((node) => node.electionElapsed !== first.electionElapsed)) return false;
+  if (nodes.some((node) => !isEqual(withoutTimeout(node), withoutTimeout(first)))) return false;
+  for (let left = 2 * first.timeout, waiting = nodes; left > 0; left -= 1) {
+    const ticks = waiting.map((node) => steps.outcomes(node, { kind: "tick", fires: true })[0]!);
+    const expired = waiting.filter((node, i) => startsElection(node, ticks[i]!));
+    if (expired.length > 0) return expired.length === nodes.length;
+    waiting = ticks.map(({ step }) => step.node);
+  }
+  return false;
+}
+
 /** Labels the outcomes of one input as a matter of chance, if they differ. Nodes must be interned. */
 export function labelChance(
   outcomes: ModelMemberTransition[],
   network: NetworkModel,
+  steps: StepCache,
 ): ModelMemberTransition[] {
   if (outcomes.length < 2 || !assumesFairTimeouts(network)) return outcomes;
   const { node, isolated } = outcomes[0]!.localState;
-  if (isolated || outcomes.every(({ localState }) => localState.node === node)) return outcomes;
+  const nodes = outcomes.map(({ localState }) => localState.node);
+  if (isolated || nodes.every((each) => each === node) || expireTogether(nodes, steps))
+    return outcomes;
   return outcomes.map((each) => ({ ...each, edgeLabels: each.edgeLabels | edgeLabelFlags.chance }));
 }
