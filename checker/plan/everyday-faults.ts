@@ -2,6 +2,8 @@
 
 import type { BudgetName } from "../../model/cluster/budgets.ts";
 import { defaultMemberIdentities } from "../../model/cluster/scenarios.ts";
+import type { RaftVariant } from "../../model/cluster/variants.ts";
+import { allowsJointChanges } from "../../model/raft/rules.ts";
 import type { ScenarioFile } from "../../traces/format/documents.ts";
 import type { ModelOptions } from "../../traces/format/options.ts";
 
@@ -18,6 +20,10 @@ interface EverydayFault {
   readonly needs: readonly BudgetName[];
   /** Whether it is too large to show that a module's own invariants hold (see `Scope`). */
   readonly isLarge: boolean;
+  /** Whether a check passes only if it decides `properties`. A quick one follows no other write. */
+  readonly isRequired?: boolean;
+  /** Tests whether it is asked of a variant. Default: of each. */
+  readonly concerns?: (rules: RaftVariant["rules"]) => boolean;
   /** What is asked instead if the base lacks PreVote or CheckQuorum, and so promises less. */
   readonly relaxed?: Pick<EverydayFault, "options" | "properties">;
 }
@@ -56,6 +62,18 @@ const createPartition = (leader: string, target: string): ScenarioFile => ({
   })),
 });
 
+/** The samples read `autoLeave` in the log. Only a search knows whether it was requested. */
+const createRemoval = (leader: string, down = names.at(-1)!): ScenarioFile => ({
+  ...createOutage("joint-removal", down, false),
+  cluster: names.map((name) => ({
+    name,
+    ...equalState,
+    vote: leader,
+    ...(name === down ? { condition: "down" } : name === leader && { role: "leader" }),
+  })),
+  changes: [{ kind: "enterJoint", changes: [{ kind: "remove", member: down }] }],
+});
+
 export const everydayFaults: readonly EverydayFault[] = [
   ...names.map((name) => ({
     id: `${name}-down`,
@@ -65,6 +83,7 @@ export const everydayFaults: readonly EverydayFault[] = [
     properties: ["EventuallyStableLeader", "EventuallyCommitted"],
     needs: ["crashes" as const],
     isLarge: false,
+    isRequired: true,
   })),
   {
     id: "split-votes",
@@ -88,6 +107,16 @@ export const everydayFaults: readonly EverydayFault[] = [
       options: { scenario: "partition", crashes: 0, restarts: 0, electionTick: 3 },
       properties: ["EventuallyStableLeader"],
     },
+  },
+  {
+    id: "joint-removal",
+    name: "a joint change removes a member that is down",
+    options: { scenario: createRemoval(names[0]!), electionTick: 3 },
+    otherScenarios: [createRemoval(names[1]!), createRemoval(names[2]!, names[0])],
+    properties: ["EventuallyCommitted"],
+    needs: ["crashes", "reconfigurations"],
+    isLarge: false,
+    concerns: (rules) => rules.module !== undefined && allowsJointChanges(rules),
   },
 ];
 

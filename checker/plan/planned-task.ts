@@ -41,14 +41,14 @@ export interface PlannedTask extends Task {
   readonly askedSetup?: ModelSetup;
   /** Why the task does not run or, for a sample that has runs, why the rest of it does not. */
   readonly skipped?: SkipReason;
+  /** Why it searches only part of its scope. Unless it finds something there, it is reported as skipped. */
+  readonly standsInFor?: SkipReason;
   /** The budget of 0 for which it is skipped. */
   readonly lackedBudget?: BudgetName;
   /** For one of the tasks of a sample, the `--seed` from which its own is derived. */
   readonly userSeed?: number;
   /** Names the options that not every task of the check follows. */
   readonly note?: string;
-  /** The state limit of each search, unless the user sets one. */
-  readonly maxStates?: number;
 }
 
 /** The tasks of one variant's check, in the order of their stages. */

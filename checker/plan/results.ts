@@ -131,8 +131,14 @@ export function listResults(task: PlannedTask, runs: readonly MethodRun[]): Prop
   }));
 }
 
-const findSkipReason = (task: PlannedTask, runs: readonly MethodRun[]) =>
-  runs.length === 0 ? task.skipped : runs.at(-1)!.skipsRest;
+function findSkipReason(task: PlannedTask, runs: readonly MethodRun[]) {
+  if (runs.length === 0) return task.standsInFor ?? task.skipped;
+  // The task beside a stand-in reports a livelock.
+  const isNews = (finding: Finding): boolean =>
+    finding.property !== eventuallyStableLeader && (isViolated(finding) || isSuspected(finding));
+  const hasNews = runs.some(({ findings }) => findings.some(isNews));
+  return (hasNews ? undefined : task.standsInFor) ?? runs.at(-1)!.skipsRest;
+}
 
 /** Returns the final finding about each property of a task, and the run on which it rests. */
 function conclude(
@@ -144,7 +150,7 @@ function conclude(
   // The write of EventuallyCommitted may violate an invariant that the task does not ask about.
   const unsafe = runs
     .flatMap(({ findings }) => findings.filter(isViolated).map(({ property }) => property))
-    .filter(({ kind }) => kind === "safety");
+    .filter(({ kind }) => kind === "safety" || kind === "user");
   for (const property of uniq([...task.properties, ...unsafe])) {
     const { run, finding: best } = resolveFinding(property, runs);
     let finding = addUncheckedCode(addNotes(addWithdrawn(best, runs), task, runs), task, unchecked);
@@ -245,6 +251,11 @@ export function buildCheckReport(
 
 /** Returns the best finding about a property, in the light of its premise. If every method gave up, that is why the last one did. */
 function resolveFinding(property: Property, runs: readonly MethodRun[]) {
+  const last = runs
+    .flatMap(({ findings }) => findings)
+    .findLast((each) => each.property === property);
+  if (last && hasReason(last, "unfinishedWrite"))
+    return { finding: last, run: findRun(last, runs) };
   const [own, premise] = [findBest(property, runs), findBest(eventuallyStableLeader, runs)];
   const finding = presupposesStableLeader(property) ? applyPremise(property, own, premise) : own;
   const source = isViolated(finding) && !isViolated(own) ? premise : own;

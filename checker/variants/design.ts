@@ -7,7 +7,12 @@ import { resolveSetupRules, type ModelSetup } from "../../model/cluster/setup.ts
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import { formatValueForError } from "../../traces/format/read.ts";
-import { findProperty, propertyCatalog, propertyGroups } from "../properties/properties.ts";
+import {
+  findProperty,
+  propertyCatalog,
+  propertyGroups,
+  safetyProperties,
+} from "../properties/properties.ts";
 import {
   adaptUserInvariant,
   createGuardedCalls,
@@ -58,6 +63,12 @@ export class NoStartError extends Error {}
 /** Lists the invariants of a loaded module. Any other variant has none. */
 export const listModuleInvariants = ({ rules }: Pick<RaftVariant, "rules">) =>
   findLoadedModule(rules.module)?.design.invariants ?? [];
+
+/** Lists the invariants of `safety`, and then a module's own. */
+export const listAllInvariants = (variant: RaftVariant) => [
+  ...safetyProperties,
+  ...listModuleInvariants(variant),
+];
 
 /** Returns the invariant that a trace is about, if its own module is loaded and defines that. */
 export const findClaimedInvariant = (trace: Trace): AdaptedUserProperty | null =>

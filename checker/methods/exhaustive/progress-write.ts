@@ -3,6 +3,8 @@
  * finished search (see methods/exhaustive/client-write.ts).
  */
 
+import { basename } from "node:path";
+
 import { sortBy } from "es-toolkit";
 
 import type { Member } from "../../../model/cluster/member.ts";
@@ -15,7 +17,9 @@ import type { Trace } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
 import { findViolations } from "../../judge/invariants.ts";
-import { rankByHarm, safetyProperties } from "../../properties/properties.ts";
+import { rankByHarm } from "../../properties/properties.ts";
+import { isUserProperty, withFullStateObservation } from "../../properties/user-property.ts";
+import { listAllInvariants } from "../../variants/design.ts";
 import { markDifferencesOnPath } from "../../variants/differences.ts";
 import { loadVariantSteps } from "../../variants/load.ts";
 import {
@@ -127,9 +131,11 @@ async function exploreWrites(
   const { abstraction, timeouts } = setup.searchConfig.reductions;
   const ordersDeliveries =
     abstraction !== "none" && timeouts === "lazy" && isReductionApplicable("settledWrite", setup);
-  const cluster = withClientWrite(createCluster(setup), { ordersDeliveries, outlivesLeader });
+  const properties = listAllInvariants(setup.variant);
+  const plain = withClientWrite(createCluster(setup), { ordersDeliveries, outlivesLeader });
+  const cluster = properties.some(isUserProperty) ? withFullStateObservation(plain) : plain;
   const writeEarly = createEarlyWriter(cluster);
-  const options = { properties: safetyProperties, keepsGraph: true, exploresAll: true, limits };
+  const options = { properties, keepsGraph: true, exploresAll: true, limits };
 
   /** For each initial state, the state of `search` from which it comes. */
   const origins: number[] = [];
@@ -209,7 +215,7 @@ async function concludeWrites(
     reasons.push({ kind: "spuriousWrite" });
   }
   for (const [i, invariant] of sortBy(
-    [...safetyProperties.entries()],
+    [...listAllInvariants(setup.variant).entries()],
     [([, each]) => rankByHarm(each)],
   )) {
     const start = explored.violations[i]?.path()[0];
@@ -250,7 +256,7 @@ function recordPendingWrite(
 }
 
 /**
- * Records the violation of one of `safetyProperties`. Returns null if the concrete execution has none, or
+ * Records the violation of one of `listAllInvariants`. Returns null if the concrete execution has none, or
  * has it before the write, where it is the business of a check of safety.
  */
 function recordUnsafeWrite(search: ConcreteSearch, index: number): Trace | null {
@@ -260,10 +266,12 @@ function recordUnsafeWrite(search: ConcreteSearch, index: number): Trace | null 
   const setup = { ...search.setup, searchConfig: withoutAbstraction(search.setup.searchConfig) };
   const cluster = createCluster(setup, stepNode);
   const path = repeatSteps(cluster, [...search.prefix, ...rest.steps])!;
-  const [found] = findViolations(cluster, path, [safetyProperties[index]!]);
+  const invariant = listAllInvariants(setup.variant)[index]!;
+  const [found] = findViolations(withFullStateObservation(cluster), path, [invariant]);
   const write = path.steps.findLastIndex(({ action }) => action.kind === "propose");
   if (found === undefined || (found.claim.step ?? -1) < write) return null;
-  const { claim, reason } = found;
+  const file = isUserProperty(invariant) && { propertyFile: basename(invariant.origin) };
+  const [claim, { reason }] = [{ ...found.claim, ...file }, found];
   const steps = path.steps.slice(0, claim.step! + 1);
   const trace = recordTrace(
     { ...setup, claim, reason },

@@ -3,7 +3,7 @@
 import type { SearchLimitOptions } from "../../../traces/format/options.ts";
 import type { Finding } from "../../methods/finding.ts";
 import { withPremises, type Property } from "../../properties/properties.ts";
-import { listModuleInvariants } from "../../variants/design.ts";
+import { listAllInvariants, listModuleInvariants } from "../../variants/design.ts";
 import { ensureVariantModuleLoaded } from "../../variants/load.ts";
 import type { PlannedTask } from "../planned-task.ts";
 import { resolveProperties } from "../options/user-files.ts";
@@ -54,10 +54,13 @@ export const serializeRun = (run: MethodRun): SerializedRun => ({
   findings: run.findings.map((finding) => ({ ...finding, property: finding.property.name })),
 });
 
-export const restoreRun = (run: SerializedRun, { properties }: PlannedTask): MethodRun => ({
+export const restoreRun = (run: SerializedRun, { properties, setup }: PlannedTask): MethodRun => ({
   ...run,
   findings: run.findings.map((finding) => ({
     ...finding,
-    property: withPremises(properties).find(({ name }) => name === finding.property)!,
+    // A client's write may violate an invariant that the task does not ask about.
+    property: [...withPremises(properties), ...listAllInvariants(setup.variant)].find(
+      ({ name }) => name === finding.property,
+    )!,
   })),
 });

@@ -201,6 +201,21 @@ specify("a task that is skipped", decide, {
   },
 });
 
+const standIn = { standsInFor: "tooLarge" } as const;
+
+specify(
+  "a task that searches only part of its scope",
+  (answer: Answer) =>
+    conclude(answer)
+      .results.map((each) => each.notChecked ?? each.verdict)
+      .join(),
+  {
+    tooLarge: { "that part holds": [standIn, holds()], "it gives up": [standIn, unknown()] },
+    violated: { "it finds a violation": [standIn, violated()] },
+    unknown: { "it has a suspicion": [standIn, rejected] },
+  },
+);
+
 const [rounds, write, stable] = ["ElectionRounds", "EventuallyCommitted", "EventuallyStableLeader"];
 const cycling = (...leaders: (string | null)[]) =>
   violated(stable, {
@@ -234,6 +249,11 @@ specify("a property that presupposes a stable leader", decide, {
     ],
   },
   unknown: {
+    "a limit stops the write beside an expected livelock": [
+      asking(write),
+      livelock,
+      unknown(write, { kind: "unfinishedWrite", limit: "time" }),
+    ],
     "the leader is unknown": [asking(rounds), holds(rounds), unknown(stable)],
     "the leader was not examined": [asking(rounds), holds(rounds)],
     "only the leader is shown": [asking(rounds), holds(stable), givenUp({}, rounds)],

@@ -66,13 +66,14 @@ test("a base without PreVote promises only that a leader becomes stable again", 
   ]);
 });
 
-test("a search that reaches its cap on states is named, and does not fail the check", async () => {
+test("a search that reaches its cap on states is named, and only a large one may give up", async () => {
   const questions = listEverydayFaults(findCase("hands-over-to-dead-favourite"));
   const capped = questions.map((question) => ({ ...question, maxStates: 1 }));
-  const result = await check(capped, new Limits());
+  assert.equal((await check(capped.slice(0, 1), new Limits())).verdict, "unknown");
+  const result = await check(capped.slice(3), new Limits());
   assert.equal(result.verdict, "pass");
   const text = formatCheckReport(buildCheckReport([result]), () => undefined, false).join("\n");
-  assert.match(text, /too many states to decide if mn-0 stays down/);
+  assert.match(text, /too many states to decide if the leader stays down/);
 });
 
 test("a JSON variant meets everyday faults, and a release does not", () => {
