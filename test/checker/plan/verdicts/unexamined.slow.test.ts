@@ -11,6 +11,7 @@ import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed
 import { resolveProperties } from "../../../../checker/plan/options/user-files.ts";
 import { resolvePlan } from "../../../../checker/plan/plan.ts";
 import { listResults } from "../../../../checker/plan/results.ts";
+import { restoreRun, serializeRun } from "../../../../checker/plan/threads/job.ts";
 import { eventuallyStableLeader } from "../../../../checker/properties/progress-properties.ts";
 import { verifyTrace } from "../../../../checker/replay/verify.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
@@ -53,6 +54,7 @@ test.for<[string, string, string, string, ModelOptions?]>([
   ["etcd-3.6+joint", "auto-leave", committed, "holds"],
   ["etcd-3.4", "frozen-safety", "LeaderCompleteness", "violated"],
   ["etcd-3.4", "cut-off", stable, "violated"],
+  ["capped-on-tick", "leader-down", stable, "violated", { electionTick: 5, delay: 1 }],
   ["capped-backoff", "leader-down", stable, "violated", { electionTick: 5, delay: 1 }],
 ])("%s in %s: %s is reported as %s", async ([variant, scenario, property, verdict, options]) => {
   expect(await checkCase(variant, scenario, property, options)).toMatchObject([{ verdict }]);
@@ -72,6 +74,44 @@ test("an invariant that the write violates is reported, although it was not aske
     { property: committed, verdict: "holds" },
     { property: "VoteOncePerTerm", verdict: "violated" },
   ]);
+});
+
+test.for([
+  ["forgets-vote-on-write", "VoteOncePerTerm"],
+  ["marks-forwarded", "NeverMarked"],
+] as const)("the write of %s violates %s, also on another thread", async ([name, property]) => {
+  const { variant, scenario } = toPair(name, "healthy");
+  const [task] = resolvePlan(variant, { scenario }, resolveProperties([committed]));
+  const runs = await answerTask(task!, new Limits());
+  const received = runs.map((run) => restoreRun(serializeRun(run), task!));
+  expect(listResults(task!, received)[1]).toMatchObject({ property, verdict: "violated" });
+});
+
+test("a generated start reports the invariant that its write violates", async () => {
+  const plan = resolvePlan(findCase("forgets-vote-on-write.mjs"), {});
+  expect((await checkTasks(plan, ["generated-starts"], 0.1)).verdict).toBe("fail");
+});
+
+test("a delay does not hide a failed write from the default properties", async () => {
+  const plan = resolvePlan("etcd-3.6", { scenario: findCase("removed-leader.json"), delay: 1 });
+  expect((await checkTasks(plan, ["scenario-write"])).verdict).toBe("fail");
+});
+
+test("a default check notices that a request for autoLeave is lost", async () => {
+  const plan = resolvePlan(findCase("no-auto-leave.mjs"), {});
+  const { screen } = await checkTasks(plan, ["joint-removal"]);
+  expect(screen).toMatch(/^FAIL .*unlike etcd-3.6\+joint.*joint consensus never ends/);
+});
+
+test("a design may refuse transfers", async () => {
+  const plan = resolvePlan(findCase("refuses-transfers.mjs"), { members: 3, electionTick: 3 });
+  const { results } = await checkTasks(plan, ["recovery"], 0.2);
+  expect(results[0]).toMatchObject({ verdict: "unknown", optional: true });
+});
+
+test("an expected livelock does not excuse a write that a limit kept from being searched", async () => {
+  const options = `--election-tick 3 --property ${stable},${committed} --expect ${stable}=violated`;
+  expect((await runCheckAndParseReport("etcd-3.4", `${options} --max-states 300`)).code).toBe(3);
 });
 
 test.for([
