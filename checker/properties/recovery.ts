@@ -61,7 +61,9 @@ export const transferGoal: RecoveryGoal = {
   isMet: (members) => listTransferTargets(members).length < 2,
   request: "transfer",
   budgets: { transfers: 1 },
-  isServed: (before, after) => before.node.role !== "leader" && after.node.role === "leader",
+  // Between the two states, the new leader may already have handed back to a preferred one.
+  isServed: ({ node: before }, { node: after }) =>
+    after.role === "leader" && (before.role !== "leader" || after.term > before.term),
 };
 
 /** Lists the running members that can reach the leader, and could be elected in its place. */

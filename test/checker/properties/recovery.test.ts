@@ -241,7 +241,10 @@ specifyMet("transfer", {
 });
 
 specifyServed("transfer", {
-  yes: { "a member takes over": [{ role: "candidate" }, leading()] },
+  yes: {
+    "a member takes over": [{ role: "candidate" }, leading()],
+    "the successor has handed back": [leading(), { ...leading(), term: 99 }],
+  },
   no: {
     "it only campaigns": [{}, { role: "candidate" }],
     "the leader stays": [leading(), leading()],
