@@ -79,12 +79,15 @@ export const skipRules: Readonly<
 
 /** Tests whether a check can pass although `run` has left a property undecided. */
 export function mayStayUndecided(
-  { mayGiveUp }: PlannedTask,
+  { mayGiveUp, role, setup }: PlannedTask,
   finding: Finding,
   run: MethodRun,
 ): boolean {
   if (mayGiveUp === undefined || finding.verdict !== "unknown") return false;
-  if (!finding.reasons.every(allowsPass)) return false;
+  // A design may refuse a change that the check has planned. Its endless repetition then stops time.
+  const mayRefuse = role === "added" && setup.scenario.steps !== undefined;
+  const reasons = finding.reasons.filter(({ kind }) => !mayRefuse || kind !== "timelessCycle");
+  if (!reasons.every(allowsPass)) return false;
   if (mayGiveUp.on?.includes(finding.property.name) === false) return false;
   return run.searches.every(
     ({ stopReason }) => stopReason === null || mayGiveUp.at.includes(stopReason),

@@ -5,6 +5,7 @@ import type { SearchConfigOverrides } from "../../model/cluster/config.ts";
 import { edgeLabelFlags } from "../../model/cluster/edge-labels.ts";
 import type { ModelMemberTransition } from "../../model/cluster/member-transition.ts";
 import type { Member } from "../../model/cluster/member.ts";
+import type { StepCache } from "../../model/cluster/step-cache.ts";
 import { buildInFlightMessage, buildMember, buildSearchConfig } from "../support/builders.ts";
 import { specify } from "../support/specify.ts";
 
@@ -27,12 +28,21 @@ specify("a message is part of an election", isPartOfElection, {
   },
 });
 
+/** The ticks of a module that caps its timeouts at 8. */
+const steps = {
+  outcomes(node: Member["node"]) {
+    const electionElapsed = (node.electionElapsed + 1) % Math.min(node.timeout, 8);
+    const sent = electionElapsed === 0 ? [{ type: "MsgVote" }] : [];
+    return [{ step: { node: { ...node, electionElapsed }, sent } }];
+  },
+} as unknown as StepCache;
+
 function isLeftToChance([members, config]: [Member[], SearchConfigOverrides?]): boolean {
   const { time, chance } = edgeLabelFlags;
   const outcomes = members.map(
     (localState) => ({ localState, edgeLabels: time }) as ModelMemberTransition,
   );
-  const labeled = labelChance(outcomes, buildSearchConfig({ delay: 1, ...config }).network);
+  const labeled = labelChance(outcomes, buildSearchConfig({ delay: 1, ...config }).network, steps);
   return labeled.some(({ edgeLabels }) => edgeLabels === (time | chance));
 }
 
@@ -41,6 +51,7 @@ const [early, late] = [buildMember({ timeout: 5 }), buildMember({ timeout: 6 })]
 specify("the outcomes of an input are a matter of chance", isLeftToChance, {
   yes: { "their timeouts differ": [[early, late]] },
   no: {
+    "a cap overrides both timeouts": [[10, 12].map((timeout) => buildMember({ timeout }))],
     "there are none": [[]],
     "they are the same": [[early, early]],
     "the member is isolated": [[early, late].map((each) => ({ ...each, isolated: true }))],

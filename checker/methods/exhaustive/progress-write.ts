@@ -17,7 +17,7 @@ import type { Trace } from "../../../traces/format/documents.ts";
 import { recordTrace } from "../../../traces/format/record.ts";
 import { exploreStateSpace } from "../../explore/explore.ts";
 import { findViolations } from "../../judge/invariants.ts";
-import { rankByHarm } from "../../properties/properties.ts";
+import { rankByHarm, safetyProperties } from "../../properties/properties.ts";
 import { isUserProperty, withFullStateObservation } from "../../properties/user-property.ts";
 import { listAllInvariants } from "../../variants/design.ts";
 import { markDifferencesOnPath } from "../../variants/differences.ts";
@@ -59,7 +59,7 @@ import {
 } from "../../properties/progress-properties.ts";
 import { findInitialStateIndex, toMethodSearch, type FinishedSearch } from "./finished-search.ts";
 import { concretizePathTo, repeatSteps, withoutAbstraction } from "./progress-path.ts";
-import type { MethodOutcome } from "../method.ts";
+import type { MethodOutcome, Task } from "../method.ts";
 import { recordProgressTrace } from "./progress-trace.ts";
 import { explainStoppedTime } from "./time-limits.ts";
 
@@ -69,7 +69,7 @@ import { explainStoppedTime } from "./time-limits.ts";
  *   the most harmful invariant that is violated on its way.
  */
 export async function searchClientWrite(
-  search: FinishedSearch,
+  search: FinishedSearch & Pick<Task, "testsOwnInvariants">,
   finding: Finding,
   limits: Limits,
 ): Promise<MethodOutcome> {
@@ -117,7 +117,7 @@ interface WriteSearch extends FinishedSearch {
 
 /** Follows a write from some states of a finished search, and tests the invariants on the way. */
 async function exploreWrites(
-  search: FinishedSearch,
+  search: FinishedSearch & Pick<Task, "testsOwnInvariants">,
   {
     settled,
     early,
@@ -131,7 +131,9 @@ async function exploreWrites(
   const { abstraction, timeouts } = setup.searchConfig.reductions;
   const ordersDeliveries =
     abstraction !== "none" && timeouts === "lazy" && isReductionApplicable("settledWrite", setup);
-  const properties = listAllInvariants(setup.variant);
+  const properties = search.testsOwnInvariants
+    ? listAllInvariants(setup.variant)
+    : safetyProperties;
   const plain = withClientWrite(createCluster(setup), { ordersDeliveries, outlivesLeader });
   const cluster = properties.some(isUserProperty) ? withFullStateObservation(plain) : plain;
   const writeEarly = createEarlyWriter(cluster);

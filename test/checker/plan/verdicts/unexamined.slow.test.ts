@@ -103,6 +103,14 @@ test("a default check notices that a request for autoLeave is lost", async () =>
   expect(screen).toMatch(/^FAIL .*unlike etcd-3.6\+joint.*joint consensus never ends/);
 });
 
+test("a design may refuse such a request", async () => {
+  const variant = writeFile(`export const variant = { extends: "etcd-3.6+joint",
+    step: (node, input, rules, base) =>
+      input.change?.autoLeave ? { node, sent: [], events: [] } : base(node, input, rules) };`);
+  const { verdict } = await checkTasks(resolvePlan(variant, {}), ["joint-removal"]);
+  expect(verdict).toBe("pass");
+});
+
 test("a design may refuse transfers", async () => {
   const plan = resolvePlan(findCase("refuses-transfers.mjs"), { members: 3, electionTick: 3 });
   const { results } = await checkTasks(plan, ["recovery"], 0.2);
