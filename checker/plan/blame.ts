@@ -9,6 +9,7 @@ import { quorumSize } from "../../model/raft/quorum.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import type { TraceMemberState } from "../../traces/format/model-schema.ts";
 import type { Task } from "../methods/method.ts";
+import { minStableElectionTick } from "../methods/recovery/livelocks.ts";
 import { safetyProperties } from "../properties/properties.ts";
 import type { Violated } from "../methods/finding.ts";
 import { endSentence } from "../../traces/util/format.ts";
@@ -25,7 +26,11 @@ export function blameScenario(finding: Violated, { scope, setup: { scenario } }:
   }
   const isLivelock = finding.cause === "livelock" && trace.claim.kind === "lasso";
   const loss = isLivelock && !scenario.unlimitedFaults ? describeLostQuorum(trace) : null;
-  if (loss === null) return finding;
+  if (loss === null) {
+    const isHasty = trace.claim.kind === "lasso" && scenario.electionTick < minStableElectionTick;
+    const note = `with so short a timeout, even a healthy etcd can lose its leader; try --election-tick ${minStableElectionTick}`;
+    return isHasty ? { ...finding, notes: [...notes, note] } : finding;
+  }
   const panicked = Object.keys(trace.initial.members).filter((name) =>
     readLast(trace, name, "panic"),
   );

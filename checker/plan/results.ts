@@ -167,7 +167,9 @@ function conclude(
 function addWithdrawn(best: Finding, runs: readonly MethodRun[]): Finding {
   const withdrawn = runs
     .flatMap(({ findings }) => findings.filter(({ property }) => property === best.property))
-    .filter((each) => isSuspected(each) || hasReason(each, "rejectedDeadlock"));
+    .filter((each) => isSuspected(each) || hasReason(each, "rejectedDeadlock"))
+    // A sample that has confirmed one violation explains what else a proof could not rule out.
+    .filter((each) => !(hasReason(each, "notRuledOut") && hasReason(best, "endedEarly")));
   const alsoViolates = uniq([best, ...withdrawn].flatMap((each) => each.alsoViolates ?? []));
   if (best.verdict !== "unknown" || isSuspected(best)) return { ...best, alsoViolates };
   return { ...addReasons(best, withdrawn.flatMap(listReasons).filter(isSuspicion)), alsoViolates };

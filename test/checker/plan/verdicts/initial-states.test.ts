@@ -11,7 +11,7 @@ import { invariantSearch } from "../../../../checker/methods/exhaustive/invarian
 import { explainIncompleteSearch } from "../../../../checker/methods/exhaustive/incompleteness.ts";
 import type { Method } from "../../../../checker/methods/method.ts";
 import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed-proof.ts";
-import { proveWithoutTickCounters } from "../../../../checker/methods/proofs/untimed/prove.ts";
+import { eventuallyCommitted } from "../../../../checker/properties/progress-properties.ts";
 import { progressProperties } from "../../../../checker/properties/progress-properties.ts";
 import { safetyProperties } from "../../../../checker/properties/properties.ts";
 import { createUnreducedCluster } from "../../../../model/cluster/cluster.ts";
@@ -195,12 +195,14 @@ slowTest(
     // The survivor rejects every append, and a leader may answer each rejection with another.
     const clusters = arbitraryRestore(({ log }, { commit }) => log.at(-1)!.last + 1 === commit);
     return assertForAll(context, arbitraryConfig(clusters), 8, async (config) => {
-      const goals = { invariants: [], hasWrite: true };
       const setup = tryResolveModel(config)!;
-      const proof = await tryProof(
-        proveWithoutTickCounters(setup, goals, new Limits({ maxStates: 1000 })),
-      );
-      if (proof?.commitsWrite !== true) return;
+      const task = {
+        setup,
+        scope: { kind: "scenario" },
+        properties: [eventuallyCommitted],
+      } as const;
+      const proof = await tryProof(untimedProof.run(task, new Limits({ maxStates: 1000 })));
+      if (proof?.findings[0]?.verdict !== "holds") return;
       const exact = withSearchOverrides(setup, { abstraction: "none" });
       const { results } = await checkSetup(
         exact,
