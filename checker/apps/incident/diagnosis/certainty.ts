@@ -3,7 +3,7 @@
  * were whole. Each function here asks whether a missing line could have changed one conclusion.
  */
 
-import { difference } from "es-toolkit";
+import { difference, intersection } from "es-toolkit";
 
 import { quorumSize } from "../../../../model/raft/quorum.ts";
 import type { OutageCause } from "../../../../traces/format/incident.ts";
@@ -58,6 +58,14 @@ export function splitAtGaps(outage: LeaderOutage, logs: LogEvidence): LeaderOuta
     const voters = listKnownVoters(timeMs, logs);
     return difference(voters, gone).length < quorumSize(voters.length);
   }
+  const confineWitnesses = (part: LeaderOutage): LeaderOutage => {
+    const members = losses
+      .filter(({ startMs, endMs }) => startMs <= part.endMs && endMs >= part.startMs)
+      .map(({ member }) => member);
+    return part.isClusterWide
+      ? part
+      : { ...part, witnesses: intersection(part.witnesses, members) };
+  };
   const parts: LeaderOutage[] = [];
   let rest = outage;
   for (const gap of gaps) {
@@ -67,7 +75,7 @@ export function splitAtGaps(outage: LeaderOutage, logs: LogEvidence): LeaderOuta
       ({ startMs }) => startMs > unseenMs && isProved(startMs),
     )?.startMs;
     if ((resumedMs ?? rest.endMs) - unseenMs < logs.maxTimeoutMs) continue;
-    parts.push({ ...rest, endMs: unseenMs, next: null, isEndUnseen: true });
+    parts.push(confineWitnesses({ ...rest, endMs: unseenMs, next: null, isEndUnseen: true }));
     rest = { ...rest, earliestStartMs: -Infinity, previous: null, isBootstrap: false };
     if (resumedMs === undefined) {
       // A member that campaigns to the end still has an outage of its own.

@@ -152,6 +152,12 @@ function findRole(id: string, logs: LogAnalysis): State {
     logs.lineageOf(leader, claim.event.position) === logs.lineageOf(leader)
   )
     return { state: "healthy", message: `follows ${nameOf(claim.leader)}` };
+  const loss = summaries.get(id)!.leaderless.at(-1)?.first;
+  if (claim.kind === "initial" && loss !== undefined) {
+    // That claim was inferred from the loss, so its time is not known.
+    const message = `had no leader${formatAtTime(loss.timeMs, logs)}, and has logged no later one`;
+    return { state: "silent", message, line: loss };
+  }
   const role = claim.leader === id ? "led" : `followed ${nameOf(claim.leader)}`;
   const message = `${role}${formatAtTime(claim.event.timeMs, logs)}, and has logged no later leader`;
   return { state: "silent", message, line: claim.event };

@@ -140,7 +140,10 @@ export class MemberLogSummary {
       context.hasCutLines ||
       findUnloggedMessages(members).size > 0 ||
       members.some((any) => findTermJumps(any).size > 0);
-    this.#mayHideLeaders = topics.length > 0 ? !keepsLeaders : isCut;
+    // A step-down for want of a quorum is a warning, but the next leader is named only in info lines.
+    const hasOnlyWarnings =
+      hasLineOfKind(member, "quorumNotActive") && !hasLineOfKind(member, "becameFollower");
+    this.#mayHideLeaders = topics.length > 0 ? !keepsLeaders : isCut || hasOnlyWarnings;
   }
 
   summarize(events: readonly HistoryEvent[]): MemberLogSummary {

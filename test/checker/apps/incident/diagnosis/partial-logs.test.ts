@@ -114,3 +114,14 @@ test("a log that ends before its member's last vote is called cut", async () => 
   const { findings } = await describeText(grep(incidentText, /^(?!.*05:51:2\d sn-2)/));
   expect(findings.partial?.message).toContain("later lines of sn-2");
 });
+
+test("warnings alone do not show that a member stays without a leader", async () => {
+  const { outage } = await describeText(
+    [
+      "2026-01-05 08:51:14.552771 W | raft: 40fe2fffcfbfae09 stepped down to follower since quorum is not active",
+      "2026-01-05 08:51:59.645035 W | rafthttp: lost the TCP streaming connection with peer 695c2a198489cb2b (stream Message reader)",
+    ].join("\n"),
+  );
+  expect(outage).toMatchObject({ ongoing: false, cause: { kind: "leaderLostQuorum" } });
+  expect(outage.durationMs).toBeLessThan(3000);
+});

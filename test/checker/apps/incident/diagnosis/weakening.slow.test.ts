@@ -24,7 +24,7 @@ test("no cut of a recorded outage tells another story, except for holes that lea
       "end: 105 outages, 80 causes",
       "beginning: 118 outages, 113 causes",
       "middle: 22 outages, 18 causes",
-      "filter: 250 outages, 127 causes",
+      "filter: 251 outages, 128 causes",
       "mixed: 124 outages, 41 causes",
       "oneLog: 148 outages, 148 causes",
       "wrapped: 75 outages, 75 causes",
