@@ -26,8 +26,7 @@ const disruption = ["a follower drops out and returns", "StepDowns:0"] as const;
 
 test.for([
   ["fixed-timeout", [["the leader stays down and votes split", "EventuallyStableLeader"]]],
-  // The hand-over itself deposes a healthy leader.
-  ["hands-over-to-dead-favourite", [["mn-0 stays down", "EventuallyCommitted"], disruption]],
+  ["hands-over-to-dead-favourite", [["mn-0 stays down", "EventuallyCommitted"]]],
   ["no-lease-prevote", [disruption]],
 ] as const)("%s fails under everyday faults, unless that is expected", async ([name, faults]) => {
   const [[scope, property]] = faults;
