@@ -120,7 +120,8 @@ const rows: readonly Row[] = [
   [{ electionTimeout: 700, heartbeatInterval: 100 }, (task) => hasTimeout(task, 7)],
   [{ network: "sync" }, (task) => networkOf(task).delay === "sync"],
   [{ network: "async" }, (task) => networkOf(task).delay === "async"],
-  [{ delay: 2 }, (task) => networkOf(task).delay === 2],
+  // A stand-in searches only some of these executions, and is reported as skipped unless one fails.
+  [{ delay: 2 }, (task) => networkOf(task).delay === (task.standsInFor ? "sync" : 2)],
   [{ latency: 3 }, ({ scope }) => "latencyMs" in scope && scope.latencyMs === 3, ["RecoveryTime"]],
   [{ order: "any" }, (task) => networkOf(task).order === "any"],
   [{ loss: 1 }, (task) => networkOf(task).loss === 1],
