@@ -4,8 +4,6 @@
  * find a livelock in which terms grow. It then only knows that the rounds exceed some number.
  */
 
-import { groupBy } from "es-toolkit";
-
 import {
   countOnLongestPath,
   explore,
@@ -116,9 +114,12 @@ function ruleOutEndings<State extends Cluster>(
 
   /** Leaves out the steps that have an alternative which differs only in a random timeout. */
   function listForced(): Edge[] {
-    const byInput = groupBy(inside, ({ from, step: { action } }) =>
-      JSON.stringify([from, action.member, action.kind, "message" in action && action.message]),
-    );
+    const byInput: Record<string, Edge[]> = {};
+    for (const edge of inside) {
+      const { action } = edge.step;
+      const input = [edge.from, action.member, action.kind, "message" in action && action.message];
+      (byInput[JSON.stringify(input)] ??= []).push(edge);
+    }
     return Object.values(byInput)
       .filter((group) => group.every(({ to, step }) => to === group[0]!.to || step.before.isolated))
       .flat()

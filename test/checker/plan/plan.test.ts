@@ -7,7 +7,6 @@ import { compact, range, uniq } from "es-toolkit";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 
-import type { Trace } from "../../../traces/format/documents.ts";
 import { describeUnstarted } from "../../../checker/plan/answer.ts";
 import type { TaskRunner } from "../../../checker/plan/check-state.ts";
 import { check } from "../../../checker/plan/check.ts";
@@ -25,7 +24,7 @@ import { Limits } from "../../../checker/explore/limits.ts";
 import { silentProgressReporter } from "../../../checker/explore/progress-reporter.ts";
 import { isSampledScope } from "../../../checker/methods/method.ts";
 import { withPremises } from "../../../checker/properties/properties.ts";
-import type { Verdict } from "../../../traces/format/documents.ts";
+import type { Trace, Verdict } from "../../../traces/format/documents.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
 import { selectBySuite } from "../../support/suite.ts";

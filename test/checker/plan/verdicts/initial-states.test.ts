@@ -11,8 +11,10 @@ import { invariantSearch } from "../../../../checker/methods/exhaustive/invarian
 import { explainIncompleteSearch } from "../../../../checker/methods/exhaustive/incompleteness.ts";
 import type { Method } from "../../../../checker/methods/method.ts";
 import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed-proof.ts";
-import { eventuallyCommitted } from "../../../../checker/properties/progress-properties.ts";
-import { progressProperties } from "../../../../checker/properties/progress-properties.ts";
+import {
+  eventuallyCommitted,
+  progressProperties,
+} from "../../../../checker/properties/progress-properties.ts";
 import { safetyProperties } from "../../../../checker/properties/properties.ts";
 import { createUnreducedCluster } from "../../../../model/cluster/cluster.ts";
 import { mayBeDamaged } from "../../../../model/cluster/damage.ts";
