@@ -153,7 +153,8 @@ function conclude(
     .filter(({ kind }) => kind === "safety" || kind === "user");
   for (const property of uniq([...task.properties, ...unsafe])) {
     const { run, finding: best } = resolveFinding(property, runs);
-    let finding = addUncheckedCode(addNotes(addWithdrawn(best, runs), task, runs), task, unchecked);
+    let finding = addNotes(addWithdrawn(best, task, runs), task, runs);
+    finding = addUncheckedCode(finding, task, unchecked);
     if (missesChange(task, finding, run)) finding = { ...withoutTrace(finding), alsoViolates: [] };
     concluded.set(task.askedSetup ? noteAskedSettings(finding, task.askedSetup) : finding, run);
   }
@@ -164,12 +165,15 @@ function conclude(
  * Keeps what suspected and withdrawn findings still show, if a later method has replaced them: the
  * invariants that their traces violate and, unless that method has decided, the suspicion.
  */
-function addWithdrawn(best: Finding, runs: readonly MethodRun[]): Finding {
+function addWithdrawn(best: Finding, { accepted = [] }: Task, runs: readonly MethodRun[]): Finding {
+  // A sample that has confirmed one violation explains what else a proof could not rule out. But if
+  // the user accepts only that one, the check would pass beside the suspicion.
+  const acceptsOnlyOthers = accepted.length > 0 && !accepted.includes(best.property.name);
+  const isExplained = hasReason(best, "endedEarly") && !acceptsOnlyOthers;
   const withdrawn = runs
     .flatMap(({ findings }) => findings.filter(({ property }) => property === best.property))
     .filter((each) => isSuspected(each) || hasReason(each, "rejectedDeadlock"))
-    // A sample that has confirmed one violation explains what else a proof could not rule out.
-    .filter((each) => !(hasReason(each, "notRuledOut") && hasReason(best, "endedEarly")));
+    .filter((each) => !(isExplained && hasReason(each, "notRuledOut")));
   const alsoViolates = uniq([best, ...withdrawn].flatMap((each) => each.alsoViolates ?? []));
   if (best.verdict !== "unknown" || isSuspected(best)) return { ...best, alsoViolates };
   return { ...addReasons(best, withdrawn.flatMap(listReasons).filter(isSuspicion)), alsoViolates };

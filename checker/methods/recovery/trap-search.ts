@@ -7,7 +7,7 @@
  * It tests the task's invariants on all of these random steps.
  */
 
-import { range, sortBy, uniq } from "es-toolkit";
+import { sortBy, uniq } from "es-toolkit";
 
 import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
 import { isPromotable } from "../../../model/raft/membership.ts";
@@ -53,8 +53,8 @@ const batches = 6;
 const stepsPerBatch = 50_000;
 const searchCostPerBatch = 10_000;
 const attemptsPerExecution = 4;
-/** The number of times that an attempt is prolonged, if no search can tell whether it is trapped. */
-const prolongations = 16;
+/** The further election timeouts that an attempt gets, if no search can tell whether it is trapped. */
+const maxProlongation = 256;
 
 type Sampled = RecoveryProperty | ProgressProperty | ClusterInvariant;
 
@@ -168,7 +168,7 @@ async function searchTraps(
   let doubt: Reason | null = null;
   for (const suspicion of undecided) {
     if (doubt !== null || isRefuted() || (stopReason ??= await limits.poll()) !== null) break;
-    doubt = prolongAttempt(suspicion, variantSteps);
+    doubt = await prolongAttempt(suspicion, variantSteps, limits);
   }
   const reason = explainIncompleteSample(stopReason, isRefuted());
   let recovery = leaveUnknown(eventuallyRecovers, doubt ?? reason);
@@ -199,12 +199,19 @@ async function searchTraps(
 }
 
 /** Returns null if more time shows a way out, and otherwise why a trap is still suspected. */
-function prolongAttempt({ attempt, goal }: Suspicion, steps: VariantSteps): Reason | null {
+async function prolongAttempt(
+  { attempt, goal }: Suspicion,
+  steps: VariantSteps,
+  limits: Limits,
+): Promise<Reason | null> {
   const runner = new ScheduleRunner(attempt.runner.start, steps.unchecked, []);
   const longer = new RecoveryAttempt(runner, attempt.dice, attempt.execution, attempt.down);
-  if (range(prolongations).some(() => longer.abandonReads().run([goal]) === null)) return null;
-  const [members, timeouts] = [runner.rules.members.length, prolongations * maxTimeouts];
-  return { kind: "undecidedTrap", members, task: goal.task, timeouts };
+  let timeouts = 0;
+  do {
+    if (longer.abandonReads().run([goal]) === null) return null;
+    timeouts += maxTimeouts;
+  } while (timeouts < maxProlongation && (await limits.poll()) === null);
+  return { kind: "undecidedTrap", members: runner.rules.members.length, task: goal.task, timeouts };
 }
 
 /** With a shorter timeout, leaders change by themselves, which would count as a way out. */

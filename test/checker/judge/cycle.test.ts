@@ -167,6 +167,28 @@ specify("a cycle that adds a term to the log", describeRepetition, {
   },
 });
 
+specify(
+  "a cycle that raises an index which the clients know",
+  (record: (index: number) => object) =>
+    describeRepetition({
+      rules: ({ term }) => [
+        {
+          term: term + 1,
+          shared: { clients: { committed: 0, floors: [], stale: null, ...record(term) } },
+        },
+      ],
+    }),
+  {
+    endless: {
+      "that of the last committed write": (committed) => ({ committed }),
+      "the least that a pending read may return": (floor) => ({ floors: [floor] }),
+      "the least that a stale read should have returned": (floor) => ({
+        stale: { processIndex: 0, index: 0, floor },
+      }),
+    },
+  },
+);
+
 const receive = (fields = {}): Move => ({
   kind: "deliver",
   message: buildMessage("MsgVote", fields),

@@ -526,6 +526,11 @@ specifyRulings(
     },
     "violation if clusterHadSettled": {
       "a write made them panic": { ...panicAfterWrite, property: "EventuallyCommitted" },
+      "a follower dropped a write, and its leader then panicked too": {
+        property: "EventuallyCommitted",
+        members: settled,
+        steps: [tick, { ...propose, at: 2 }, ...panicAfterWrite.steps.slice(1)],
+      },
     },
     "no violation": {
       "a user's condition is true": { property: eventually(({ up }) => !up) },

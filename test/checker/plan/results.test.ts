@@ -113,6 +113,23 @@ test.for<Reason>([
   expect(decide([lenient, unknown("NoPanic", reason)])).toBe("unknown");
 });
 
+specify(
+  "a proof's suspicion of NoPanic, after a sample has ended at a violation of LogMatching",
+  (accepted: string[]) => {
+    const suspected = buildRun([unknown("NoPanic", { kind: "notRuledOut", hazard: "" })], proof);
+    const ended = sampled(unknown("NoPanic", { kind: "endedEarly" }));
+    const { results } = conclude([{ ...lenient, accepted }, suspected, ended]);
+    return results[0]!.optional ? "dropped" : "kept";
+  },
+  {
+    kept: { "only that violation is accepted": ["LogMatching"] },
+    dropped: {
+      "that violation fails the check": [],
+      "both are accepted": ["LogMatching", "NoPanic"],
+    },
+  },
+);
+
 const noStart = buildRun([], { skipsRest: "excluded" });
 
 specify(
