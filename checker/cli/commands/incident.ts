@@ -239,7 +239,8 @@ async function writeReportFiles(
   const files = await renderIncidentFiles(directory, content, renderTracePage);
   for (const [name, scenario] of model === null ? [] : listScenarioFiles(model))
     files.set(name, serializeQuorateDocument(scenario, directory));
-  unwrapOrThrowUsageError(saveReportFiles(directory, files));
+  const replaced = unwrapOrThrowUsageError(saveReportFiles(directory, files));
+  if (replaced.length > 0) note(`updated ${replaced.join(", ")}`);
   const stale = readdirSync(directory).filter((name) => isReportFileName(name) && !files.has(name));
   if (stale.length > 0)
     note(`${directory} also has files that are not part of this report: ${stale.join(", ")}.`);

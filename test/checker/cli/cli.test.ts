@@ -174,6 +174,7 @@ test("a violation exits with 1 and saves a trace that replays only if it is unmo
   const trace = parseQuorateDocument("quorate-trace", readFileSync(path, "utf8"));
   assert.ok(trace.ok);
   assert.match((await runQuorate("replay", path)).out, /every state, message and log line matches/);
+  assert.equal((await runQuorate("export", path, "--to", "log", "--out", path)).code, 2);
   const copy = join(out, "copy.json");
   assert.equal((await runQuorate("export", path, "--to", "json", "--out", copy)).out, "");
   assert.equal(readFileSync(copy, "utf8"), readFileSync(path, "utf8"));

@@ -64,6 +64,9 @@ test("a report replaces only the files that it has itself, and names the rest of
   );
   assert.deepEqual(readdirSync(directory), names);
 
+  cpSync(join(directory, "logs.html"), join(directory, "index.html"));
+  assert.match((await run()).err, /updated .*index\.html/);
+
   write("index.html");
   const { code, err } = await run();
   assert.equal(code, 2);
