@@ -24,7 +24,9 @@ test.for(["rotating.mjs", "long-timeout.mjs"])("the proof for %s is marked", asy
   const options = "--network async --property safety --max-entries 1";
   const screen = formatScreen((await runCheckAndParseReport(findCase(name), options)).report);
   expect(screen).toMatch(/invariants\) +holds\* +on any network/);
-  expect(screen).toMatch(footnote);
+  expect(screen.replaceAll(/\s+/g, " ")).toMatch(
+    /\* if the module only compares .*, and no step needs a rare mix .*; tested on [1-9][\d,]* steps/,
+  );
   expect(screen).toContain("timeouts of 2, 3, 4, 5 and 10 ticks");
 });
 

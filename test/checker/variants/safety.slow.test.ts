@@ -158,7 +158,10 @@ test("a module that holds is reported with the seed and the number of tested ste
   );
   assert.equal(code, 0);
   const text = out.replaceAll(/\s+/g, " ");
-  assert.match(text, /if the module only compares terms and indexes; tested on [\d,]+ steps/);
+  assert.match(
+    text,
+    /if the module only compares terms and indexes, [^;]+; tested on [\d,]+ steps/,
+  );
   assert.match(text, /random search, [\d,]+ steps \(--seed 5\)/);
 });
 
