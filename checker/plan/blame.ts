@@ -5,6 +5,7 @@ import {
   type InitialMemberSpec,
   type Scenario,
 } from "../../model/cluster/scenarios.ts";
+import { noNode } from "../../model/raft/ids.ts";
 import { quorumSize } from "../../model/raft/quorum.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import type { TraceMemberState } from "../../traces/format/model-schema.ts";
@@ -20,7 +21,10 @@ export function blameScenario(finding: Violated, { scope, setup: { scenario } }:
   if (scope.kind !== "scenario") return finding;
   if (scenario.voters !== undefined || scenarioHasMembershipChanges(scenario)) return finding;
   if (safetyProperties.some(({ name }) => name === finding.property.name)) {
-    const flaw = trace.steps.length === 0 ? "that way" : describeUnsafeCommit(scenario);
+    const flaw =
+      trace.steps.length === 0
+        ? "that way"
+        : (describeUnsafeCommit(scenario) ?? describeUnelectedLeader(scenario));
     if (flaw === null) return finding;
     return { ...finding, violation: `${endSentence(violation)} The scenario starts ${flaw}` };
   }
@@ -64,6 +68,21 @@ function describeUnsafeCommit({ cluster = [] }: Scenario): string | null {
   });
   return unsafe
     ? `with entry ${unsafe.commit} committed on ${unsafe.name}, but on no quorum`
+    : null;
+}
+
+/** Describes an initial leader in whose term a quorum is still free to elect another one. */
+function describeUnelectedLeader({ cluster = [] }: Scenario): string | null {
+  const unelected = cluster.find(({ role, term }) => {
+    const behind = cluster.filter((peer) => peer.term < term);
+    const free = cluster.filter(
+      (peer) => peer.term === term && peer.vote === noNode && peer.log.at(-1)?.term !== term,
+    );
+    const canElect = behind.length > 0 && behind.length + free.length >= quorumSize(cluster.length);
+    return role === "leader" && canElect;
+  });
+  return unelected
+    ? `with ${unelected.name} as the leader, but without a quorum of votes for it`
     : null;
 }
 

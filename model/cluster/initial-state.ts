@@ -22,8 +22,14 @@ import type { RaftLog, Membership, NodeState, PeerProgress } from "../raft/node.
 import { createMember, setLinkBroken, type Member } from "./member.ts";
 import type { SearchConfig } from "./config.ts";
 import type { RaftRules } from "../raft/rules.ts";
-import { crashMember } from "./member-transition.ts";
-import { compactLog, listTrackedMembers, pauseApply } from "../raft/membership.ts";
+import { appliesOwnRemoval, crashMember } from "./member-transition.ts";
+import {
+  compactLog,
+  listTrackedMembers,
+  listVotersAndLearners,
+  membershipOf,
+  pauseApply,
+} from "../raft/membership.ts";
 import { awaitsOwnEntry } from "../raft/leader.ts";
 import { createRun, findStartOfTerm, lastIndex, mergeEntryRuns, termAt } from "../raft/log.ts";
 import { getVariantModuleTransitions } from "./variant-modules.ts";
@@ -54,7 +60,7 @@ export function createInitialState(
   const specs =
     scenario.cluster ?? rules.members.map((id) => builtIn.member(id, scenario.term, rules));
   const membership = findInitialMembership(scenario, rules);
-  const localStates = createMembers(specs, memberRules, membership).map((member) => {
+  const localStates = createMembers(specs, memberRules, scenario, membership).map((member) => {
     const brokenLinks = (scenario.broken ?? []).filter(({ from }) => from === member.node.id);
     return brokenLinks.reduce(
       (updated, { to, oneWay }) => setLinkBroken(updated, { to, oneWay }, true),
@@ -82,6 +88,7 @@ function findInitialMembership(scenario: Scenario, rules: RaftRules): Membership
 function createMembers(
   specs: readonly MemberSpec[],
   memberRules: readonly RaftRules[],
+  { removedMembers }: Scenario,
   membership?: Membership,
 ): readonly Member[] {
   return memberRules.map((rules, processIndex) => {
@@ -113,7 +120,11 @@ function createMembers(
       ...createMember({ ...node, ...behind, electionElapsed }),
       isolated: spec.condition === "isolated",
     };
-    return spec.condition === "down" ? crashMember(member) : member;
+    const hasStopped =
+      removedMembers !== "keep-running" &&
+      appliesOwnRemoval({}, { ...follower, log }) &&
+      !listVotersAndLearners(membershipOf(follower, rules)).includes(id);
+    return spec.condition === "down" || hasStopped ? crashMember(member) : member;
   });
 }
 

@@ -123,6 +123,7 @@ function startsInOrder({
   initial: [state],
   observe,
   observeShared,
+  pastNodes,
 }: ClusterTransitionSystem): boolean {
   const nodes = state.localStates.map(({ node }) => node);
   const localStates = state.localStates.map((member, i) => observe(i, member));
@@ -137,6 +138,7 @@ function startsInOrder({
     (leader.term < findLatestTerm(nodes) || hasAllCommitted(leader, nodes));
   return (
     followFromOrder.every(({ checkState }) => checkState!(observed) === null) &&
+    History.begin(followFromOrder, localStates, pastNodes).violations.size === 0 &&
     nodes.every((node) => lastTerm(node.log) <= node.term) &&
     nodes.filter(({ role }) => role === "leader").every(isSourceOfTerm)
   );

@@ -66,7 +66,7 @@ import { explainStoppedTime } from "./time-limits.ts";
 /**
  * @param finding - What the graph of `search` shows about the entries that it already contains.
  * @returns That finding, combined with what happens to the additional write, and then a finding for
- *   the most harmful invariant that is violated on its way.
+ *   each invariant that is violated on its way.
  */
 export async function searchClientWrite(
   search: FinishedSearch & Pick<Task, "testsOwnInvariants">,
@@ -210,22 +210,29 @@ async function concludeWrites(
     flagStatesWhere(explored, isServed),
     setup.searchConfig.network,
   );
+  const unsafe = await listUnsafeWrites(writes);
   if (pending !== null) {
     const concrete = await writes.repeatFrom(explored.pathTo(pending)[0]!);
     const trace = concrete && recordPendingWrite(concrete, isServed);
-    if (trace !== null) return [claimViolation(finding.property, trace)];
+    if (trace !== null) return [claimViolation(finding.property, trace), ...unsafe];
     reasons.push({ kind: "spuriousWrite" });
   }
+  return [addReasons(finding, reasons), ...unsafe];
+}
+
+/** Lists every invariant that a write violates, the most harmful first, since a user may accept some. */
+async function listUnsafeWrites({ setup, explored, repeatFrom }: WriteSearch): Promise<Finding[]> {
+  const violations: Finding[] = [];
   for (const [i, invariant] of sortBy(
     [...listAllInvariants(setup.variant).entries()],
     [([, each]) => rankByHarm(each)],
   )) {
     const start = explored.violations[i]?.path()[0];
-    const concrete = start && (await writes.repeatFrom(start));
+    const concrete = start && (await repeatFrom(start));
     const trace = concrete && recordUnsafeWrite(concrete, i);
-    if (trace) return [addReasons(finding, reasons), claimViolation(invariant, trace)];
+    if (trace) violations.push(claimViolation(invariant, trace));
   }
-  return [addReasons(finding, reasons)];
+  return violations;
 }
 
 /** Tests whether every fair execution ends with a lasting leader, if that needs no majority. */

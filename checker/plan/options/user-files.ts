@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { basename } from "node:path";
 
-import { mapKeys } from "es-toolkit";
+import { mapKeys, uniqBy } from "es-toolkit";
 
 import { findReleaseVariant, latestKnownPatchVersions } from "../../../model/cluster/releases.ts";
 import { etcdVariants, withSetting, type RaftVariant } from "../../../model/cluster/variants.ts";
@@ -18,7 +18,8 @@ import {
   type InitialMemberSpec,
 } from "../../../model/cluster/scenarios.ts";
 import { asNodeId } from "../../../model/raft/ids.ts";
-import type { ConfChange } from "../../../model/raft/node.ts";
+import { listSingleChanges } from "../../../model/raft/membership.ts";
+import type { ConfChange, SingleChange } from "../../../model/raft/node.ts";
 import type {
   ScenarioFileChange,
   ScenarioFileMember,
@@ -149,6 +150,11 @@ function buildScenario(text: string, where: string): Scenario {
     file.cluster === undefined ? null : parseInitialMembers(file.cluster, names, where);
   const problem = findInitialStateProblem(file, base, size) ?? findMembershipProblem(file, base);
   if (problem !== null) throw new UsageError(`${where}: ${problem}.`);
+  const added = file.voters === undefined && cluster?.flatMap(listFirstAdditions)[0];
+  if (added)
+    throw new UsageError(
+      `${where}: a log adds "${names[added.member - 1]}", so expected "voters" with the members that were voters before the first entry.`,
+    );
   for (const field of ["voters", "learners", "targets", "broken", "flappingLinks"] as const)
     rejectDuplicate(file[field] ?? [], `${where}: ${field}:`);
   const ids = cluster && listScenarioMembers({ members: size, cluster }).map(({ id }) => id);
@@ -184,6 +190,14 @@ function buildScenario(text: string, where: string): Scenario {
     ...(cluster === null ? {} : { cluster }),
     ...parseMembershipFields(file, names, where),
   };
+}
+
+/** Lists the changes in a log that add a member which no earlier entry has named. */
+function listFirstAdditions({ log }: InitialMemberSpec): SingleChange[] {
+  const changes = log.flatMap(({ change }) =>
+    change ? listSingleChanges<SingleChange>(change) : [],
+  );
+  return uniqBy(changes, ({ member }) => member).filter(({ kind }) => kind !== "remove");
 }
 
 /** Leaves room below 2^53, where arithmetic on terms and indexes would stop being exact. */

@@ -46,6 +46,8 @@ async function checkCase(
 test.for<[string, string, string, string, ModelOptions?]>([
   ["etcd-3.6", "old-leader", "NoPanic", "holds"],
   ["etcd-3.6", "old-leader", stable, "holds", { noReduction: ["symmetry"] }],
+  ["etcd-3.6", "names-second-leader", "ElectionSafety", "violated"],
+  ["etcd-3.6", "applied-own-removal", committed, "holds"],
   ["etcd-3.6", "removed-leader", committed, "violated", { delay: 1 }],
   ["waits-for-all", "healthy", committed, "violated", { flapping: ["a--c"] }],
   ["etcd-3.6", "healthy", committed, "holds", { flapping: ["a--c"] }],
@@ -85,6 +87,39 @@ test.for([
   const runs = await answerTask(task!, new Limits());
   const received = runs.map((run) => restoreRun(serializeRun(run), task!));
   expect(listResults(task!, received)[1]).toMatchObject({ property, verdict: "violated" });
+});
+
+test.for([
+  [committed, "ignore(node)"],
+  ["VoteOncePerTerm", "update(result, { vote: 0 })"],
+])(
+  "accepting that a write violates %s does not hide another violation",
+  async ([accepted, bug]) => {
+    const variant = writeFile(`import { ignore, isMessage, update } from "quorate";
+    export const variant = { extends: "etcd-3.6", step(node, input, rules, base) {
+      const result = base(node, input, rules);
+      if (node.role !== "leader") return result;
+      if (isMessage(input, "MsgProp")) return ${bug};
+      return input.kind === "propose" ? update(result, { commit: 0 }) : result;
+    } };`);
+    const options = `--scenario ${findCase("healthy.json")} --expect ${accepted}=violated`;
+    const { code, result } = await runCheckAndParseReport(variant, options);
+    expect([code, result("CommitMonotonic").verdict]).toEqual([1, "violated"]);
+  },
+);
+
+test("the first voters are not guessed if a log adds a member", async () => {
+  await expect(checkCase("etcd-3.6", "grown", "ElectionSafety")).rejects.toThrow(
+    /a log adds "b", so expected "voters"/,
+  );
+  const scenario = { ...readCase("grown"), voters: ["a"] };
+  const [result] = await checkCase("etcd-3.6", "", "ElectionSafety", { scenario });
+  expect(result!.verdict).toBe("holds");
+});
+
+test("a second leader is blamed on a scenario that omits the votes for the first", async () => {
+  const [result] = await checkCase("etcd-3.6", "no-votes", "ElectionSafety");
+  expect(result!.reason).toMatch(/The scenario starts with a as the leader, but without a quorum/);
 });
 
 test("a generated start reports the invariant that its write violates", async () => {
