@@ -9,6 +9,7 @@ import { test } from "vitest";
 import * as quorate from "../../checker/api.ts";
 import { UsageError } from "../../checker/api.ts";
 import { repositoryRoot } from "../support/repository.ts";
+import { slowTest } from "../support/suite.ts";
 
 const incident = join(repositoryRoot, "traces", "examples", "incident.txt");
 const syncRejoin = {
@@ -18,7 +19,7 @@ const syncRejoin = {
   delay: "sync",
 } as const;
 
-test("check returns results, traces and search statistics", async () => {
+slowTest("check returns results, traces and search statistics", async () => {
   const requested = ["ElectionSafety", "TimeToStableLeader", "TimeToStableLeader:5"];
   const { results, traces, explorations } = await quorate.check(syncRejoin, {
     properties: requested,
@@ -94,7 +95,7 @@ test("exportTrace renders a trace as log lines", async () => {
   );
 });
 
-test("RecoveryTime estimates the mean recovery time at the given latency", async () => {
+slowTest("RecoveryTime estimates the mean recovery time at the given latency", async () => {
   const { results } = await quorate.check(
     { variant: "etcd-3.4+prevote", latency: 0 },
     { properties: ["RecoveryTime"] },

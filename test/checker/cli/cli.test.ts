@@ -60,7 +60,7 @@ test("an invalid argument prints one error and exits with 2", async () => {
   assert.match(child.err(), expected);
 });
 
-test("accepts durations with units, and an etcd version as a variant", async () => {
+slowTest("accepts durations with units, and an etcd version as a variant", async () => {
   const checkWith = (variant: string, timeout: string) =>
     runQuorate(
       "check",
@@ -127,7 +127,7 @@ test("help lists the commands and documents the exit codes", async () => {
   );
 });
 
-test("loads no log parser and no HTML renderer until a command needs them", async () => {
+slowTest("loads no log parser and no HTML renderer until a command needs them", async () => {
   const loaded = new Set(["checker/cli/main.ts", "checker/cli/command-worker.ts"]);
   const { metafile } = await build({
     absWorkingDir: repositoryRoot,
@@ -151,60 +151,66 @@ test("loads no log parser and no HTML renderer until a command needs them", asyn
   );
 });
 
-test("a violation exits with 1 and saves a trace that replays only if it is unmodified", async (context) => {
-  const out = createTempDirectory(context);
-  const args = [
-    "check",
-    "etcd-3.1.4",
-    "--network",
-    "sync",
-    "--property",
-    "ElectionRounds:3",
-    "--out",
-    out,
-  ];
-  assert.equal((await runQuorate(...args, "--quiet")).code, 1);
-  assert.equal(
-    (await runQuorate(...args, "--quiet", "--expect", "ElectionRounds:3=violated")).code,
-    0,
-  );
-  const [name = "", ...others] = readdirSync(out).filter((file) => !file.endsWith(".html"));
-  assert.deepEqual(others, [], "no temporary file should remain");
-  const path = join(out, name);
-  const trace = parseQuorateDocument("quorate-trace", readFileSync(path, "utf8"));
-  assert.ok(trace.ok);
-  assert.match((await runQuorate("replay", path)).out, /every state, message and log line matches/);
-  assert.equal((await runQuorate("export", path, "--to", "log", "--out", path)).code, 2);
-  const copy = join(out, "copy.json");
-  assert.equal((await runQuorate("export", path, "--to", "json", "--out", copy)).out, "");
-  assert.equal(readFileSync(copy, "utf8"), readFileSync(path, "utf8"));
-  assert.match(
-    (await runQuorate("export", path, "--to", "log")).out,
-    /8296553e8d2c027d became candidate at term 153/,
-  );
-  const edited = {
-    ...trace.value,
-    steps: trace.value.steps.map((step) => ({ ...step, hash: "0".repeat(12) })),
-  };
-  writeFileSync(path, JSON.stringify(edited));
-  const rejected = await runQuorate("replay", path);
-  assert.equal(rejected.code, 1);
-  assert.match(rejected.out, /steps\[0\]\.hash/);
-  writeFileSync(path, JSON.stringify({ ...trace.value, reason: "an edited reason" }));
-  assert.match(
-    (await runQuorate("replay", path)).out,
-    /: 4 election rounds were started\n\n {2}Rules [^]+\n\n.*time\/s /,
-  );
-  writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-3.5.9" }));
-  assert.match((await runQuorate("replay", path)).out, /rules do not match the variant/);
-  writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-library" }));
-  assert.match((await runQuorate("replay", path)).out, /Rules +etcd-3\.1\.4\n/);
-  const claim = { ...trace.value.claim, step: 0 };
-  writeFileSync(path, JSON.stringify({ ...trace.value, claim }));
-  const exported = await runQuorate("export", path, "--to", "log");
-  assert.deepEqual([exported.code, exported.out], [2, ""]);
-  assert.match(exported.err, /: claim\.step: recorded 0, computed \d+\.\n$/);
-});
+slowTest(
+  "a violation exits with 1 and saves a trace that replays only if it is unmodified",
+  async (context) => {
+    const out = createTempDirectory(context);
+    const args = [
+      "check",
+      "etcd-3.1.4",
+      "--network",
+      "sync",
+      "--property",
+      "ElectionRounds:3",
+      "--out",
+      out,
+    ];
+    assert.equal((await runQuorate(...args, "--quiet")).code, 1);
+    assert.equal(
+      (await runQuorate(...args, "--quiet", "--expect", "ElectionRounds:3=violated")).code,
+      0,
+    );
+    const [name = "", ...others] = readdirSync(out).filter((file) => !file.endsWith(".html"));
+    assert.deepEqual(others, [], "no temporary file should remain");
+    const path = join(out, name);
+    const trace = parseQuorateDocument("quorate-trace", readFileSync(path, "utf8"));
+    assert.ok(trace.ok);
+    assert.match(
+      (await runQuorate("replay", path)).out,
+      /every state, message and log line matches/,
+    );
+    assert.equal((await runQuorate("export", path, "--to", "log", "--out", path)).code, 2);
+    const copy = join(out, "copy.json");
+    assert.equal((await runQuorate("export", path, "--to", "json", "--out", copy)).out, "");
+    assert.equal(readFileSync(copy, "utf8"), readFileSync(path, "utf8"));
+    assert.match(
+      (await runQuorate("export", path, "--to", "log")).out,
+      /8296553e8d2c027d became candidate at term 153/,
+    );
+    const edited = {
+      ...trace.value,
+      steps: trace.value.steps.map((step) => ({ ...step, hash: "0".repeat(12) })),
+    };
+    writeFileSync(path, JSON.stringify(edited));
+    const rejected = await runQuorate("replay", path);
+    assert.equal(rejected.code, 1);
+    assert.match(rejected.out, /steps\[0\]\.hash/);
+    writeFileSync(path, JSON.stringify({ ...trace.value, reason: "an edited reason" }));
+    assert.match(
+      (await runQuorate("replay", path)).out,
+      /: 4 election rounds were started\n\n {2}Rules [^]+\n\n.*time\/s /,
+    );
+    writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-3.5.9" }));
+    assert.match((await runQuorate("replay", path)).out, /rules do not match the variant/);
+    writeFileSync(path, JSON.stringify({ ...trace.value, variant: "etcd-library" }));
+    assert.match((await runQuorate("replay", path)).out, /Rules +etcd-3\.1\.4\n/);
+    const claim = { ...trace.value.claim, step: 0 };
+    writeFileSync(path, JSON.stringify({ ...trace.value, claim }));
+    const exported = await runQuorate("export", path, "--to", "log");
+    assert.deepEqual([exported.code, exported.out], [2, ""]);
+    assert.match(exported.err, /: claim\.step: recorded 0, computed \d+\.\n$/);
+  },
+);
 
 test("an incomplete search reports unknown and exits with 3", async () => {
   const args = [
@@ -265,7 +271,7 @@ slowTest("Ctrl-C prints a partial report", async (context) => {
   assert.match(out(), /"stopReason": "interrupted"/);
 });
 
-test("checks a valid variant file and rejects an invalid one", async (context) => {
+slowTest("checks a valid variant file and rejects an invalid one", async (context) => {
   const path = join(createTempDirectory(context), "mine.json");
   const document = { format: "quorate-variant", version: 2, name: "mine", extends: "etcd-3.4" };
   writeFileSync(path, JSON.stringify({ ...document, rules: { preVote: true } }));

@@ -27,7 +27,7 @@ import { withPremises } from "../../../checker/properties/properties.ts";
 import type { Trace, Verdict } from "../../../traces/format/documents.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";
-import { selectBySuite } from "../../support/suite.ts";
+import { selectBySuite, slowTest } from "../../support/suite.ts";
 import { resolveExampleVariantPath } from "../variants/support.ts";
 import { claimViolation, weaken, type Finding } from "../../../checker/methods/finding.ts";
 
@@ -128,95 +128,98 @@ const names = [
   "EventuallyRecovers",
 ];
 
-test("every planned task is reported, with the same outcome on any number of threads", async (context) => {
-  const cases = fc.record({
-    variant: fc.constantFrom("etcd-3.4", "etcd-3.6", json, mutant),
-    options: fc.record(
-      {
-        members: fc.constantFrom(2, 5),
-        delay: fc.constant(0),
-        reads: fc.constant(1),
-        effort: fc.constant(2),
-      },
-      { requiredKeys: [] },
-    ),
-    violations: fc.array(fc.tuple(fc.nat(), fc.constantFrom(...names), fc.boolean()), {
-      maxLength: 3,
-    }),
-    accepted: fc.subarray(names),
-    turns: fc.infiniteStream(fc.nat(6)),
-  });
-  const met = new Set<string | undefined>();
-  await fc.assert(
-    fc.asyncProperty(cases, async ({ variant, options, violations, accepted, turns }) => {
-      const expectations = new Map(accepted.map((name): [string, Verdict] => [name, "violated"]));
-      const plan = acceptExpectedViolations(resolvePlan(variant, options), expectations);
-      const isViolated = (task: PlannedTask, property: string): boolean =>
-        violations.some(([position, name, isShared]) => {
-          const asking = plan.filter(({ properties }) =>
-            properties.some((each) => each.name === name),
-          );
-          const chosen = asking[position % asking.length]!;
-          return (
-            name === property &&
-            task.scope === chosen.scope &&
-            (isShared || task.setup === chosen.setup)
-          );
-        });
-      const found: { task: PlannedTask; property: string }[] = [];
-      const watch = (task: PlannedTask, property: string): boolean => {
-        const isFound = isViolated(task, property);
-        if (isFound && task.checkKind === plan[0]!.checkKind) found.push({ task, property });
-        return isFound;
-      };
-      const result = await check(plan, new Limits(), [createRunner(watch)]);
-      const slow = createRunner(isViolated, () => turns.next().value as number);
-      expect(
-        await check(
-          plan,
-          new Limits(),
-          range(4).map(() => slow),
-        ),
-      ).toEqual(result);
+slowTest(
+  "every planned task is reported, with the same outcome on any number of threads",
+  async (context) => {
+    const cases = fc.record({
+      variant: fc.constantFrom("etcd-3.4", "etcd-3.6", json, mutant),
+      options: fc.record(
+        {
+          members: fc.constantFrom(2, 5),
+          delay: fc.constant(0),
+          reads: fc.constant(1),
+          effort: fc.constant(2),
+        },
+        { requiredKeys: [] },
+      ),
+      violations: fc.array(fc.tuple(fc.nat(), fc.constantFrom(...names), fc.boolean()), {
+        maxLength: 3,
+      }),
+      accepted: fc.subarray(names),
+      turns: fc.infiniteStream(fc.nat(6)),
+    });
+    const met = new Set<string | undefined>();
+    await fc.assert(
+      fc.asyncProperty(cases, async ({ variant, options, violations, accepted, turns }) => {
+        const expectations = new Map(accepted.map((name): [string, Verdict] => [name, "violated"]));
+        const plan = acceptExpectedViolations(resolvePlan(variant, options), expectations);
+        const isViolated = (task: PlannedTask, property: string): boolean =>
+          violations.some(([position, name, isShared]) => {
+            const asking = plan.filter(({ properties }) =>
+              properties.some((each) => each.name === name),
+            );
+            const chosen = asking[position % asking.length]!;
+            return (
+              name === property &&
+              task.scope === chosen.scope &&
+              (isShared || task.setup === chosen.setup)
+            );
+          });
+        const found: { task: PlannedTask; property: string }[] = [];
+        const watch = (task: PlannedTask, property: string): boolean => {
+          const isFound = isViolated(task, property);
+          if (isFound && task.checkKind === plan[0]!.checkKind) found.push({ task, property });
+          return isFound;
+        };
+        const result = await check(plan, new Limits(), [createRunner(watch)]);
+        const slow = createRunner(isViolated, () => turns.next().value as number);
+        expect(
+          await check(
+            plan,
+            new Limits(),
+            range(4).map(() => slow),
+          ),
+        ).toEqual(result);
 
-      const report = buildCheckReport([result], expectations);
-      expect(report.results.map(({ question, property }) => `${question} ${property}`)).toEqual(
-        listTasks(plan),
-      );
-      for (const { verdict, reason, notChecked } of report.results) {
-        expect(verdict === "holds" || reason !== undefined).toBe(true);
-        if (notChecked === "stopped") expect(report.verdict).toBe("fail");
-        met.add(notChecked);
-      }
-      const screen = formatCheckReport(report, () => undefined, false)
-        .join(" ")
-        .replaceAll(/ +/g, " ");
-      const { rows } = summarizeCheck(report).variants[0]!;
-      expect(rows.flatMap(({ results }) => results)).toHaveLength(report.results.length);
-      for (const { title } of rows) expect(screen).toContain(title);
+        const report = buildCheckReport([result], expectations);
+        expect(report.results.map(({ question, property }) => `${question} ${property}`)).toEqual(
+          listTasks(plan),
+        );
+        for (const { verdict, reason, notChecked } of report.results) {
+          expect(verdict === "holds" || reason !== undefined).toBe(true);
+          if (notChecked === "stopped") expect(report.verdict).toBe("fail");
+          met.add(notChecked);
+        }
+        const screen = formatCheckReport(report, () => undefined, false)
+          .join(" ")
+          .replaceAll(/ +/g, " ");
+        const { rows } = summarizeCheck(report).variants[0]!;
+        expect(rows.flatMap(({ results }) => results)).toHaveLength(report.results.length);
+        for (const { title } of rows) expect(screen).toContain(title);
 
-      // Whatever the base does, a violation is a failure or has been accepted, in every format.
-      const violated = report.results.filter(({ verdict }) => verdict === "violated");
-      for (const { task, property } of found)
-        if (report.verdict !== "fail" && !accepted.includes(property))
-          expect.fail(
-            `${property} is violated in ${task.id}, but the verdict is ${report.verdict}`,
-          );
-      const failures = violated.filter(({ expected }) => expected !== "violated");
-      if (failures.length > 0) expect(screen).toMatch(/^FAIL/);
-      else if (violated.length > 0 && report.verdict === "pass")
-        expect(screen).toMatch(/^PASS \S+ (violates|can livelock)[^.]*, as expected/);
-      const [junit, github] = [formatJunitReport(report), formatGithubAnnotations(report)];
-      for (const { property, scope, base } of failures) {
-        expect(junit).toContain(`.${scope}" name="${property}">\n      <failure`);
-        expect(github).toContain(`::error title=quorate%3A ${property} violated`);
-        met.add(`base ${base?.verdict}`);
-      }
-    }),
-    createSeededFastCheckOptions(context, selectBySuite({ fast: 20, slow: 200 })),
-  );
-  expect([...met]).toEqual(expect.arrayContaining(["stopped", "tooLarge"]));
-});
+        // Whatever the base does, a violation is a failure or has been accepted, in every format.
+        const violated = report.results.filter(({ verdict }) => verdict === "violated");
+        for (const { task, property } of found)
+          if (report.verdict !== "fail" && !accepted.includes(property))
+            expect.fail(
+              `${property} is violated in ${task.id}, but the verdict is ${report.verdict}`,
+            );
+        const failures = violated.filter(({ expected }) => expected !== "violated");
+        if (failures.length > 0) expect(screen).toMatch(/^FAIL/);
+        else if (violated.length > 0 && report.verdict === "pass")
+          expect(screen).toMatch(/^PASS \S+ (violates|can livelock)[^.]*, as expected/);
+        const [junit, github] = [formatJunitReport(report), formatGithubAnnotations(report)];
+        for (const { property, scope, base } of failures) {
+          expect(junit).toContain(`.${scope}" name="${property}">\n      <failure`);
+          expect(github).toContain(`::error title=quorate%3A ${property} violated`);
+          met.add(`base ${base?.verdict}`);
+        }
+      }),
+      createSeededFastCheckOptions(context, selectBySuite({ fast: 20, slow: 200 })),
+    );
+    expect([...met]).toEqual(expect.arrayContaining(["stopped", "tooLarge"]));
+  },
+);
 
 test("a livelock of the base does not hide a violation that the last sample finds", async () => {
   const plan = resolvePlan(json, {});

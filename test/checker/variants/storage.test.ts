@@ -19,6 +19,7 @@ import { check } from "../../support/api.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "../cli/in-process.ts";
+import { slowTest } from "../../support/suite.ts";
 
 const scenario = join(repositoryRoot, "checker/examples/bugs/sole-voter.scenario.json");
 
@@ -142,7 +143,7 @@ test("a module reads what is synced from the node after a step too", async () =>
   );
 });
 
-test("a trace says that a module syncs later than its base", async () => {
+slowTest("a trace says that a module syncs later than its base", async () => {
   const storage = { sync: () => "afterSend" as const };
   const { traces } = await check({ variant: { extends: "etcd-3.6", storage }, scenario });
   const trace = traces["StateMachineSafety"]!;

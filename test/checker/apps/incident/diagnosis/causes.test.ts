@@ -24,11 +24,12 @@ import {
   type LogFiles,
 } from "./causes.support.ts";
 import { findRecording } from "./incidents.support.ts";
+import { slowTest } from "../../../../support/suite.ts";
 
 const readRecording = (seed: number): LogFiles =>
   Object.fromEntries(findRecording(seed).logs.map(({ name, text }) => [name, text]));
 
-test("Ctrl-C also stops the recording of a trace", async () => {
+slowTest("Ctrl-C also stops the recording of a trace", async () => {
   const explained = await explain(readRecording(1041));
   const finder = () =>
     new OutageTraceFinder(explained.logs, {
@@ -130,7 +131,7 @@ test("removed members do not count, even if no log shows a campaign", async () =
       assert.equal((await reproduce({ [name]: text })).trace.members.length, 3);
 });
 
-test("a long outage keeps its beginning within the record limit", async () => {
+slowTest("a long outage keeps its beginning within the record limit", async () => {
   const files = recordings["quorum-lost"]!;
   const lines = files["kv2.log"]!.trim().split("\n");
   const raft = lines.filter((line) => line.includes('"logger":"raft"'));

@@ -5,6 +5,7 @@
 
 import assert from "node:assert/strict";
 
+import { uniqBy } from "es-toolkit";
 import { test } from "vitest";
 
 import type { LogFindings } from "../../../../../traces/format/incident.ts";
@@ -21,8 +22,11 @@ import {
 } from "../../../../tools/incidents/score.ts";
 import { shiftLogClock } from "../../../../tools/incidents/timed-lines.ts";
 import { corpus, findRecording } from "./incidents.support.ts";
+import { selectBySuite } from "../../../../support/suite.ts";
 
-for (const { truth, logs } of corpus) {
+const onePerFault = uniqBy(corpus, ({ truth }) => truth.faults[0]?.fault.kind);
+
+for (const { truth, logs } of selectBySuite({ fast: onePerFault, slow: corpus })) {
   const faults = truth.faults.map(({ fault }) => fault.kind).join(", ") || "no fault";
   test(`explains incident ${formatIncidentName(truth.schedule)} (${faults})`, async () => {
     const explanation = await explainLogs(logs);

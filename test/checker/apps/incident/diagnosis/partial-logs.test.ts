@@ -6,6 +6,7 @@ import { adviseOnPreVote } from "../../../../../checker/apps/incident/diagnosis/
 import { buildIncidentReport } from "../../../../../checker/apps/incident/diagnosis/report.ts";
 import { formatLogFindings } from "../../../../../checker/cli/output/incident-screen.ts";
 import { describeText, excerpts, grep, incidentText } from "./weakening.support.ts";
+import { slowTest } from "../../../../support/suite.ts";
 
 test.for([
   ["13 s", grep(incidentText, /leader|elect/i)],
@@ -35,7 +36,7 @@ test.for(["two-of-three", "grepped"])(
   },
 );
 
-test("mn-1 never led, wherever the incident's file begins", async () => {
+slowTest("mn-1 never led, wherever the incident's file begins", async () => {
   const lines = incidentText.split("\n").filter((line) => line.includes(" etcd["));
   for (let first = 0; first < lines.length; first += 1) {
     const { logs } = await describeText(lines.slice(first).join("\n"));
