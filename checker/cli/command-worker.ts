@@ -4,6 +4,10 @@ import { workerData } from "node:worker_threads";
 
 import { tellSupervisor, type SupervisorData } from "./output/supervisor.ts";
 import { runCli } from "./program.ts";
+import { tuneCompiler } from "../plan/threads/tune-compiler.ts";
+
+// Any sooner, the new flags would make this thread discard the precompiled code of Node's own modules.
+tuneCompiler();
 
 const exitCode = await runCli((workerData as SupervisorData).argv, {
   out: (text) => tellSupervisor({ kind: "out", text }),

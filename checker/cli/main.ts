@@ -16,7 +16,6 @@ import { fileURLToPath } from "node:url";
 import { isFromUserCode } from "../user-code/stack-frames.ts";
 import { describeSystemError, escapeUntrustedText, toPlainLine } from "../../traces/util/format.ts";
 import type { SourceLocation } from "../../traces/format/incident.ts";
-import { tuneCompiler } from "../plan/threads/tune-compiler.ts";
 import { graceMs, startWorker, watchForOverrun } from "../plan/threads/worker-entry.ts";
 import { createStatusLine } from "./output/status-line.ts";
 import type { CommandMessage, PartialReport, SupervisorData } from "./output/supervisor.ts";
@@ -190,7 +189,6 @@ function guardOutput(): void {
   });
 }
 
-tuneCompiler();
 guardOutput();
 process.on("uncaughtException", exitWithInternalError);
 superviseCommand(process.argv.slice(2));
