@@ -12,6 +12,7 @@ import * as rulings from "../../../checker/judge/ruling.ts";
 import { findProperty, type Property } from "../../../checker/properties/properties.ts";
 import { adaptUserProperty, type MemberView } from "../../../checker/properties/user-property.ts";
 import type { FaultBudgets } from "../../../model/cluster/budgets.ts";
+import * as clusters from "../../../model/cluster/cluster.ts";
 import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
 import type { TraceClaim } from "../../../traces/format/documents.ts";
 import {
@@ -139,6 +140,16 @@ const eventually = (isTrue: (member: MemberView) => boolean) =>
     { name: "Mine", description: "", eventually: ({ members }) => isTrue(members[0]!) },
     "mine.ts",
   );
+
+test("the judge's model does not require that a module allows terms to be renumbered", () => {
+  let renumbers;
+  vi.spyOn(clusters, "createUnreducedCluster").mockImplementation(({ searchConfig }) => {
+    renumbers = searchConfig.reductions.termNormalization;
+    return buildToyModel();
+  });
+  rulings.createConcreteCluster(buildFixtureSetup({ termNormalization: true }));
+  expect(renumbers).toBe(false);
+});
 
 const kinds = ["counterexample", "lasso", "deadlock", "witness", "trap"] as const;
 
@@ -370,6 +381,10 @@ specifyRulings(
       "a fault precedes that": { steps: [{ kind: "lose" }, propose, tick] },
       "an earlier write was committed": { steps: [write, ...commitWrite(), propose] },
       "a follower drops it, and knows no leader": { steps: [forget, { ...propose, at: 2 }] },
+      "its leader loses the quorum to one that was elected earlier": {
+        members: [...settled.slice(0, 2), { ...settled[0], term: 6 }],
+        steps: [write, { at: 2, term: 6 }],
+      },
       "a pause that had begun ends": {
         steps: [{ at: 3, paused: 1 }, propose, { at: 3, kind: "resume", paused: undefined }],
       },

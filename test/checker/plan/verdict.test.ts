@@ -197,7 +197,8 @@ test("the result that best explains a verdict comes first", () => {
     holds("Mine", { expected: "violated" }),
     unknown("Mine", { suspected: true }),
     unknown("Mine", { basis: { kind: "exhaustive", states: 1 } }),
-    unknown("ElectionSafety"),
+    unknown("ElectionSafety", { basis: { kind: "exhaustive", states: 0 } }),
+    unknown("NoPanic"),
   ];
   expect(sortByImportance(ordered.toReversed())).toEqual(ordered);
   expect(decideVerdict(ordered.toReversed()).culprit).toBe(ordered[0]);

@@ -184,6 +184,11 @@ specify("a leader appends an entry that could be mistaken for the write", isMist
   },
 });
 
+test("a step that the history does not read appends nothing", () => {
+  const effect = createSharedEffect(buildState([leader]).localStates[0]!);
+  expect(appendsUnasked(anyWrite, effect)).toBe(false);
+});
+
 /** Returns the history that a cluster keeps of a step of member 1. */
 function follow(member: Fields, move: Move, old: object = {}) {
   const { localStates, shared } = buildState([member]);
