@@ -32,7 +32,7 @@ specify("a message is part of an election", isPartOfElection, {
 const steps = {
   outcomes(node: Member["node"]) {
     const electionElapsed = (node.electionElapsed + 1) % Math.min(node.timeout, 8);
-    const sent = electionElapsed === 0 ? [{ type: "MsgVote" }] : [];
+    const sent = electionElapsed === 0 && node.role !== "leader" ? [{ type: "MsgVote" }] : [];
     return [{ step: { node: { ...node, electionElapsed }, sent } }];
   },
 } as unknown as StepCache;
@@ -47,13 +47,30 @@ function isLeftToChance([members, config]: [Member[], SearchConfigOverrides?]): 
 }
 
 const [early, late] = [buildMember({ timeout: 5 }), buildMember({ timeout: 6 })];
+const neverExpiring = buildMember({ timeout: 5, role: "leader" });
 
 specify("the outcomes of an input are a matter of chance", isLeftToChance, {
-  yes: { "their timeouts differ": [[early, late]] },
+  yes: {
+    "their timeouts differ": [[early, late]],
+    "they expire together, but their timers differ": [
+      [early, buildMember({ timeout: 6, electionElapsed: 1 })],
+    ],
+    "they expire together, but their votes differ": [[early, buildMember({ timeout: 5, vote: 3 })]],
+    "neither expires in twice its timeout": [
+      [neverExpiring, buildMember({ timeout: 6, role: "leader" })],
+    ],
+  },
   no: {
     "a cap overrides both timeouts": [[10, 12].map((timeout) => buildMember({ timeout }))],
     "there are none": [[]],
     "they are the same": [[early, early]],
+    "they are the same, and never expire": [[neverExpiring, neverExpiring]],
+    "a cap overrides a timeout and a range of them": [
+      [
+        buildMember({ timeout: 10, timeoutOpen: false }),
+        buildMember({ timeout: 12, timeoutOpen: true, maxTimeout: 14 }),
+      ],
+    ],
     "the member is isolated": [[early, late].map((each) => ({ ...each, isolated: true }))],
     "timeouts are not assumed to be fair": [[early, late], { fairTimeouts: false }],
   },

@@ -9,7 +9,10 @@ import type { ClusterAction } from "../../model/cluster/actions.ts";
 import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
 import { edgeLabelFlags } from "../../model/cluster/edge-labels.ts";
 import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
-import type { ModelMemberTransition } from "../../model/cluster/member-transition.ts";
+import {
+  createSharedEffect,
+  type ModelMemberTransition,
+} from "../../model/cluster/member-transition.ts";
 import type { Member } from "../../model/cluster/member.ts";
 import { Path } from "../../model/cluster/path.ts";
 import type { ClusterState, ClusterTransitionSystem } from "../../model/cluster/system.ts";
@@ -36,7 +39,7 @@ export interface Move extends Fields {
   readonly details?: object;
   readonly labels?: readonly (keyof typeof edgeLabelFlags)[];
   readonly sent?: readonly Message[];
-  /** On a path, what changes in the environment. */
+  /** What changes in the environment. */
   readonly shared?: FixtureOverrides<ClusterEnvironment>;
   /** In a model, the bound that disables this step. */
   readonly refusedBy?: string;
@@ -77,7 +80,9 @@ function buildTransition(member: Member, move: Move): ModelMemberTransition {
     } as ClusterAction,
     localState: update(member, fields),
     edgeLabels: labels.reduce((bits, label) => bits | edgeLabelFlags[label], 0),
-    sharedEffect: null,
+    sharedEffect: move.shared
+      ? Object.assign(createSharedEffect(member), { changes: move.shared })
+      : null,
     messages: [],
     events: [],
     sent,
@@ -103,7 +108,11 @@ export type ToyRules = (node: Unbranded<NodeState>) => readonly Move[];
 export const buildToyModel = (listMoves: ToyRules = () => []): ClusterTransitionSystem => ({
   ...realCluster,
   pastNodes: [],
-  guard: (shared) => ({ shared, edgeLabels: 0, refusedBy: null }),
+  guard: (shared, effect) => ({
+    shared: "changes" in effect ? Object.assign({}, shared, effect.changes) : shared,
+    edgeLabels: 0,
+    refusedBy: null,
+  }),
   transitions(processIndex, member) {
     const moves = processIndex === 0 ? listMoves(member.node) : [];
     const enabled = moves.filter(({ refusedBy }) => refusedBy === undefined);

@@ -65,6 +65,11 @@ specify("a task that must decide", decide, {
   },
   fail: {
     "a write violates an invariant that was not asked for": [{}, holds(), violated("LogMatching")],
+    "it violates an invariant of the module": [
+      {},
+      holds(),
+      violated("NoPanic", { property: { ...noPanicInvariant, name: "Mine", kind: "user" } }),
+    ],
     "a violation follows a proof": [{}, buildRun([holds()], proof), violated()],
     "a proof follows a violation": [{}, violated(), buildRun([holds()], proof)],
   },
@@ -218,6 +223,21 @@ specify("a task that is skipped", decide, {
   },
 });
 
+const timeless = unknown("NoPanic", { kind: "timelessCycle" });
+const changing = { ...lenient, setup: buildFixtureSetup({}, { steps: [{ kind: "leaveJoint" }] }) };
+
+specify("time can stop, as when a module refuses a planned change", decide, {
+  pass: { "the check has planned that change": [{ ...changing, ...added }, timeless] },
+  unknown: {
+    "the user has planned it": [changing, timeless],
+    "no change is planned": [{ ...lenient, ...added }, timeless],
+    "there is another gap": [
+      { ...changing, ...added },
+      unknown("NoPanic", { kind: "timelessCycle" }, gap),
+    ],
+  },
+});
+
 const standIn = { standsInFor: "tooLarge" } as const;
 
 specify(
@@ -227,8 +247,19 @@ specify(
       .results.map((each) => each.notChecked ?? each.verdict)
       .join(),
   {
-    tooLarge: { "that part holds": [standIn, holds()], "it gives up": [standIn, unknown()] },
-    violated: { "it finds a violation": [standIn, violated()] },
+    tooLarge: {
+      "that part holds": [standIn, holds()],
+      "it gives up": [standIn, unknown()],
+      "it finds only a livelock": [standIn, violated("EventuallyStableLeader")],
+    },
+    violated: {
+      "it finds a violation": [standIn, violated()],
+      "its second method finds one, among other results": [
+        standIn,
+        unknown(),
+        buildRun([holds("LogMatching"), violated()]),
+      ],
+    },
     unknown: { "it has a suspicion": [standIn, rejected] },
   },
 );
@@ -270,6 +301,11 @@ specify("a property that presupposes a stable leader", decide, {
       asking(write),
       livelock,
       unknown(write, { kind: "unfinishedWrite", limit: "time" }),
+    ],
+    "that livelock is reported after the write": [
+      asking(write),
+      unknown(write, { kind: "unfinishedWrite", limit: "time" }),
+      livelock,
     ],
     "the leader is unknown": [asking(rounds), holds(rounds), unknown(stable)],
     "the leader was not examined": [asking(rounds), holds(rounds)],
