@@ -23,6 +23,10 @@ export function toScenarioFile(scenario: Scenario): ScenarioFile {
     const lead = spec.condition === "up" ? fields.lead : null;
     return { name, ...fields, lead, ...(peers && { progress: Object.fromEntries(peers) }) };
   });
+  // If a log may add a member, a file must say who was a voter before, even if all were.
+  const needsVoters = cluster.some(({ log }) =>
+    log.some(({ change }) => change !== undefined && change.kind !== "remove"),
+  );
   const formatLink = ({ from, to, oneWay }: FaultyLinkWithBothEnds): string =>
     `${names[from - 1]}${oneWay ? "->" : "--"}${names[to - 1]}`;
   return {
@@ -39,6 +43,7 @@ export function toScenarioFile(scenario: Scenario): ScenarioFile {
     ]),
     targets: names.filter((_, i) => scenario.targets.includes(i + 1)),
     ...(scenario.broken && { broken: scenario.broken.map(formatLink) }),
+    ...(needsVoters && { voters: names }),
     ...(startsWithNewMember(scenario) && { voters: names.slice(0, -1), learners: [] }),
     ...(scenario.voters && { voters: scenario.voters.map((id) => names[id - 1]!) }),
     ...(scenario.learners && { learners: scenario.learners.map((id) => names[id - 1]!) }),
