@@ -20,6 +20,7 @@ function describePair(commit: number, applied?: number): ScenarioFile {
     format: "quorate-scenario",
     version: 2,
     electionTick: 3,
+    voters: ["a", "b"],
     cluster: [
       { name: "a", role: "leader", ...common },
       { name: "b", ...common, ...(applied !== undefined && { applied }) },
