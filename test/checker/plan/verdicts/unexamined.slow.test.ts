@@ -4,6 +4,7 @@ import { join } from "node:path";
 
 import { expect, test, vi } from "vitest";
 
+import * as explorer from "../../../../checker/explore/explore.ts";
 import { Limits } from "../../../../checker/explore/limits.ts";
 import { answerTask } from "../../../../checker/plan/answer.ts";
 import { anyStateProof } from "../../../../checker/methods/proofs/any-state/any-state-proof.ts";
@@ -107,6 +108,21 @@ test.for([
     expect([code, result("CommitMonotonic").verdict]).toEqual([1, "violated"]);
   },
 );
+
+test("a limit that stops the recording of an unsafe write leaves a suspicion", async () => {
+  const explore = explorer.exploreStateSpace;
+  let hasSeenViolation = false;
+  vi.spyOn(explorer, "exploreStateSpace").mockImplementation(async (system, options) => {
+    const explored = await explore(system, options);
+    if (hasSeenViolation) return { ...explored, violations: [], stopReason: "time" };
+    hasSeenViolation = explored.violations.some(Boolean);
+    return explored;
+  });
+  const { variant, scenario } = toPair("forgets-vote-on-write", "healthy");
+  const [task] = resolvePlan(variant, { scenario }, resolveProperties([committed]));
+  const results = listResults(task!, await answerTask(task!, new Limits()));
+  expect(results).toMatchObject([{ verdict: "unknown", suspected: true }]);
+});
 
 test("the first voters are not guessed if a log adds a member", async () => {
   await expect(checkCase("etcd-3.6", "grown", "ElectionSafety")).rejects.toThrow(
