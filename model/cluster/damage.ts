@@ -49,11 +49,16 @@ function mayElectAgain(cluster: Cluster, isQuorum: QuorumTest): boolean {
   const latest = Math.max(
     ...cluster.map((member) => (member.lead === noNode ? endOf(member).term : member.term)),
   );
-  const isBehind = ({ term }: MemberSpec): boolean => term < latest;
+  return mayElectInTerm(latest, cluster, isQuorum);
+}
+
+/** Tests whether a member that has not reached a term may still win an election in it, or before it. */
+export function mayElectInTerm(term: number, cluster: Cluster, isQuorum: QuorumTest): boolean {
+  const isBehind = (member: MemberSpec): boolean => member.term < term;
   const mayGrant = (voter: MemberSpec): boolean =>
     isBehind(voter) ||
-    (voter.term === latest &&
-      endOf(voter).term < latest &&
+    (voter.term === term &&
+      endOf(voter).term < term &&
       (voter.vote === noNode || isBehind(cluster[voter.vote - 1]!)));
   return cluster.some(isBehind) && isQuorum(mayGrant);
 }
