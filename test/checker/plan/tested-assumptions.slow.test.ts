@@ -25,7 +25,7 @@ test.for(["rotating.mjs", "long-timeout.mjs"])("the proof for %s is marked", asy
   const screen = formatScreen((await runCheckAndParseReport(findCase(name), options)).report);
   expect(screen).toMatch(/invariants\) +holds\* +on any network/);
   expect(screen.replaceAll(/\s+/g, " ")).toMatch(
-    /\* if the module only compares .*, and no step needs a rare mix .*; tested on [1-9][\d,]* steps/,
+    /\* if the module only compares terms and indexes, and no step needs a rare mix of timers, IDs and terms; tested on [1-9][\d,]* steps/,
   );
   expect(screen).toContain("timeouts of 2, 3, 4, 5 and 10 ticks");
 });

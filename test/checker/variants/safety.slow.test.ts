@@ -160,7 +160,7 @@ test("a module that holds is reported with the seed and the number of tested ste
   const text = out.replaceAll(/\s+/g, " ");
   assert.match(
     text,
-    /if the module only compares terms and indexes, [^;]+; tested on [\d,]+ steps/,
+    /if the module only compares terms and indexes, and no step needs a rare mix of timers, IDs and terms; tested on [\d,]+ steps/,
   );
   assert.match(text, /random search, [\d,]+ steps \(--seed 5\)/);
 });
