@@ -23,6 +23,10 @@ const commandAdvice: Advice = [
 /** What `check` does by other means than an option of its own. */
 const checkAdvice: Advice = [
   [
+    /^--expect/,
+    "To leave a known violation out, use --skip PROPERTY. To require a verdict, name its property in --property, and test the exit code: 0 for PASS, 1 for FAIL and 3 for UNKNOWN.",
+  ],
+  [
     /rounds|elections|bound$/,
     "To check a bound on election rounds, use --property ElectionRounds:8.",
   ],

@@ -301,7 +301,7 @@ function listMeasurements(cells: readonly SweepCell[], isCsv: boolean): [string,
     if (row.topic === "property" && !row.evidence[0]!.optional)
       return listResultCells(row.evidence[0]!, isCsv);
     const title = row.topic === "safety" ? "safety" : row.title;
-    const cell = describeRow(row, false)[0]!;
+    const cell = describeRow(row);
     const text = [cell.text, ...notePowerLosses(row.evidence[0]!)].join("; ");
     return [[title, { ...cell, text }] satisfies [string, Cell]];
   });

@@ -4,25 +4,25 @@ import { stripVTControlCharacters } from "node:util";
 
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { formatScopeBounds } from "./bounds.ts";
-import { listUnexpectedResults, isInconclusiveVerdict } from "../../plan/verdict.ts";
+import { listObstacles, isInconclusiveVerdict } from "../../plan/verdict.ts";
 import { summarizeCheck, type ScopedResult } from "./summary.ts";
 import { formatCheckReport } from "./check-report.ts";
 import { describeResult } from "./result-text.ts";
 
 /**
- * Returns an error annotation for each unexpected verdict, or a warning if the verdict is unknown
- * or vacuous, and a warning at each statement that never ran. These are followed by a notice
+ * Returns an error annotation for each violation, a warning for each other verdict that keeps the
+ * check from passing, and a warning at each statement that never ran. These are followed by a notice
  * with the text report, less its counterexample, and the full bounds.
  */
 export function formatGithubAnnotations(report: CheckReport): string {
-  const unexpected = listUnexpectedResults(summarizeCheck(report).results);
+  const obstacles = listObstacles(summarizeCheck(report).results);
   const paragraphs = [
     formatCheckReport(report, () => undefined, false),
     ...formatScopeBounds(report),
   ];
   const notice = stripVTControlCharacters(paragraphs.map((lines) => lines.join("\n")).join("\n\n"));
   return [
-    ...unexpected.map(formatAnnotation),
+    ...obstacles.map(formatAnnotation),
     ...report.checks
       .flatMap(({ unreached = [] }) => unreached)
       .map(

@@ -11,12 +11,13 @@ import {
 import { wrapText } from "../../../traces/util/format.ts";
 
 /** Summarizes an estimate for a table: by the chance of its duration, if it has one. */
-export function summarizeRecoveryTime({ atLeast, meanMs, p99Ms }: RecoveryTimeEstimate): string {
-  const [tail] = atLeast;
-  return tail === undefined
-    ? `mean ${formatEstimatedTime(meanMs)}, p99 ${formatEstimatedTime(p99Ms)}`
+export const summarizeRecoveryTime = ({ atLeast: [tail], meanMs }: RecoveryTimeEstimate): string =>
+  tail === undefined
+    ? `mean ${formatEstimatedTime(meanMs, 2)}`
     : `${formatChance(tail.chance)} take ${tail.ms / 1000} s or more`;
-}
+
+export const describeTail = ({ p99Ms }: RecoveryTimeEstimate): string =>
+  `99 % within ${formatEstimatedTime(p99Ms, 2)}`;
 
 /** Formats the statistics, and on request a histogram. */
 export function formatRecoveryDistribution(
@@ -26,8 +27,13 @@ export function formatRecoveryDistribution(
 ): string[] {
   const { distribution, meanMs, medianMs, p90Ms, p99Ms, campaigns, stepDowns } = estimate;
   if (distribution.length === 0) return [];
-  const times = Object.entries({ Mean: meanMs, median: medianMs, p90: p90Ms, p99: p99Ms });
-  const sentences = [times.map(([name, ms]) => `${name} ${formatEstimatedTime(ms)}`).join(", ")];
+  const [mean, median, p90, p99] = [meanMs, medianMs, p90Ms, p99Ms].map((ms) =>
+    formatEstimatedTime(ms),
+  );
+  const sentences = [
+    `Estimated time until ${variant} has a stable leader: mean ${mean}`,
+    `50 % recover within ${median}, 90 % within ${p90}, and 99 % within ${p99}`,
+  ];
   if (campaigns !== null && stepDowns !== null) {
     const [rounds, depositions] = [campaigns, stepDowns].map((count) => formatEstimate(count));
     sentences.push(`On average, ${rounds} election rounds and ${depositions} step-downs`);
@@ -35,9 +41,8 @@ export function formatRecoveryDistribution(
   for (const { ms, chance } of estimate.atLeast)
     sentences.push(`Chance of ${ms / 1000} s or more: ${formatChance(chance)}`);
   return [
-    `Estimated recovery time of ${variant}`,
-    ...(hasHistogram ? formatHistogram(estimate) : []),
     ...sentences.flatMap((sentence) => wrapText(`${sentence}.`, "", "  ")),
+    ...(hasHistogram ? formatHistogram(estimate) : []),
   ];
 }
 

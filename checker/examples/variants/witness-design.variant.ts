@@ -1,13 +1,13 @@
 // A design with its own claim and its own starts. Member 3 (sn-2) is a witness: it votes and
 // acknowledges entries, but never leads.
 //
-//   quorate check witness-design.variant.ts --expect EventuallyRecovers=violated
+//   quorate check witness-design.variant.ts --skip EventuallyRecovers
 //
 // That trap is the price of any witness that neither leads nor passes entries on. While one member is
 // down, the leader commits with the witness. If the leader then crashes and that member returns, only
 // the witness has the entry, so it must refuse its vote. If it did not count toward commits instead, no
 // write would commit while one member is down. The starts below exclude such a cluster, but executions
-// lead there. The expectation would accept any other trap too. To look for those that need no crash and
+// lead there. That option also hides any other trap too. To look for those that need no crash and
 // no change of membership, check with --crashes 0 --reconfigurations 0 instead.
 
 import {

@@ -42,6 +42,12 @@ export const variantSuffixes = Object.values(suffixesByRule).flatMap((each) =>
   Object.entries(each),
 );
 
+/** Returns a note if a release has PreVote only in its library, so that no operator can turn it on. */
+export const describeMissingFlag = ({ base, rules }: RaftVariant): string | undefined =>
+  base === undefined && rules.preVote && rules.wording === "3.1"
+    ? "etcd's server has --pre-vote only since 3.4; this is the PreVote of an older library"
+    : undefined;
+
 export const memberOverridesAdvice =
   'To set a rule on some members only, give --scenario a .json file such as {"memberOverrides": {"mn-1": {"preVote": true}}}.';
 

@@ -8,6 +8,7 @@ import { join } from "node:path";
 import { test } from "vitest";
 
 import { exportTrace, parseTrace, replay } from "../../../checker/api.ts";
+import { safetyProperties } from "../../../checker/properties/properties.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 
@@ -45,27 +46,24 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
   );
   assert.equal(code, 1);
   const lines = out.trimEnd().split("\n");
-  assert.deepEqual(
-    lines.slice(0, 6).map((line) => line.replace(/all [\d,]+/, "all N")),
-    [
-      "FAIL  etcd-3.1.4 can livelock: no leader becomes stable.",
-      "",
-      "  Safety (10 invariants)  holds      in all N states of rejoin",
-      "                          holds      proved on any network, for 1-entry logs",
-      "  EventuallyStableLeader  violated   in the scenario rejoin",
-      "  ElectionRounds          unbounded  in the scenario rejoin",
-    ],
-  );
+  assert.deepEqual(lines.slice(0, 6), [
+    "FAIL  etcd-3.1.4 can livelock: no leader becomes stable.",
+    "",
+    `  Safety (${safetyProperties.length} invariants)  holds       in every interleaving of rejoin;`,
+    "                                      proved on any network, for 1-entry logs",
+    "  EventuallyStableLeader  violated    in the scenario rejoin",
+    "  ElectionRounds          unbounded   in the scenario rejoin",
+  ]);
   assert.match(
     out,
-    /^Bounds +rejoin: 3 members; instant messages; timeout 3 × 300 ms; no new faults\n +any network: 3 members;/m,
+    /^Bounds +rejoin: 3 members; instant messages; timeout 3 × 300 ms; no new faults\n +any network: no reconfiguration/m,
   );
   assert.ok(lines.length <= 33, out);
   assert.match(out, /start +F 151 +F 152 +L 151\n/);
   assert.match(out, /repeats every .*, \d terms? higher[^]*mn-1 campaigns; .* (ignore|reject)/);
   assert.deepEqual(
     lines.filter(
-      (line) => line.length > 80 && !line.includes(directory) && !line.startsWith("  --expect "),
+      (line) => line.length > 80 && !line.includes(directory) && !line.startsWith("  npm run "),
     ),
     [],
   );
@@ -130,10 +128,10 @@ test("no later verdict deletes a counterexample", async (context) => {
   assert.deepEqual(await run("etcd-3.4+prevote", liveness), saved);
 });
 
-test("a pass fits in 20 lines, and a failure traces its rows to the livelock", async () => {
+test("a pass fits in 16 lines, and a failure traces its rows to the livelock", async () => {
   const run = async (variant: string) => (await runQuorate("check", variant, "--no-out")).out;
   const out = await run("etcd-3.6");
-  assert.ok(out.startsWith("PASS") && out.trimEnd().split("\n").length <= 20, out);
+  assert.ok(out.startsWith("PASS") && out.trimEnd().split("\n").length <= 16, out);
   assert.match(await run("etcd-3.1.4"), /EventuallyCommitted +violated +by a livelock/);
 });
 
@@ -141,22 +139,22 @@ test.for([
   [
     "what a violation has stopped, and the seed that repeats it",
     "mutant:minority-quorum mutant:no-log-comparison-in-votes --seed 7 --format github",
-    /LinearizableReads +not checked.*Omitted .* alone.*\(--seed 7\)/,
+    /Omitted .*Reads, other faults.*\(--seed 7\)/,
   ],
   [
-    "the invariants beside an expected one",
-    "mutant:minority-quorum --property safety --expect ElectionSafety=violated --max-states 500",
-    /Safety \(9 invariants\) [^]*ElectionSafety +violated .*as expected/,
+    "the invariants beside a skipped one",
+    "etcd-3.6 --scenario rejoin --members 2 --property safety --skip ElectionSafety",
+    /^PASS [^]*Skipped:\s+ElectionSafety\.\n\n +Safety \(\d+ invariants\) +holds/,
   ],
   [
     "a proof beside an unfinished sample",
     "etcd-3.6 --election-tick 3 --max-entries 1 --max-states 50",
-    /invariants\) +unknown .*\n.* rejoin\n +holds +proved on any network/,
+    /invariants\) +unknown [^]* rejoin;\n +proved on any network/,
   ],
   [
-    "an expected violation in a comparison",
-    `etcd-3.4 etcd-3.1.4 --expect EventuallyStableLeader=violated --scenario rejoin --election-tick 3 --property EventuallyStableLeader`,
-    /^PASS .* can livelock, as expected/,
+    "what was skipped in a comparison",
+    `etcd-3.4 etcd-3.1.4 --skip EventuallyStableLeader --scenario rejoin --election-tick 3`,
+    /^PASS .* pass\. Skipped: EventuallyStableLeader,\s+ElectionRounds, EventuallyCommitted\./,
   ],
 ] as const)("a report shows %s", async ([, args, pattern]) => {
   assert.match((await runQuorate(...`check ${args} --jobs 1`.split(" "))).out, pattern);

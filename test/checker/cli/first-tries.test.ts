@@ -7,6 +7,9 @@ import { expect, test, type TestContext } from "vitest";
 
 import { check } from "../../../checker/api.ts";
 import { readSweepPlan } from "../../../checker/cli/sweep/plan.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
+import type { VariantFile } from "../../../traces/format/documents.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
 import { resolveVariant } from "../../../checker/plan/options/setup.ts";
 import { variantSuffixes } from "../../../checker/plan/options/suffixes.ts";
 import { assertTraceUsesVariantModule } from "../../../checker/replay/verify.ts";
@@ -120,6 +123,20 @@ test("the advice on PreVote for one member works, and the bounds show the overri
     saveFile(context, "a.json", example),
   );
   expect(out).toContain("mn-1 has preVote=true");
+});
+
+test("a JSON variant without rules gets the check of the release that it names", () => {
+  const describe = (variant: string | VariantFile) =>
+    resolvePlan(variant, {}).map(({ id, setup }) => [id, setup.variant.rules]);
+  expect(describe({ extends: "etcd-3.6" })).toEqual(describe("etcd-3.6"));
+});
+
+test("a scenario file without a tick says whose it has", () => {
+  const getSource = (options: ModelOptions) => resolvePlan("etcd-3.6", options)[0]!.timersFrom;
+  const scenario = { format: "quorate-scenario", version: 2, extends: "partition" } as const;
+  expect(getSource({ scenario })).toBe("partition");
+  expect(getSource({ scenario, heartbeatInterval: 300 })).toBeUndefined();
+  expect(getSource({ scenario: { ...scenario, tickMs: 300 } })).toBeUndefined();
 });
 
 test("a file takes every suffix, and a trace must name those that it has", (context) => {

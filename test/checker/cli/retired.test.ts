@@ -21,7 +21,7 @@ test.for([
   ["check etcd-library+no-prevote:../raft", "variant etcd-library+no-prevote:../raft"],
   ["play etcd-library", "variant etcd-library"],
   ["check etcd-3.6 --property PreVoteRounds", "property PreVoteRounds"],
-  ["check etcd-3.6 --expect PreVoteRounds=holds", "property PreVoteRounds"],
+  ["check etcd-3.6 --skip PreVoteRounds", "property PreVoteRounds"],
   ["check etcd-3.6 --no-quick", "option --no-quick"],
   ["export a.json --to edn", "format edn"],
   ["export a.json --to go-test", "format go-test"],

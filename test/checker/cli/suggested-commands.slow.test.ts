@@ -37,9 +37,9 @@ test("a check that ends at a livelock suggests one that finds the loss of data",
   // The second module adds a rare loss of data to the first, which an early sample may find by luck.
   const livelock = `${cases}/everyday/fixed-timeout.variant.mjs`;
   const { out } = await runQuorate("check", livelock);
-  expect(out).toMatch(/^FAIL .* livelock[^]*Safety was barely searched/);
+  expect(out).toMatch(/^FAIL .* livelock[^]*--skip EventuallyStableLeader/);
   const next = await follow(out.replaceAll(livelock, `${cases}/plan/livelock-and-loss.mjs`));
-  expect(next.out).toMatch(/Safety \(10 invariants\) +violated/);
+  expect(next.out).toMatch(/Safety \(\d+ invariants\) +violated/);
 });
 
 test("the commands after a replay or an unfinished search find the bug", async (context) => {

@@ -6,6 +6,8 @@ import { fileURLToPath } from "node:url";
 
 import { test } from "vitest";
 
+import { decideVerdict } from "../../../checker/plan/verdict.ts";
+import type { CheckReport } from "../../../traces/format/documents.ts";
 import { selectBySuite } from "../../support/suite.ts";
 import { runQuorate } from "../cli/in-process.ts";
 
@@ -23,9 +25,13 @@ async function assertVerdict(args: readonly string[], verdict: string): Promise<
   const resolved = args.map((arg) =>
     arg.startsWith("checker/") ? fileURLToPath(new URL(arg, repositoryRoot)) : arg,
   );
-  const expectation = ["--expect", `${property}=${verdict}`, "--quiet"];
-  const { code, out, err } = await runQuorate("check", ...resolved, ...expectation);
-  assert.equal(code, 0, `quorate check ${args.join(" ")}\n${out}${err}`);
+  const { out, err } = await runQuorate("check", ...resolved, "--json", "--quiet");
+  const command = `quorate check ${args.join(" ")}\n${err}`;
+  assert.notEqual(out, "", command);
+  const { results } = JSON.parse(out) as CheckReport;
+  // A violation may come with others, but no other verdict may.
+  const own = results.filter((result) => result.property === property || verdict !== "violated");
+  assert.equal(decideVerdict(own).culprit?.verdict ?? "holds", verdict, command);
 }
 
 const rows = readme.split("\n").filter((line) => line.includes(" --property "));

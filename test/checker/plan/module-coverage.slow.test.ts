@@ -19,5 +19,5 @@ test.for([
   const plan = resolvePlan(variant, { reconfigurations: 0 }).filter((task) => task.id === id);
   const { variants } = summarizeCheck(await check(scaleSamples(plan, 0.03), new Limits()));
   const result = variants[0]!.rows[0]!.evidence[0]!;
-  expect([describeVerdict(result), describeEvidence(result, true)]).toEqual(["not checked", text]);
+  expect([describeVerdict(result), describeEvidence(result)]).toEqual(["not checked", text]);
 });

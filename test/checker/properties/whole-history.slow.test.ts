@@ -35,14 +35,12 @@ test.each([
   expect((JSON.parse(out) as CheckReport).results).toMatchObject([{ verdict }]);
 });
 
-test("an expected livelock does not end the search for a write that fails", async () => {
+test("a write that fails is found although the livelock of the base is skipped", async () => {
   const { code, out } = await run(
-    "check drop-writes-34.mjs --scenario rejoin --election-tick 3",
-    ...["--property", "EventuallyStableLeader,EventuallyCommitted"],
-    ...["--expect", "EventuallyStableLeader=violated"],
+    "check drop-writes-34.mjs --election-tick 3 --skip EventuallyStableLeader",
   );
   expect(code).toBe(1);
-  expect(out).toMatch(/^FAIL .* violates EventuallyCommitted/);
+  expect(out).toMatch(/^FAIL .* violates EventuallyRecovers/);
 });
 
 test("the first line of a pass names an invariant that its trace violates", async () => {

@@ -168,7 +168,7 @@ test("a module that holds is reported with the seed and the number of tested ste
 test("an invariant that is vacuous on any network gives exit code 3", async () => {
   const { code, out } = await checkAnyNetwork("safe/never-commits");
   assert.equal(code, 3);
-  assert.match(out, /^ +Safety \(10 invariants\) +vacuous +on any network, for 2/m);
+  assert.match(out, /^ +Safety \(\d+ invariants\) +vacuous +on any network, for 2/m);
 });
 
 test("an invariant that only the abstraction exercises is unknown", async () => {

@@ -61,7 +61,6 @@ const result = fc.record(
     depth: count,
     trace: name,
     reason: name,
-    expected: verdict,
     notes: fc.array(name, { maxLength: 2 }),
   },
   { requiredKeys: ["variant", "question", "role", "scope", "property", "verdict"] },

@@ -141,7 +141,7 @@ const matchMembers = (context: LogMatchContext): MemberLogMatchResult[] =>
 
 /**
  * Lists the received votes and pre-votes that lack a "cast" line, although the voter's log spans
- * their term. That line may only be missing; invariants.ts reports the votes that are ruled out.
+ * their term. That line may only be missing; log-invariants.ts reports the votes that are ruled out.
  */
 function listUnmatchedVotes(members: readonly MemberSeenInLogs[]): LogLineToReproduce[] {
   // The voter does not log the term of a pre-vote.

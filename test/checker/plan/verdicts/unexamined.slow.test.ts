@@ -93,21 +93,19 @@ test.for([
 test.for([
   [committed, "ignore(node)"],
   ["VoteOncePerTerm", "update(result, { vote: 0 })"],
-])(
-  "accepting that a write violates %s does not hide another violation",
-  async ([accepted, bug]) => {
-    const variant = writeFile(`import { ignore, isMessage, update } from "quorate";
+])("to skip %s, which a write violates, hides no other violation", async ([skipped, bug]) => {
+  const variant = writeFile(`import { ignore, isMessage, update } from "quorate";
     export const variant = { extends: "etcd-3.6", step(node, input, rules, base) {
       const result = base(node, input, rules);
       if (node.role !== "leader") return result;
       if (isMessage(input, "MsgProp")) return ${bug};
       return input.kind === "propose" ? update(result, { commit: 0 }) : result;
     } };`);
-    const options = `--scenario ${findCase("healthy.json")} --expect ${accepted}=violated`;
-    const { code, result } = await runCheckAndParseReport(variant, options);
-    expect([code, result("CommitMonotonic").verdict]).toEqual([1, "violated"]);
-  },
-);
+  const options = `--scenario ${findCase("healthy.json")} --skip ${skipped}`;
+  const { code, result } = await runCheckAndParseReport(variant, options);
+  expect([code, result("CommitMonotonic").verdict]).toEqual([1, "violated"]);
+  expect(result(skipped!).notChecked).toBe("byOption");
+});
 
 test("a limit that stops the recording of an unsafe write leaves a suspicion", async () => {
   const explore = explorer.exploreStateSpace;
@@ -168,11 +166,6 @@ test("a design may refuse transfers", async () => {
   expect(results[0]).toMatchObject({ verdict: "unknown", optional: true });
 });
 
-test("an expected livelock does not excuse a write that a limit kept from being searched", async () => {
-  const options = `--election-tick 3 --property ${stable},${committed} --expect ${stable}=violated`;
-  expect((await runCheckAndParseReport("etcd-3.4", `${options} --max-states 300`)).code).toBe(3);
-});
-
 test.for([
   ["drops-forwarded", "leader-down", { electionTick: 3 }],
   ["no-auto-leave", "auto-leave", {}],
@@ -214,22 +207,4 @@ test("safety is not proved from a sample of a module's own values", async () => 
     expect(verdict).toBe("unknown");
     expect(reason).toContain("the module's own state takes more than 32 values");
   }
-});
-
-test.for([
-  ["accepts the goals that only it prevents", "etcd-3.4", 0],
-  [
-    "does not accept a member that stays behind under a stable leader",
-    writeFile(`export const variant = { extends: "etcd-3.4", step: (node, input, rules, base) =>
-      node.id === 2 && input.message?.type === "MsgApp" && input.message.term >= node.term
-        ? { node, sent: [], events: [] } : base(node, input, rules) };`),
-    1,
-  ],
-] as const)("an expected livelock %s", async ([, variant, exitCode]) => {
-  const { code, result } = await runCheckAndParseReport(
-    variant,
-    `--election-tick 3 --property ${stable},EventuallyCaughtUp --expect ${stable}=violated`,
-  );
-  expect([code, result(stable).verdict]).toEqual([exitCode, "violated"]);
-  expect(result("EventuallyCaughtUp").cause).toBe(exitCode === 0 ? "livelock" : undefined);
 });

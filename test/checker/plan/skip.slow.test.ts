@@ -1,0 +1,32 @@
+/** Tests that `--skip` hides only the skipped property, and that a default check ends at a violation. */
+
+import { join } from "node:path";
+
+import { expect, test } from "vitest";
+
+import { check } from "../../support/api.ts";
+import { runCheckAndParseReport } from "../variants/support.ts";
+
+const neverCommit = join(import.meta.dirname, "cases/verdicts/never-commit.mjs");
+
+test("to skip a livelock is also to skip the rounds and the write that it holds up", async () => {
+  const options = "--scenario rejoin --no-out --skip EventuallyStableLeader --election-tick 3";
+  const { code, result } = await runCheckAndParseReport("etcd-3.4", options);
+  expect([code, result("ElectionSafety").verdict]).toEqual([0, "holds"]);
+  for (const name of ["EventuallyStableLeader", "ElectionRounds", "EventuallyCommitted"])
+    expect(result(name)).toMatchObject({ verdict: "unknown", notChecked: "byOption" });
+});
+
+test("a module that never commits fails even if its base's livelock is skipped", async () => {
+  const config = { variant: neverCommit, electionTick: 3 };
+  const { verdict, traces } = await check(config, { skip: ["EventuallyStableLeader"] });
+  expect([verdict, Object.keys(traces)]).toEqual(["fail", ["EventuallyRecovers"]]);
+});
+
+test("a livelock of five members does not wait for the proof of safety", async () => {
+  const { results } = await check({ variant: "etcd-3.1.4", members: 5 });
+  const livelock = results.find(({ verdict }) => verdict === "violated")!;
+  expect(livelock.property).toBe("EventuallyStableLeader");
+  const safety = results.filter(({ property }) => property === "ElectionSafety");
+  expect(safety.map(({ notChecked }) => notChecked)).toEqual(["stopped", "stopped", "stopped"]);
+});
