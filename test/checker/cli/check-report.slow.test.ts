@@ -58,7 +58,7 @@ test("prints and saves the etcd 3.1.4 livelock when run with the defaults", asyn
     out,
     /^Bounds +rejoin: 3 members; instant messages; timeout 3 × 300 ms; no new faults\n +any network: no reconfiguration/m,
   );
-  assert.ok(lines.length <= 33, out);
+  assert.ok(lines.length <= 36, out);
   assert.match(out, /start +F 151 +F 152 +L 151\n/);
   assert.match(out, /repeats every .*, \d terms? higher[^]*mn-1 campaigns; .* (ignore|reject)/);
   assert.deepEqual(

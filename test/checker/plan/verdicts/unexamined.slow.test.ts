@@ -91,7 +91,7 @@ test.for([
 });
 
 test.for([
-  [committed, "ignore(node)"],
+  ["TermMonotonic", "update(result, { term: 1 })"],
   ["VoteOncePerTerm", "update(result, { vote: 0 })"],
 ])("to skip %s, which a write violates, hides no other violation", async ([skipped, bug]) => {
   const variant = writeFile(`import { ignore, isMessage, update } from "quorate";
