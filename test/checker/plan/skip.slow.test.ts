@@ -4,6 +4,7 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
+import type { VariantModule } from "../../../checker/api.ts";
 import { check } from "../../support/api.ts";
 import { runCheckAndParseReport } from "../variants/support.ts";
 
@@ -20,6 +21,15 @@ test("to skip a livelock is also to skip the rounds and the write that it holds 
 test("a module that never commits fails even if its base's livelock is skipped", async () => {
   const config = { variant: neverCommit, electionTick: 3 };
   expect((await check(config, { skip: ["EventuallyStableLeader"] })).verdict).toBe("fail");
+});
+
+test("a module that changes nothing does not pass if safety is skipped", async () => {
+  const variant: VariantModule = {
+    extends: "etcd-3.6",
+    step: (node, input, rules, base) => base(node, input, rules),
+  };
+  const skip = ["safety", "LinearizableReads", "EventuallyStableLeader"];
+  expect((await check({ variant, quick: true }, { skip })).verdict).toBe("unknown");
 });
 
 test("a livelock of five members does not wait for the proof of safety", async () => {
