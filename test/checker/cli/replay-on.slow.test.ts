@@ -30,7 +30,7 @@ test("PreVote cannot repeat the incident, and the report names the steps that di
   const { code, out } = await runQuorate("replay", incident, "--on", "etcd-3.4+prevote");
   assert.equal(code, 0);
   assert.match(out, /^PASS[^]*step 12 +trace +mn-1 campaigns.*\n +now +mn-1 requests pre-votes/);
-  assert.match(out, /ElectionRounds:8 +holds +in all [\d,]+ states/);
+  assert.match(out, /ElectionRounds:8 +holds +in every interleaving/);
 });
 
 test.for(["incident", "livelock"])("an upgrade alone does not cure the %s", async (name) => {
