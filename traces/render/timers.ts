@@ -1,6 +1,7 @@
 /** Reads a member's election timer and lease from its state in a timeline. */
 
 import { computeMaxElectionTimeout } from "../../model/raft/election.ts";
+import { hasLease } from "../../model/raft/rules.ts";
 import type { TraceMemberState } from "../format/model-schema.ts";
 import { mayCampaign } from "./step-events.ts";
 import { getStatesAfter, type ExecutionTimeline } from "./timeline.ts";
@@ -13,7 +14,7 @@ export interface MemberTimers {
    * on it. Null for a member that cannot campaign, such as a learner.
    */
   readonly timeout: { readonly min: number; readonly max: number } | null;
-  /** For how long it still ignores vote requests, or null without CheckQuorum or a known leader. */
+  /** For how long it still ignores vote requests, or null without a lease or a known leader. */
   readonly lease: number | null;
   /** The longest timeout that the member can draw. */
   readonly longest: number;
@@ -37,7 +38,7 @@ export function readTimers(
   return {
     elapsed,
     timeout: mayCampaign(name, state) ? { min, max: timeoutOpen ? longest : min } : null,
-    lease: rules.checkQuorum && lead !== null ? Math.max(0, rules.electionTick - elapsed) : null,
+    lease: hasLease(rules) && lead !== null ? Math.max(0, rules.electionTick - elapsed) : null,
     longest,
   };
 }

@@ -25,6 +25,7 @@ import { findFirstLogConflict } from "../../properties/invariants.ts";
 const coveredFeatures = [
   ...featureGroups.memberFaults,
   ...(["proposals", "loss", "broken", "memberOverrides", "staleProgress", "damage"] as const),
+  ...(["noLease", "paperTimer"] as const),
 ];
 
 /** Returns the reduction, or nothing if it is disabled or does not cover the model. */

@@ -31,6 +31,8 @@ const suffixesByRule: Record<Exclude<keyof VersionRules, ReleaseRule>, Suffixes>
   preVote: { "+prevote": () => ({ preVote: true }), "+no-prevote": () => ({ preVote: false }) },
   checkQuorum: { [noCheckQuorumSuffix]: () => ({ checkQuorum: false }) },
   restartTicks: { "+no-tick-advance": () => ({ restartTicks: "none" }) },
+  lease: { "+no-lease": () => ({ lease: "none" }) },
+  timerReset: { "+paper-timer": () => ({ timerReset: "paper" }) },
   readOnly: { [leaseReadsSuffix]: () => ({ readOnly: "leaseBased" }) },
   changeCounts: { [appendTimeSuffix]: () => appendTimeRules },
   jointChanges: { [jointSuffix]: requireJointRules },
