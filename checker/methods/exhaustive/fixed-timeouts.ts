@@ -60,11 +60,12 @@ const immediateKinds: readonly ClusterAction["kind"][] = [
 /**
  * Returns the restricted cluster. The original must draw its timeouts lazily.
  *
+ * @param timeouts - If it is null, they stay random, and only the order of steps is fixed.
  * @param hasFaults - Whether faults and client requests remain possible between rounds of ticks.
  */
 export function withFixedTimeouts(
   cluster: ClusterTransitionSystem,
-  timeouts: readonly number[],
+  timeouts: readonly number[] | null,
   hasFaults: boolean,
 ): ClusterTransitionSystem {
   return {
@@ -72,6 +73,7 @@ export function withFixedTimeouts(
     transitions(processIndex, member) {
       const enabled = cluster.transitions(processIndex, member);
       const fires =
+        timeouts !== null &&
         member.node.electionElapsed + 1 >= timeouts[processIndex]! &&
         enabled.transitions.some(({ action }) => "fires" in action && action.fires);
       // The budget may refuse this campaign, and time must then pass without it.
@@ -80,7 +82,7 @@ export function withFixedTimeouts(
       );
       const transitions = enabled.transitions.filter(({ action }) =>
         "fires" in action
-          ? action.fires === fires || (mayWait && !action.fires)
+          ? timeouts === null || action.fires === fires || (mayWait && !action.fires)
           : hasFaults || action.kind === "missedTick" || immediateKinds.includes(action.kind),
       );
       const first = transitions.findIndex(({ kind }) => immediateKinds.includes(kind));

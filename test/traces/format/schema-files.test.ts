@@ -5,6 +5,7 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
+import { Ajv2020 } from "ajv/dist/2020.js";
 import { test } from "vitest";
 
 import { schemasByFormat } from "../../../traces/format/read.ts";
@@ -29,6 +30,12 @@ test("the schema files are current", async () => {
     names.push(name);
   }
   assert.deepEqual(readdirSync(directory).sort(), names.sort());
+});
+
+test("each schema is a valid JSON Schema, which the reader of documents takes for granted", () => {
+  const ajv = new Ajv2020();
+  for (const [format, schema] of Object.entries(schemasByFormat))
+    assert.equal(ajv.validateSchema(schema), true, `${format}: ${ajv.errorsText()}`);
 });
 
 /** Follows `$schema` as an editor does for a document at `path`. */
