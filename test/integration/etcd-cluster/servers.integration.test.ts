@@ -29,6 +29,7 @@ test("a member rejoins real servers as the model predicts", async (context) => {
     { ...defaults, logger: "capnslog" },
     { ...defaults, tickAdvance: false },
     { ...defaults, preVote: true },
+    { ...defaults, preVote: true, isPreVoteLate: true },
     { ...defaults, preVote: true, tickAdvance: false },
   ];
   // All servers stop before the model runs, so that they do not compete with it for the CPU.

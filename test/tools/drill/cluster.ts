@@ -51,6 +51,11 @@ export interface EtcdServerSettings {
   readonly electionMs: number;
   /** etcd's --pre-vote. This and the following settings need etcd 3.4 or later. */
   readonly preVote: boolean;
+  /**
+   * Whether a member lacks PreVote while it is cut off. It then returns one term ahead, as in the
+   * scenario `rejoin`.
+   */
+  readonly isPreVoteLate?: boolean;
   /** etcd's --initial-election-tick-advance. */
   readonly tickAdvance: boolean;
   readonly logger: "zap" | "capnslog";
@@ -121,11 +126,12 @@ export class EtcdCluster {
     return join(this.directory, "logs", `${member}.log`);
   }
 
-  start(member: MemberName): void {
+  /** Starts a server, with the cluster's settings unless `preVote` overrides that one. */
+  start(member: MemberName, preVote = this.settings.preVote): void {
     // A killed server leaves its sockets behind, and etcd refuses to listen on them again.
     for (const socket of [peerSocketName(member), clientSocketName(member)])
       rmSync(join(this.directory, socket), { force: true });
-    const command = [this.settings.binary.path, ...this.buildServerArguments(member)];
+    const command = [this.settings.binary.path, ...this.buildServerArguments(member, preVote)];
     const server = spawnServerWithWatchdog(
       this.network.commandOn(member, command),
       this.directory,
@@ -226,8 +232,8 @@ export class EtcdCluster {
     }
   }
 
-  private buildServerArguments(member: MemberName): readonly string[] {
-    const { binary, heartbeatMs, electionMs, preVote, tickAdvance, logger } = this.settings;
+  private buildServerArguments(member: MemberName, preVote: boolean): readonly string[] {
+    const { binary, heartbeatMs, electionMs, tickAdvance, logger } = this.settings;
     const { urlsOf } = this.network;
     const clientUrl = `unix://${clientSocketName(member)}`;
     const args = [

@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 
-import { mean, sumBy } from "es-toolkit";
+import { countBy, mean, sumBy } from "es-toolkit";
 
 import { simulateRecovery } from "../../checker/methods/simulation/simulate.support.ts";
 import { buildModelSetup } from "../../support/model.ts";
@@ -40,21 +40,29 @@ export async function compareRejoinsWithModel(
   batches: readonly RejoinBatch[],
   settings: EtcdServerSettings,
 ): Promise<Comparison> {
-  const { binary, heartbeatMs, electionMs, preVote } = settings;
+  const { binary, heartbeatMs, electionMs, preVote, isPreVoteLate = false } = settings;
   const variant = selectVariantForEtcdVersion(binary.version, settings);
   if (variant === null) throw new Error(`etcd ${binary.version} is not modeled`);
-  const distribution = preVote
-    ? null
-    : await predictRecoveryTicks(variant, Math.floor(electionMs / heartbeatMs));
+  const distribution =
+    preVote && !isPreVoteLate
+      ? null
+      : await predictRecoveryTicks(variant, Math.floor(electionMs / heartbeatMs));
   const runs = batches.flatMap((batch) => batch.runs);
   const comparison = compareRuns(runs, distribution, heartbeatMs);
   comparison.summary.unshift(`Servers: etcd ${binary.version}. Model: ${variant}.`);
-  for (const { logDirectory } of batches) {
+  // A log whose member changes its settings at every restart conforms to no single variant.
+  for (const { logDirectory } of isPreVoteLate ? [] : batches) {
     const problem = await findLogProblem(logDirectory, variant);
     if (problem !== null) comparison.differences.push(`${logDirectory}: ${problem}`);
   }
   return comparison;
 }
+
+/**
+ * The latency between servers on one machine, in ms. It must vary: with PreVote, a grant and a rejection
+ * race to the same member, and without latency the same one would always win.
+ */
+export const localLatency = [0.5, 1.5] as const;
 
 /**
  * Estimates the distribution of the recovery time in the scenario `rejoin`, on one machine. Runs are
@@ -67,7 +75,7 @@ export async function predictRecoveryTicks(
 ): Promise<TickDistribution> {
   const setup = buildModelSetup(variant, { electionTick });
   const atLeastMs = 12 * electionTick * setup.scenario.tickMs;
-  return (await simulateRecovery(setup, { runs, atLeastMs })).distribution;
+  return (await simulateRecovery(setup, { runs, atLeastMs, latency: localLatency })).distribution;
 }
 
 /**
@@ -99,7 +107,7 @@ export function compareRuns(
   summary.push(`The leader stepped down in ${deposed} of them.`);
   if (distribution === null) return comparison;
 
-  const sample = runs.map((run) => Math.ceil(run.timeToStableMs / tickMs));
+  const sample = runs.map((run) => countTicks(run, tickMs));
   const predictedMean = sumBy(distribution, ([ticks, probability]) => ticks * probability);
   summary.push(
     `Mean recovery time: ${mean(sample).toFixed(2)} ticks (model: ${predictedMean.toFixed(2)}). ` +
@@ -115,6 +123,29 @@ export function compareRuns(
   );
   if (!passes) differences.push("the recovery times do not follow the model's distribution");
   return comparison;
+}
+
+const countTicks = ({ timeToStableMs }: RejoinRun, tickMs: number): number =>
+  Math.ceil(timeToStableMs / tickMs);
+
+/** The times of the comparable runs of a drill, as in test/golden/rejoins-*.json. */
+export type RecordedTimes = ReturnType<typeof summarizeTimes>;
+
+export function summarizeTimes(batches: readonly RejoinBatch[], settings: EtcdServerSettings) {
+  const { binary, heartbeatMs, electionMs } = settings;
+  const runs = batches
+    .flatMap((batch) => batch.runs)
+    .filter((run) => run.matchesScenario && !run.wasOverloaded);
+  return {
+    etcd: binary.version,
+    variant: selectVariantForEtcdVersion(binary.version, settings)!,
+    heartbeatMs,
+    electionMs,
+    rejoins: runs.length,
+    meanMs: Math.round(mean(runs.map((run) => run.timeToStableMs))),
+    /** How many rejoins took how many ticks, rounded up, to the stable leader's election. */
+    ticks: countBy(runs, (run) => countTicks(run, heartbeatMs)),
+  };
 }
 
 function isRunPossible(

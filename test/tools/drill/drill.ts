@@ -3,15 +3,18 @@
  * recovery with the model. With 30 runs or more, it also compares the distributions. With
  * `--stale-read`, it follows the counterexample for etcd#20418 instead. It exits with 1 if the
  * servers differ from the model or a read is stale, and with 3 if no run was conclusive.
+ *
+ * `--pre-vote` is on all along. With `--late-pre-vote`, the member that is cut off gets it only at its
+ * reboot. `--no-tick-advance` turns that off, and `--save FILE` writes the histogram of the times.
  */
 
-import { mkdtempSync } from "node:fs";
+import { mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { parseArgs } from "node:util";
 
 import { inspectEtcdBinary, isOlderThanEtcd34, type EtcdServerSettings } from "./cluster.ts";
-import { compareRejoinsWithModel } from "./compare.ts";
+import { compareRejoinsWithModel, summarizeTimes } from "./compare.ts";
 import { measureRejoins } from "./rejoin.ts";
 import { attemptStaleRead } from "./stale-read.ts";
 
@@ -22,6 +25,9 @@ const { values: options } = parseArgs({
     "heartbeat-ms": { type: "string", default: "100" },
     "election-ms": { type: "string", default: "500" },
     "pre-vote": { type: "boolean", default: false },
+    "late-pre-vote": { type: "boolean", default: false },
+    "no-tick-advance": { type: "boolean", default: false },
+    save: { type: "string" },
     "stale-read": { type: "boolean", default: false },
   },
 });
@@ -42,6 +48,8 @@ async function runRejoinDrill(settings: EtcdServerSettings, runs: number): Promi
   const logDirectory = mkdtempSync(join(tmpdir(), "quorate-logs-"));
   console.log(`Saving the servers' logs in ${logDirectory}.`);
   const batches = await measureRejoins(settings, runs, logDirectory);
+  if (options.save !== undefined)
+    writeFileSync(options.save, `${JSON.stringify(summarizeTimes(batches, settings))}\n`);
   const { comparedRuns, summary, differences } = await compareRejoinsWithModel(batches, settings);
   for (const line of summary) console.log(line);
   for (const difference of differences) console.log(`Difference: ${difference}`);
@@ -68,11 +76,17 @@ const settings: EtcdServerSettings = {
   binary: inspectEtcdBinary(options.etcd),
   heartbeatMs: parsePositiveInteger("heartbeat-ms"),
   electionMs: parsePositiveInteger("election-ms"),
-  preVote: options["pre-vote"],
-  tickAdvance: true,
+  preVote: options["pre-vote"] || options["late-pre-vote"],
+  isPreVoteLate: options["late-pre-vote"],
+  tickAdvance: !options["no-tick-advance"],
   logger: "zap",
 };
-if (isOlderThanEtcd34(settings.binary) && (options["pre-vote"] || options["stale-read"]))
-  exitWithUsageError("--pre-vote and --stale-read need etcd 3.4 or later.");
+for (const name of ["pre-vote", "late-pre-vote", "no-tick-advance", "stale-read"] as const)
+  if (options[name] && isOlderThanEtcd34(settings.binary))
+    exitWithUsageError(`--${name} needs etcd 3.4 or later.`);
+if (options["pre-vote"] && options["late-pre-vote"])
+  exitWithUsageError("--pre-vote conflicts with --late-pre-vote.");
+if (options["stale-read"] && (options["late-pre-vote"] || options.save !== undefined))
+  exitWithUsageError("--late-pre-vote and --save concern rejoins, not --stale-read.");
 const runDrill = options["stale-read"] ? runStaleReadDrill : runRejoinDrill;
 process.exitCode = await runDrill(settings, parsePositiveInteger("runs"));

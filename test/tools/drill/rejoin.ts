@@ -32,8 +32,8 @@ export interface RejoinRun {
   /** The time from the end of the startup to the last election, or 0 if there was no election. */
   readonly timeToStableMs: number;
   /**
-   * Whether the member rejoined as in the model's scenario: with a stale log and, without PreVote,
-   * one term ahead. A real member may campaign twice before it is killed.
+   * Whether the member rejoined as in the model's scenario: with a stale log and, unless it had
+   * PreVote while cut off, one term ahead. A real member may campaign twice before it is killed.
    */
   readonly matchesScenario: boolean;
   /** Whether CPU or disk contention, which the model lacks, delayed the leader or this process. */
@@ -123,11 +123,12 @@ async function measureBatch(
 
 /** Waits for a stable leader, makes a random follower rejoin, and measures the recovery. */
 async function measureRejoin(cluster: EtcdCluster, network: NamespaceNetwork): Promise<RejoinRun> {
-  const { heartbeatMs, electionMs, preVote } = cluster.settings;
+  const { heartbeatMs, electionMs, preVote, isPreVoteLate = false } = cluster.settings;
+  const campaignsAlone = !preVote || isPreVoteLate;
   const leader = await cluster.waitForStableLeader();
   const followers = memberNames.filter((name) => name !== leader);
   const follower = followers[Math.floor(Math.random() * followers.length)]!;
-  const firstLine = cluster.lines.length;
+  let firstLine = cluster.lines.length;
   const listFollowerLines = (): readonly ObservedLine[] =>
     cluster.lines.slice(firstLine).filter(({ member }) => member === follower);
   const waitForFollower = (kind: ParsedRaftLine["kind"]): Promise<ObservedLine> =>
@@ -137,7 +138,11 @@ async function measureRejoin(cluster: EtcdCluster, network: NamespaceNetwork): P
 
   await network.setInterfaceUp(follower, false);
   const hasStaleLog = await cluster.write(leader, "missed", electionMs);
-  await waitForFollower(preVote ? "becamePreCandidate" : "becameCandidate");
+  if (isPreVoteLate) {
+    await cluster.kill(follower);
+    cluster.start(follower, false);
+  }
+  await waitForFollower(campaignsAlone ? "becameCandidate" : "becamePreCandidate");
   // etcd logs a new term before persisting it, so killing the member now could lose the term.
   await sleep(persistHeartbeats * heartbeatMs);
   await cluster.kill(follower);
@@ -147,6 +152,8 @@ async function measureRejoin(cluster: EtcdCluster, network: NamespaceNetwork): P
   // ticks relative to the other members.
   await sleep(electionMs + Math.random() * heartbeatMs);
   await network.setInterfaceUp(follower, true);
+  // Only the recovery is measured, and tested for overload.
+  firstLine = cluster.lines.length;
   cluster.start(follower);
   const restart = await waitForFollower("newRaft");
   await cluster.waitForStableLeader();
@@ -166,7 +173,7 @@ async function measureRejoin(cluster: EtcdCluster, network: NamespaceNetwork): P
     stepDowns: countStepDowns(recovery, leader),
     startupMs: startMs - (restarting ?? restart).atMs,
     timeToStableMs: (elections.at(-1)?.atMs ?? startMs) - startMs,
-    matchesScenario: hasStaleLog && termsAhead === (preVote ? 0 : 1),
+    matchesScenario: hasStaleLog && termsAhead === (campaignsAlone ? 1 : 0),
     wasOverloaded:
       cluster.lines.slice(firstLine).some(({ text }) => lateHeartbeatPattern.test(text)) ||
       eventLoopDelay.max / nsPerMs > overloadHeartbeats * heartbeatMs,
