@@ -48,6 +48,10 @@ const optionAdvice: Readonly<Record<string, Advice>> = {
   play: [[/lesson|example|preset/, "Choose a lesson in the page's menu, or use --scenario."]],
 };
 
+const isSetting = /^--(election-timeout|(no-)?pre-?vote|initial-election|what-?if)/;
+const whatIfAdvice =
+  'To ask what another setting would have done, run "quorate incident" without it, and then "quorate check VARIANT --scenario traces-out/incident/outage.scenario.json" with it. To state the timers that the cluster had, use --heartbeat-interval and --election-tick.';
+
 const findAdvice = (advice: Advice, name: string) =>
   advice.find(([guess]) => guess.test(name))?.[1];
 
@@ -74,6 +78,7 @@ function suggestOption(command: Command, given: string): string | undefined {
   const owners = command.parent!.commands.filter((other) => listFlags(other).includes(flag));
   const ownerNames = formatList(owners.map((other) => `"quorate ${other.name()}"`));
   return (
+    (command.name() === "incident" && isSetting.test(flag) ? whatIfAdvice : undefined) ??
     askAbout(synonyms) ??
     findAdvice(optionAdvice[command.name()] ?? [], flag) ??
     (["check", "play", "replay"].includes(command.name()) ? suggestSuffix(flag) : undefined) ??

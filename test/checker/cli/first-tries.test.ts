@@ -53,6 +53,8 @@ test.for([
   ["list lessons", "quorate play"],
   ["play traces/examples/prevote.trace.json", "--to html"],
   ["trace etcd-3.6", "saves any execution"],
+  ["incident --election-timeout 1s", "what another setting would have done"],
+  ["incident --pre-vote", "--scenario traces-out/incident/outage.scenario.json"],
   ["incident --since 10:00", "--outage"],
   ["incident --etcd-version 3.5", "from the logs"],
   ["check --loss 0.1", "a number of messages"],

@@ -29,7 +29,11 @@ function save(name: string, content: unknown): string {
 test("PreVote cannot repeat the incident, and the report names the steps that differ", async () => {
   const { code, out } = await runQuorate("replay", incident, "--on", "etcd-3.4+prevote");
   assert.equal(code, 0);
-  assert.match(out, /^PASS[^]*step 12 +trace +mn-1 campaigns.*\n +now +mn-1 requests pre-votes/);
+  assert.match(
+    out,
+    /^PASS[^]*event\s+that\s+differs\s+is\s+at\s+step\s+12\.\s+step 12 +trace +mn-1 campaigns.*\n +now +mn-1 requests pre-votes/,
+  );
+  assert.doesNotMatch(out, /pendingAdvanceTicks/);
   assert.match(out, /ElectionRounds:8 +holds +in every interleaving/);
 });
 
@@ -352,5 +356,8 @@ test.for([
   // Before the panic, only `pendingConfIndex` differs, which the built-in rules clear.
   const { code, out } = await runQuorate("replay", path, "--on", "etcd-3.6+joint");
   assert.equal(code, 0);
-  assert.match(out, new RegExp(`first\\s+differs\\s+at\\s+step\\s+${trace.steps.length}\\.`));
+  assert.match(
+    out,
+    new RegExp(`event\\s+that\\s+differs\\s+is\\s+at\\s+step\\s+${trace.steps.length}\\.`),
+  );
 });
