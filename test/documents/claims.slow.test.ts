@@ -14,7 +14,7 @@ const tables = readDocument("checker/docs/the-incident.md")
   .filter((paragraph) => paragraph.includes("| Arguments of `check` | Result |"));
 const rows = tables.flatMap((table) => table.trim().split("\n").slice(2));
 
-test("the guide has its three tables", () => expect(tables).toHaveLength(3));
+test("the guide has its four tables", () => expect(tables).toHaveLength(4));
 
 for (const row of rows) {
   const [, command = "", result = ""] = /`([^`]+)` \| ([^|]+) \|$/.exec(row)!;

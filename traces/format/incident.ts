@@ -189,34 +189,73 @@ export const isStillLeaderless = (
 ): boolean =>
   ongoing && (end.state === "none" || states.some(({ state }) => state === "leaderless"));
 
-/** A cell of the comparison. `status` is absent for a measurement, as opposed to a verdict. */
-const cell = strictObject({
-  text,
-  status: Type.Optional(stringEnum("pass", "fail", "unknown")),
-  /** If files were written, a failure has the path of its trace, or a command that finds one. */
-  trace: Type.Optional(text),
+/** A cell of a table. `status` is absent for a measurement, as opposed to a verdict. */
+const cell = strictObject({ text, status: Type.Optional(stringEnum("pass", "fail", "unknown")) });
+export type ResultCell = InferReadonly<typeof cell>;
+
+/** What one variant of the model does. */
+const checkedFields = {
+  id: text,
+  label: text,
+  variant: text,
+  stableLeader: cell,
+  /** The worst case in election rounds. */
+  rounds: cell,
+  /** If files were written, the command that verifies the row, and the path of its counterexample. */
   command: Type.Optional(text),
+  trace: Type.Optional(text),
+};
+export type CheckedRow = InferReadonly<ReturnType<typeof strictObject<typeof checkedFields>>>;
+
+/** A change that an operator can make. Only "prevention" starts before the fault, and has no times. */
+const remedyRow = strictObject({
+  ...checkedFields,
+  id: stringEnum("none", "timers", "patch", "no-tick-advance", "upgrade", "prevote", "prevention"),
+  /** The release and the flags that differ from the cluster's own. */
+  needs: Type.Array(text),
+  /** A clause on what the change makes worse. The model has not checked it. */
+  risk: Type.Optional(text),
+  /** What was shown, if the row has bounds of its own. */
+  details: Type.Optional(text),
+  /** The simulated time to a stable leader: its mean, and its 99th percentile. */
+  mean: Type.Optional(cell),
+  p99: Type.Optional(cell),
 });
-export type ComparisonCell = InferReadonly<typeof cell>;
+export type RemedyRow = InferReadonly<typeof remedyRow>;
+export type RemedyId = RemedyRow["id"];
+
+/** Events that can repeat without end. `until` is the time of day of their last line. */
+const loop = strictObject({ ...statementFields, until: textOrNull });
+export type LoggedLoop = InferReadonly<typeof loop>;
+
+/** Why an outage was long. `findings` state what the `experiments` show, each of which omits some rules. */
+const why = strictObject({
+  summary: text,
+  loops: Type.Array(loop),
+  findings: Type.Array(text),
+  experiments: Type.Array(strictObject(checkedFields)),
+});
+export type LivelockExplanation = InferReadonly<typeof why>;
 
 /** The results of checking the model from the state at the start of an outage. */
 const improvement = strictObject({
   /** Whether PreVote would have helped. With "doesNotPrevent", it may still shorten the outage. */
   preVote: stringEnum("helps", "doesNotPrevent", "doesNotHelp", "alreadyOn", "unknown"),
   conclusion: text,
-  /** The beginning of a long conclusion, which answers the question by itself. */
-  answer: Type.Optional(text),
-  /** The rest of that conclusion. */
-  details: Type.Optional(text),
-  /** The command that verifies that PreVote prevents the outage. */
+  /** The command that verifies that PreVote prevents the outage, if the conclusion says so and there are no rows. */
   command: Type.Optional(text),
-  /** The heading of each column, and the variant that it shows. */
-  columns: Type.Array(strictObject({ title: text, variant: text })),
-  rows: Type.Array(strictObject({ label: text, cells: Type.Array(cell) })),
-  /** A sentence on the cells in which all states were explored. It is absent if there is none. */
-  search: Type.Optional(text),
+  /** The cluster as it was. */
+  variant: text,
+  /** It is absent unless that variant can livelock, and the logs show a rule that may be why. */
+  why: Type.Optional(why),
+  /** The remedies that apply. The next two fields are absent if there is none. */
+  rows: Type.Array(remedyRow),
+  /** What else was checked: safety, and the fix under harder conditions. */
+  verified: Type.Optional(text),
+  /** Where the rows start, and what their results rest on. */
+  scope: Type.Optional(text),
   bounds: text,
-  /** Why cells are unknown. It is absent if none is. */
+  /** Why results are unknown. It is absent if none is. */
   undecided: Type.Optional(text),
 });
 export type IncidentImprovement = InferReadonly<typeof improvement>;
@@ -224,7 +263,7 @@ export type IncidentImprovement = InferReadonly<typeof improvement>;
 export const incidentReportSchema = createDocumentSchema(
   "quorate-incident",
   "incident",
-  "The outages that quorate incident found in logs, their causes, and the effect of PreVote.",
+  "The outages that quorate incident found in logs, their causes, and what would have helped.",
   {
     title: text,
     ...findingsFields,
@@ -243,6 +282,7 @@ export const incidentReportSchema = createDocumentSchema(
     /** The path of the HTML report, or null if none was written. */
     html: textOrNull,
   },
+  3,
 );
 export type IncidentReport = InferReadonly<typeof incidentReportSchema>;
 

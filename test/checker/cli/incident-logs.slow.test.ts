@@ -21,13 +21,12 @@ test("PreVote would not have helped a cluster whose leader was killed", async (c
   assert.ok(replay(parseTrace(readFileSync(outages[analyzed!]!.trace!, "utf8"))).ok);
   assert.equal(improvement!.preVote, "doesNotHelp");
 
-  // The saved scenario gives `check` the same result as the first column.
-  const variant = improvement!.columns[0]!.variant;
+  // The saved scenario gives `check` the same result as the first row.
+  const { variant, rounds } = improvement!.rows[0]!;
   const flags = ["--scenario", scenario!, "--property", "ElectionRounds", "--quiet"];
-  const rounds = improvement!.rows.find(({ label }) => label.startsWith("Election rounds"))!;
   assert.match(
     (await runQuorate("check", variant, ...flags)).out,
-    new RegExp(`ElectionRounds +at most ${rounds.cells[0]!.text}\\s`),
+    new RegExp(`ElectionRounds +at most ${rounds.text}\\s`),
   );
 });
 
@@ -40,7 +39,7 @@ test("counts members without a log as down if their connections closed", async (
 
 test("says so if PreVote is already on", async (context) => {
   const { improvement } = parseReport((await runIncident(context, findLogs(530017), "--json")).out);
-  assert.deepEqual([improvement!.preVote, improvement!.columns.length], ["alreadyOn", 1]);
+  assert.deepEqual([improvement!.preVote, improvement!.rows], ["alreadyOn", []]);
 });
 
 test("the screen for five members fits in 50 lines", async (context) => {

@@ -1,5 +1,7 @@
 /** Derives the downtimes of members, leader tenures and outages from a history. */
 
+import { once } from "es-toolkit";
+
 import { formatList } from "../../../../traces/util/format.ts";
 import type { HistoryEvent } from "../history/causal-order.ts";
 import type { LogHistory } from "../history/history.ts";
@@ -15,7 +17,7 @@ import {
 import { followMainLineage, type FinalGroups } from "./groups.ts";
 import { findMemberDowntimes, type LogEvidence } from "./lifecycle.ts";
 import { collectLogObservations } from "../history/observations.ts";
-import { resolveTimers, type TimerOptions } from "../history/timers.ts";
+import { resolveTimers, type ResolvedTimers, type TimerOptions } from "../history/timers.ts";
 import { deriveThresholds } from "./thresholds.ts";
 import { formatLocalDate, formatTimeOfDay } from "../history/timestamps.ts";
 import { confineToProvedStart, splitAtGaps } from "./certainty.ts";
@@ -27,6 +29,8 @@ export interface LogAnalysis extends LogEvidence, FinalGroups {
   readonly tenures: readonly LeaderTenure[];
   readonly outages: readonly LeaderOutage[];
   readonly leader: FinalLeaderStatus;
+  /** Returns the likeliest timers. Unlike `electionMs`, they may be estimated from the lease. */
+  readonly getTimers: () => ResolvedTimers;
   readonly nameOf: (id: string) => string;
   /** Formats member IDs as a list of names, such as "a, b and c". */
   readonly formatNames: (ids: readonly string[]) => string;
@@ -62,6 +66,7 @@ export function analyzeLogHistory(history: LogHistory, timers: TimerOptions = {}
       .flatMap((outage) => splitAtGaps(outage, logs))
       .map((outage) => confineToProvedStart(outage, logs)),
     leader: findFinalLeader(logs, tenures),
+    getTimers: once(() => resolveTimers(logs, timers)),
     nameOf,
     formatNames: (ids) => formatList(ids.map(nameOf)),
   };

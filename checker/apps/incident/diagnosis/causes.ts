@@ -29,6 +29,7 @@ import {
 import type { LoggedElectionEvent } from "../history/member-summary.ts";
 import { filterElectionEventsByKind, isTransferEvent } from "../history/observations.ts";
 import { listGaps, mayHaveBeenDeposed, mayHideEarlierCause } from "./certainty.ts";
+import { describeRejoin } from "./rejoin.ts";
 import { describeBrokenLinks, findDecisiveLinks } from "./unreachable.ts";
 
 /** An outage with the events that belong to it. Members are identified by ID. */
@@ -81,6 +82,7 @@ export function describeOutageCourse(
   const { lines, members, ...cause } = findCause(context);
   if (cause.kind === "fatalError") quoted?.add(citeLine(lines[0]!, analysis).message);
   const statements = eventFinders.flatMap((find) => find(context));
+  statements.push(...describeRejoin({ ...cause, members: members.map(nameOf) }, outage, analysis));
   return {
     cause: addBrokenLinks(
       { ...cause, members: members.map(nameOf), evidence: cite(lines) },
@@ -779,7 +781,7 @@ function describeRejectedVotes({
 }
 
 /** Tests whether the voter became a follower, which resets its timer, in the step that wrote a line. */
-function followsNewTerm(vote: HistoryEvent, { order }: LogAnalysis): boolean {
+export function followsNewTerm(vote: HistoryEvent, { order }: LogAnalysis): boolean {
   const before = sliceByTime(order.byMember.get(vote.member.id)!, -Infinity, vote.timeMs)
     .slice(-maxLinesInStep, -1)
     .findLast(({ line }) => line.source === "raft" && line.parsed.source !== "node")?.line;

@@ -21,6 +21,7 @@ import { sliceByTime } from "../history/intervals.ts";
 import { findMinority, leavesNoQuorum } from "./contact.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { findDisconnectedMembers } from "./lifecycle.ts";
+import { findAdvancedCampaign } from "./rejoin.ts";
 import { buildTraceTimeline } from "../../../../traces/render/from-trace.ts";
 
 /** @param period - The outage on the time axis of `analysis`. */
@@ -32,7 +33,10 @@ export function createOutageScenario(
 ): ScenarioFile {
   const { tickMs, electionTick, cluster = [], voters } = readScenario(trace);
   const isTransfer = outage.cause.kind === "transfer";
-  const first = findFirstStep(trace, isTransfer, period, analysis);
+  // If the tick advance caused the campaign that deposed the leader, the outage began with the restart.
+  const early = findAdvancedCampaign(outage.cause, period, analysis)?.campaign.timeMs ?? Infinity;
+  const startMs = Math.min(period.startMs, early);
+  const first = findFirstStep(trace, isTransfer, { ...period, startMs }, analysis);
   const states = buildTraceTimeline(trace).steps[first]!.before as ReadonlyMap<
     string,
     TraceMemberState

@@ -2,12 +2,10 @@
 
 import { join } from "node:path";
 
-import type { ScenarioFile } from "../../../../traces/format/documents.ts";
-import type {
-  ComparisonCell,
-  IncidentImprovement,
-  IncidentReport,
-} from "../../../../traces/format/incident.ts";
+import { compact, uniq } from "es-toolkit";
+
+import type { Trace } from "../../../../traces/format/documents.ts";
+import type { CheckedRow, IncidentReport } from "../../../../traces/format/incident.ts";
 import { toCliArguments } from "../../../../traces/format/options.ts";
 import type { IncidentReportTrace } from "../render/incident-report.tsx";
 import { quoteForShell } from "../../../../traces/util/format.ts";
@@ -16,20 +14,10 @@ import type { IncidentAnalysis } from "./incident.ts";
 
 type ModelResults = NonNullable<IncidentAnalysis["model"]>;
 
-/** The only other scenario that is checked is the outage's with five members. */
-const nameScenarioFile = (scenario: unknown, model: ModelResults): string =>
-  `${scenario === model.scenario ? "outage" : "five-members"}.scenario.json`;
-
-/** Returns the outage's scenario and those that the table's commands need, by file name. */
-export function listScenarioFiles(model: ModelResults): Map<string, ScenarioFile> {
-  const failed = [...(model.failures?.values() ?? [])].map(
-    ({ options }) => options.scenario as ScenarioFile,
-  );
-  return new Map([model.scenario, ...failed].map((file) => [nameScenarioFile(file, model), file]));
-}
+export const scenarioFileName = "outage.scenario.json";
 
 export const isReportFileName = (name: string): boolean =>
-  /^((index|logs)\.html|(outage|five-members)\.scenario\.json|(incident|prevote|livelock|outage-\d+)\.(html|trace\.json))$/.test(
+  /^((index|logs)\.html|(outage|five-members)\.scenario\.json|(incident|prevote|livelock(-[a-z-]+)?|outage-\d+)\.(html|trace\.json))$/.test(
     name,
   );
 
@@ -37,20 +25,32 @@ export const isReportFileName = (name: string): boolean =>
 const nameTrace = (outage: number, { analyzed }: IncidentAnalysis): string =>
   outage === analyzed ? "incident" : `outage-${outage + 1}`;
 
-/** Gives each cell that fails the path of its counterexample, or the command that finds one. */
-function locateCounterexamples(model: ModelResults, directory: string): IncidentImprovement {
-  function locate(cell: ComparisonCell): ComparisonCell {
-    const failure = model.failures?.get(cell);
-    if (failure === undefined) return cell;
-    const { variant, options, property, isShownByLivelock } = failure;
-    if (isShownByLivelock && model.livelock)
-      return { ...cell, trace: join(directory, "livelock.trace.json") };
-    const scenario = join(directory, nameScenarioFile(options.scenario, model));
-    const args = [variant, ...toCliArguments({ ...options, scenario, property })];
-    return { ...cell, command: formatCommandHint(`check ${args.map(quoteForShell).join(" ")}`) };
+/** Returns the base name of the files of a counterexample, after the first row that has it. */
+function nameLivelock(trace: Trace, { sources = new Map() }: ModelResults): string {
+  const [id] = [...sources].find(([, { livelock }]) => livelock === trace)!;
+  return id === "none" ? "livelock" : `livelock-${id}`;
+}
+
+/** Gives each row the command that repeats it, and the path of its counterexample. */
+function locateEvidence(model: ModelResults, directory: string) {
+  const { improvement, sources } = model;
+  function locate<Row extends CheckedRow>(row: Row): Row {
+    const { variant, options, properties, livelock } = sources!.get(row.id)!;
+    const scenario =
+      typeof options.scenario === "string" ? options.scenario : join(directory, scenarioFileName);
+    const args = toCliArguments({ ...options, scenario, property: properties.join(",") });
+    return {
+      ...row,
+      command: formatCommandHint(`check ${[variant, ...args].map(quoteForShell).join(" ")}`),
+      ...(livelock && { trace: join(directory, `${nameLivelock(livelock, model)}.trace.json`) }),
+    };
   }
-  const rows = model.improvement.rows.map((row) => ({ ...row, cells: row.cells.map(locate) }));
-  return { ...model.improvement, rows };
+  const { rows, why } = improvement;
+  return {
+    ...improvement,
+    rows: rows.map(locate),
+    ...(why && { why: { ...why, experiments: why.experiments.map(locate) } }),
+  };
 }
 
 /** @param directory - Where the files were written, or null if they were not. */
@@ -63,7 +63,7 @@ export function buildIncidentReport(
     exists && directory !== null ? join(directory, name) : null;
   return {
     format: "quorate-incident",
-    version: 2,
+    version: 3,
     title,
     ...findings,
     outages: findings.outages.map((outage, i) => ({
@@ -73,15 +73,15 @@ export function buildIncidentReport(
     analyzed,
     reproduction: analyzed === null ? null : (reproductions.get(analyzed)?.message ?? null),
     ...(model && {
-      improvement: directory === null ? model.improvement : locateCounterexamples(model, directory),
+      improvement: directory === null ? model.improvement : locateEvidence(model, directory),
     }),
     ...(model === null && uncheckedAdvice && { uncheckedAdvice }),
-    scenario: model && locate(nameScenarioFile(model.scenario, model), true),
+    scenario: model && locate(scenarioFileName, true),
     html: locate("index.html", true),
   };
 }
 
-/** Lists the traces of the outages, the worst case with PreVote and the livelock, if found. */
+/** Lists the traces of the outages, the worst case with PreVote and the livelocks, if found. */
 export function listIncidentTraces(analysis: IncidentAnalysis): IncidentReportTrace[] {
   const { analyzed, reproductions, model } = analysis;
   const traces: IncidentReportTrace[] = [];
@@ -91,14 +91,14 @@ export function listIncidentTraces(analysis: IncidentAnalysis): IncidentReportTr
     if (trace !== null) traces.push({ name: nameTrace(i, analysis), title, trace, isDrawn });
   }
   if (model !== null) {
-    const { worstWithPreVote, livelock, improvement } = model;
+    const { worstWithPreVote, sources = [] } = model;
     if (worstWithPreVote !== undefined) {
       const title = "Worst case with PreVote, if no vote splits";
       traces.push({ name: "prevote", title, trace: worstWithPreVote, isDrawn: true });
     }
-    if (livelock !== undefined) {
-      const title = `Livelock in ${improvement.columns[0]!.title}`;
-      traces.push({ name: "livelock", title, trace: livelock, isDrawn: false });
+    for (const trace of uniq(compact([...sources].map(([, { livelock }]) => livelock)))) {
+      const title = `Livelock in ${trace.variant.replace("etcd-", "etcd ")}`;
+      traces.push({ name: nameLivelock(trace, model), title, trace, isDrawn: false });
     }
   }
   return traces;

@@ -30,7 +30,7 @@ const listLoggedRemainingLeaseTicks = (members: readonly MemberHistory[]): reado
 
 /** etcd's defaults are an election timeout of 1000 ms and a heartbeat interval of 100 ms. */
 const defaultElectionTick = 10;
-const defaultTickMs = 100;
+export const defaultTickMs = 100;
 export const defaultElectionMs = defaultElectionTick * defaultTickMs;
 
 /**

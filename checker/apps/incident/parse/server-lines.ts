@@ -184,7 +184,7 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     "started as single-node; fast-forwarding election ticks",
     /(?:as single-node|initiali?z?ed peer connection); fast-forwarding \d+ ticks/,
   ],
-  [tickAdvanceEvent(true), "skipping initial election tick advance"],
+  [tickAdvanceEvent(true), /^skipping initial election tick advance/],
   [
     startEvent("began"),
     "configuring peer listeners",

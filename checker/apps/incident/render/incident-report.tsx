@@ -1,16 +1,19 @@
 /**
- * Renders the front page of the report that `quorate incident` writes. It shows the root cause, the
- * model checking results with their bounds, and timelines of the outage. The page works without
+ * Renders the front page of the report that `quorate incident` writes. It shows the root cause, why
+ * the outage was long, what would have helped, and timelines of the outage. The page works without
  * JavaScript.
  */
 
+import { basename } from "node:path";
+
 import type { Trace } from "../../../../traces/format/documents.ts";
 import type {
-  ComparisonCell,
+  CheckedRow,
   IncidentImprovement,
   IncidentReport,
   LogStatement,
   LoggedOutage,
+  RemedyRow,
 } from "../../../../traces/format/incident.ts";
 import { formatCommandHint } from "../../../../traces/util/command-hint.ts";
 import {
@@ -81,9 +84,10 @@ export function IncidentReportView(props: ReportProps) {
   const downtimes = report.downtimes.filter(
     ({ evidence }) => !told.some((lines) => isJsonEqual(lines, evidence)),
   );
-  const { conclusion = "", answer = conclusion, details = "" } = improvement ?? {};
+  const why = improvement?.why;
 
-  const linked = traces.filter(({ name, isDrawn }) => !isDrawn && name !== "livelock");
+  // The tables link to the livelocks.
+  const linked = traces.filter(({ name, isDrawn }) => !isDrawn && !name.startsWith("livelock"));
   const cite = (statement: LogStatement) => <Cited {...{ statement, report, logs }} />;
   const citeInParagraph = (statement: LogStatement, i: number) => <p key={i}>{cite(statement)}</p>;
   return (
@@ -104,12 +108,22 @@ export function IncidentReportView(props: ReportProps) {
       )}
       {outage !== null && (
         <>
-          <p class="cause-summary">Why? {cite(outage.cause)}</p>
-          {answer && (
-            <p class="cause-summary">
-              Could it be improved? <Prose text={answer} />
-            </p>
+          <p class="cause-summary">Cause: {cite(outage.cause)}</p>
+          {why && (
+            <>
+              <p class="cause-summary">Why so long? {why.summary}</p>
+              <ul class="loops">
+                {why.loops.map((loop, i) => (
+                  <li key={i}>
+                    {loop.until && `Until ${loop.until}: `}
+                    {cite(loop)}
+                  </li>
+                ))}
+              </ul>
+              <p>{why.findings.join(" ")}</p>
+            </>
           )}
+          {improvement && <Remedies {...improvement} />}
           <Invitation traces={traces} />
           <TimelineComparison {...props} />
           <p>
@@ -137,20 +151,26 @@ export function IncidentReportView(props: ReportProps) {
           <p>{cite(end)}</p>
           {[...report.repairs, ...violations, ...troubles, ...advice].map(citeInParagraph)}
         </section>
-        {improvement !== undefined && (details !== "" || experiment !== null) && (
-          <section>
-            <h2>{improvement.preVote === "helps" ? "Why PreVote" : "What the model shows"}</h2>
-            <p class={improvement.preVote === "helps" ? "fix" : undefined} hidden={details === ""}>
-              <Prose text={details} />
-              {improvement.command && " To verify that: "}
-              {improvement.command && <CommandBlock command={improvement.command} />}
-            </p>
-            {experiment !== null && <Experiment {...experiment} />}
-          </section>
-        )}
+        <section>
+          {why && <h2>Which rules the livelock needs</h2>}
+          {why && <ResultTable heading="The model" rows={why.experiments} />}
+          {experiment !== null && <Experiment {...experiment} />}
+        </section>
       </div>
       <MatchedEvents {...props} />
-      {improvement !== undefined && <Checks {...{ improvement, scenario: report.scenario }} />}
+      {improvement && report.scenario !== null && (
+        <>
+          <h2>Checks of your own</h2>
+          <p>
+            The state at the start of the outage is saved as a scenario:
+            <CommandBlock
+              command={formatCommandHint(
+                `check ${improvement.variant} --scenario ${quoteForShell(report.scenario)}`,
+              )}
+            />
+          </p>
+        </>
+      )}
       {outage === null && (
         <p class="track-head">
           <Links links={[{ text: "Step through the logs", href: "logs.html" }]} />
@@ -297,42 +317,32 @@ function Experiment({ member, leader, lastStep, runs, queries }: PreVoteExperime
   );
 }
 
-interface ChecksProps {
-  readonly improvement: IncidentImprovement;
-  readonly scenario: string | null;
-}
-
-/** Shows the table with its bounds and invariants, and how to check the same state in other ways. */
-function Checks({ improvement, scenario }: ChecksProps) {
-  const { rows, columns, search, bounds, undecided } = improvement;
+/** Answers whether the outage could be improved, with the table of remedies and its bounds. */
+function Remedies(improvement: IncidentImprovement) {
+  const { conclusion, command, rows, verified, scope, bounds, undecided } = improvement;
   return (
     <>
+      <p class="cause-summary">
+        Could it be improved? <Prose text={conclusion} />
+        {command && " To verify that: "}
+        {command && <CommandBlock command={command} />}
+      </p>
       {rows.length > 0 && (
-        <>
-          <h2>What was checked</h2>
-          <ComparisonTable {...improvement} />
+        <section>
+          <ResultTable heading="What would have helped?" rows={rows} />
           <p class="bounds">
-            {search} <b>Bounds:</b> {bounds} {undecided}
+            <Prose text={`${verified} ${scope} Bounds: ${bounds} ${undecided ?? ""}`} />
           </p>
-          <h2>{`The ${safetyProperties.length} invariants`}</h2>
-          <dl class="definitions">
-            {safetyProperties.map(({ name, description }) => [
-              <dt key={name}>{name}</dt>,
-              <dd key={description}>{description}</dd>,
-            ])}
-          </dl>
-        </>
-      )}
-      {scenario !== null && <h2>Checks of your own</h2>}
-      {scenario !== null && (
-        <p>
-          The state at the start of the outage is saved as a scenario:
-          <CommandBlock
-            command={formatCommandHint(
-              `check ${columns[0]!.variant} --scenario ${quoteForShell(scenario)}`,
-            )}
-          />
-        </p>
+          <details class="bounds">
+            <summary>{`The ${safetyProperties.length} invariants`}</summary>
+            <dl class="definitions">
+              {safetyProperties.map(({ name, description }) => [
+                <dt key={name}>{name}</dt>,
+                <dd key={description}>{description}</dd>,
+              ])}
+            </dl>
+          </details>
+        </section>
       )}
     </>
   );
@@ -359,46 +369,58 @@ function Cited({
   );
 }
 
-function ComparisonTable({ columns, rows }: IncidentImprovement) {
+type Row = CheckedRow & Partial<Omit<RemedyRow, "id">>;
+
+function ResultTable({ heading, rows }: { heading: string; rows: readonly Row[] }) {
+  const hasTimes = rows[0]!.mean !== undefined;
+  const times = hasTimes ? ["Mean time", "99 % within"] : [];
   return (
     <table class="verdicts">
       <thead>
         <tr>
-          {["From the start of the outage", ...columns.map(({ title }) => title)].map((heading) => (
-            <th key={heading} scope="col">
-              {heading}
+          {[heading, "Stable leader", "Rounds, worst case", ...times, "Check"].map((text) => (
+            <th key={text} scope="col">
+              {text}
             </th>
           ))}
         </tr>
       </thead>
       <tbody>
-        {rows.map(({ label, cells }, row) => (
-          <tr key={label}>
-            <th scope="row">{label.replace(/^ +/, "\u2003")}</th>
-            {cells.map((cell, i) => (
-              <td key={i} class={cell.status}>
-                <CellContent {...cell} id={`command-${row}-${i}`} />
-              </td>
-            ))}
-          </tr>
+        {rows.map((row) => (
+          <ResultRow key={row.id} {...{ row, hasTimes }} />
         ))}
       </tbody>
     </table>
   );
 }
 
-/** A failure opens its trace, of which the livelock's is the only one saved, or shows its command. */
-function CellContent({ text, trace, command, id }: ComparisonCell & { readonly id: string }) {
-  if (trace !== undefined) return <a href="livelock.html">{text}</a>;
-  if (command === undefined) return <>{text}</>;
+/** A livelock links to its counterexample, and a button shows the command that verifies the row. */
+function ResultRow({ row, hasTimes }: { row: Row; hasTimes: boolean }) {
+  const { id, label, needs = [], risk, details, stableLeader, rounds, mean, p99, trace } = row;
+  const unnamed = needs.filter((each) => !label.includes(each.replace("etcd ", "")));
+  const href = trace && basename(trace).replace(".trace.json", ".html");
   return (
-    <>
-      <button popovertarget={id}>{text}</button>
-      <p id={id} popover="auto">
-        This command finds the counterexample, and writes its page:
-        <CommandBlock command={command} />
-      </p>
-    </>
+    <tr>
+      <th scope="row">
+        <Prose text={label} /> {unnamed[0] && <code>{unnamed.join(" ")}</code>}
+        {risk && <div class="bounds">{`Risk: ${risk}.`}</div>}
+      </th>
+      <td class={stableLeader.status}>
+        {href ? <a href={href}>{stableLeader.text}</a> : stableLeader.text}
+      </td>
+      {(hasTimes ? [rounds, mean, p99] : [rounds]).map((cell, i) => (
+        <td key={i} class={cell?.status}>
+          {cell?.text}
+        </td>
+      ))}
+      <td>
+        <button popovertarget={`command-${id}`}>command</button>
+        <p id={`command-${id}`} popover="auto">
+          {details} This command verifies the row:
+          <CommandBlock command={row.command!} />
+        </p>
+      </td>
+    </tr>
   );
 }
 

@@ -48,14 +48,20 @@ test("a cluster of two has a trace and a comparison with PreVote", async () => {
     ...{ outage: { ...outage, durationMs: 100 }, rounds: null, isStateKnown: true },
     scenario: { ...model.scenario, cluster, electionTick: 3 },
     ...{
-      variant: "etcd-3.4",
-      release: "etcd 3.4",
+      settings: { release: "etcd-3.4", preVote: false, tickAdvance: true },
+      version: null,
+      mechanisms: [],
       runners: [answerTask],
       limits: new Limits(),
     },
   });
   assert.notEqual(improvement.preVote, "unknown");
-  assert.match(improvement.rows[0]!.cells.map(({ text }) => text).join(" "), /^all \S+ all \S+$/);
+  assert.deepEqual(
+    improvement.rows.map(({ id }) => id),
+    ["none", "no-tick-advance", "prevote"],
+  );
+  assert.equal(improvement.undecided, undefined);
+  assert.match(improvement.scope!, /exhaustive search/);
 });
 
 test("an unknown cell comes with its reason and a command", async () => {
@@ -68,8 +74,8 @@ test("an unknown cell comes with its reason and a command", async () => {
   const path = `'${"long --path/".repeat(6)}'`;
   const retry = `RETRY ${path} --max-seconds 600`;
   const screen = formatModelResults(buildIncidentReport(analysis, null), retry).join("\n");
-  assert.match(screen, /Some cells are unknown: .*time\s+limit.*longer:\n {2}RETRY/s);
-  assert.ok(screen.includes(`  RETRY ${path} \\\n    --max-seconds 600\n`), screen);
-  assert.match(screen, /States explored +unknown/);
+  assert.match(screen, /Some results are unknown: .*time\s+limit.*longer:\n {2}RETRY/s);
+  assert.ok(screen.endsWith(`  RETRY ${path} \\\n    --max-seconds 600`), screen);
+  assert.match(screen, /Nothing changed.* unknown +unknown/);
   assert.doesNotMatch(screen, /exhaustive/);
 });

@@ -172,8 +172,9 @@ test("without PreVote, the table needs a known state and results that the outage
     const { improvement } = await checkImprovement({
       ...{ outage, rounds: 2, isStateKnown: true, scenario: { ...scenario, electionTick: 3 } },
       ...{
-        variant: "etcd-3.4",
-        release: "etcd 3.4",
+        settings: { release: "etcd-3.4", preVote: false, tickAdvance: true },
+        version: null,
+        mechanisms: [],
         runners: [answerTask],
         limits: new Limits(),
       },
