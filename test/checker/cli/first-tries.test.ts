@@ -8,12 +8,10 @@ import { expect, test, type TestContext } from "vitest";
 import { check } from "../../../checker/api.ts";
 import { readSweepPlan } from "../../../checker/cli/sweep/plan.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
-import type { VariantFile } from "../../../traces/format/documents.ts";
-import type { ModelOptions } from "../../../traces/format/options.ts";
 import { resolveVariant } from "../../../checker/plan/options/setup.ts";
 import { variantSuffixes } from "../../../checker/plan/options/suffixes.ts";
 import { assertTraceUsesVariantModule } from "../../../checker/replay/verify.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
+import type { Trace, VariantFile } from "../../../traces/format/documents.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 
@@ -133,12 +131,14 @@ test("a JSON variant without rules gets the check of the release that it names",
   expect(describe({ extends: "etcd-3.6" })).toEqual(describe("etcd-3.6"));
 });
 
-test("a scenario file without a tick says whose it has", () => {
-  const getSource = (options: ModelOptions) => resolvePlan("etcd-3.6", options)[0]!.timersFrom;
-  const scenario = { format: "quorate-scenario", version: 2, extends: "partition" } as const;
-  expect(getSource({ scenario })).toBe("partition");
-  expect(getSource({ scenario, heartbeatInterval: 300 })).toBeUndefined();
-  expect(getSource({ scenario: { ...scenario, tickMs: 300 } })).toBeUndefined();
+test.for([
+  ['{"members": 3}', "", true],
+  ['{"tickMs": 300}', "", false],
+  ['{"members": 3}', " --heartbeat-interval 300", false],
+] as const)("the scenario %s%s says whose tick it has: %s", async ([text, more, says], context) => {
+  const line = `check etcd-3.6 --scenario FILE --property NoPanic --max-states 1${more}`;
+  const { out } = await run(line, saveFile(context, "a.json", text));
+  expect(out.includes("the tick of the scenario rejoin")).toBe(says);
 });
 
 test("a file takes every suffix, and a trace must name those that it has", (context) => {
