@@ -7,6 +7,7 @@ import { union } from "es-toolkit";
 
 import type { ObservableMemberState } from "../../model/cluster/member.ts";
 import type { Membership, NodeState, RaftLog } from "../../model/raft/node.ts";
+import type { QuorumPurpose, QuorumRule } from "../../model/raft/rules.ts";
 import type { EveryField } from "../../model/raft/update.ts";
 
 export interface MembershipView {
@@ -89,6 +90,22 @@ export function includesQuorum<Member extends { readonly node: NodeState }>(
 ): boolean {
   if (view === null) return isMajority(members, isCounted);
   return view.voterSets.every((voters) => isMajority(voters, (id) => isCounted(members[id - 1]!)));
+}
+
+/** Like {@link includesQuorum}, but for the quorums that a module declares. It is true if there are none. */
+export function includesDeclaredQuorum<Member extends { readonly node: NodeState }>(
+  quorum: QuorumRule | undefined,
+  purposes: readonly QuorumPurpose[],
+  view: MembershipView | null,
+  members: readonly Member[],
+  isCounted: (member: Member) => boolean,
+): boolean {
+  if (quorum === undefined) return true;
+  return (view?.voterSets ?? [members.map(({ node }) => node.id)]).every((set) => {
+    const voters = set.toSorted();
+    const ids = voters.filter((id) => isCounted(members[id - 1]!));
+    return purposes.every((purpose) => quorum({ purpose, ids, voters }));
+  });
 }
 
 /** This runs on every state of a graph, so it builds no array. */

@@ -35,7 +35,7 @@ function listTraps(variant: string, scenario: ScenarioFile): string[] {
   const setup = { ...resolveModelOptions("etcd-3.6+joint", { scenario }), variant: own.variant };
   const [{ localStates }] = createUnreducedCluster(setup).initial;
   return recoveryGoals
-    .filter((goal) => /apply|leave/.test(goal.name) && isGoalOwed(goal, localStates))
+    .filter((goal) => /apply|leave/.test(goal.name) && isGoalOwed(goal, localStates, undefined))
     .filter((goal) => searchWayOut(setup, localStates, goal).outcome !== "wayOut")
     .map(({ name }) => name);
 }

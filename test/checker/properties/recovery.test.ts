@@ -44,8 +44,8 @@ const unaware = withVoters([2], [1]);
 specifyStates(
   "a cluster in which faults stop",
   (members) => {
-    if (mustRecover(members)) return "must recover";
-    return isExcused(members) ? "is in a dead end of etcd" : "has no majority";
+    if (mustRecover(members, undefined)) return "must recover";
+    return isExcused(members, undefined) ? "is in a dead end of etcd" : "has no majority";
   },
   {
     "must recover": {
@@ -100,7 +100,7 @@ specifyStates(
 const specifyOwed = (name: RecoveryGoalName, table: Table<Fields[]>): void =>
   specifyStates(
     `the goal ${name} is owed`,
-    (members) => isGoalOwed(findGoal(name), members),
+    (members) => isGoalOwed(findGoal(name), members, undefined),
     table,
   );
 

@@ -1,0 +1,7 @@
+// Correct. Every voter must have an entry, as in NuRaft's full consensus without its exclusion of
+// unhealthy members. It owes no progress while a voter is down.
+export const variant = {
+  extends: "etcd-3.6",
+  quorum: ({ purpose, ids, voters }) =>
+    purpose === "elect" ? 2 * ids.length > voters.length : ids.length === voters.length,
+};
