@@ -1,12 +1,20 @@
 /**
- * Records real etcd servers on the loopback interface while an operator repairs them.
+ * Records real etcd servers on the loopback interface while an operator repairs them, or makes a mistake.
  * Usage: `tsx record-repairs.ts DIRECTORY "ETCD [FLAG…]" ETCDUTL [REPAIR…]`. ETCDUTL restores
- * snapshots; before etcd 3.5, that is etcdctl. Each repair gets a subdirectory with three logs.
+ * snapshots; before etcd 3.5, that is etcdctl. Each repair gets a subdirectory with the members' logs.
  */
 
 import { execFileSync } from "node:child_process";
 import { randomInt } from "node:crypto";
-import { cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -26,9 +34,9 @@ function createCluster() {
   const directory = join(tmpdir(), `quorate-repair-${firstPort}`);
   const removeDirectory = createSelfCleaningDirectory(directory);
   const running = new Map<string, ServerProcess>();
-  const logs = new Map(all.map((name) => [name, [] as string[]]));
+  const logs = new Map<string, string[]>();
   const urlOf = (name: string, offset: number) =>
-    `http://127.0.0.1:${firstPort + 2 * all.indexOf(name) + offset}`;
+    `http://127.0.0.1:${firstPort + 2 * (Number(name.slice(1)) - 1) + offset}`;
   const identify = (name: string, founders: readonly string[], token: string) => [
     `--name=${name}`,
     `--data-dir=${join(directory, name)}`,
@@ -56,8 +64,13 @@ function createCluster() {
     wipe,
     call,
     urlOf,
-    start(names: readonly string[], { flags = [] as string[], founders = all, token = "a" } = {}) {
+    pathOf: (name: string, path = "") => join(directory, name, path),
+    start(
+      names: readonly string[],
+      { flags = [] as string[], founders = all, token = "a", wrapper = [] as string[] } = {},
+    ) {
       for (const name of names) {
+        logs.set(name, logs.get(name) ?? []);
         const args = [
           ...identify(name, founders, token),
           `--listen-peer-urls=${urlOf(name, 1)}`,
@@ -68,7 +81,7 @@ function createCluster() {
         const append = (line: string) => logs.get(name)!.push(line);
         running.set(
           name,
-          spawnServerWithWatchdog([...command.split(" "), ...args], directory, append),
+          spawnServerWithWatchdog([...wrapper, ...command.split(" "), ...args], directory, append),
         );
       }
     },
@@ -77,6 +90,28 @@ function createCluster() {
       await pollUntilReady("they exit", () =>
         names.every((name) => running.get(name)!.exitStatus()),
       );
+    },
+    /** Starts the members twice, as a supervisor does after a failure. */
+    async failToStart(names: readonly string[], options = {}) {
+      for (let attempt = 0; attempt < 2; attempt += 1) {
+        this.start(names, options);
+        await pollUntilReady("they fail", () =>
+          names.every((name) => running.get(name)!.exitStatus()),
+        );
+        await sleep(4000);
+      }
+    },
+    /** Returns the leader, and then the other founders. */
+    async listLeaderFirst() {
+      for (const name of all) {
+        const status = (await call(name, "maintenance/status", {})) as {
+          leader: string;
+          header: { member_id: string };
+        };
+        if (status.leader === status.header.member_id)
+          return [name, ...all.filter((other) => other !== name)];
+      }
+      throw new Error("no member leads");
     },
     /** Waits until each of the members has acknowledged a few writes. */
     async write(names: readonly string[]) {
@@ -117,8 +152,28 @@ function createCluster() {
 
 const forced = { flags: ["--force-new-cluster"] };
 
+type Cluster = ReturnType<typeof createCluster>;
+
+/** Stops the members, and starts them with options that keep them from running. */
+const restartWith =
+  (names: readonly string[], ...flags: string[]) =>
+  async (cluster: Cluster) => {
+    for (const name of names) await cluster.stop([name], "SIGTERM");
+    await cluster.failToStart(names, { flags });
+  };
+
+/** Adds the learner m4, and kills the first `count` of the leader and the other voters. */
+const killBesideLearner = (count: number) => async (cluster: Cluster) => {
+  const learner = { peerURLs: [cluster.urlOf("m4", 1)], isLearner: true };
+  await pollUntilReady("m4 is added", () => cluster.call("m1", "cluster/member/add", learner));
+  cluster.start(["m4"], { founders: [...all, "m4"], flags: ["--initial-cluster-state=existing"] });
+  await cluster.write(all);
+  await cluster.stop((await cluster.listLeaderFirst()).slice(0, count));
+  await sleep(15_000);
+};
+
 /** Each repair begins with a healthy cluster. */
-const repairs: Record<string, (cluster: ReturnType<typeof createCluster>) => Promise<unknown>> = {
+const repairs: Record<string, (cluster: Cluster) => Promise<unknown>> = {
   async "all-restored"(cluster) {
     await cluster.stop(all, "SIGTERM");
     cluster.restore(all);
@@ -209,6 +264,69 @@ const repairs: Record<string, (cluster: ReturnType<typeof createCluster>) => Pro
     await cluster.call("m1", "maintenance/alarm", { ...alarm, action: "DEACTIVATE" });
     await cluster.write(all);
   },
+  async "corrupt-alarm"(cluster) {
+    await cluster.call("m1", "maintenance/alarm", {
+      memberID: "1",
+      alarm: "CORRUPT",
+      action: "ACTIVATE",
+    });
+    await cluster.call("m1", "kv/put", { key: "cA==" });
+    await sleep(2000);
+  },
+  async "full-quota"(cluster) {
+    const flags = ["--quota-backend-bytes=1000000"];
+    for (const name of all) {
+      await cluster.stop([name], "SIGTERM");
+      cluster.start([name], { flags });
+      await cluster.write([name]);
+    }
+    const put = { key: "cA==", value: Buffer.alloc(100_000).toString("base64") };
+    while ((await cluster.call("m1", "kv/put", put)) !== null) await sleep(200);
+    // The operator tries a restart of the leader, which first hands over.
+    const leader = (await cluster.listLeaderFirst()).slice(0, 1);
+    await cluster.stop(leader, "SIGTERM");
+    cluster.start(leader, { flags });
+    await sleep(5000);
+    // Since 3.6, a full quota leaves no line until a health check fails.
+    await fetch(`${cluster.urlOf("m1", 0)}/health`);
+    await sleep(500);
+  },
+  "unknown-flag": restartWith(["m1", "m3"], "--quota-backend-byes=1"),
+  "invalid-value": restartWith(["m1", "m3"], "--auto-compaction-retention=1d"),
+  "invalid-timers": restartWith(["m1"], "--election-timeout=100"),
+  "missing-certificate": restartWith(
+    ["m1", "m3"],
+    "--listen-peer-urls=https://127.0.0.1:0",
+    "--peer-cert-file=/etc/etcd/peer.crt",
+    "--peer-key-file=/etc/etcd/peer.key",
+  ),
+  "foreign-address": restartWith(["m2"], "--listen-peer-urls=http://192.0.2.1:2380"),
+  "port-in-use": (cluster) =>
+    restartWith(["m1", "m3"], `--listen-peer-urls=${cluster.urlOf("m2", 1)}`)(cluster),
+  async "no-permission"(cluster) {
+    await cluster.stop(["m2"], "SIGTERM");
+    chmodSync(cluster.pathOf("m2"), 0);
+    // In a user namespace of its own, even root is bound by permissions.
+    await cluster.failToStart(["m2"], { wrapper: ["unshare", "--user"] });
+    chmodSync(cluster.pathOf("m2"), 0o700);
+  },
+  async "damaged-wal"(cluster) {
+    await cluster.stop(["m2", "m3"]);
+    const directory = cluster.pathOf("m2", "member/wal");
+    const file = join(
+      directory,
+      readdirSync(directory).find((name) => name.endsWith(".wal"))!,
+    );
+    const bytes = readFileSync(file);
+    writeFileSync(file, bytes.fill("x", bytes.indexOf("peerURLs"), bytes.indexOf("peerURLs") + 4));
+    await cluster.failToStart(["m2"]);
+  },
+  async "already-bootstrapped"(cluster) {
+    await cluster.stop(["m2"], "SIGTERM");
+    await cluster.failToStart(["m2"], { flags: [`--data-dir=${cluster.pathOf("typo")}`] });
+  },
+  "learner-leader-killed": killBesideLearner(1),
+  "learner-quorum-lost": killBesideLearner(2),
 };
 
 await Promise.all(
