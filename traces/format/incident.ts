@@ -143,6 +143,10 @@ const partialLogs = strictObject({
 });
 export type PartialLogs = InferReadonly<typeof partialLogs>;
 
+/** `clause` states the failure in the title. `advice` is null for an error that is not known. */
+const failure = strictObject({ ...statementFields, clause: text, advice: textOrNull });
+export type LoggedFailure = InferReadonly<typeof failure>;
+
 const findingsFields = {
   /** Which of Raft's lines were hidden or unreadable, and what to do about it, or null. */
   unread: textOrNull,
@@ -165,7 +169,9 @@ const findingsFields = {
   repairs: Type.Array(strictObject(statementFields)),
   /** A clause for each alarm, such as NOSPACE, whose end no line shows. */
   alarms: Type.Array(text),
-  /** What to do first, if the logs end with diverged histories or without a quorum. */
+  /** The members that cannot start, and the alarms that refuse writes, when the logs end. */
+  failures: Type.Optional(Type.Array(failure)),
+  /** What to do first, if the logs end with a failure, with diverged histories or without a quorum. */
   remedy: textOrNull,
   /** The periods in which one member had no leader, other than the outages. `leader` led throughout. */
   lapses: Type.Array(strictObject({ ...statementFields, leader: Type.Optional(text) })),

@@ -1,10 +1,22 @@
-/** Cuts whole logs in the ways in which operators, terminals and pagers do. */
+/** Cuts and packages whole logs in the ways in which operators, terminals and pagers do. */
 
 import type { RecordedLogFile } from "./recording.ts";
 import { joinIntoLog, splitIntoTimedLines, type TimedLine } from "./timed-lines.ts";
 
 export type CutKind =
-  "members" | "beginning" | "end" | "middle" | "oneLog" | "filter" | "wrapped" | "pager" | "mixed";
+  | "members"
+  | "beginning"
+  | "end"
+  | "middle"
+  | "oneLog"
+  | "filter"
+  | "wrapped"
+  | "pager"
+  | "mixed"
+  | "level"
+  | "joined"
+  | "bundle"
+  | "joinedCut";
 
 export interface Cut {
   readonly kind: CutKind;
@@ -28,6 +40,43 @@ const filters = [
   /leader|elect|vote|term/i,
   /warn|error|fail| [WEC] \| /i,
 ];
+
+const warningLevel = /"level":"(?:warn|error|fatal|panic)"| [WEC] \| | WARN: |^panic: /;
+
+const levels = {
+  "warnings and errors": (text: string) => warningLevel.test(text),
+  errors: (text: string) => /"level":"(?:error|fatal|panic)"| [EC] \| |^panic: /.test(text),
+  "no warnings": (text: string) => !warningLevel.test(text),
+};
+
+/** Joins the files into one, as `cat` does. */
+const concatenate = (logs: readonly RecordedLogFile[]): RecordedLogFile[] => [
+  { name: "etcd.log", text: logs.map(({ text }) => text).join("") },
+];
+
+/** The logs of a pod's other containers. Each has something that etcd could also write. */
+const otherContainers = {
+  setup: "copying files\n",
+  "etcd-metrics": [
+    '{"level":"info","ts":"2026-01-01T00:00:00.1Z","caller":"etcdmain/grpc_proxy.go:430","msg":"listening for gRPC proxy client requests"}',
+    '{"level":"warn","ts":"2026-01-01T00:00:01.1Z","caller":"zapgrpc/zapgrpc.go:191","msg":"grpc: failed to connect"}',
+    '{"level":"info","ts":"2026-01-01T00:00:02.1Z","caller":"osutil/interrupt_unix.go:64","msg":"received signal; shutting down"}',
+  ].join("\n"),
+  operator: [
+    '{"level":"error","ts":"2026-01-01T00:00:03.1Z","caller":"controller/sync.go:7","msg":"no space left on device"}',
+    ...[1, 2, 3].map((pod) => `pod ${pod} became ready`),
+    "panic: runtime error: index out of range",
+  ].join("\n"),
+};
+
+/** Arranges the logs as OpenShift's must-gather does. */
+export const packIntoBundle = (logs: readonly RecordedLogFile[]): RecordedLogFile[] =>
+  logs.flatMap(({ name, text }) =>
+    Object.entries({ etcd: text, ...otherContainers }).map(([container, text]) => ({
+      name: `pods/etcd-${name.replace(".log", "")}/${container}/${container}/logs/current.log`,
+      text,
+    })),
+  );
 
 /** Yields the cuts of one log per member. Those in time fall among the Raft lines after `startMs`. */
 export function* generateCuts(logs: readonly RecordedLogFile[], startMs: number): Generator<Cut> {
@@ -100,4 +149,31 @@ export function* generateCuts(logs: readonly RecordedLogFile[], startMs: number)
     );
   }
   yield cut("pager", "cut -c-110", keepAll, (text) => text.slice(0, 110));
+
+  const whole = cut("joined", "", keepAll);
+  // Each log comes first once, and each follows both of its neighbors.
+  for (const [i, { name }] of logs.entries()) {
+    const order = [...logs.slice(i), ...logs.slice(0, i)];
+    yield { ...whole, label: `cat from ${name}`, logs: concatenate(order) };
+    if (i === 0) yield { ...whole, label: "cat in reverse", logs: concatenate(order.reverse()) };
+  }
+  const halves = [isLate, (line: TimedLine) => !isLate(line)].map((keep) =>
+    cut("joined", "", keep),
+  );
+  const rotated = logs.flatMap(({ name }) =>
+    halves.flatMap((half) => half.logs.filter((log) => log.name === name)),
+  );
+  yield { ...whole, label: "cat with rotations", logs: concatenate(rotated) };
+  yield { ...whole, kind: "bundle", label: "bundle", logs: packIntoBundle(logs) };
+  const others = cut("bundle", "bundle without the first pod", (_, file) => file > 0);
+  yield { ...others, logs: packIntoBundle(others.logs) };
+  const byLevel = Object.entries(levels).map(([label, keeps]) =>
+    cut("level", label, ({ text }) => keeps(text)),
+  );
+  yield* byLevel;
+  const tails = cut("end", "tail -20", (_, file, i) => i >= files[file]!.lines.length - 20);
+  for (const part of [byLevel[0]!, halves[0]!, tails]) {
+    const label = `cat of ${part.label || "the second halves"}`;
+    yield { ...part, kind: "joinedCut", label, logs: concatenate(part.logs) };
+  }
 }

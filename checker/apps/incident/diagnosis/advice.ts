@@ -7,6 +7,7 @@ import type { LastMemberState, OutageCause } from "../../../../traces/format/inc
 import { inferPreVote } from "../conformance/validate.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import { findMinority } from "./contact.ts";
+import { findStartError } from "./failures.ts";
 import { hasLostLog } from "./repairs.ts";
 import { sliceByTime } from "../history/intervals.ts";
 import type { LeaderOutage } from "./leadership.ts";
@@ -23,11 +24,9 @@ const findLastLeader = (id: string, { raftEvents }: LogAnalysis) =>
 /** Returns the exit of a member's last process, if it never had a leader or found its log lost. */
 function findFailedStart(id: string, logs: LogAnalysis) {
   const down = logs.downtimes.find(({ member, endMs }) => member === id && endMs === Infinity);
-  if (down?.exit !== "crashed" && down?.exit !== "removed") return undefined;
-  const { line, member } = down.exitLine!;
-  if (line.source === "raft" && line.parsed.kind === "commitOutOfRange") return down.exit;
-  const hadLeader = findLastLeader(id, logs)?.line.process === line.process;
-  return member.processes[line.process]!.begins && !hadLeader ? down.exit : undefined;
+  // The only line with which Raft ends a process says that its log is lost.
+  const hasFailed = down && (down.exitLine?.line.source === "raft" || findStartError(down, logs));
+  return hasFailed ? down.exit : undefined;
 }
 
 /** Advises saving the data if members end in different histories, unless the old one is over. */
@@ -45,6 +44,8 @@ function isBroken(id: string, logs: LogAnalysis): boolean {
   const lacksLog = period !== undefined && hasLostLog(period) && claimMs < period.first.timeMs;
   return lacksLog || findFailedStart(id, logs) !== undefined;
 }
+
+const isGone = (last?: LastMemberState) => last?.state === "down" || last?.state === "unreachable";
 
 /** Gives the advice for the connections that still fail, and on the quorum. `states` is keyed by ID. */
 export function adviseOnConnections(
@@ -78,9 +79,11 @@ export function adviseOnConnections(
   const rejection = findRepeatedRejection(logs);
   if (rejection !== undefined)
     advice.push(
-      `${logs.nameOf(rejection.member)} keeps rejecting connections, which may come from its peers. ${rejection.error.advice}.`,
+      `${logs.nameOf(rejection.member)} keeps rejecting connections, which may come from its peers. If so, ${rejection.error.clause}. ${rejection.error.advice}.`,
     );
-  return compact([adviseOnQuorum(states, logs), ...advice]).join(" ") || null;
+  // Unless a line shows that a peer is gone, the rejections explain why none answers.
+  const isExplained = rejection !== undefined && ![...states.values()].some(isGone);
+  return compact([!isExplained && adviseOnQuorum(states, logs), ...advice]).join(" ") || null;
 }
 
 /** Says which members a quorum needs, if the logs end without one. `states` is keyed by ID. */
@@ -95,11 +98,15 @@ function adviseOnQuorum(
   // These members run, but under another cluster ID.
   if (voters.some((id) => logs.history.otherClusterMembers?.includes(nameOf(id)))) return null;
   const quorum = `a quorum is ${quorumSize(size)} of ${size}`;
-  const gone = voters.filter((id) =>
-    ["down", "unreachable"].some((state) => state === states.get(id)?.state),
-  );
+  const gone = voters.filter((id) => isGone(states.get(id)));
   const usable = gone.filter((id) => !isBroken(id, logs));
   const needed = quorumSize(size) - (size - gone.length);
+  const stuck = logs.downtimes.filter((down) => {
+    const start = down.endMs === Infinity && down.exit === "crashed" && findStartError(down, logs);
+    return start && !start.error?.lacksData && gone.includes(down.member);
+  });
+  // If the quorum needs a member that has its data but cannot start, only its error can advise.
+  if (needed > usable.length && needed <= usable.length + stuck.length) return null;
   if (needed > usable.length)
     return `Too few members have their data and can start: ${quorum}. Save the data directories before any repair.`;
   if (needed > 0) {

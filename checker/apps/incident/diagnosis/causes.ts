@@ -15,6 +15,7 @@ import { findLogEventAtOrAfter, formatLogTimeOfDay, type LogAnalysis } from "./a
 import type { HistoryEvent } from "../history/causal-order.ts";
 import { containsTime, intervalsOverlap, sliceByTime } from "../history/intervals.ts";
 import { findCutOffMembers, leavesNoQuorum } from "./contact.ts";
+import { describeFailedStarts } from "./failures.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import {
   findClosedConnection,
@@ -79,13 +80,12 @@ export function describeOutageCourse(
       .map((line) => citeLine(line, analysis));
 
   const { lines, members, ...cause } = findCause(context);
-  if (cause.kind === "fatalError") quoted?.add(citeLine(lines[0]!, analysis).message);
+  const found = { ...cause, members: members.map(nameOf), evidence: cite(lines) };
+  const explained = addFailedStarts(found, context) ?? addBrokenLinks(found, context);
+  if (explained.kind === "fatalError") quoted?.add(explained.evidence[0]!.message);
   const statements = eventFinders.flatMap((find) => find(context));
   return {
-    cause: addBrokenLinks(
-      { ...cause, members: members.map(nameOf), evidence: cite(lines) },
-      context,
-    ),
+    cause: explained,
     events: statements
       .sort((a, b) => a.lines[0]!.position - b.lines[0]!.position)
       .map(({ lines, ...statement }) => ({
@@ -159,6 +159,18 @@ function findCause(context: OutageContext): Cause {
       : `The logs do not show why ${context.nameOf(leader)} ceased to lead.`;
   const lines = [findLogEventAtOrAfter(context.analysis, context.outage.startMs)];
   return { kind: "unknown", members: [], clause: null, message, lines };
+}
+
+/** Names the error as the cause if members that the quorum lacked failed to start again. */
+function addFailedStarts(cause: OutageCause, context: OutageContext): OutageCause | null {
+  const down = context.downtimes.filter((own) =>
+    cause.members.includes(context.nameOf(own.member)),
+  );
+  const failures = describeFailedStarts(down, context.analysis);
+  if (failures.length === 0 || !["quorumDown", "fatalError"].includes(cause.kind)) return null;
+  const all = cause.kind === "quorumDown" ? [...failures, cause] : failures;
+  const message = all.map((statement) => statement.message).join(" ");
+  return { ...cause, kind: "fatalError", message, evidence: all.flatMap((own) => own.evidence) };
 }
 
 /** With these causes, the reason why members cannot reach each other is still open. */

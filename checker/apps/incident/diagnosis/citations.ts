@@ -36,6 +36,12 @@ export function formatAtTime(timeMs: number, analysis: LogAnalysis, preposition 
   return time === null ? "" : ` ${preposition} ${time}`;
 }
 
+/** Formats when a member went down. An exit without a timestamp only follows the line before it. */
+export function formatExitTime({ exitLine, startMs }: MemberDowntime, analysis: LogAnalysis) {
+  const preposition = exitLine?.ms === null && exitLine.timeMs === startMs ? "after" : "at";
+  return formatAtTime(startMs, analysis, isFailedAttempt(exitLine) ? "by" : preposition);
+}
+
 /**
  * Describes an exit and any restart. A fatal error, or the host's report of the exit, is quoted.
  *
@@ -43,15 +49,16 @@ export function formatAtTime(timeMs: number, analysis: LogAnalysis, preposition 
  * @param quoted - The errors that were quoted before, and are not repeated. This one is added.
  */
 export function describeDowntime(
-  { member, exit, startMs, earliestStartMs, endMs, exitLine, restartLine }: MemberDowntime,
+  downtime: MemberDowntime,
   showsExitTime: boolean,
   analysis: LogAnalysis,
   quoted = new Set<string>(),
 ): { message: string; quotesError?: boolean } {
+  const { member, exit, startMs, earliestStartMs, endMs, exitLine, restartLine } = downtime;
   let text = `${analysis.nameOf(member)} ${exitPhrases[exit]}`;
-  if (showsExitTime && earliestStartMs === startMs) text += formatAtTime(startMs, analysis);
-  else if (isFailedAttempt(exitLine))
-    text += showsExitTime ? formatAtTime(startMs, analysis, "by") : " by then";
+  if (showsExitTime && (earliestStartMs === startMs || isFailedAttempt(exitLine)))
+    text += formatExitTime(downtime, analysis);
+  else if (isFailedAttempt(exitLine)) text += " by then";
   const hasError = exitLine !== null && (exit === "crashed" || exit === "reportedByHost");
   const error = hasError ? citeLine(exitLine, analysis).message : null;
   const quotesError = error !== null && !quoted.has(error);
@@ -59,7 +66,8 @@ export function describeDowntime(
     text += ` ("${error}")`;
     quoted.add(error);
   }
-  if (restartLine !== null) text += `. It restarted${formatAtTime(endMs, analysis)}`;
+  if (restartLine !== null)
+    text += `. It restarted${restartLine.ms === null ? "" : formatAtTime(endMs, analysis)}`;
   return { message: `${text}.`, ...(quotesError && { quotesError }) };
 }
 

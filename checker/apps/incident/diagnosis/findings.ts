@@ -1,8 +1,6 @@
 /** States what the logs show about leaders, outages and restarts, and cites the lines. */
 
-import { basename } from "node:path";
-
-import { compact, maxBy, uniqBy } from "es-toolkit";
+import { compact, maxBy, uniq, uniqBy } from "es-toolkit";
 
 import type {
   LogFindings,
@@ -19,9 +17,11 @@ import { containsTime, isIntervalOngoing } from "../history/intervals.ts";
 import { findInvariantViolationsInLogs } from "../conformance/log-invariants.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import type { MemberDowntime } from "./lifecycle.ts";
+import { listPossibleLogs } from "../history/membership.ts";
 import { describeLapses, findLastStates } from "./member-states.ts";
 import { describeRepairs } from "./repairs.ts";
-import { describeRaisedAlarms, findUnloggedRestart, quoteWarnings } from "./warnings.ts";
+import { describeFailedStarts, describeRaisedAlarms } from "./failures.ts";
+import { findUnloggedRestart, quoteWarnings } from "./warnings.ts";
 import { showsWholeOutage } from "./certainty.ts";
 import { describePartialLogs } from "./partial-logs.ts";
 
@@ -33,7 +33,13 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
   const states = findLastStates(analysis);
   const end = describeEnd(analysis);
   const { violations, doubt } = findInvariantViolationsInLogs(history);
+  const alarms = describeRaisedAlarms(analysis);
+  const down = analysis.downtimes.filter((own) => reportDowntime(own, analysis).ongoing);
+  const failures = [...describeFailedStarts(down, analysis), ...alarms];
   const partial = describePartialLogs(analysis, findDefaultOutage({ outages: described }));
+  const divergence = adviseOnDivergence(analysis);
+  const advice = uniq(failures.map(({ advice }) => advice));
+  const remedy = [divergence, ...advice, !divergence && adviseOnConnections(states, analysis)];
   return {
     unread: compact([describeUnreadInput(history), doubt && `${doubt}.`]).join(" ") || null,
     ...(partial && { partial }),
@@ -43,8 +49,9 @@ export function collectLogFindings(analysis: LogAnalysis): LogFindings {
     members: history.members.map(({ name, id, version }) => ({ name, id, version })),
     states: [...states.values()],
     repairs: describeRepairs(analysis),
-    alarms: describeRaisedAlarms(analysis),
-    remedy: adviseOnDivergence(analysis) ?? adviseOnConnections(states, analysis),
+    alarms: alarms.map(({ clause }) => clause),
+    ...(failures.length > 0 && { failures }),
+    remedy: compact(remedy).join(" ") || null,
     lapses: describeLapses(
       outages.map((outage, i) => ({ ...outage, cause: described[i]!.cause })),
       analysis,
@@ -146,8 +153,12 @@ const coarsestResolutionMs = 1000;
  * cluster are preferred. A leadership transfer is routine, and the log of a stopped leader ends in one.
  */
 export function findDefaultOutage({
-  outages,
-}: Pick<LogFindings, "outages">): LoggedOutage | undefined {
+  outages: all,
+  failures,
+}: Pick<LogFindings, "outages" | "failures">): LoggedOutage | undefined {
+  // A brief handover must not pass for the cause while a failure lasts.
+  const isBrief = (own: LoggedOutage) => own.durationMs <= coarsestResolutionMs;
+  const outages = all.filter((own) => !(failures && own.cause.kind === "transfer" && isBrief(own)));
   const present = outages.findLast(({ ongoing }) => ongoing);
   if (
     present &&
@@ -345,6 +356,7 @@ function listNotes(outages: readonly LeaderOutage[], analysis: LogAnalysis): str
   const missing = absent.filter(
     ({ id, name }) =>
       (name === null || !otherClusterMembers.includes(name)) &&
+      listPossibleLogs(id, history.members).length === 0 &&
       times.some((timeMs) => listVoters(timeMs)?.includes(id) ?? true),
   );
   const verb = unreadable.length > 0 ? "read" : "given";
@@ -369,5 +381,7 @@ function listNotes(outages: readonly LeaderOutage[], analysis: LogAnalysis): str
   for (const { file, reason } of unreadable)
     if (!sources.some((source) => source.file === file))
       notes.push(`${file}: cannot be read (${reason}).`);
-  return [...notes, ...new Set(otherFiles.map((file) => `${basename(file)} has no line of etcd.`))];
+  if (otherFiles.length === 1) notes.push(`${otherFiles[0]} has no line of etcd.`);
+  if (otherFiles.length > 1) notes.push(`${otherFiles.length} files have no line of etcd.`);
+  return notes;
 }

@@ -6,6 +6,7 @@
 import { causalOrderTimeIncrementMs, type HistoryEvent } from "../history/causal-order.ts";
 import {
   findClosedConnection,
+  findDisconnectedMembers,
   findLogEndMs,
   findRemoval,
   findStall,
@@ -593,6 +594,16 @@ function findEarliestStart(
   return wasNoticed ? startMs : downtime.earliestStartMs;
 }
 
+/**
+ * Lists the members that would campaign if the leader were gone. A learner does not. If the leader's
+ * connections closed long ago, a member that still follows it may be one.
+ */
+export function listWatchers(tenure: LeaderTenure | undefined, logs: LogEvidence): string[] {
+  const gone = findDisconnectedMembers(logs.lastMs - logs.failoverMs, logs);
+  if (tenure !== undefined && gone.has(tenure.leader)) return [];
+  return [...logs.summaries].flatMap(([id, { isVoter }]) => (isVoter ? id : []));
+}
+
 /** Determines which member, if any, is the leader at the time of the last log line. */
 export function findFinalLeader(
   logs: LogEvidence,
@@ -627,7 +638,9 @@ export function findFinalLeader(
   // A leader that runs keeps warning of the peers that it cannot reach.
   const isStale = (id: string) =>
     id === last?.leader && summaries.get(id)!.events.at(-1)!.timeMs < lastMs - staleLogMs;
-  const hasFollower = [...summaries.keys()].some((id) => !unavailable.includes(id) && !isStale(id));
+  const hasFollower = listWatchers(last, logs).some(
+    (id) => !unavailable.includes(id) && !isStale(id),
+  );
   if (last !== undefined && isIntervalOngoing(last) && hasFollower && !hasJustLostQuorum)
     return { state: "leads", member: last.leader, term: last.term };
 

@@ -92,7 +92,9 @@ function findDowntimesOfMember(
       continue;
 
     // Panics and reboot markers have no timestamp, so use the time at which a peer noticed the exit.
-    const timedLine = ownLine?.ms == null ? peerLine : ownLine;
+    // A process that logs nothing else, as after an unknown flag, never ended the downtime before it.
+    const isOnlyLine = ownLine !== undefined && ownLine === lines[0] && i > 0;
+    const timedLine = ownLine?.ms == null && !isOnlyLine ? peerLine : ownLine;
     const startMs = (timedLine ?? restartLine ?? exitLine)!.timeMs;
     // The log may end before a restart that the others saw.
     const signs = [...observations.summaries.values()].map(({ contacts }) =>

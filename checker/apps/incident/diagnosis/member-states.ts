@@ -11,17 +11,17 @@ import type { HistoryEvent } from "../history/causal-order.ts";
 import { containsTime, isIntervalOngoing, sliceByTime } from "../history/intervals.ts";
 import { formatDuration } from "../../../../traces/util/format.ts";
 import type { LogAnalysis } from "./analysis.ts";
-import { citeLine, exitPhrases, formatAtTime } from "./citations.ts";
+import { citeLine, exitPhrases, formatAtTime, formatExitTime } from "./citations.ts";
 import type { LeaderOutage, LeaderTenure } from "./leadership.ts";
 import {
   findClosedConnection,
   findLastContactMs,
   findRemoval,
   findSuccessor,
-  isFailedAttempt,
   listMembers,
 } from "./lifecycle.ts";
-import { findUnloggedRestart } from "./warnings.ts";
+import { listPossibleLogs } from "../history/membership.ts";
+import { findUnloggedRestart, placeWarnings } from "./warnings.ts";
 import { findLastBrokenLinks } from "./unreachable.ts";
 
 type State = Pick<LastMemberState, "state" | "message"> & { readonly line?: HistoryEvent };
@@ -61,6 +61,15 @@ export function findLastStates(logs: LogAnalysis): Map<string, LastMemberState> 
     const evidence = line === undefined ? [] : [citeLine(line, logs)];
     states.set(id, { member: logs.nameOf(id), ...state, evidence });
   }
+  // A log without an ID may be that of an ID whose own lines are missing. The more telling is listed.
+  for (const [id, { state, member }] of states) {
+    if (logs.summaries.has(id) && (state !== "silent" || member !== id)) continue;
+    const twins = listPossibleLogs(id, logs.history.members).filter((twin) => states.has(twin.id));
+    const isTelling = (own: string) => states.get(own)!.state !== "unknown";
+    if (isTelling(id) && !twins.some((twin) => isTelling(twin.id)))
+      for (const twin of twins) states.delete(twin.id);
+    else if (twins.length > 0) states.delete(id);
+  }
   return states;
 }
 
@@ -69,8 +78,7 @@ function findDown(id: string, logs: LogAnalysis): State | null {
   // Its log may end before a restart that the others saw.
   if (down === undefined || findLastContactMs(id, Infinity, logs) > down.exitMs + logs.failoverMs)
     return null;
-  const preposition = isFailedAttempt(down.exitLine) ? "by" : "at";
-  const message = exitPhrases[down.exit] + formatAtTime(down.startMs, logs, preposition);
+  const message = exitPhrases[down.exit] + formatExitTime(down, logs);
   return { state: "down", message, line: down.exitLine! };
 }
 
@@ -112,14 +120,16 @@ function findLeaderless(id: string, logs: LogAnalysis): State | null {
 
 function findUnreachable(id: string, logs: LogAnalysis): State | null {
   const lastLineMs = logs.summaries.get(id)?.events.at(-1)?.timeMs ?? -Infinity;
-  const startMs = Math.max(lastLineMs, findLastContactMs(id, Infinity, logs));
+  const warnedMs = placeWarnings(logs).findLast(({ writer }) => writer === id)?.timeMs ?? -Infinity;
+  const startMs = Math.max(lastLineMs, warnedMs, findLastContactMs(id, Infinity, logs));
   const closed = findClosedConnection(id, { startMs, endMs: Infinity }, logs);
   // A member that shuts down reports all of its peers as inactive.
   const line =
     closed ??
     sliceByTime(logs.serverEvents("peerInactive"), startMs, Infinity).find(
       ({ member, line, timeMs }) =>
-        line.event.peer === id && !listMembers(logs.downtimes, timeMs).includes(member.id),
+        line.event.peer === id &&
+        !listMembers(logs.downtimes, timeMs, timeMs + logs.failoverMs).includes(member.id),
     );
   if (line === undefined) return null;
   const since = formatAtTime(line.timeMs, logs, "since");
@@ -144,8 +154,8 @@ function findRole(id: string, logs: LogAnalysis): State {
     logs.groups.find(({ members }) => members.includes(id))?.claim?.leader ?? logs.leader.member;
   const claim = summaries.get(id)?.claims.at(-1);
   if (id === leader) return { state: "healthy", message: "leads" };
-  if (claim === undefined)
-    return { state: "unknown", message: summaries.has(id) ? "its log names no leader" : "no log" };
+  if (!summaries.has(id)) return { state: "unknown", message: "no log" };
+  if (claim === undefined) return { state: "unknown", message: "was running, but names no leader" };
   // The leader may have left for a new history since.
   if (
     claim.leader === leader &&

@@ -3,8 +3,6 @@
  * that of an episode (see episodes.ts), which may begin earlier or end later than the outage.
  */
 
-import { basename } from "node:path";
-
 import { maxBy, uniq } from "es-toolkit";
 
 import type { RaftVariant } from "../../../../model/cluster/variants.ts";
@@ -33,6 +31,7 @@ import { findFilteredLine, rankLikelyVariants } from "../conformance/validate.ts
 import { stopDescriptions } from "../../../methods/reasons.ts";
 import type { Limits } from "../../../explore/limits.ts";
 import type { ResolvedTimers } from "../history/timers.ts";
+import { defaultMaxSeconds } from "../../../plan/default-limits.ts";
 import { findUnloggedMessages } from "../history/missing-lines.ts";
 
 /** The result of the search for an outage's trace. */
@@ -44,7 +43,7 @@ export interface OutageReproduction {
   readonly isPartial?: boolean;
 }
 
-/** The maximum number of states to explore for one episode. */
+/** The maximum number of states to explore for one episode. It grows with the time limit. */
 const maxStatesPerEpisode = 20_000;
 
 /** The search reaches its state limit long before it has matched this many lines. */
@@ -61,9 +60,11 @@ export class OutageTraceFinder {
   #timers: ResolvedTimers;
   readonly #episodeByLine = new Map<object, LogEpisode>();
   readonly #results = new Map<LogEpisode, EpisodeReproduction>();
+  readonly #maxSeconds: number;
   #variant: RaftVariant | undefined;
 
-  constructor(analysis: LogAnalysis, timers: ResolvedTimers) {
+  constructor(analysis: LogAnalysis, timers: ResolvedTimers, maxSeconds = 0) {
+    this.#maxSeconds = Math.max(maxSeconds, defaultMaxSeconds);
     this.#analysis = analysis;
     this.#timers = timers;
     for (const episode of splitIntoEpisodes(analysis))
@@ -117,7 +118,9 @@ export class OutageTraceFinder {
     const matched =
       early !== null && (early.trace !== null || limits.isReached()) ? part! : episode;
     const { match, trace } = this.#results.get(matched) ?? (await this.#reproduce(matched, limits));
-    if (trace === null) return missing(describeFailure(match) + describeGuess(this.#timers));
+    const retry = `. To search for longer, run again with --max-seconds=${10 * this.#maxSeconds}`;
+    const hint = match.stopReason === "states" || match.stopReason === "time" ? retry : "";
+    if (trace === null) return missing(describeFailure(match) + describeGuess(this.#timers) + hint);
     const isPartial = events.some(
       ({ kind, event }) =>
         (kind === "campaign" || kind === "preCampaign") &&
@@ -187,10 +190,14 @@ export class OutageTraceFinder {
   }
 
   async #reproduce(episode: LogEpisode, limits: Limits): Promise<EpisodeReproduction> {
-    const share = limits.with({ maxStates: maxStatesPerEpisode, label: "Reproducing the logs" });
+    const states = (maxStatesPerEpisode * this.#maxSeconds) / defaultMaxSeconds;
     const { alternatives = [] } = this.#timers;
-    const search = (timers: ResolvedTimers, fraction: number) =>
-      reproduceEpisode(episode, this.#variant!, timers, share.share(fraction));
+    const search = (timers: ResolvedTimers, fraction: number) => {
+      // A further guess at the timers is less likely.
+      const maxStates = timers === this.#timers ? states : states / 4;
+      const share = limits.with({ maxStates, label: "Reproducing the logs" }).share(fraction);
+      return reproduceEpisode(episode, this.#variant!, timers, share);
+    };
     let result = await search(this.#timers, alternatives.length > 0 ? 1 / 2 : 1);
     for (const timers of alternatives) {
       if (result.trace !== null || limits.isReached()) break;
@@ -213,7 +220,7 @@ export class OutageTraceFinder {
   }
 }
 
-const formatLocation = ({ file, line }: SourceLocation): string => `${basename(file)}:${line}`;
+const formatLocation = ({ file, line }: SourceLocation): string => `${file}:${line}`;
 
 const formatTimers = ({ electionTick, tickMs }: ResolvedTimers): string =>
   `${electionTick} × ${tickMs} ms`;

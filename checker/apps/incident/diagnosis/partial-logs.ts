@@ -1,12 +1,14 @@
 /** Says how the logs are visibly incomplete, and how to collect whole ones. */
 
-import { sumBy } from "es-toolkit";
+import { difference, sumBy } from "es-toolkit";
 
 import type { LoggedOutage, PartialLogs } from "../../../../traces/format/incident.ts";
 import { formatCountWithNoun } from "../../../../traces/util/format.ts";
 import { findTermJumps, readOwnTerm, type LineTopic } from "../history/missing-lines.ts";
 import { formatLocalDate, formatTimeOfDay } from "../history/timestamps.ts";
 import type { LogAnalysis } from "./analysis.ts";
+import { listWatchers } from "./leadership.ts";
+import { listMembers } from "./lifecycle.ts";
 import { firstLeaderTerm } from "../history/lineages.ts";
 
 const examples: Record<LineTopic, string> = {
@@ -27,7 +29,11 @@ function findCutLines({ history }: LogAnalysis, hasOutage: boolean): Shortfall |
       kind: "cutLines",
       message: `These logs are cut: the end of ${formatCountWithNoun(cutLines, "line")} is missing.`,
     };
-  if (hasOutage || unknownLines === 0) return null;
+  // An unreadable line between others may be a step of the outage, so its state is not known.
+  const isWithin = history.sources.some(({ unknown, lines }) =>
+    unknown.some(({ line }) => 1 < line && line < lines),
+  );
+  if (unknownLines === 0 || (hasOutage && !isWithin)) return null;
   return {
     kind: "cutLines",
     message: `${formatCountWithNoun(unknownLines, "Raft line")} could not be read.`,
@@ -61,6 +67,11 @@ function findGap({ history, order, nameOf }: LogAnalysis, hasOutage: boolean): S
         kind: "gap",
         message: `Lines are missing: none shows how ${nameOf(member.id)} reached term ${readOwnTerm(jump.parsed)}.`,
       };
+  }
+  if (history.unattributed !== undefined) {
+    const { file, line } = history.unattributed;
+    const message = `These logs do not show which member wrote ${file}:${line}. Give one file per member.`;
+    return { kind: "gap", message };
   }
   if (hasOutage) return null;
   // Each log may be free of gaps, and yet cover another time than the others.
@@ -99,6 +110,13 @@ function findMissingPart(logs: LogAnalysis, outage: LoggedOutage | undefined): S
     return {
       kind: "excerpt",
       message: `These logs lack the later lines of ${formatNames(coverage.endedEarly)}.`,
+    };
+  const running = difference([...logs.summaries.keys()], listMembers(logs.downtimes, Infinity));
+  const watchers = listWatchers(logs.tenures.at(-1), logs);
+  if (!outage && running.length > 0 && !running.some((id) => watchers.includes(id)))
+    return {
+      kind: "excerpt",
+      message: "The running members may be learners, which never campaign.",
     };
   if (outage === undefined)
     return beginsInElection(logs)

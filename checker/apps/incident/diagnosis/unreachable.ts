@@ -6,7 +6,7 @@ import { memoizeByObject } from "../../../../model/memoize.ts";
 import type { CitedLogLine } from "../../../../traces/format/incident.ts";
 import { groupToMap } from "../../../../traces/util/group.ts";
 import { isRaftHistoryEvent } from "../history/causal-order.ts";
-import { connectionErrors, type ConnectionError } from "../history/connection-errors.ts";
+import { connectionErrors, type ConnectionError } from "../history/known-errors.ts";
 import { sliceByTime } from "../history/intervals.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import { leavesNoQuorum } from "./contact.ts";
@@ -136,8 +136,8 @@ export const findLastBrokenLinks = memoizeByObject((logs: LogAnalysis): BrokenLi
   );
 });
 
-/** A peer retries ten times a second, so fewer rejections in a probe's interval are not a peer's. */
-const minPeerRetries = 10;
+/** Each of two peers retries at least once per campaign, so fewer rejections in 5 s are not theirs. */
+const minPeerRetries = 5;
 
 /** Finds a member without a leader that still keeps rejecting connections, whoever makes them. */
 export function findRepeatedRejection(logs: LogAnalysis) {

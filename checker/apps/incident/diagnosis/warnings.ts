@@ -12,7 +12,8 @@ import type {
 } from "../../../../traces/format/incident.ts";
 import { isExitLine, type ServerWarning } from "../history/history.ts";
 import { isIntervalOngoing, type TimeInterval } from "../history/intervals.ts";
-import { toComparableVersion } from "../history/versions.ts";
+import { findLoggedName } from "../history/lineages.ts";
+import { inferMemberNameFromPath } from "../parse/origin.ts";
 import { formatCountWithNoun, formatList } from "../../../../traces/util/format.ts";
 import { groupToMap } from "../../../../traces/util/group.ts";
 import { sanitizeToSingleLine, type LogAnalysis } from "./analysis.ts";
@@ -22,47 +23,44 @@ import { listMembers, type MemberInterval } from "./lifecycle.ts";
 
 interface PlacedWarning extends ServerWarning {
   readonly member: string;
-  /** The ID of the member in whose stream it stands, or null if that is unknown. */
-  readonly writer: string | null;
   /** The time on the axis of the analysis, or null if it is unknown. */
   readonly timeMs: number | null;
 }
 
 const countLines = (group: readonly PlacedWarning[]) => sumBy(group, ({ count }) => count);
 
-/** Takes the member and the clock of each warning from the nearest earlier line of its stream. */
+/** Takes the clock of each warning from the nearest earlier line of its writer, or else of its file. */
 export const placeWarnings = memoizeByObject(
-  ({ history, order }: LogAnalysis): readonly PlacedWarning[] => {
+  ({ history, order, summaries }: LogAnalysis): readonly PlacedWarning[] => {
     const eventsByFile = groupToMap(order.all, ({ line }) => line.location.file);
-    /** Several members may run on one host, which then stands for itself. */
-    function findWriter(origin: string) {
-      const writers = history.members.filter(({ origins }) => origins.includes(origin));
-      return writers.length === 1 ? writers[0] : undefined;
-    }
     const placed = history.sources.flatMap(({ file, raft, server, serverWarnings }) => {
-      const events = sortBy(eventsByFile.get(file) ?? [], [({ line }) => line.location.line]);
+      const all = sortBy(eventsByFile.get(file) ?? [], [({ line }) => line.location.line]);
       // The file belongs to another cluster.
-      if (events.length === 0 && raft + server > 0 && order.all.length > 0) return [];
-      const isShared = events.some(({ member }) => member !== events[0]!.member);
-      let next = 0;
-      return serverWarnings.map((warning): PlacedWarning => {
-        const { location, timestamp, origin } = warning;
-        while ((events[next + 1]?.line.location.line ?? Infinity) <= location.line) next += 1;
-        const anchor = events[next] ?? order.all[0];
-
-        const own = isShared && origin !== null ? findWriter(origin) : events[next]?.member;
-        const [member, writer] = [own?.name ?? origin ?? basename(file), own?.id ?? null];
-        const reference = anchor?.line.timestamp;
-        if (timestamp === null || timestamp.basis !== reference?.basis)
-          return { ...warning, member, writer, timeMs: events[next]?.timeMs ?? null };
-        return { ...warning, member, writer, timeMs: anchor!.timeMs + timestamp.ms - reference.ms };
+      if (all.length === 0 && raft + server > 0 && order.all.length > 0) return [];
+      return [...groupToMap(serverWarnings, ({ writer }) => writer)].flatMap(([id, warnings]) => {
+        const own = summaries.get(id!);
+        const events = own ? all.filter(({ member }) => member.id === id) : all;
+        // A member that was replaced shares its name with its successor, and is known by its ID.
+        const name =
+          own?.member.name === id ? (findLoggedName(own.member) ?? id) : own?.member.name;
+        let next = 0;
+        return warnings.map((warning): PlacedWarning => {
+          const { location, timestamp, origin } = warning;
+          const member = name ?? origin ?? inferMemberNameFromPath(file) ?? basename(file);
+          while ((events[next + 1]?.line.location.line ?? Infinity) <= location.line) next += 1;
+          const anchor = events[next] ?? own?.events[0] ?? order.all[0];
+          const reference = anchor?.line.timestamp;
+          if (timestamp === null || timestamp.basis !== reference?.basis)
+            return { ...warning, member, timeMs: events[next]?.timeMs ?? null };
+          return { ...warning, member, timeMs: anchor!.timeMs + timestamp.ms - reference.ms };
+        });
       });
     });
     // Files may overlap.
     return uniqBy(
       sortBy(placed, [({ timeMs }) => timeMs ?? Infinity]),
-      ({ member, timestamp, location, text, failure }) =>
-        [member, timestamp?.ms ?? location.line, text, failure?.peer].join(" "),
+      ({ member, writer, timestamp, location, text, failure }) =>
+        [member, writer, timestamp?.ms ?? location.line, text, failure?.peer].join(" "),
     );
   },
 );
@@ -96,7 +94,6 @@ export function findUnloggedRestart(id: string, analysis: LogAnalysis): LogState
   if (lastMs === undefined) return null;
   const down = downtimes.find((any) => any.member === id && isIntervalOngoing(any));
   const member = analysis.nameOf(id);
-  // In a file with several members, a warning may have been placed with the wrong one.
   const peers = [
     ...(analysis.listVoters(lastMs) ?? []),
     ...[...summaries].filter(([, { events }]) => events[0]!.timeMs <= lastMs).map(([peer]) => peer),
@@ -104,11 +101,15 @@ export function findUnloggedRestart(id: string, analysis: LogAnalysis): LogState
   // A member that returns under another ID still writes to the same file, or on the same host.
   const { origins } = summaries.get(id)!.member;
   const files = uniq(events.map(({ line }) => line.location.file));
-  const isOwn = ({ writer, origin, location }: PlacedWarning): boolean =>
+  const shared = peers.map((peer) => summaries.get(peer)?.events[0]!.line.location.file);
+  const isOwn = ({ writer, origin, location, clusterId }: PlacedWarning): boolean =>
     writer === id ||
-    ((writer === null || !peers.includes(writer)) &&
+    (writer !== null &&
+      !peers.includes(writer) &&
       files.includes(location.file) &&
-      (origins.length === 0 || origins.includes(origin!)));
+      (origins.length > 0
+        ? origins.includes(origin!)
+        : !!clusterId && !shared.includes(location.file)));
   const later = placeWarnings(analysis).filter(
     (warning) =>
       isOwn(warning) &&
@@ -122,11 +123,12 @@ export function findUnloggedRestart(id: string, analysis: LogAnalysis): LogState
       warning.clusterId !== null &&
       (ownCluster === undefined ? hasOtherId(warning) : warning.clusterId !== ownCluster),
   );
+  const shutdownMs = down?.exit === "unlogged" ? analysis.electionMs : maxShutdownMs;
   const first = later.find(
     (warning) =>
       warning === foreign ||
       hasOtherId(warning) ||
-      warning.timeMs! > (down?.exitMs ?? Infinity) + maxShutdownMs,
+      warning.timeMs! > (down?.exitMs ?? Infinity) + shutdownMs,
   );
   if (first === undefined) return null;
   // If the member warns on after its host reports an exit, the report is about another process.
@@ -143,26 +145,6 @@ export function findUnloggedRestart(id: string, analysis: LogAnalysis): LogState
   else if (hasOtherId(first)) message = `${running}, under another ID`;
   const { text, location } = foreign ?? first;
   return { message, evidence: [{ message: sanitizeToSingleLine(text), member, ...location }] };
-}
-
-/** Describes the alarms that a line shows as raised, unless they were disarmed or restored away since. */
-export function describeRaisedAlarms(analysis: LogAnalysis): string[] {
-  const { serverEvents, periods, mainLineage, history } = analysis;
-  const origin = periods.find(
-    ({ lineage, data }) => lineage === mainLineage && lineage > 0 && data !== "forced",
-  );
-  const logsEnd = history.members.every(
-    ({ version }) => (toComparableVersion(version?.split("-").at(-1) ?? null) ?? Infinity) < 306,
-  );
-  const signs = placeWarnings(analysis).filter(({ alarm }) => alarm !== null);
-  return uniqBy(signs.toReversed(), ({ alarm }) => alarm).flatMap(({ alarm, timeMs }) => {
-    const disarmed = serverEvents("alarmDisarmed").findLast(
-      ({ line }) => line.event.alarm === alarm,
-    );
-    if ([origin?.first, disarmed].some((end) => end && end.timeMs >= (timeMs ?? 0))) return [];
-    if (logsEnd) return `the ${alarm} alarm is still raised`;
-    return `the ${alarm} alarm was still raised${formatAtTime(timeMs ?? Infinity, analysis)} (since 3.6, no disarming is logged)`;
-  });
 }
 
 /**

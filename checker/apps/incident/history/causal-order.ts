@@ -155,5 +155,8 @@ function mergeQueues(
 function isBefore(a: QueuedLine, b: QueuedLine): boolean {
   if (a.rank !== b.rank) return a.rank < b.rank;
   const [first, second] = [a.line.location, b.line.location];
-  return first.file === second.file && first.line < second.line;
+  // If one log merely follows the other in a file, that says nothing about their order in time.
+  const isAbove =
+    (a.member.raft.at(-1)?.location.line ?? 0) < (b.member.raft[0]?.location.line ?? 0);
+  return first.file === second.file && first.line < second.line && !(isAbove && a.ms !== null);
 }

@@ -5,7 +5,7 @@
 
 import type { ParsedRaftLine } from "../../../../traces/format/raft-lines.ts";
 import type { SourceLocation } from "../../../../traces/format/incident.ts";
-import type { ConnectionFailure } from "./connection-errors.ts";
+import type { ConnectionFailure } from "./known-errors.ts";
 
 /**
  * The parsed logs. Lines of different members are not ordered relative to each other;
@@ -23,6 +23,8 @@ export interface LogHistory {
   readonly sources: readonly FileParseReport[];
   /** The files and directories that could not be read, or not to their end. */
   readonly unreadable?: readonly { readonly file: string; readonly reason: string }[];
+  /** The last line about an exit or a stall whose writer is unknown, and that was therefore ignored. */
+  readonly unattributed?: SourceLocation | undefined;
   /** The files that were read, but have no line of etcd. */
   readonly otherFiles?: readonly string[];
 }
@@ -210,8 +212,11 @@ export interface ServerWarning extends Pick<CommonLogLineFields, "location" | "t
   readonly message: string;
   /** The message as it was logged, with its error and its durations. */
   readonly text: string;
-  /** The pod, container or host that the line or its file names, or null. */
+  /** The pod, container or host that the line names, or null. */
   readonly origin: string | null;
+  readonly pid: number | null;
+  /** The ID of the member in whose log the line stands, or null if that is unknown. */
+  writer: string | null;
   readonly isAboutPeer: boolean;
   readonly failure: ConnectionFailure | null;
   /** The IDs of the member that wrote the line and of its cluster. Each is null unless it is stated. */

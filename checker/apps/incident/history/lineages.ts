@@ -4,7 +4,7 @@
  * IDs of the members and of the cluster, so a member belongs to the lineage of its first leader.
  */
 
-import { maxBy, sortBy } from "es-toolkit";
+import { compact, maxBy, sortBy, uniq } from "es-toolkit";
 
 import { groupToMap } from "../../../../traces/util/group.ts";
 import {
@@ -45,6 +45,10 @@ export interface Lineages {
   readonly lineageOf: (id: string, position?: number) => number;
 }
 
+/** Returns the name that a member's own lines state. */
+export const findLoggedName = ({ server }: MemberHistory): string | undefined =>
+  server.flatMap(({ event }) => (event.kind === "name" ? event.name : []))[0];
+
 /** Returns the member whose log, under the same name or in the same file, this member's continues. */
 export function findPredecessor(member: MemberHistory, all: readonly MemberHistory[]) {
   const listLines = ({ raft, server }: MemberHistory) =>
@@ -60,8 +64,10 @@ export function findPredecessor(member: MemberHistory, all: readonly MemberHisto
   });
   const namesakes = earlier.filter(({ other }) => other.name === member.name);
   const above = earlier.filter(
-    ({ location }) =>
-      location.file === first!.location.file && location.line < first!.location.line,
+    ({ location, other }) =>
+      location.file === first!.location.file &&
+      location.line < first!.location.line &&
+      uniq(compact([other, member].map(findLoggedName))).length < 2,
   );
   return (
     maxBy(namesakes, ({ timestamp }) => timestamp!.ms) ??

@@ -113,13 +113,14 @@ export class MemberLogSummary {
   readonly contacts = new Map<string, HistoryEvent[]>();
   /** The periods in which the member may have gained or lost a leader without a line in this log. */
   readonly gaps: TimeInterval[] = [];
+  /** It is false for a learner, which never campaigns. */
+  isVoter = true;
 
   readonly #lines: readonly ParsedRaftLine[];
   readonly #context: ClusterFactsForMemberSummary;
   /** Whether the line in which the member found a leader may be missing. In whole logs, silence is a pause. */
   readonly #mayHideLeaders: boolean;
   readonly #isFiltered: boolean;
-  #isVoter = true;
   #lineIndex = 0;
   #state: PartialMemberState = {};
   #process = -1;
@@ -197,7 +198,7 @@ export class MemberLogSummary {
       this.#hearFrom(String(parsed.fields.from), event);
     if (this.#followsGap(event)) this.#skipGap(event.timeMs);
     if (leaderOnlyLineKinds.has(parsed.kind)) this.#actAsLeader(event);
-    if (parsed.kind === "startingElection") this.#isVoter = true;
+    if (parsed.kind === "startingElection") this.isVoter = true;
     if (parsed.kind === "startingElection" && !followsGap) this.#closeIfSilent(event.timeMs);
 
     const stateBefore = this.#state;
@@ -228,7 +229,7 @@ export class MemberLogSummary {
       this.#openInterval?.campaigns.push(event);
     }
     if (parsed.kind === "newRaft") this.#startTerm = parsed.fields.term;
-    if (parsed.kind === "switchedConfiguration") this.#isVoter = parsed.fields.voters.includes(id);
+    if (parsed.kind === "switchedConfiguration") this.isVoter = parsed.fields.voters.includes(id);
     this.#lastRaftEvent = event;
   }
 
@@ -349,7 +350,7 @@ export class MemberLogSummary {
 
   #closeIfSilent(nowMs: number): void {
     const interval = this.#openInterval;
-    if (interval === null || !this.#isVoter) return;
+    if (interval === null || !this.isVoter) return;
     const lastMs = this.#lastRaftEvent?.timeMs ?? interval.startMs;
     if (nowMs - lastMs <= maxSilentTimeouts * this.#context.electionMs) return;
     interval.endMs = lastMs;

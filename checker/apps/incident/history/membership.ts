@@ -122,6 +122,13 @@ export function listMembersWithoutLog(
     .map((id) => ({ id, name: names.get(id) ?? null }));
 }
 
+/** Tests whether a log states its member's ID. Otherwise, `id` is the member's name. */
+export const hasId = ({ id, raft }: MemberHistory) => raft.length > 0 || /^[\da-f]{8,16}$/.test(id);
+
+/** Returns the members whose logs state no ID, and may be those of the member with this one. */
+export const listPossibleLogs = (id: string, members: readonly MemberHistory[]): MemberHistory[] =>
+  members.filter((member) => !hasId(member) && !listMentionedIds(member).has(id));
+
 /** Returns the number of voters that was last logged, or else the odd one that fits the quorum. */
 export function inferClusterSize(members: readonly MemberHistory[]): number | null {
   const voters = members.flatMap((member) => [...listLoggedVoters(member).values()]).at(-1);

@@ -1,6 +1,6 @@
 /** Recognizes the lines about failed connections by their text, whatever their level. */
 
-import { connectionErrors, type ConnectionFailure } from "../history/connection-errors.ts";
+import { connectionErrors, type ConnectionFailure } from "../history/known-errors.ts";
 import { appendError } from "./server-lines.ts";
 import { logFieldAsText, type StructuredLogFields } from "./structured-fields.ts";
 

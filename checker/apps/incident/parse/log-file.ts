@@ -7,7 +7,7 @@ import { maxBy, partition } from "es-toolkit";
 
 import { formatCountWithNoun, describeSystemError } from "../../../../traces/util/format.ts";
 import { loggingMemberIdOf } from "../../../../traces/format/raft-lines.ts";
-import { parseLocalMemberId } from "./server-lines.ts";
+import { parseLocalMemberId, rejectedOptions } from "./server-lines.ts";
 import type { UnparsedLine } from "../history/history.ts";
 import { extractTimestamps } from "../history/timestamps.ts";
 import type { LogRecord, ParsedLogFile } from "./record.ts";
@@ -178,13 +178,14 @@ function processLine(
   const extracted = extractLogMessages(text).filter(({ parsed }) => !isFragment || parsed !== null);
   const [warnings, messages] = partition(extracted, (found) => "warning" in found);
   for (const { warning, wrappers } of warnings) {
-    const { origin: name, timestamp } = parseLogLineMetadata(wrappers);
-    const origin = name ?? state.heading ?? inferMemberNameFromPath(state.file);
+    const { origin: name, timestamp, pid } = parseLogLineMetadata(wrappers);
+    const origin = name ?? state.heading;
     const isAboutPeer = messages.some(({ events }) => events.some((event) => "peer" in event));
-    state.serverWarnings.add({ ...warning!, location, timestamp, origin, isAboutPeer });
+    state.serverWarnings.add({ ...warning!, location, timestamp, origin, pid, isAboutPeer });
+    state.isEtcdLog ||= !!(warning!.memberId ?? warning!.failure?.peer) || etcdUnit.test(text);
   }
   const { count, unknown } = state;
-  state.isEtcdLog ||= warnings.length > 0 || messages.some(isEtcdMessage) || etcdSource.test(text);
+  state.isEtcdLog ||= messages.some(isEtcdMessage) || etcdSource.test(text);
   const prefix = text.slice(0, state.lastInfoLine === null ? undefined : maxPrefixLength);
   // A filter for errors keeps the few informational lines that mention one.
   const mayBeFiltered = state.lastInfoLine === null && /fail|error|warn/i.test(text);
@@ -223,9 +224,12 @@ const genericEventKinds: ReadonlySet<string> = new Set([
   "panic",
 ]);
 
-/** Matches a package of etcd's server where zap or capnslog names the source of a line, but not Raft. */
+/** Matches the server's usage, or a package of it as the source of a line. Raft and etcdmain have other users. */
 const etcdSource =
-  /(?:caller\W{1,6}|\t|[IN] \\?\| )(?:etcdserver|etcdmain|embed|mvcc|wal|rafthttp|v3rpc|(?:v3)?compactor|traceutil|(?:pkg\/)?fileutil)(?:: |\/(?!zap_raft)\w+\.go:)/;
+  /(?:caller\W{1,6}|\t|[INWE] \\?\| )(?:etcdserver|etcdhttp|auth(?=: |\/s)|embed|mvcc|wal|rafthttp|v3rpc|(?:v3)?compactor|traceutil|(?:pkg\/)?fileutil)(?:: |\/(?!zap_raft)\w+\.go:)|etcd \[flags\]|etcdmain: error verifying/;
+
+/** Matches the journal's prefix for a program that runs etcd. */
+const etcdUnit = /\s(?:etcd|k3s|rke2)[\w-]*\[\d+\]: /;
 
 /** Matches the level "info". The packages etcdmain and flags use it before `--log-level` applies. */
 const infoLevel = /level\\*"\W{1,6}info|\bI \\?\| |\t(?:info|INFO)\t/;
@@ -257,7 +261,7 @@ const headingPatterns: readonly RegExp[] = [
  */
 const startupStages: readonly RegExp[] = [
   /^(?:etcd Version: |Running:)/,
-  /^starting an etcd server$/,
+  new RegExp(`^starting an etcd server$|${rejectedOptions.source}`),
   /^(?:re)?starting (?:local )?member\b|^forcing restart (?:of )?member\b/,
 ];
 

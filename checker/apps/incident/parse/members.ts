@@ -1,19 +1,14 @@
 /** Attributes log lines to members and names the members. */
 
-import { partition, sortBy } from "es-toolkit";
+import { partition, sortBy, uniq } from "es-toolkit";
 
 import { err, type Result } from "../../../../traces/util/result.ts";
-import type { MemberAlias } from "../history/history.ts";
-import type { LogRecord, ParsedLogFile } from "./record.ts";
+import type { MemberAlias, ServerWarning } from "../history/history.ts";
+import type { LogRecord, MemberLogRecords, ParsedLogFile } from "./record.ts";
 import { inferMemberNameFromPath } from "./origin.ts";
 import { groupToMap } from "../../../../traces/util/group.ts";
-
-/** The records of one member from one log file, in file order. */
-export interface MemberLogRecords {
-  readonly file: string;
-  readonly id: string;
-  readonly records: LogRecord[];
-}
+import { isLogNewestFirst, splitAtTimeJumps } from "./processes.ts";
+import { inferWriters, type Writers } from "./writers.ts";
 
 interface AttributedRecords {
   readonly memberLogs: readonly MemberLogRecords[];
@@ -22,47 +17,45 @@ interface AttributedRecords {
 }
 
 /**
- * Groups log records by member and file. Records with the same origin belong to one member until a
- * line identifies a different member. The origin is the process or container that wrote the record,
- * or the file if neither is known. If no line contains a member's ID, its name is used as the ID.
+ * Groups log records by member and file, and sets the writer of each warning. Writers are inferred
+ * within each origin, which is the process or container that wrote the record, or the file if neither
+ * is known. If no line contains a member's ID, its name is used as the ID.
  */
 export function groupLogRecordsByMember(logs: readonly ParsedLogFile[]): AttributedRecords {
   const memberLogs = new Map<string, MemberLogRecords>();
   const unattributed: LogRecord[] = [];
   const membersByLocation = new Map<string, Set<string>>();
-  const attribute = (id: string, record: LogRecord): void => {
+  const attribute = (id: string | null, record: LogRecord): void => {
     const { file } = record.location;
-    const log = memberLogs.get(`${id} ${file}`) ?? { file, id, records: [] };
-    log.records.push(record);
-    if (log.records.length > 1) return;
-    memberLogs.set(`${id} ${file}`, log);
+    if (record.warning !== undefined) record.warning.writer = id;
+    else if (id === null) unattributed.push(record);
+    else if (memberLogs.has(`${id} ${file}`)) memberLogs.get(`${id} ${file}`)!.records.push(record);
+    else memberLogs.set(`${id} ${file}`, { file, id, records: [record] });
+    if (id === null || membersByLocation.get(file)?.has(id)) return;
     for (const location of [file, ...listLocationKeys(record)])
       membersByLocation.set(location, (membersByLocation.get(location) ?? new Set()).add(id));
   };
-  const streams = logs.flatMap(({ records, isEtcdLog }) => {
-    const byOrigin = groupToMap(
-      dropTruncatedFirstRecord(records),
-      ({ origin, pid }) => `${origin} ${pid}`,
-    );
-    return [...byOrigin.values()].map((stream) => ({
-      stream,
-      isEtcdLog,
-      owners: inferWriters(stream),
-    }));
+  const streams = logs.flatMap((log) => {
+    const byOrigin = groupToMap(listLines(log), ({ origin, pid }) => `${origin} ${pid}`);
+    return [...byOrigin.values()].flatMap((lines) => {
+      const sections = splitAtTimeJumps(isLogNewestFirst(lines) ? lines.toReversed() : lines);
+      // One line that is out of order is no second log. Nor is a clock's step, in one of several files.
+      const hasTwoIds = uniq(lines.flatMap(({ owner }) => owner ?? [])).length > 1;
+      const mayHoldAll = hasTwoIds || (logs.length === 1 && lines[0]!.origin === null);
+      const mayBeShared = mayHoldAll && sections.slice(1).some(spansLines);
+      const infer = (stream: readonly LogRecord[]) => inferWriters(stream, mayBeShared);
+      return sections.map((stream) => ({ ...log, stream, mayBeShared, owners: infer(stream) }));
+    });
   });
+  const identify = createIdLookup(streams);
   const [owned, unowned] = partition(streams, ({ owners }) => owners.length > 0);
-  for (const { stream, owners } of owned) {
-    for (const [i, record] of stream.entries()) {
-      const owner = owners[i];
-      if (owner != null) attribute(owner, record);
-      else unattributed.push(record);
-    }
-  }
+  for (const { stream, owners } of owned)
+    for (const [i, line] of stream.entries()) attribute(owners[i]! && identify(owners[i]), line);
   // Attribute the streams (the records of one origin) that never identify their writer. A stream
   // without an origin is handled last. If its file contains the records of only one member, the
   // stream is assigned to that member.
   const withOriginFirst = sortBy(unowned, [({ stream }) => (stream[0]!.origin === null ? 1 : 0)]);
-  for (const { stream, isEtcdLog } of withOriginFirst) {
+  for (const { stream, isEtcdLog, mayBeShared } of withOriginFirst) {
     const first = stream[0]!;
     const { file } = first.location;
     const locations = [...(first.origin === null ? [file] : []), ...listLocationKeys(first)];
@@ -70,17 +63,47 @@ export function groupLogRecordsByMember(logs: readonly ParsedLogFile[]): Attribu
       .map((location) => membersByLocation.get(location))
       .find((ids) => ids !== undefined);
     // Neither a list of members nor the output of `etcd --version` shows that a server ran.
+    const kinds = stream.flatMap(({ warning, event }) => (warning ? [] : (event?.kind ?? "raft")));
     const isServerLog =
-      isEtcdLog &&
-      stream.some(({ event }) => !["memberMap", "version"].includes(event?.kind ?? ""));
-    const name = findLoggedName(stream) ?? first.origin ?? inferMemberNameFromPath(file) ?? file;
-    const [id = null] = known ?? (isServerLog ? [name] : []);
-    if (id === null || (known?.size ?? 1) > 1) unattributed.push(...stream);
-    else for (const record of stream) attribute(id, record);
+      isEtcdLog && kinds.some((kind) => kind !== "memberMap" && kind !== "version");
+    const logged = findLoggedName(stream);
+    const name = logged ?? first.origin ?? inferMemberNameFromPath(file) ?? file;
+    const [id = null, other] = known ?? (isServerLog ? [identify(name)] : []);
+    const writer = mayBeShared || other !== undefined ? logged && identify(logged) : id;
+    for (const line of stream) attribute(writer, line);
   }
   for (const { records } of memberLogs.values())
     records.sort((a, b) => a.location.line - b.location.line);
   return { memberLogs: [...memberLogs.values()], unattributed };
+}
+
+const spansLines = (all: readonly LogRecord[]) => all[0]!.location.line < all.at(-1)!.location.line;
+
+/** Lists a file's records in their order, with one more for each warning. */
+function listLines({ records, report }: ParsedLogFile): LogRecord[] {
+  const blank = { outer: null, family: null, parsed: null, event: null, group: null, stage: null };
+  const toRecord = (any: ServerWarning) => ({
+    ...any,
+    ...blank,
+    owner: any.memberId,
+    warning: any,
+  });
+  const warnings = report.serverWarnings.map(toRecord);
+  return sortBy([...dropTruncatedFirstRecord(records), ...warnings], [(any) => any.location.line]);
+}
+
+/** Returns a function that replaces a name by its ID if that is known, or by null if several IDs have it. */
+function createIdLookup(streams: { stream: readonly LogRecord[]; owners: Writers }[]) {
+  const pairs = [...resolveAliases(streams.flatMap(({ stream }) => listLoggedAliases(stream)))];
+  for (const { stream, owners } of streams)
+    for (const [i, { event }] of stream.entries())
+      if (event?.kind === "name" && (owners[i] ?? event.name) !== event.name)
+        pairs.push([owners[i]!, event.name]);
+  const byName = groupToMap(pairs, ([, name]) => name);
+  return (name: string): string | null => {
+    const [id = name, other] = uniq(byName.get(name)?.map(([id]) => id) ?? []);
+    return other === undefined ? id : null;
+  };
 }
 
 /**
@@ -99,36 +122,6 @@ function dropTruncatedFirstRecord(records: readonly LogRecord[]): readonly LogRe
 function listLocationKeys({ origin, location }: LogRecord): readonly string[] {
   const name = origin ?? inferMemberNameFromPath(location.file);
   return name === null ? [] : [`at ${name}`];
-}
-
-/**
- * If the writer changes more than this many times per member, the members' logs are treated as
- * interleaved rather than concatenated.
- */
-const maxWriterChanges = 3;
-
-/**
- * Returns the ID of the member that wrote each record, or null where it is unknown. The list is
- * empty if no record identifies its writer.
- */
-function inferWriters(records: readonly LogRecord[]): readonly (string | null)[] {
-  const named = records.flatMap(({ owner }) => owner ?? []);
-  const ids = new Set(named);
-  if (ids.size === 0) return [];
-  if (ids.size === 1) return records.map(() => named[0] ?? null);
-  const changes = named.filter((owner, i) => i > 0 && owner !== named[i - 1]).length;
-  if (changes > maxWriterChanges * ids.size) return records.map(({ owner }) => owner);
-  const owners: (string | null)[] = [];
-  let current: string | null = null;
-  for (const { owner, stage } of records) {
-    // A startup line that does not identify its writer belongs to the next member that is
-    // identified.
-    if (owner !== null || stage !== null) current = owner;
-    owners.push(current);
-  }
-  let next = named.at(-1) ?? null;
-  for (let i = owners.length - 1; i >= 0; i -= 1) next = owners[i] ??= next;
-  return owners;
 }
 
 /** Finds the member's name in lines such as `name = infra1` or `published {Name:infra1 …`. */

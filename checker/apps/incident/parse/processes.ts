@@ -12,8 +12,7 @@ import type {
   LogTimestamp,
   TimestampCompleteness,
 } from "../history/history.ts";
-import type { LogRecord } from "./record.ts";
-import type { MemberLogRecords } from "./members.ts";
+import type { LogRecord, MemberLogRecords } from "./record.ts";
 import { closingMessage } from "./server-lines.ts";
 
 type MergedMemberLog = Pick<MemberHistory, "raft" | "server" | "processes">;
@@ -124,6 +123,19 @@ const minLinesWithoutTimeCheck = 4;
  */
 function restoreOrder(records: readonly LogRecord[], file: string, warn: Warn) {
   const isReverse = isLogNewestFirst(records);
+  // A shell lists the current log before its rotations, so `cat` joins them newest first.
+  const listStated = (section: LogRecord[]) => section.filter(({ owner }) => owner !== null);
+  const rotations = splitAtTimeJumps(records)
+    .reverse()
+    .sort((a, b) => compareStartTimes(listStated(a), listStated(b)))
+    .flatMap((section, i, all) => {
+      // What overlaps the next rotation without an ID is the beginning of another member's log.
+      const endMs = (all[i + 1]?.[0]!.timestamp?.ms ?? Infinity) + 1000;
+      return section.filter(({ owner, timestamp }) => owner ?? (timestamp?.ms ?? 0) < endMs);
+    });
+  const areRotations = rotations[0] !== records[0] && splitAtTimeJumps(rotations).length === 1;
+  if (!isReverse && areRotations && countTermDecreases(rotations) <= countTermDecreases(records))
+    return rotations;
   if (!isReverse && (countTermDecreases(records) === 0 || !hasSubsecondTimestamps(records)))
     return records;
   const sorted = isReverse
@@ -132,6 +144,20 @@ function restoreOrder(records: readonly LogRecord[], file: string, warn: Warn) {
   if (!isReverse && countTermDecreases(sorted) >= countTermDecreases(records)) return records;
   warn(file, "lines were out of order and have been sorted by timestamp");
   return sorted;
+}
+
+/** Divides lines where their time goes back further than a logger's delay can explain. */
+export function splitAtTimeJumps(lines: readonly LogRecord[]): LogRecord[][] {
+  const sections: LogRecord[][] = [[]];
+  let last: LogTimestamp | null = null;
+  for (const line of lines) {
+    const { timestamp } = line;
+    const jumpMs = timestamp && timestamp.basis === last?.basis ? last.ms - timestamp.ms : 0;
+    if (jumpMs > (timestamp?.resolutionMs ?? 0) + maxJournalDelayMs) sections.push([]);
+    sections.at(-1)!.push(line);
+    last = timestamp ?? last;
+  }
+  return sections;
 }
 
 /** Counts how often the term decreases, which it never does in a correctly ordered log. */
@@ -146,7 +172,7 @@ function countTermDecreases(records: readonly LogRecord[]): number {
  * Tests whether the records are in reverse chronological order, as exports from log aggregators
  * often are.
  */
-function isLogNewestFirst(records: readonly LogRecord[]): boolean {
+export function isLogNewestFirst(records: readonly LogRecord[]): boolean {
   // Any log may have a few lines out of order, so compare the time differences between all
   // consecutive lines instead of relying on a single pair.
   const stepsMs: number[] = [];
@@ -201,7 +227,9 @@ function numberProcesses(records: readonly LogRecord[]): MergedMemberLog {
   for (const [order, record] of records.entries()) {
     const { location, timestamp, text, parsed, event, pid, followsGap } = record;
     const current = processes.at(-1);
-    const begins = starts.has(order);
+    // With zap, 3.4 can fail to start before its first stage.
+    const isRetry = event?.kind === "started" && event.mode === "began" && current?.end != null;
+    const begins = starts.has(order) || isRetry;
     // A container or an embedded server restarts under the same ID, and a wrapper may log under
     // another. So an ID shows a restart only if no start-up is under way, and the old ID never returns.
     const hasOtherPid = pid !== null && current?.pid != null && pid !== current.pid;

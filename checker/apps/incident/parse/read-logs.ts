@@ -8,6 +8,7 @@ import { formatValueForError } from "../../../../traces/format/read.ts";
 import type { LogHistory, MemberAlias, MemberHistory } from "../history/history.ts";
 import { findPredecessor } from "../history/lineages.ts";
 import {
+  hasId,
   inferClusterSize,
   listMembersWithoutLog,
   listMentionedIds,
@@ -15,6 +16,7 @@ import {
 import type { ParsedLogFile } from "./record.ts";
 import { parseLogFiles } from "./log-file.ts";
 import { assignMemberNames, groupLogRecordsByMember, listLoggedAliases } from "./members.ts";
+import { notText } from "../../files/lines.ts";
 import { mergeMemberLogFiles } from "./processes.ts";
 import { assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
 import { describeUnreadFile, isMostlyUnread } from "./unread.ts";
@@ -46,7 +48,9 @@ export async function readHistoryFromStreams(
   options: LogReadOptions = {},
 ): Promise<Result<LogHistory>> {
   const { maxRecords = defaultMaxRecords, onProgress } = options;
-  const { logs, readErrors } = await parseLogFiles(files, maxRecords, onProgress);
+  // The manifest of a pod quotes the last lines of its containers, out of their context.
+  const logFiles = files.filter(({ name }) => files.length === 1 || !/\.ya?ml$/.test(name));
+  const { logs, readErrors } = await parseLogFiles(logFiles, maxRecords, onProgress);
   onProgress?.(null);
   const unread = logs.find(({ report }) => isMostlyUnread(report));
   if (
@@ -54,20 +58,28 @@ export async function readHistoryFromStreams(
     logs.every(({ report }) => report.raft === 0 || isMostlyUnread(report))
   )
     return err(describeUnreadFile(unread.report));
-  const etcdLogs = logs.filter(
-    ({ report, isEtcdLog }) => isEtcdLog || report.server > 0 || isMostlyUnread(report),
+  // Other programs also warn and panic in etcd's formats, so such lines count only in a file that is
+  // named like a log of etcd. The host's logs report exits.
+  const patterns = logs.flatMap(({ isEtcdLog, report }) => (isEtcdLog ? dropNumbers(report) : []));
+  const etcdLogs = logs.filter(({ isEtcdLog, report, records }) =>
+    patterns.length === 0 || patterns.includes(dropNumbers(report))
+      ? isEtcdLog || report.server + report.serverWarnings.length > 0 || isMostlyUnread(report)
+      : records.some(({ event }) => event!.kind !== "panic" && event!.kind !== "stopping"),
   );
   const history = buildHistory(selectRaftGroup(rollOverNewYear(etcdLogs)), options);
-  if (!etcdLogs.some(({ isEtcdLog }) => isEtcdLog) && history.members.length === 0)
+  const hasWarnings = etcdLogs.some(({ report }) => report.serverWarnings.length > 0);
+  if (patterns.length === 0 && !hasWarnings && history.members.length === 0)
     return err(describeUnsupportedInput(logs, readErrors));
-  // A file may be a log in an unknown format if it is a rotation, or if a member's log is missing.
+  // A file may be a log in an unknown format if it is a rotation, or is named like a missing log.
   const stems = etcdLogs.map(({ report }) => parseLogStem(report.file));
   const otherFiles: string[] = [];
-  for (const { file, lines } of difference(logs, etcdLogs).map(({ report }) => report)) {
+  for (const { report } of difference(logs, etcdLogs)) {
+    const { file, lines } = report;
+    const isLikeMissing = history.absent.length > 0 && patterns.includes(dropNumbers(report));
+    const mayBeLog = stems.includes(parseLogStem(file) ?? file) || isLikeMissing;
+    if (readErrors.get(file) === notText && !mayBeLog) readErrors.delete(file);
     if (readErrors.has(file)) continue;
-    const stem = parseLogStem(file);
-    if (lines > 0 && stem !== undefined && (stems.includes(stem) || history.absent.length > 0))
-      readErrors.set(file, noEtcdLine);
+    if (lines > 0 && mayBeLog) readErrors.set(file, noEtcdLine);
     else otherFiles.push(file);
   }
   const unreadable = [...readErrors].map(([file, reason]) => ({ file, reason }));
@@ -78,6 +90,10 @@ export const noEtcdLine = "no line is in a format of etcd";
 
 /** Returns the path up to ".log", which a log shares with its rotations. */
 const parseLogStem = (file: string) => /^.*\.log\b(?=[^/\\]*$)/.exec(file)?.[0];
+
+/** Returns what the paths of rotated logs, and of numbered members' logs, have in common. */
+const dropNumbers = ({ file }: { file: string }) =>
+  (parseLogStem(file) ?? file).replace(/\d+/g, "");
 
 /**
  * Keeps only the Raft group with the most lines. Some databases run many groups in one process,
@@ -155,6 +171,9 @@ function buildHistory(logs: readonly ParsedLogFile[], options: LogReadOptions): 
     members.filter(({ raft, server }) => raft.length + server.length > 0),
   );
   const sorted = assignMissingTimeZones(cluster).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const lost = unattributed
+    .filter(({ event }) => ["panic", "stopping", "stalled"].includes(event?.kind ?? ""))
+    .findLast(({ location }) => memberLogs.some(({ file }) => file === location.file));
   return {
     members: sorted,
     otherClusterMembers: others
@@ -162,6 +181,7 @@ function buildHistory(logs: readonly ParsedLogFile[], options: LogReadOptions): 
       .map(({ name, id }) => (sorted.some((member) => member.name === name) ? id : name)),
     absent: listMembersWithoutLog(sorted, names, options.members ?? []),
     clusterSize: inferClusterSize(sorted),
+    unattributed: lost?.location,
     sources: logs.map(({ report }) => report),
   };
 }
@@ -175,13 +195,16 @@ const maxMembers = 200;
 /**
  * Groups members into clusters, starting with the cluster that has the most Raft lines. Members
  * belong together if they mention each other or a common peer, or if one continues the other's log.
- * A member that mentions no peer joins the first cluster.
+ * A member that mentions no peer, or not its own ID, joins the first cluster.
  */
 function groupIntoClusters(
   members: readonly MemberHistory[],
 ): readonly (readonly MemberHistory[])[] {
   let clusters: { ids: ReadonlySet<string>; members: readonly MemberHistory[] }[] = [];
-  const [withoutPeers, withPeers] = partition(members, (m) => listMentionedIds(m).size < 2);
+  const [withPeers, withoutPeers] = partition(
+    members,
+    (m) => hasId(m) && listMentionedIds(m).size > 1,
+  );
   for (const member of withPeers) {
     const ids = [...listMentionedIds(member), findPredecessor(member, members)?.id ?? member.id];
     const [linked, apart] = partition(clusters, (other) => ids.some((id) => other.ids.has(id)));

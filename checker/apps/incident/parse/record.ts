@@ -1,7 +1,7 @@
 /** Types for parsed log lines that have not yet been assigned to a member and a process. */
 
 import type { ParsedRaftLine } from "../../../../traces/format/raft-lines.ts";
-import type { FileParseReport, ServerLogEvent } from "../history/history.ts";
+import type { FileParseReport, ServerLogEvent, ServerWarning } from "../history/history.ts";
 import type { LogLineOrigin } from "./origin.ts";
 import type { SourceLocation } from "../../../../traces/format/incident.ts";
 
@@ -20,6 +20,15 @@ export interface LogRecord extends LogLineOrigin {
    */
   readonly stage: number | null;
   readonly followsGap?: boolean;
+  /** If present, the record only stands for this warning while its writer is inferred. */
+  readonly warning?: ServerWarning;
+}
+
+/** The records of one member from one log file, in file order. */
+export interface MemberLogRecords {
+  readonly file: string;
+  readonly id: string;
+  readonly records: LogRecord[];
 }
 
 export interface ParsedLogFile {

@@ -78,6 +78,10 @@ const snapshotEvent =
 /** The first line of a shutdown if etcd is embedded in a program, which handles the signals. */
 export const closingMessage = "closing etcd server";
 
+/** Matches the lines with which a server refuses its options and exits. None is logged as fatal. */
+export const rejectedOptions =
+  /^(?:flag provided but not defined|invalid .{1,200} for (?:flag )?-\w|error verifying flags|failed to verify flags)/;
+
 const peerIdGroup = "(?<peer>[0-9a-f]{1,16})";
 const inCluster = "(?:[0-9a-f]+ in cluster (?<cluster>[0-9a-f]+))?";
 
@@ -177,6 +181,7 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     ({ alarm = "" }) => ({ kind: "alarmDisarmed", alarm }),
     "alarm disarmed",
     /^alarm disarmed .*?(?<alarm>NOSPACE|CORRUPT)/,
+    /^(?<alarm>NOSPACE) disarmed successfully/,
   ],
   [
     tickAdvanceEvent(false),
@@ -233,6 +238,7 @@ const serverLinePrefilter = new RegExp(
   "became|TCP streaming|health check|is unhealthy|failed to |[vV]ersion|removed|added member|initial cluster|" +
     "heartbeat = |election|name = |published|starting |forcing restart|ETCD_NAME|fast-forwarding|database snapshot|" +
     "^-- (?:Re)?[Bb]oot|signal|is stopped|sync duration|panic|fatal|process exited|oom-kill|OOM killer|Kill|disarmed|" +
+    "flag provided|for flag -|verifying flags|" +
     String.raw`^[A-Za-z][\w.-]*: [0-9a-f]{12,16}$`,
 );
 
@@ -259,7 +265,8 @@ export function parseEtcdServerEvents(
   fields: StructuredLogFields | null,
   isFatal: boolean,
 ): readonly ServerLogEvent[] {
-  if (isFatal) return [{ kind: "panic", message: appendError(text, fields) }];
+  if (isFatal || rejectedOptions.test(text))
+    return [{ kind: "panic", message: appendError(text, fields) }];
   const structuredEvent = fields === null ? null : parseStructuredEvent(text, fields);
   const event = structuredEvent ?? parseTextEvent(text);
   const startup = fields === null ? [] : parseStartupEvents(text, fields);

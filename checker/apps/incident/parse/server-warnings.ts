@@ -3,12 +3,17 @@
 import { difference, uniqBy } from "es-toolkit";
 
 import type { ServerWarning } from "../history/history.ts";
+import { alarms } from "../history/known-errors.ts";
 import { appendError, parseLocalMemberId } from "./server-lines.ts";
 import type { StructuredLogFields } from "./structured-fields.ts";
 import { connectionFailureStart, parseConnectionFailure } from "./connection-failures.ts";
 
+/** Matches the beginning of each message about an alarm. The last two are worded by k3s. */
+const alarmStart =
+  /failed to apply request|alarm (?:\w+ )?raised|\/health error due|Alarms? on etcd|Errors present on etcd/;
+
 /** The source of a regular expression that finds a part of every warning and error. */
-export const warningMarkers = String.raw`level\W{1,6}(?:warn|error)|[WE] \\?\| |\t(?:warn|error|WARN|ERROR)\t|${connectionFailureStart.source}`;
+export const warningMarkers = String.raw`level\W{1,6}(?:warn|error)|[WE] \\?\| |\t(?:warn|error|WARN|ERROR)\t|${connectionFailureStart.source}|${alarmStart.source}`;
 
 /** Matches what precedes the message in capnslog's format and in zap's console format. */
 const textPrefix =
@@ -49,11 +54,10 @@ export function parseServerWarning(
   const isError =
     (level === "error" || /\terror\t/i.test(prefix)) && !text.includes("cannot detect storage");
   let severity: ServerWarning["severity"] = isError ? "error" : "warning";
-  // The keys of a request are quoted, and may contain any word.
-  const unquoted = text.replaceAll(/(?:key|range_end):\S+/g, "");
+  const unquoted = dropKeys(text);
   const problems = unquoted.match(seriousProblem) ?? [];
-  const alarm = alarmSigns.find(([, sign]) => sign.test(unquoted))?.[0] ?? null;
-  if (problems.length > 0) severity = "serious";
+  const alarm = findAlarm(unquoted);
+  if (problems.length > 0 || alarm !== null) severity = "serious";
   // One message, such as "alarm raised", can report different problems.
   const message = [body.replaceAll(embeddedValue, "#"), ...problems].join(" ");
   // The path of zap's caller would be taken for the name of a host.
@@ -71,6 +75,8 @@ export function parseServerWarning(
 
 /** The journal keeps the level apart from the text, and etcd logs some failures as information. */
 function findPrefixOfFailure(line: string, fields: StructuredLogFields | null): string | undefined {
+  const alarm = line.search(alarmStart);
+  if (alarm !== -1 && findAlarm(dropKeys(line)) !== null) return line.slice(0, alarm);
   const start = line.search(connectionFailureStart);
   const isFailure = start !== -1 && parseConnectionFailure(line.slice(start), fields) !== null;
   return isFailure ? line.slice(0, start) : undefined;
@@ -87,17 +93,10 @@ function parseLocalClusterId(text: string, fields: StructuredLogFields | null): 
   );
 }
 
-/** etcd logs an alarm once. While it lasts, requests and health checks fail with these errors. */
-const alarmSigns = [
-  [
-    "NOSPACE",
-    /(?:alarm raised|due to an alarm).*NOSPACE|alarm NOSPACE raised|quota; raising alarm|etcdserver: no space/,
-  ],
-  [
-    "CORRUPT",
-    /(?:alarm raised|due to an alarm).*CORRUPT|alarm CORRUPT raised|etcdserver: corrupt cluster/,
-  ],
-] as const;
+/** The keys of a request are quoted, and may contain any word. */
+const dropKeys = (text: string): string => text.replaceAll(/(?:key|range_end):\S+/g, "");
+
+const findAlarm = (text: string) => alarms.find(({ pattern }) => pattern.test(text))?.alarm ?? null;
 
 const seriousProblem = new RegExp(
   [
@@ -130,13 +129,20 @@ export class ServerWarningCounter {
   readonly entries = new Map<string, ServerWarning>();
   /** The number of lines that were dropped from the middle to bound memory use. */
   dropped = 0;
+  /** How often the time has gone back, as it does between the logs of two members. */
+  #jumps = 0;
+  #lastMs = -Infinity;
 
-  add(warning: Omit<ServerWarning, "count">): void {
-    const { message, origin, timestamp, location, severity, failure } = warning;
+  add(warning: Omit<ServerWarning, "count" | "writer">): void {
+    const { message, origin, memberId, timestamp, location, severity, failure } = warning;
+    if (origin === null && timestamp !== null) {
+      if (timestamp.ms < this.#lastMs - 500) this.#jumps += 1;
+      this.#lastMs = timestamp.ms;
+    }
     const second = timestamp === null ? `:${location.line}` : Math.floor(timestamp.ms / 1000);
     const link = failure && `${failure.peer ?? failure.host} ${failure.error.reason}`;
-    const key = `${second} ${origin} ${severity} ${message} ${link}`;
-    const first = this.entries.get(key) ?? { ...warning, count: 0 };
+    const key = `${this.#jumps} ${second} ${origin} ${memberId} ${severity} ${message} ${link}`;
+    const first = this.entries.get(key) ?? { ...warning, writer: null, count: 0 };
     this.entries.set(key, { ...first, count: first.count + 1 });
     if (this.entries.size <= maxEntries) return;
     const middle = [...this.entries].slice(maxEntries / 4, -maxEntries / 4);

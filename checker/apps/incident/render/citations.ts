@@ -1,33 +1,28 @@
 /** Formats the locations of cited log lines, and shortens the names in them. */
 
-import { dropRightWhile, dropWhile, isEqual, uniq } from "es-toolkit";
+import { isEqual, uniq } from "es-toolkit";
 
-import type { CitedLogLine, LogFindings } from "../../../../traces/format/incident.ts";
+import type {
+  CitedLogLine,
+  LogFindings,
+  LoggedOutage,
+} from "../../../../traces/format/incident.ts";
 import { groupToMap } from "../../../../traces/util/group.ts";
 
 /** Of more lines than this in one file, only the first and the last are shown. */
 const maxLinesPerFile = 3;
 
-/** Leaves out the directories of the log files in text, except those that tell the files apart. */
-export function shortenPaths(text: string, { files }: Pick<LogFindings, "files">): string {
-  const paths = files.map((file) => file.split(/[/\\]/));
-  const needsDirectory = new Set(paths.map((parts) => parts.at(-1))).size < files.length;
-  const shorten = (parts: string[]): string => {
-    const isShared = (i: number) => paths.every((other) => other.at(i) === parts.at(i));
-    const directories = needsDirectory ? dropWhile(parts.slice(0, -1), (_, i) => isShared(i)) : [];
-    const own = dropRightWhile(directories, (_, i) => isShared(i - directories.length - 1));
-    const path = [...own, ...(own.length < directories.length ? ["…"] : []), parts.at(-1)].join(
-      "/",
-    );
-    // Kubernetes puts the ID of the pod or the container into each path.
-    return path.replaceAll(/([0-9a-f]{6})[0-9a-f-]{26,}/g, "$1…");
-  };
-  return files.reduce(
-    (result, file, i) =>
-      text.includes(file) ? result.replaceAll(file, () => shorten(paths[i]!)) : result,
-    text,
-  );
-}
+/**
+ * Tests whether files are cited by number, since a shortened path could not be opened. Those of one
+ * directory are cited by name, unless Kubernetes gives that name to the log of every container.
+ */
+export const areCitedByNumber = (files: readonly string[]): boolean =>
+  uniq(files.map((file) => file.replace(/[^/\\]*$/, ""))).length > 1 ||
+  files.some((file) => /[/\\](?:current|previous|\d+)\.log/.test(file));
+
+/** Lists the failures at the end of the logs, except those that an outage's cause already states. */
+export const listOtherFailures = ({ failures = [] }: LogFindings, outage: LoggedOutage | null) =>
+  failures.filter(({ message }) => !outage?.cause.message.includes(message));
 
 /** Names up to this length, which include IDs and IPv4 addresses, are left as they are. */
 const maxNameLength = 18;
@@ -54,15 +49,16 @@ export function shortenNames(names: readonly string[]): readonly string[] {
   return short;
 }
 
-/** Formats locations as "a.log:12,40 b.log:7". */
+/** Formats locations as "a.log:12,40 b.log:7", or as "#1:12,40 #2:7". */
 export function formatCitations(
   evidence: readonly CitedLogLine[],
-  findings: Pick<LogFindings, "files">,
+  { files }: Pick<LogFindings, "files">,
 ): string {
   const parts = [...groupToMap(evidence, ({ file }) => file)].map(([file, cited]) => {
     const lines = uniq(cited.map(({ line }) => line)).sort((a, b) => a - b);
     const text = lines.length > maxLinesPerFile ? `${lines[0]}…${lines.at(-1)}` : lines.join(",");
-    return `${file}:${text}`;
+    const name = file.replace(/^.*[/\\]/, "");
+    return `${areCitedByNumber(files) ? `#${files.indexOf(file) + 1}` : name}:${text}`;
   });
-  return shortenPaths(parts.join(" "), findings);
+  return parts.join(" ");
 }

@@ -20,7 +20,7 @@ import {
 } from "../../../../traces/util/format.ts";
 import { isJsonEqual } from "../../../../traces/util/json-diff.ts";
 import type { TimelineEventKind, ExecutionTimeline } from "../../../../traces/render/timeline.ts";
-import { formatCitations } from "./citations.ts";
+import { formatCitations, listOtherFailures } from "./citations.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
 import { outlineCounterexample } from "../../../../traces/render/counterexample.ts";
 import {
@@ -102,6 +102,11 @@ export function IncidentReportView(props: ReportProps) {
           <code>{report.partial.command}</code> on every member.
         </p>
       )}
+      {listOtherFailures(report, outage).map((failure, i) => (
+        <p key={i} class="cause-summary">
+          Cause: {cite(failure)}
+        </p>
+      ))}
       {outage !== null && (
         <>
           <p class="cause-summary">Why? {cite(outage.cause)}</p>
@@ -344,7 +349,7 @@ function Cited({
   report,
   logs,
 }: Pick<ReportProps, "report" | "logs"> & { readonly statement: LogStatement }) {
-  const lines = evidence.map((cited) => escapeInvisibleCharacters(cited.message));
+  const lines = evidence.map((own) => escapeInvisibleCharacters(`${own.file}: ${own.message}`));
   const [first] = evidence;
   const step = first === undefined ? 0 : findStepForLogLine(logs.timeline, first.file, first.line);
   return (

@@ -97,7 +97,10 @@ export async function searchForExecution(
         [search.matchedLines, stalledStates] = [matchedLines, 0];
       if (best === undefined || matchedLines > best.matchedLines) best = execution;
       if (execution.isComplete) return { best, stopReason: null };
-      const stopReason = await limits.poll(states);
+      // The share of the states that may be used grows with the matched lines. Of 20,000, recorded
+      // outages needed up to 2,800 for their first line, and 15,300 after 123 lines.
+      const isStuck = states >= (limits.options.maxStates * (40 + best.matchedLines)) / 200;
+      const stopReason = isStuck ? "states" : await limits.poll(states);
       if (stopReason !== null) return { best, stopReason };
     }
     if (stalledStates === statesPerTurn) searches.push(search);

@@ -7,10 +7,7 @@ import { expect, test } from "vitest";
 
 import { formatLogFindings } from "../../../../../checker/cli/output/incident-screen.ts";
 import { buildIncidentReport } from "../../../../../checker/apps/incident/diagnosis/report.ts";
-import {
-  shortenNames,
-  shortenPaths,
-} from "../../../../../checker/apps/incident/render/citations.ts";
+import { shortenNames } from "../../../../../checker/apps/incident/render/citations.ts";
 import { runIncident } from "../../../cli/incident-logs.support.ts";
 import { explain, formatLogs, type LogFiles } from "./causes.support.ts";
 import { filterLines } from "./misleading.support.ts";
@@ -111,9 +108,11 @@ test("long names leave the same facts on the screen as short ones", async () => 
   const short = Object.fromEntries(
     listFiles(long).map(({ name, text }) => [shorten(name), shorten(text)]),
   );
-  const screen = await show(long);
+  // The whole paths of the cited files come last.
+  const showFacts = async (files: LogFiles) => (await show(files)).split("Cited files")[0]!;
+  const screen = await showFacts(long);
   expect(screen).not.toMatch(/eu-central|in the report/);
-  expect(shorten(screen)).toBe(await show(short));
+  expect(shorten(screen)).toBe(await showFacts(short));
 });
 
 test.for([
@@ -125,11 +124,6 @@ test.for([
   ],
 ] as const)("shortens the names %s", ([names, expected]) => {
   expect(shortenNames(names.split(" ")).join(" ")).toBe(expected);
-});
-
-test("keeps only the directories that tell files apart", () => {
-  const files = ["/run/n1/var/log/etcd.log", "/run/n2/var/log/etcd.log"];
-  expect(shortenPaths(`${files[0]}:7`, { files })).toBe("n1/…/etcd.log:7");
 });
 
 test.for([
@@ -185,9 +179,9 @@ test("one alarm does not hide another", async () => {
   expect(await show({ "a.log": lines.join("\n") })).toMatch(/NOSPACE.*CORRUPT/);
 });
 
-test("leaves out the domain of a file that is named after its host", async () => {
+test("keeps the whole name of a file that is named after its host", async () => {
   const files = mapKeys(restarted, (_, name) => `vm${name[1]}.prod.example.com.log`);
-  expect(await show(files)).toMatch("[vm2.log:74]");
+  expect(await show(files)).toMatch("[vm2.prod.example.com.log:74]");
 });
 
 const tokenMismatch: LogFiles = Object.fromEntries(

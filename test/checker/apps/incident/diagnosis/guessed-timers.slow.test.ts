@@ -35,3 +35,17 @@ test("without a trace, names the guess and the two options", async () => {
   const { message } = await reproduce(incidentText, new Limits({ isInterrupted: () => true }));
   expect(message).toMatch(/^Not.* 5 × 300 ms is a guess.*--election-tick and --heartbeat-interval/);
 });
+
+test("gives up in proportion to the lines that match, and says how to go on", async () => {
+  // No execution elects a member that has asked for no votes.
+  const text = incidentText.replace("became candidate at term 153", "became leader at term 153");
+  const { logs, analyzed } = await describeText(text);
+  const timers = resolveTimers(logs, { heartbeatInterval: 300, electionTick: 5 });
+  // Each state polls at least once, so a search that used all its 20,000 states would exceed that.
+  let polls = 0;
+  const limits = new Limits({ isInterrupted: () => (polls += 1) < 0 });
+  const outage = listReportedOutages(logs)[analyzed!]!;
+  const { message } = await new OutageTraceFinder(logs, timers).find(outage, limits);
+  expect(polls).toBeLessThan(20_000);
+  expect(message).toMatch(/state limit.*--max-seconds=600\.$/);
+});

@@ -53,7 +53,7 @@ test("members that were cut off together have rejoined", async () => {
 
 test("a fatal error at every member's start is the cause", async () => {
   const { outage } = await explain(samples["port-in-use"]!);
-  expect(outage.cause.message).toMatch(/^kv1, kv2 and kv3 exited .*address already in use/);
+  expect(outage.cause.message).toMatch(/^kv1, kv2 and kv3 cannot start: .*address already in use/);
   expect(outage.length).toBeNull();
 });
 

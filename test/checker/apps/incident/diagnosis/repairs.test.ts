@@ -83,7 +83,9 @@ test("does not advise bringing back members if too few of them can start", async
     ...files,
     "m3.log": [files["m3.log"], ...failure].join("\n"),
   });
-  expect(findings.remedy).toMatch(/^Too few members/);
+  expect(findings.remedy).toMatch(
+    /^Save the damaged data directory.* Too few members(?!.*Bring back)/,
+  );
 });
 
 test("exits with 1 if two clusters each have a leader", async (context) => {

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { connectionErrors } from "../../../../../checker/apps/incident/history/connection-errors.ts";
+import { connectionErrors } from "../../../../../checker/apps/incident/history/known-errors.ts";
 import { readArchive } from "./samples.ts";
 import { describeText, excerpts, grep } from "./weakening.support.ts";
 

@@ -20,6 +20,10 @@ test("no cut of etcd#9464 tells another story", async () => {
       "oneLog: 6 outages, 4 causes",
       "wrapped: 3 outages, 3 causes",
       "pager: 2 outages, 1 causes",
+      "joined: 5 outages, 5 causes",
+      "bundle: 2 outages, 2 causes",
+      "level: 1 outages, 1 causes",
+      "joinedCut: 2 outages, 1 causes",
     ]
   `);
 });

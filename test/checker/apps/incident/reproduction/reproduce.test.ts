@@ -83,7 +83,8 @@ test("reproduces a step-down without the log of the member that caused it", asyn
 slowTest("stops at a vote for a request that the candidate did not send", async () => {
   const forge = (text: string) => text.replace(/(cast MsgVote.*index: )\d+/, "$12699999");
   const history = await readIncidentExcerpt(118, forge);
-  const { match, trace } = await reproduce(history, { maxStates: 700 });
+  // A search that matches few lines may use only a fifth of its states.
+  const { match, trace } = await reproduce(history, { maxStates: 3500 });
   const forged = history.members
     .flatMap(({ raft }) => raft)
     .find(({ text }) => text.includes("2699999"));

@@ -1,14 +1,17 @@
-/** The table of reasons why a member cannot reach a peer, with the advice for each. */
+/** The table of known errors. Each was recorded on real servers, and no advice may lose data. */
 
 import type { UnreachableReason } from "../../../../traces/format/incident.ts";
 
-export interface ConnectionError {
-  readonly reason: UnreachableReason;
-  /** Matches the error's text, which comes from Go's standard library or from etcd's rafthttp. */
+export interface KnownError {
+  /** Matches the error's text, which comes from Go's standard library or from etcd. */
   readonly pattern: RegExp;
-  /** A clause that can follow "a cannot reach b:". */
+  /** A clause that can follow "a cannot reach b:", "a cannot start:" or "Writes are refused:". */
   readonly clause: string;
   readonly advice: string;
+}
+
+export interface ConnectionError extends KnownError {
+  readonly reason: UnreachableReason;
   /** Whether only a running peer causes this error, so that starting it cannot help. */
   readonly isPeerRunning: boolean;
 }
@@ -66,6 +69,59 @@ export const connectionErrors: readonly ConnectionError[] = [
     clause: "connections time out",
     advice: "Check that the hosts are up and not frozen, and that no firewall drops their packets",
     isPeerRunning: false,
+  },
+];
+
+/** The errors that keep a server from starting. Only with `lacksData` do they concern its data. */
+export const startErrors: readonly (KnownError & { readonly lacksData?: true })[] = [
+  {
+    pattern:
+      /flag provided but not|invalid .{1,200} for (?:flag )?-\w|verify(?:ing)? flags|error parsing Compaction|--election-timeout\[/,
+    clause: "an option is wrong",
+    advice: "Correct the option that the error names. That error does not touch the data",
+  },
+  {
+    pattern: /bind: (?:address already in use|cannot assign requested address)/,
+    clause: "an address is taken, or is not the host's",
+    advice: "Check the --listen options, and that no other process holds their ports",
+  },
+  {
+    pattern: /open \S+\.(?:crt|key|pem): no such file|: permission denied/,
+    clause: "a file cannot be opened",
+    advice: "Check the path that the error names, and that the user that runs etcd may use it",
+  },
+  {
+    pattern: /has already been bootstrapped/,
+    clause: "the data directory is empty, although the cluster knows the member",
+    advice: "Check that --data-dir names the member's old directory, and that its disk is mounted",
+    lacksData: true,
+  },
+  {
+    pattern: /crc mismatch/,
+    clause: "a data file is damaged",
+    advice:
+      "Save the damaged data directory, and check its disk. Replace that member only while the others form a quorum",
+    lacksData: true,
+  },
+];
+
+/** etcd logs an alarm once. While it lasts, requests and health checks fail with these errors. */
+export const alarms: readonly (KnownError & { readonly alarm: string })[] = [
+  {
+    alarm: "NOSPACE",
+    pattern:
+      /(?:alarm raised|due to an alarm|Alarms? on etcd|present on etcd).*NOSPACE|alarm NOSPACE raised|quota; raising alarm|etcdserver: no space/,
+    clause: "the database has filled its quota",
+    advice:
+      'Raise --quota-backend-bytes on every member, or free unused pages with "etcdctl defrag". Then run "etcdctl alarm disarm"',
+  },
+  {
+    alarm: "CORRUPT",
+    pattern:
+      /(?:alarm raised|due to an alarm|Alarms? on etcd|present on etcd).*CORRUPT|alarm CORRUPT raised|etcdserver: corrupt cluster/,
+    clause: "a member's data is reported to differ",
+    advice:
+      'Save every data directory, and find that member with "etcdctl endpoint hashkv --cluster" before you disarm the alarm',
   },
 ];
 
