@@ -130,8 +130,30 @@ const listCampaigns = (events: readonly LoggedElectionEvent[]): Campaign[] =>
 
 type Cause = Statement & Pick<OutageCause, "kind" | "members" | "clause">;
 
-/** These causes assume that the last known leader served until the outage. */
-const inferredCauses: readonly OutageCause["kind"][] = ["higherTerm", "leaderSilent", "leaderDown"];
+interface CauseTraits {
+  /** Whether it assumes that the last known leader served until the outage. */
+  readonly isInferred?: true;
+  /** Whether errors of the connections can only add to it, or can also name a better cause. */
+  readonly linkErrors?: "add" | "replace";
+  /** Whether it takes out members that still run, so that one which was down before may have mattered. */
+  readonly isLossOfContact?: true;
+  /** Whether its members are down, so that a failure to start again prolongs the outage. */
+  readonly awaitsRestart?: true;
+}
+
+const causeTraits: Readonly<Record<OutageCause["kind"], CauseTraits>> = {
+  fatalError: { awaitsRestart: true },
+  quorumDown: { linkErrors: "replace", awaitsRestart: true },
+  quorumUnreachable: { linkErrors: "replace" },
+  peersUnreachable: {},
+  transfer: {},
+  higherTerm: { isInferred: true },
+  leaderDown: { isInferred: true, linkErrors: "add" },
+  leaderStalled: { isLossOfContact: true },
+  leaderLostQuorum: { linkErrors: "replace", isLossOfContact: true },
+  leaderSilent: { isInferred: true, linkErrors: "replace", isLossOfContact: true },
+  unknown: { linkErrors: "replace" },
+};
 
 function findCause(context: OutageContext): Cause {
   const leader = context.outage.previous?.leader;
@@ -153,7 +175,7 @@ function findCause(context: OutageContext): Cause {
   const { startMs } = context.outage;
   const before = { startMs: startMs - context.analysis.electionMs, endMs: startMs };
   const followsGap = listGaps(before, context.analysis).some(({ endMs }) => endMs < Infinity);
-  if (found !== null && !(followsGap && inferredCauses.includes(found.kind)))
+  if (found !== null && !(followsGap && causeTraits[found.kind].isInferred))
     return addEarlierExits(found, context);
   const message =
     leader === undefined || followsGap
@@ -169,27 +191,19 @@ function addFailedStarts(cause: OutageCause, context: OutageContext): OutageCaus
     cause.members.includes(context.nameOf(own.member)),
   );
   const failures = describeFailedStarts(down, context.analysis);
-  if (failures.length === 0 || !["quorumDown", "fatalError"].includes(cause.kind)) return null;
+  if (failures.length === 0 || !causeTraits[cause.kind].awaitsRestart) return null;
   const all = cause.kind === "quorumDown" ? [...failures, cause] : failures;
   const message = all.map((statement) => statement.message).join(" ");
   return { ...cause, kind: "fatalError", message, evidence: all.flatMap((own) => own.evidence) };
 }
-
-/** With these causes, the reason why members cannot reach each other is still open. */
-const lossesOfContact: readonly OutageCause["kind"][] = [
-  "unknown",
-  "quorumDown",
-  "quorumUnreachable",
-  "leaderLostQuorum",
-  "leaderSilent",
-];
 
 /** Completes a cause by the errors of the connections, or replaces it if they say more. */
 function addBrokenLinks(
   cause: OutageCause,
   { outage, analysis, nameOf }: OutageContext,
 ): OutageCause {
-  if (!lossesOfContact.includes(cause.kind) && cause.kind !== "leaderDown") return cause;
+  const { linkErrors } = causeTraits[cause.kind];
+  if (linkErrors === undefined) return cause;
   const links = findDecisiveLinks(outage, analysis);
   if (links[0] === undefined) return cause;
   const message = describeBrokenLinks(links, analysis);
@@ -204,10 +218,7 @@ function addBrokenLinks(
   const mayBeStall = links.every(
     ({ peer, error }) => peer === outage.previous?.leader && error.reason === "timeout",
   );
-  if (
-    (cause.kind === "unknown" && !mayBeStall) ||
-    (arePeersRunning && cause.kind !== "leaderDown")
-  ) {
+  if ((cause.kind === "unknown" && !mayBeStall) || (arePeersRunning && linkErrors === "replace")) {
     const members = unreachable.map(({ peer }) => peer);
     return { kind: "peersUnreachable", members, clause: null, message, evidence, unreachable };
   }
@@ -229,7 +240,7 @@ function addEarlierExits(cause: Cause, { outage, downtimes, analysis }: OutageCo
   const down = downtimes.filter((downtime) => containsTime(downtime, outage.startMs));
   const others = difference(listMembers(down, outage.startMs), cause.members);
   const isDecisive =
-    ["leaderLostQuorum", "leaderSilent", "leaderStalled"].includes(cause.kind) &&
+    causeTraits[cause.kind].isLossOfContact &&
     !leavesNoQuorum(cause.members, analysis, outage.startMs) &&
     leavesNoQuorum([...cause.members, ...others], analysis, outage.startMs);
   if (!isDecisive) return cause;
