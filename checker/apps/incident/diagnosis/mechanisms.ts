@@ -20,8 +20,10 @@ export interface Mechanism {
   readonly suffix: string;
   /** Whether the logs show it at work. */
   readonly isShown: boolean;
-  /** How they do, if it acts again and again. */
+  /** How they do, if it can act again and again. */
   readonly loop?: LoggedLoop;
+  /** Whether they show only one turn of that loop. */
+  readonly isOnce?: boolean;
 }
 
 const lease = { noun: "the lease", suffix: "+no-lease" };
@@ -57,7 +59,12 @@ export function findMechanisms(
         deposals.some((each) => each === event) ||
         (event.kind === "ignoredInLease" && event.candidate === id),
     );
-    mechanisms.push({ ...lease, isShown: true, loop: describeLoop(message, shown) });
+    mechanisms.push({
+      ...lease,
+      isShown: true,
+      isOnce: deposals.length === 1,
+      loop: describeLoop(message, shown),
+    });
   } else mechanisms.push({ ...lease, isShown: false });
 
   // The paper also starts the timer of a leader that steps down.
@@ -72,8 +79,10 @@ export function findMechanisms(
   );
   if (resets.length > 0) {
     const losers = uniq(resets.map(({ candidate }) => logs.nameOf(candidate)));
-    const message = `Each election that ${losers.join(" or ")} loses resets the others' timers.`;
-    mechanisms.push({ ...reset, isShown: true, loop: describeLoop(message, resets) });
+    const isOnce = uniq(resets.map(({ term }) => term)).length === 1;
+    const [which, loses] = isOnce ? ["The", "lost reset"] : ["Each", "loses resets"];
+    const message = `${which} election that ${losers.join(" or ")} ${loses} the others' timers.`;
+    mechanisms.push({ ...reset, isShown: true, isOnce, loop: describeLoop(message, resets) });
   } else
     mechanisms.push({ ...reset, noun: "the reset of timers by lost elections", isShown: false });
 
@@ -108,22 +117,27 @@ export function explainLivelock(tried: readonly Omission[]): {
     loops.every((each) => futile.includes(each)) &&
     cures[0]?.omitted.length === 2;
   const nouns = futile.map(({ omitted }) => omitted[0]!.noun);
-  if (isEitherEndless) nouns.splice(0, 2, "one of these rules");
-  const findings = nouns[0] ? [`The model still livelocks without ${nouns.join(", or ")}.`] : [];
+  if (isEitherEndless) nouns.splice(0, 2, "just one of them");
+  const findings = nouns[0] ? [`Without ${nouns.join(", or without ")}, it still livelocks.`] : [];
   const listNouns = ({ omitted }: Omission) => formatList(omitted.map(({ noun }) => noun));
   for (const cure of cures) {
     const suffixes = cure.omitted.map(({ suffix }) => suffix).join("");
     let effect = "a leader always becomes stable";
     if (cure.rounds === 0) effect = "nobody campaigns";
     else if (cure.rounds) effect = `it takes at most ${formatCountWithNoun(cure.rounds, "round")}`;
-    const subject = isEitherEndless ? "both rules" : listNouns(cure);
-    findings.push(`Without ${subject} (${suffixes}), ${effect}.`);
+    const subject = isEitherEndless ? "both" : listNouns(cure);
+    // A server has a flag only for the tick advance.
+    const where = suffixes === tickAdvance.suffix ? "" : ", model only";
+    findings.push(`Without ${subject} (${suffixes}${where}), ${effect}.`);
   }
   if (tried.some(({ verdict }) => verdict === "unknown"))
     findings.push("It is not fully known which rules the livelock needs.");
-  else if (cures.length === 0) findings.push(`So it does without ${listNouns(tried.at(-1)!)}.`);
+  else if (cures.length === 0)
+    findings.push(`It also livelocks without ${listNouns(tried.at(-1)!)}.`);
 
-  const shown = ["the tick advance at work.", "a loop:", "two loops:"][loops.length]!;
-  const endless = "two loops. Either can last forever (a livelock):";
+  const isRepeated = loops.every(({ omitted }) => !omitted[0]!.isOnce);
+  const [one, two] = isRepeated ? ["a loop", "two loops"] : ["a rule at work", "two rules at work"];
+  const shown = ["the tick advance at work.", `${one}:`, `${two}:`][loops.length]!;
+  const endless = `${two}. Either can last forever (a livelock):`;
   return { summary: `The logs show ${isEitherEndless ? endless : shown}`, findings };
 }

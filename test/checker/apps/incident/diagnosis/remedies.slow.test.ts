@@ -29,7 +29,9 @@ test("if the tick advance alone caused an outage, turning it off is a fix", asyn
 test("in 3.3, the livelock needs the timer reset, and each command verifies its row", async (context) => {
   const { out } = await runIncident(context, findLogs("lost-elections-3.3.15"), "--json");
   const { why, rows, conclusion } = parseReport(out).improvement!;
-  expect(why!.findings[1]).toMatch(/Without the timer reset \(\+paper-timer\), it takes at most 4/);
+  expect(why!.findings[1]).toMatch(
+    /Without the timer reset \(\+paper-timer, model only\), it takes at most 4/,
+  );
   expect(conclusion).toMatch(/Only PreVote ends the livelock/);
   for (const { command, trace, stableLeader } of [...rows, ...why!.experiments]) {
     const fails = stableLeader.status === "fail";

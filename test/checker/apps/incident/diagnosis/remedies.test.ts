@@ -94,11 +94,20 @@ test("a loop is called endless only if the livelock remains without the other, a
     return `${summary} ${findings.join(" ")}`;
   };
   expect(explain("violated", "violated", "holds")).toMatch(
-    /Either can last forever.* one of these rules\. Without both rules \(\+a\+b\), it takes at most 2 rounds\.$/,
+    /Either can last forever.* just one of them, it still livelocks\. Without both \(\+a\+b, model only\), it takes at most 2 rounds\.$/,
   );
-  expect(explain("violated", "holds")).toMatch(/two loops: .* livelocks without a\. Without b \(/);
+  expect(explain("violated", "holds")).toMatch(
+    /two loops: .* Without a, it still livelocks\. Without b \(/,
+  );
   expect(explain("violated", "violated", "violated")).toMatch(
-    /two loops: .* So it does without a and b\.$/,
+    /two loops: .* It also livelocks without a and b\.$/,
   );
   expect(explain("violated", "unknown", "holds")).toMatch(/two loops: .* not fully known/);
+});
+
+test("a rule that the logs show only once is not called a loop", () => {
+  const loop = { message: "", evidence: [], until: null };
+  const omitted = [{ noun: "a", suffix: "+a", isShown: true, isOnce: true, loop }];
+  const { summary } = explainLivelock([{ omitted, verdict: "holds", rounds: 1 }]);
+  expect(summary).toBe("The logs show a rule at work:");
 });
