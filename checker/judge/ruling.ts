@@ -4,8 +4,6 @@ import type { Path } from "../../model/cluster/path.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
 import type { Trace } from "../../traces/format/documents.ts";
 import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
-import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
-import { overrideSearchConfig } from "../../model/cluster/config.ts";
 
 /** A path from the initial state of a model. */
 export interface Execution {
@@ -14,13 +12,6 @@ export interface Execution {
   readonly cluster: ClusterTransitionSystem;
   readonly path: Path;
 }
-
-/** Creates the model in which the judge continues an execution. */
-export const createConcreteCluster = (setup: ModelSetup) =>
-  createUnreducedCluster({
-    ...setup,
-    searchConfig: overrideSearchConfig(setup.searchConfig, { termNormalization: false }),
-  });
 
 export type Ruling = Confirmation | Rejection;
 

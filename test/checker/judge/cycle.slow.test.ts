@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 
 import { repeatForever } from "../../../checker/judge/cycle.ts";
-import { createConcreteCluster } from "../../../checker/judge/ruling.ts";
+import { createConcreteCluster } from "../../../checker/judge/concrete-cluster.ts";
 import { confirmFinding } from "../../../checker/methods/confirm.ts";
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import { buildModel } from "../../../checker/plan/options/setup.ts";

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { expect, test, vi } from "vitest";
 
 import { repeatForever } from "../../../checker/judge/cycle.ts";
-import * as ruling from "../../../checker/judge/ruling.ts";
+import * as concrete from "../../../checker/judge/concrete-cluster.ts";
 import { startPath } from "../../../model/cluster/path.ts";
 import { buildFixtureSetup, buildInFlightMessage, buildMessage } from "../../support/builders.ts";
 import {
@@ -36,7 +36,7 @@ function repeat({ rules, stops, members = [{}], length = 1 }: Cycle) {
     assert.ok((steps += 1) < 100, "the judge should skip what it can predict");
     return stops?.(node) ? [] : rules(node);
   });
-  vi.spyOn(ruling, "createConcreteCluster").mockReturnValue(model);
+  vi.spyOn(concrete, "createConcreteCluster").mockReturnValue(model);
   const path = startPath(model, buildState(members));
   while (path.steps.length < 2 * length) path.push(path.listEnabled().at(-1)!);
   return repeatForever(buildFixtureSetup(), [

@@ -8,7 +8,8 @@ import { expect, test, vi } from "vitest";
 import * as cycles from "../../../checker/judge/cycle.ts";
 import * as deadEnds from "../../../checker/judge/dead-end.ts";
 import { findKindMismatch, findOtherViolations, judge } from "../../../checker/judge/judge.ts";
-import * as rulings from "../../../checker/judge/ruling.ts";
+import * as concrete from "../../../checker/judge/concrete-cluster.ts";
+import type * as rulings from "../../../checker/judge/ruling.ts";
 import { findProperty, type Property } from "../../../checker/properties/properties.ts";
 import { adaptUserProperty, type MemberView } from "../../../checker/properties/user-property.ts";
 import type { FaultBudgets } from "../../../model/cluster/budgets.ts";
@@ -67,7 +68,7 @@ function build(given: Case): Parameters<typeof judge> {
   if (future === "too large")
     vi.spyOn(deadEnds, "exploreDeadEnd").mockReturnValue({ outcome: "open" });
   else
-    vi.spyOn(rulings, "createConcreteCluster").mockImplementation(({ scenario }) =>
+    vi.spyOn(concrete, "createConcreteCluster").mockImplementation(({ scenario }) =>
       buildToyModel(needs && !scenario.budgets[needs] ? inSequence() : future),
     );
   if (later !== undefined) {
@@ -147,7 +148,7 @@ test("the judge's model does not require that a module allows terms to be renumb
     renumbers = searchConfig.reductions.termNormalization;
     return buildToyModel();
   });
-  rulings.createConcreteCluster(buildFixtureSetup({ termNormalization: true }));
+  concrete.createConcreteCluster(buildFixtureSetup({ termNormalization: true }));
   expect(renumbers).toBe(false);
 });
 

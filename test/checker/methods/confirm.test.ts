@@ -2,13 +2,9 @@
 
 import { expect, test, vi } from "vitest";
 
+import { createConcreteCluster } from "../../../checker/judge/concrete-cluster.ts";
 import * as judging from "../../../checker/judge/judge.ts";
-import {
-  createConcreteCluster,
-  doubt,
-  refute,
-  type Ruling,
-} from "../../../checker/judge/ruling.ts";
+import { doubt, refute, type Ruling } from "../../../checker/judge/ruling.ts";
 import { confirmFinding, judgeTrace } from "../../../checker/methods/confirm.ts";
 import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
 import { listReasons, type Finding } from "../../../checker/methods/finding.ts";
