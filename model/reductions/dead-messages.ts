@@ -62,9 +62,12 @@ export function createDeadMessageFilter(
     if (!isOld && (!isResponse || mayMatterLater)) return false;
     const [outcome] = steps.outcomes(node, { kind: "deliver", message });
     if (outcome === undefined) return false;
-    const { sent, readStates, node: after } = outcome.step;
+    const { sent, readStates, panic, node: after } = outcome.step;
     return (
-      sent.length === 0 && readStates === undefined && keyOf(normalizeTimers(after)) === keyOf(node)
+      panic === null &&
+      sent.length === 0 &&
+      readStates === undefined &&
+      keyOf(normalizeTimers(after)) === keyOf(node)
     );
   }
 

@@ -140,7 +140,7 @@ test("rounds the minimum index of a pending read up to the next index that occur
   });
 });
 
-test("a progress search ignores a permanently crashed member, unless it has never started", () => {
+test("a progress search ignores a permanently crashed member", () => {
   const listTerms = (
     config: SearchConfigOverrides,
     areCrashesPermanent: boolean,
@@ -153,7 +153,7 @@ test("a progress search ignores a permanently crashed member, unless it has neve
   assert.deepEqual(listTerms(progress, true), [5, 2]);
   assert.deepEqual(listTerms(progress, false), [2, 6]);
   assert.deepEqual(listTerms({}, true), [2, 6]);
-  assert.deepEqual(listTerms(progress, true, { applied: 0 }), [2, 6]);
+  assert.deepEqual(listTerms(progress, true, { applied: 0 }), [5, 2]);
 });
 
 test("discards commit indexes only until a leader has committed an entry of its term", () => {

@@ -60,11 +60,20 @@ function readSignature(
 
 test("a canonical state needs no renumbering, unless the scenario has client reads", () => {
   assert.equal(renumber({ positions: [0, 1, 2, largeGap + 2], commits: [0] }), null);
-  assert.equal(renumber({ liveTerms: [0, 7] }, { termsMayDiverge: true }), null);
+  assert.equal(renumber({ liveTerms: [0, 2] }, { termsMayDiverge: true }), null);
   assert.equal(renumber({ liveTerms: [1, 3] }, { termsMayDiverge: true }), null);
   assert.equal(computeTermIndexRenumbering([serialize({ liveTerms: [1, 9] }, true)]), null);
   assert.notEqual(computeTermIndexRenumbering([serialize({})], { hasClients: true }), null);
   assert.equal(serialize({ liveTerms: [] }, true), emptyTermIndexSignature);
+});
+
+test("a member that stays in term 0 keeps it, but the gap above it gets a fixed length", () => {
+  for (const abstractsTerms of [false, true]) {
+    const state = { liveTerms: [0, 20], extents: [extent(1, 1, 1), extent(19, 2, 2)] };
+    const { termOf, entryTermOf } = renumber(state, { termsMayDiverge: true, abstractsTerms });
+    assert.deepEqual([0, 20].map(termOf), [0, largeGap + 2]);
+    assert.deepEqual([1, 19].map(entryTermOf), [1, largeGap + 1]);
+  }
 });
 
 test("shifts live terms, and merges dead terms whose entries do not overlap", () => {
