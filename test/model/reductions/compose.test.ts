@@ -22,6 +22,7 @@ import {
   buildMember,
   buildMessage,
   buildNode,
+  buildNodeMembershipFields,
   buildScenario,
   buildInFlightMessage,
   buildFixtureSetup,
@@ -107,6 +108,15 @@ test("delivering a response is not ample if a conflicting step can happen first"
       })),
     },
   );
+  const pause = { pauseTicks: 2, budgets: { partitions: 1 } };
+  assertAcceptsAndRejects(
+    (scenario: ScenarioFixtureOverrides) => hasAmple(oldVote, buildCluster({}, scenario)),
+    {
+      yes: [{ ...pause, targets: [2] }, { pauseTicks: 2 }, { budgets: pause.budgets }],
+      no: [pause],
+    },
+  );
+  assert.ok(!hasAmple(withMessage({}, "MsgReadIndexResp"), buildCluster()));
   const replacement: ScenarioFixtureOverrides = { start: "replace-member", steps: ["add"] };
   assert.ok(!hasAmple(heartbeatResponse, buildCluster({}, replacement)));
   assert.ok(hasAmple(heartbeatResponse, buildCluster({ delay: "sync" }, replacement)));
@@ -123,6 +133,10 @@ test("a fast-forward tick after a restart is ample unless the timeout may expire
       no: [{ electionElapsed: 4 }, { electionElapsed: 4, timeoutOpen: false }],
     },
   );
+  // A sole voter sends nothing as it elects itself. A learner may time out without any effect.
+  const due = { advancing: true, pendingAdvanceTicks: 2, electionElapsed: 4 };
+  assert.ok(!hasAmple({ ...due, timeoutOpen: false, ...buildNodeMembershipFields([1]) }));
+  assert.ok(!hasAmple({ ...due, ...buildNodeMembershipFields([2, 3], [1]) }));
 });
 
 function isDead(
@@ -159,9 +173,28 @@ test("a message is dead if it can never have an effect", () => {
       withMessage({}, "MsgApp", { term: 4 }),
       withMessage({ lead: 0 }, "MsgProp", { term: 0 }),
       withMessage({}, "MsgReadIndexResp", { term: 6 }),
+      withMessage({}, "MsgVote"),
+      withMessage({ vote: 3 }, "MsgPreVote", { term: 6 }),
       withMessage(reader, "MsgReadIndexResp", { context: "1.1" }),
+      withMessage({ ...reader, role: "candidate" }, "MsgReadIndexResp", { context: "1.1" }),
     ],
   });
+});
+
+test("a message is not dead if it causes a panic, or answers a read", () => {
+  const member = buildMember(oldVote);
+  const isKept = (fields: Partial<RaftStepResult>): boolean => {
+    const setup = buildFixtureSetup();
+    const cluster = createCluster(setup, (node) => ({ ...stepWithoutOutput(node), ...fields }));
+    const filter = createDeadMessageFilter(
+      cluster,
+      setup.scenario,
+      setup.searchConfig,
+      (node) => node,
+    );
+    return filter(member) === member;
+  };
+  assertAcceptsAndRejects(isKept, { yes: [{ panic: "bug" }, { readStates: [] }], no: [{}] });
 });
 
 test("a response to a leader is not dead if the log may grow or a read ID may be reused", () => {
@@ -171,7 +204,7 @@ test("a response to a leader is not dead if the log may grow or a read ID may be
   };
   assertAcceptsAndRejects((scenario: ScenarioFixtureOverrides) => isDead(response, scenario), {
     yes: [{}],
-    no: [reusingIds, { budgets: { proposals: 1 } }, { steps: [] }],
+    no: [reusingIds, { budgets: { proposals: 1 } }, { budgets: { compactions: 1 } }, { steps: [] }],
   });
   assert.ok(!isDead(response, {}, { dup: 1 }));
   assert.ok(isDead(withMessage({}, "MsgAppResp"), {}, { dup: 1 }));

@@ -52,6 +52,7 @@ test("the reduction applies only if heartbeats and their responses arrive within
     ],
   });
   assert.equal(createReduction({ delay: 1 }, { heartbeatTick: 3 }), null);
+  assert.equal(createReduction({ skew: 2 }, { electionTick: 4 }), null);
 });
 
 test("a follower in a stable cluster is connected and cannot time out before the next heartbeat", () => {

@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import {
   checkAlwaysEventually,
@@ -13,11 +13,16 @@ import {
   findShortestPath,
   findShortLasso,
 } from "../../../../checker/methods/exhaustive/paths.ts";
-import { analyzeProgressProperties } from "../../../../checker/methods/exhaustive/progress-analysis.ts";
+import {
+  analyzeGoal,
+  analyzeProgressProperties,
+  findStateAvoiding,
+} from "../../../../checker/methods/exhaustive/progress-analysis.ts";
 import type { ClusterSearchResult } from "../../../../checker/methods/exhaustive/incompleteness.ts";
 import {
   findSccs,
   findSccsCached,
+  hasCycle,
   propagateFlagsToPredecessors,
 } from "../../../../checker/methods/exhaustive/scc.ts";
 import { findWorstCasePath } from "../../../../checker/methods/exhaustive/worst-case.ts";
@@ -28,16 +33,18 @@ import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../../support/assertions.ts";
 import {
   buildSearchConfig,
+  buildInFlightMessage,
   buildLeader,
   buildMembers,
   buildMemberBrokenLinkFields,
   type MemberFixtureOverrides,
 } from "../../../support/builders.ts";
+import { specify } from "../../../support/specify.ts";
 import { buildGraphFromEdges, isGraphFullyExplored, type LabeledEdge } from "./graph-helpers.ts";
 import { deriveGraphVerdict } from "../../explore/search-helpers.ts";
 import { describeReason } from "../../../../checker/methods/reasons.ts";
 
-const { campaign, stepDown, election, fault, time } = edgeLabelFlags;
+const { campaign, stepDown, election, fault, time, timeout, chance, collision } = edgeLabelFlags;
 
 const withLeader: MemberFixtureOverrides[] = [buildLeader(), {}, {}];
 const leaderless: MemberFixtureOverrides[] = [{}, {}, {}];
@@ -117,16 +124,16 @@ test("computes the requested worst cases and verdicts of a complete search", () 
 });
 
 test("reports unknown when the search is incomplete, but not when a fault budget is exhausted", () => {
-  const expect = (verdict: string) => [
+  const describe = (verdict: string) => [
     { verdict, largest: 2 },
     ...livenessPropertyNames.map((name) => ({ name, verdict })),
   ];
   const analyzeWith = (fields: Partial<ClusterSearchResult>) =>
     analyze({ ...recovery, ...fields }, "ElectionRounds", ...livenessPropertyNames);
-  assertFieldsEqual(analyzeWith({ frontier: 1 }), expect("unknown"));
+  assertFieldsEqual(analyzeWith({ frontier: 1 }), describe("unknown"));
   for (const bound of ["capacity", "campaigns", "largeGap"])
-    assertFieldsEqual(analyzeWith({ boundHits: { [bound]: 2 } }), expect("unknown"));
-  assertFieldsEqual(analyzeWith({ boundHits: { crashes: 1, capacity: 0 } }), expect("holds"));
+    assertFieldsEqual(analyzeWith({ boundHits: { [bound]: 2 } }), describe("unknown"));
+  assertFieldsEqual(analyzeWith({ boundHits: { crashes: 1, capacity: 0 } }), describe("holds"));
 });
 
 test("prefers a leaderless cycle as the witness of a livelock", () => {
@@ -241,3 +248,196 @@ test("rejects a graph with unreachable states, and a worst case that overflows a
   );
   assert.ok(!isGraphFullyExplored(buildGraphFromEdges(0, [])));
 });
+
+type Graph = [states: MemberFixtureOverrides[][], ...edges: LabeledEdge[]];
+
+const electing = leaderless.with(1, { inbox: [buildInFlightMessage("MsgVote")] });
+const allDown = leaderless.map(() => ({ up: false }));
+const fairNetwork = buildSearchConfig({ delay: 0 }).network;
+
+/** Gives the same answer in three ways: for a built-in property, for a user's goal, and for a write. */
+function avoidsLeader([states, ...edges]: Graph): boolean {
+  const search = buildSearch(states, edges);
+  const good = Uint8Array.from(states, (state) => Number(state === withLeader));
+  const properties = ["EventuallyStableLeader", "EventuallyFollowed"].map(findProgressProperty);
+  const findings = analyzeProgressProperties(search, properties as never, true);
+  const isLed = ({ localStates }: ReturnType<typeof search.stateAt>) =>
+    localStates[0]!.node.role === "leader";
+  const answers = [
+    ...findings.map(({ violation }) => violation),
+    analyzeGoal(search, isLed, fairNetwork).counterexample,
+    findStateAvoiding(search, good, fairNetwork),
+  ].map((found) => found !== null);
+  expect(new Set(answers).size).toBe(1);
+  return answers[0]!;
+}
+
+/** State 1 can end in a stable leader, or take a loop with these labels. */
+const loopBeforeLeader = (state: MemberFixtureOverrides[], ...loops: number[]): Graph => [
+  [leaderless, state, withLeader],
+  [0, 1, time],
+  ...loops.map((labels): LabeledEdge => [1, 1, labels]),
+  [1, 2, election],
+  [2, 2, time],
+];
+
+specify("under fair timeouts, an execution never has a leader", avoidsLeader, {
+  yes: {
+    "it times out forever between elections": loopBeforeLeader(leaderless, time | timeout | chance),
+    "time passes forever during an election": loopBeforeLeader(electing, time | chance),
+    "its collisions leave nothing to chance": loopBeforeLeader(electing, time | timeout),
+    "only some of them do": loopBeforeLeader(electing, time | timeout | chance, time | timeout),
+    "every member is down": [
+      [withLeader, allDown],
+      [0, 0, time],
+      [0, 1, fault],
+    ],
+  },
+  no: {
+    "it would need endless collisions by chance": loopBeforeLeader(
+      electing,
+      time | timeout | chance,
+    ),
+    "it would need endless faults": loopBeforeLeader(leaderless, time | fault),
+    "no time passes on the loop": loopBeforeLeader(leaderless, campaign),
+    "time cannot pass": [[leaderless]],
+  },
+});
+
+test("a goal that time cannot reach is undecided, as is one in a partial graph", () => {
+  const listGaps = (search: ClusterSearchResult) =>
+    analyzeGoal(search, () => false, fairNetwork).incompleteBecause.map(({ kind }) => kind);
+  expect(listGaps(buildSearch([leaderless], []))).toEqual(["timeDeadlock"]);
+  const partial = buildSearch([leaderless], [[0, 1, time]], { frontier: 1 });
+  expect(listGaps(partial)).toEqual(["searchStopped"]);
+});
+
+test("collisions count unless timeouts are assumed to be fair, and forced ones always do", () => {
+  const properties = ["EventuallyStableLeader", "ElectionRounds"].map(findProgressProperty);
+  function listViolated(labels: number, isFair?: boolean): boolean[] {
+    const [states, ...edges] = loopBeforeLeader(electing, time | timeout | campaign | labels);
+    const findings = analyzeProgressProperties(
+      buildSearch(states, edges),
+      properties as never,
+      isFair,
+    );
+    return findings.map(({ violation }) => violation !== null);
+  }
+  expect(listViolated(chance)).toEqual([true, true]);
+  expect(listViolated(chance, true)).toEqual([false, false]);
+  expect(listViolated(0, true)).toEqual([true, true]);
+});
+
+test("leaders that keep replacing each other violate stability, though each is followed", () => {
+  const search = buildSearch([withLeader], [[0, 0, time | election]]);
+  const findings = analyze(search, "EventuallyStableLeader", "EventuallyFollowed");
+  expect(findings.map(({ verdict }) => verdict)).toEqual(["violated", "holds"]);
+});
+
+test("a stable leader does not excuse a member that never follows it", () => {
+  const search = buildSearch([withLeader.with(1, { lead: 0 })], [[0, 0, time]]);
+  const findings = analyze(search, "EventuallyStableLeader", "EventuallyFollowed");
+  expect(findings.map(({ verdict }) => verdict)).toEqual(["holds", "violated"]);
+});
+
+test("an analysis under fair timeouts leaves the graph as it is for the next one", () => {
+  const search = buildSearch([electing], [[0, 0, time | timeout | chance]]);
+  analyzeProgressProperties(search, [], true);
+  expect(analyze(search, "EventuallyStableLeader")[0]!.verdict).toBe("violated");
+});
+
+test("a state that a reduction took to be stable must be so", () => {
+  const marked = withLeader.with(0, { ...withLeader[0], isInStableCluster: true });
+  const listGaps = (labels: number) => {
+    const edges: LabeledEdge[] = [
+      [0, 1, time],
+      [1, 1, time],
+      [1, 2, labels],
+      [2, 2, time],
+    ];
+    const search = buildSearch([leaderless, marked, withLeader], edges);
+    return analyze(search, "EventuallyStableLeader")[0]!.incompleteBecause;
+  };
+  expect(listGaps(time)).toEqual([]);
+  for (const labels of [campaign, election, stepDown | fault])
+    expect(listGaps(labels)).toEqual([{ kind: "unstableReduction" }]);
+});
+
+test("an election in the middle of a round of ticks takes that tick too", () => {
+  function measure(clocks: number[], labels: number, first = leaderless) {
+    const search = buildSearch(
+      [first, withLeader],
+      [
+        [0, 1, labels],
+        [1, 1, time],
+      ],
+    );
+    const stateAt = (state: number) => {
+      const { localStates, shared } = search.stateAt(state);
+      return { localStates, shared: { ...shared, clocks } };
+    };
+    return analyze({ ...search, stateAt }, "TimeToStableLeader")[0]!.largest;
+  }
+  expect(measure([0, 0, 0], election)).toBe(0);
+  expect(measure([0, 1, 0], election)).toBe(1);
+  expect(measure([0, 1, 1], election | time)).toBe(1);
+  expect(measure([0, 1, 0], election | fault, withLeader)).toBe(0);
+});
+
+test("worst cases are also given for each number of collisions, before or after the last fault", () => {
+  const measure = (edges: LabeledEdge[], max = 2) => {
+    const graph = buildGraphFromEdges(5, edges);
+    const weights = (edge: number) => Number((graph.edgeLabels[edge]! & time) !== 0);
+    const exceptions = { labels: collision, max };
+    const result = findWorstCasePath(graph, {
+      weights,
+      until: null,
+      endsWith: 0,
+      resets: fault,
+      exceptions,
+    });
+    return result.kind === "bounded" && [result.worst, ...result.worstWithExceptions!];
+  };
+  const chain = (...labels: number[]) => labels.map((each, i): LabeledEdge => [i, i + 1, each]);
+  expect(measure(chain(time, collision | time, collision | time, time))).toEqual([1, 2, 4]);
+  expect(measure(chain(fault, time, collision | time, collision | time))).toEqual([1, 2, 3]);
+  expect(measure(chain(collision, fault, time, collision | time))).toEqual([0, 1, 2]);
+  expect(measure(chain(collision, collision, fault, time))).toEqual([0, 0, 1]);
+  expect(measure(chain(collision, collision, fault, time), 1)).toEqual([0, 0]);
+
+  const [states, ...edges] = loopBeforeLeader(electing, timeout | chance | campaign);
+  const names = ["ElectionRounds", "StepDowns"].map(findProgressProperty);
+  const findings = analyzeProgressProperties(buildSearch(states, edges), names as never, true, 2);
+  expect(findings.map((each) => each.largestWithCollisions)).toEqual([
+    [1, 2],
+    [0, 0],
+  ]);
+});
+
+specify(
+  "a graph has a cycle on which no time passes",
+  (edges: LabeledEdge[]) => hasCycle(buildGraphFromEdges(2, edges), time),
+  {
+    yes: {
+      "a loop": [
+        [0, 1, 0],
+        [1, 1, time],
+        [1, 1, 0],
+      ],
+      "two states": [
+        [0, 1, 0],
+        [1, 0, campaign],
+      ],
+    },
+    no: {
+      "a loop with time": [
+        [0, 1, 0],
+        [1, 1, time],
+      ],
+      "two states with time": [
+        [0, 1, 0],
+        [1, 0, time],
+      ],
+    },
+  },
+);

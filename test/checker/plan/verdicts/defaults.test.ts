@@ -1,0 +1,136 @@
+/**
+ * Two laws on generated scenarios. Writing a field's default into a scenario changes no verdict. And no
+ * trace has more faults than the printed bounds allow, which the tests' `check` asserts of each one.
+ */
+
+import { isEqual, mapValues, once } from "es-toolkit";
+import fc from "fast-check";
+import { expect, test } from "vitest";
+
+import { buildModel, resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
+import { defaultMemberIdentities } from "../../../../model/cluster/scenarios.ts";
+import { type ScenarioFile, type ScenarioFileMember } from "../../../../traces/format/documents.ts";
+import { UsageError } from "../../../../traces/util/usage-error.ts";
+import { check } from "../../../support/api.ts";
+import { describeTraceBounds, listExcesses } from "../../../support/fault-counts.ts";
+import { getTestSeed } from "../../../support/seeded.ts";
+import { selectBySuite } from "../../../support/suite.ts";
+import { anySmallModel, type SmallModel } from "./laws.support.ts";
+
+/** The default of each field, as checker/docs/scenarios.md gives it, or undefined if none can be written. */
+type Defaults<Fields, Context extends unknown[]> = {
+  readonly [Field in keyof Fields]-?: (...context: Context) => Fields[Field] | undefined;
+};
+
+const none = () => undefined;
+const listNames = ({ cluster }: ScenarioFile) => cluster!.map(({ name }) => name);
+
+const fileDefaults: Omit<Defaults<ScenarioFile, [ScenarioFile]>, "$schema"> = {
+  ...{ format: none, version: none, name: none, description: none, cluster: none, term: none },
+  ...{ properties: none, pauseTicks: none, unlimitedFaults: none, appliesLate: none },
+  extends: () => "rejoin",
+  members: (file) => listNames(file).length,
+  electionTick: () => 5,
+  tickMs: () => 300,
+  oneEntryPerAppend: () => false,
+  maxInflight: () => 256,
+  memberOverrides: () => ({}),
+  budgets: () => ({
+    ...{ crashes: 0, restarts: 0, partitions: 0, heals: 0, proposals: 0, transfers: 0 },
+    ...{ compactions: 0, reconfigurations: 0, reads: 0, powerLosses: 0 },
+  }),
+  targets: listNames,
+  broken: () => [],
+  flappingLinks: () => [],
+  voters: listNames,
+  learners: (file) => listNames(file).filter((name) => file.voters?.includes(name) === false),
+  changes: () => [],
+  removedMembers: () => "stop",
+};
+
+const memberDefaults: Defaults<ScenarioFileMember, [ScenarioFileMember, ScenarioFile]> = {
+  ...{ name: none, term: none, log: none },
+  id: ({ name }, file) => defaultMemberIdentities(7)[listNames(file).indexOf(name)]!.id,
+  condition: () => "up",
+  role: () => "follower",
+  vote: ({ role, name }) => (role === "leader" ? name : null),
+  lead({ term, condition = "up" }, { cluster }) {
+    const leader = cluster!.find((other) => other.role === "leader" && other.term === term);
+    return condition === "down" || condition === "restarted" ? null : (leader?.name ?? null);
+  },
+  commit: () => 0,
+  applied: ({ commit }) => commit ?? 0,
+  compacted: () => 0,
+  progress: ({ role }) => (role === "leader" ? {} : undefined),
+};
+
+/** Returns the file with one more field, for each field of the file or of its members. */
+function writeDefaults(file: ScenarioFile): Record<string, ScenarioFile> {
+  const ofFile = mapValues(fileDefaults, (get, field) => ({ [field]: get(file), ...file }));
+  const ofMembers = mapValues(memberDefaults, (get, field) => ({
+    ...file,
+    cluster: file.cluster!.map((member) => ({ [field]: get(member, file), ...member })),
+  }));
+  const written = [...Object.entries(ofFile), ...Object.entries(ofMembers)]
+    .map(([field, other]) => [field, JSON.parse(JSON.stringify(other)) as ScenarioFile] as const)
+    .filter(([, other]) => !isEqual(other, file));
+  return Object.fromEntries(written);
+}
+
+function isValid({ variant, ...options }: SmallModel): boolean {
+  try {
+    resolveModelOptions(variant, options);
+    return true;
+  } catch (error) {
+    if (error instanceof UsageError) return false;
+    throw error;
+  }
+}
+
+const properties = ["safety", "EventuallyStableLeader", "EventuallyCommitted", "ElectionRounds"];
+
+async function listVerdicts(model: SmallModel): Promise<string[]> {
+  const { results } = await check(model, {
+    properties,
+    maxStates: selectBySuite({ fast: 200, slow: 1000 }),
+  });
+  return results.map(({ property, verdict, worst }) => `${property} ${verdict} ${worst}`);
+}
+
+test("writing a field's default into a scenario changes no verdict", async (context) => {
+  const numRuns = selectBySuite({ fast: 1, slow: 10 });
+  const anyModel = anySmallModel.filter(
+    (model) =>
+      selectBySuite({ fast: model.variant.startsWith("etcd"), slow: true }) && isValid(model),
+  );
+  let met = 0;
+  const changed: string[] = [];
+  for (const model of fc.sample(anyModel, { seed: getTestSeed(context), numRuns })) {
+    const { variant, ...options } = model;
+    const [setup, getExpected] = [buildModel(variant, options), once(() => listVerdicts(model))];
+    for (const [field, scenario] of Object.entries(writeDefaults(model.scenario))) {
+      met += 1;
+      // The same model has the same verdicts.
+      const isSame =
+        isValid({ ...model, scenario }) &&
+        (isEqual(buildModel(variant, { ...options, scenario }), setup) ||
+          isEqual(await listVerdicts({ ...model, scenario }), await getExpected()));
+      if (!isSame) changed.push(`${field} in ${JSON.stringify(model)}`);
+    }
+  }
+  expect(changed).toEqual([]);
+  expect(met).toBeGreaterThan(15 * numRuns);
+});
+
+test("the count of faults notices each one that the bounds leave out", async () => {
+  const config = { variant: "mutant:term-not-kept-over-restart", scenario: "bootstrap" };
+  const trace = (await check(config, { properties: ["TermMonotonic"] })).traces["TermMonotonic"]!;
+  const printed = describeTraceBounds(trace);
+  const { member } = trace.steps.at(-1)!;
+  const count = (...faults: string[]) => listExcesses(trace, { ...printed, faults });
+  const anyTarget = "members that may fail: mn-0, mn-1, sn-2";
+  expect(count("up to 1 crash, 1 restart", anyTarget)).toEqual([]);
+  expect(count("up to 1 crash", anyTarget)).toEqual(["1 × restart"]);
+  expect(count("up to 2 restarts", anyTarget)).toEqual(["1 × crash"]);
+  expect(count("up to 1 crash, 1 restart")).toEqual([`crash of ${member}`, `restart of ${member}`]);
+});
