@@ -76,8 +76,8 @@ function describeTransition(before: Member, transition: ModelMemberTransition): 
     [
       kind,
       "message" in action && `${action.message.type} from ${action.message.from}`,
-      "link" in action && `link to ${action.link!.to}${action.link!.oneWay ? " one way" : ""}`,
-      ...shown.map(([name, value]) => `${name}=${value}`),
+      "link" in action && `link to ${action.link.to}${action.link.oneWay ? " one way" : ""}`,
+      ...shown.map(([name, value]) => `${name}=${JSON.stringify(value).replaceAll('"', "")}`),
     ],
     [spends, needsSpent && `without ${needsSpent}`, clock, inFlight, ...labels],
     changed,
