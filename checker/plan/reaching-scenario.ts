@@ -3,8 +3,9 @@
 import { scenarioNames } from "../../model/cluster/scenarios.ts";
 import type { RaftVariant } from "../../model/cluster/variants.ts";
 import { createCluster } from "../../model/reductions/compose.ts";
-import { toCliArguments, type ModelOptions } from "../../traces/format/options.ts";
-import { UsageError } from "../../traces/util/usage-error.ts";
+import type { ModelOptions } from "../../traces/format/options.ts";
+import { toCliArguments } from "../usage/flags.ts";
+import { UsageError } from "../usage/usage-error.ts";
 import type { Limits } from "../explore/limits.ts";
 import { exploreStateGraph } from "../methods/exhaustive/finished-search.ts";
 import { withoutStateSpaceReductions } from "../methods/exhaustive/reductions.ts";

@@ -9,7 +9,7 @@ import type { TestContext } from "vitest";
 import type { ModelConfig, ScenarioFile, VariantFile } from "../../checker/api.ts";
 import { resolveModelOptions } from "../../checker/plan/options/setup.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
-import { UsageError } from "../../traces/util/usage-error.ts";
+import { UsageError } from "../../checker/usage/usage-error.ts";
 import { overrideSearchConfig, type SearchConfigOverrides } from "../../model/cluster/config.ts";
 import { etcdVariants, withSetting } from "../../model/cluster/variants.ts";
 import {

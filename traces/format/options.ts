@@ -1,16 +1,12 @@
 /**
  * Defines the options of a model check, which are shared by the command line, the library and sweep
- * plans. One table gives each option its schema and its flag. The name of an option is the
- * camelCase form of that flag.
+ * plans. The name of an option is the camelCase form of its flag (see checker/usage/flags.ts).
  */
 
-import { mapValues, pickBy } from "es-toolkit";
+import { pickBy } from "es-toolkit";
 import Type, { type TSchema } from "typebox";
 
-import {
-  memberReplacementStepNames,
-  type MemberReplacementStep,
-} from "../../model/cluster/config.ts";
+import type { MemberReplacementStep } from "../../model/cluster/config.ts";
 import {
   budgetDefinitions,
   type FaultBudgets,
@@ -124,26 +120,6 @@ export interface SearchLimitOptions {
   readonly maxSeconds?: number;
 }
 
-/** The schema of an option, and how it is written on the command line. */
-export interface OptionDefinition {
-  readonly schema: TSchema;
-  readonly help: string;
-  /**
-   * The form of the flag's argument. A "flag" has none. A "switch" can also be negated with `--no-`. A
-   * "negation" has only the negated form. A "duration" is in milliseconds, but need not be whole.
-   */
-  readonly syntax:
-    | "n"
-    | "name"
-    | "list"
-    | "milliseconds"
-    | "duration"
-    | "seconds"
-    | "flag"
-    | "switch"
-    | "negation";
-}
-
 const positiveInteger = createIntegerSchema("a positive integer", 1);
 
 const listOf = (item: TSchema, noun: string): TSchema =>
@@ -163,178 +139,59 @@ export const nameOrDocumentSchema = Type.Unsafe({
   description: "a name, a file path, or the contents of a file",
 });
 
-const defineCount = (
-  help: string,
-  schema: TSchema = createIntegerSchema("a whole number, such as 0 or 2", 0),
-): OptionDefinition => ({
-  schema,
-  syntax: "n",
-  help,
-});
-
-const initialStateOptions = {
-  scenario: {
-    schema: nameOrDocumentSchema,
-    syntax: "name",
-    help: 'a name from "quorate list scenarios" or a .json file; default: rejoin',
-  },
-  members: defineCount("cluster size, from 2 to 7", clusterSizeSchema),
-  preVote: {
-    schema: Type.Boolean(),
-    syntax: "switch",
-    help: "PreVote on all members (a scenario's memberOverrides sets it on some)",
-  },
-  heartbeatInterval: {
-    schema: tickMsSchema,
-    syntax: "milliseconds",
-    help: "length of a tick, such as 100ms",
-  },
-  electionTimeout: {
-    schema: createIntegerSchema("a positive integer (milliseconds)", 1),
-    syntax: "milliseconds",
-    help: "election timeout, such as 1s",
-  },
-  electionTick: defineCount("election timeout in ticks", electionTickSchema),
-} as const;
+const wholeNumber = createIntegerSchema("a whole number, such as 0 or 2", 0);
 
 const messageCount = createIntegerSchema(
   "a number of messages per execution, such as 1 (not a rate)",
   0,
 );
 
-const networkOptions = {
-  network: {
-    schema: stringEnum("sync", "async"),
-    syntax: "name",
-    help: "sync (every message arrives before the next tick of any member) or async (unbounded delay); default: sync",
-  },
-  delay: defineCount(
-    "bounded delay: the receiver may tick this many times before a message arrives",
-    Type.Union([countSchema, stringEnum("sync", "async")], {
-      description: 'a number of ticks (heartbeat intervals), "sync" or "async"',
-    }),
-  ),
-  latency: {
-    schema: Type.Number({ description: "0 to 60000 milliseconds", minimum: 0, maximum: 60_000 }),
-    syntax: "duration",
-    help: "mean one-way latency for RecoveryTime, such as 0.5ms; default: 10ms",
-  },
-  order: {
-    schema: stringEnum("fifo", "any"),
-    syntax: "name",
-    help: "delivery order on each link: fifo or any",
-  },
-  loss: defineCount("number of messages that may be lost", messageCount),
-  dup: defineCount("number of messages that may be delivered twice", messageCount),
-  skew: defineCount(
-    "maximum clock difference between running members, in ticks (async for no limit)",
-    Type.Union([positiveInteger, stringEnum("async")], {
-      description: 'a positive number of ticks or "async"',
-    }),
-  ),
-  fairTimeouts: {
-    schema: Type.Boolean(),
-    syntax: "negation",
-    help: "with --delay N, drop the assumption that split votes stop",
-  },
-  collisions: defineCount(
-    "with --delay N, also find worst cases with up to this many timeouts during another member's election",
-    createIntegerSchema("an integer from 1 to 9", 1, 9),
-  ),
-} as const;
+const budgetSchemas = Object.fromEntries(
+  budgetDefinitions.flatMap(({ name, help }) => (help ? [[name, wholeNumber]] : [])),
+) as Record<BudgetNameWith<"help">, typeof wholeNumber>;
 
-const budgetOptions = Object.fromEntries(
-  budgetDefinitions.flatMap(({ name, help }) => (help ? [[name, defineCount(help)]] : [])),
-) as Record<BudgetNameWith<"help">, ReturnType<typeof defineCount>>;
-
-const faultOptions = {
-  ...budgetOptions,
-  targets: {
-    schema: listOf(nameSchema, "members"),
-    syntax: "list",
-    help: "members that may fail, by name or number; default: all, unless the scenario names some",
-  },
-  pauseTicks: defineCount(
-    "pause a member for this many ticks instead of isolating it",
-    pauseTicksSchema,
-  ),
-  broken: {
-    schema: listOf(nameSchema, "links"),
-    syntax: "list",
-    help: "broken links: 1--2 (both directions) or '1->2' (one direction)",
-  },
-  flapping: {
-    schema: listOf(nameSchema, "links"),
-    syntax: "list",
-    help: "links that break and heal repeatedly",
-  },
-  changes: {
-    schema: listOf(replacementStepSchema, "steps"),
-    syntax: "list",
-    help: `steps that replace a member: ${memberReplacementStepNames.join(", ")}`,
-  },
-} as const;
-
-const boundOptions = {
-  capacity: defineCount("maximum number of messages in flight on each link", positiveInteger),
-  maxCampaigns: defineCount("maximum number of campaigns (election rounds) per execution"),
-  maxEntries: defineCount(
-    "maximum log length when checking safety on any network; default: 2, or 1 in a default check of 7 members",
-    positiveInteger,
-  ),
-  seed: defineCount(
-    "seed of the random search on any network, and of RecoveryTime; default: 1",
-    createIntegerSchema("an integer from 0 to 2147483647", 0, 2 ** 31 - 1),
-  ),
-  effort: defineCount(
-    "take n times as many random steps; default: 1",
-    createIntegerSchema("an integer from 1 to 1000", 1, 1000),
-  ),
-  quick: {
-    schema: Type.Boolean(),
-    syntax: "flag",
-    help: "run a quick check of a change: only its first searches, in a few seconds",
-  },
-  noReduction: {
-    schema: listOf(stringEnum(...reductionSwitchNames), "reductions"),
-    syntax: "list",
-    help: `reductions of the exact search to disable: ${reductionSwitchNames.join(", ")}; without term-normalization, --max-campaigns defaults to 4`,
-  },
-} as const;
-
-const limitOptions: Record<keyof SearchLimitOptions, OptionDefinition> = {
-  maxStates: defineCount("stop each search after this many states", positiveInteger),
-  maxSeconds: {
-    schema: Type.Number({ description: "a positive number of seconds", exclusiveMinimum: 0 }),
-    syntax: "seconds",
-    help: "stop after this time, such as 90s or 10m; default: 1 to 3 minutes, or none for a plain check of 3 members",
-  },
+export const modelOptionSchemas: Record<keyof ModelOptions, TSchema> = {
+  scenario: nameOrDocumentSchema,
+  members: clusterSizeSchema,
+  preVote: Type.Boolean(),
+  heartbeatInterval: tickMsSchema,
+  electionTimeout: createIntegerSchema("a positive integer (milliseconds)", 1),
+  electionTick: electionTickSchema,
+  network: stringEnum("sync", "async"),
+  delay: Type.Union([countSchema, stringEnum("sync", "async")], {
+    description: 'a number of ticks (heartbeat intervals), "sync" or "async"',
+  }),
+  latency: Type.Number({ description: "0 to 60000 milliseconds", minimum: 0, maximum: 60_000 }),
+  order: stringEnum("fifo", "any"),
+  loss: messageCount,
+  dup: messageCount,
+  skew: Type.Union([positiveInteger, stringEnum("async")], {
+    description: 'a positive number of ticks or "async"',
+  }),
+  fairTimeouts: Type.Boolean(),
+  collisions: createIntegerSchema("an integer from 1 to 9", 1, 9),
+  ...budgetSchemas,
+  targets: listOf(nameSchema, "members"),
+  pauseTicks: pauseTicksSchema,
+  broken: listOf(nameSchema, "links"),
+  flapping: listOf(nameSchema, "links"),
+  changes: listOf(replacementStepSchema, "steps"),
+  capacity: positiveInteger,
+  maxCampaigns: wholeNumber,
+  maxEntries: positiveInteger,
+  seed: createIntegerSchema("an integer from 0 to 2147483647", 0, 2 ** 31 - 1),
+  effort: createIntegerSchema("an integer from 1 to 1000", 1, 1000),
+  quick: Type.Boolean(),
+  noReduction: listOf(stringEnum(...reductionSwitchNames), "reductions"),
 };
 
-/** The options of `quorate check` that affect its results, under the headings of its help. */
-export const optionGroups: Readonly<Record<string, Readonly<Record<string, OptionDefinition>>>> = {
-  "Initial state and timing:": initialStateOptions,
-  "Network and clocks:": networkOptions,
-  "Faults and client requests (maximum per execution):": faultOptions,
-  "Bounds and reductions:": boundOptions,
-  "Search limits (undecided properties are reported as unknown):": limitOptions,
+export const searchLimitOptionSchemas: Record<keyof SearchLimitOptions, TSchema> = {
+  maxStates: positiveInteger,
+  maxSeconds: Type.Number({ description: "a positive number of seconds", exclusiveMinimum: 0 }),
 };
-
-const modelOptions: Record<keyof ModelOptions, OptionDefinition> = {
-  ...initialStateOptions,
-  ...networkOptions,
-  ...faultOptions,
-  ...boundOptions,
-};
-
-export const modelOptionSchemas = mapValues(modelOptions, ({ schema }) => schema);
-export const searchLimitOptionSchemas = mapValues(limitOptions, ({ schema }) => schema);
 
 /** The options that take a single value. A sweep can vary any of them. */
-export const scalarOptionSchemas = pickBy(
-  modelOptionSchemas,
-  (_schema, name) => modelOptions[name].syntax !== "list",
-);
+export const scalarOptionSchemas = pickBy(modelOptionSchemas, (schema) => !Type.IsArray(schema));
 
 /** Returns the fields of `options` that are among `names` and have a value. */
 export const pickDefined = <Options extends object, Name extends keyof Options>(
@@ -346,18 +203,3 @@ export const pickDefined = <Options extends object, Name extends keyof Options>(
       ([name, value]) => names.includes(name as Name) && value !== undefined,
     ),
   ) as Pick<Options, Name>;
-
-/** Converts a name such as `readRetries` to `read-retries`. */
-export const toFlagName = (name: string): string =>
-  name.replaceAll(/[A-Z]/g, (letter) => `-${letter.toLowerCase()}`);
-
-/** Returns the command-line arguments that are equivalent to an options object. */
-export const toCliArguments = (options: object): readonly string[] =>
-  Object.entries(options).flatMap(([name, value]): readonly string[] => {
-    const flag = name === "delay" && typeof value === "string" ? "network" : toFlagName(name);
-    if (value === undefined || (value === true && name === "fairTimeouts")) return [];
-    if (value === false && name === "quick") return [];
-    return typeof value === "boolean"
-      ? [value ? `--${flag}` : `--no-${flag}`]
-      : [`--${flag}`, String(value)];
-  });

@@ -18,7 +18,7 @@ import { findViolations, type Violation } from "../../judge/invariants.ts";
 import { readSetup } from "../../methods/exhaustive/concrete-steps.ts";
 import { linearizableReadsInvariant } from "../../properties/invariants.ts";
 import { safetyProperties } from "../../properties/properties.ts";
-import { UsageError } from "../../../traces/util/usage-error.ts";
+import { UsageError } from "../../usage/usage-error.ts";
 import { mayLoseWrites } from "../../../model/raft/disk.ts";
 
 /** The model that takes the steps from index `from` on. */

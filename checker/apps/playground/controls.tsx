@@ -12,7 +12,7 @@ import { Prose, useKeyboardShortcuts } from "../../../traces/render/html/page-he
 import { nameMessage } from "../../../traces/render/narration.ts";
 import { formatChange } from "../../../traces/render/values.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
-import { UsageError } from "../../../traces/util/usage-error.ts";
+import { UsageError } from "../../usage/usage-error.ts";
 import { cutBranch, getTip, hasSwitch, type Branch } from "./branch.ts";
 import { moveKeys, withKey } from "./keys.tsx";
 import { choosePreVoteMove, listNextSteps, makeMove, type Move, type Position } from "./moves.ts";

@@ -11,7 +11,7 @@ import { leaderChangeLabels } from "../../../model/cluster/edge-labels.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import type { PreVoteExperiment } from "../../../traces/render/html/page-data.ts";
 import { formatStepUrlHash } from "../../../traces/render/html/page-helpers.tsx";
-import { UsageError } from "../../../traces/util/usage-error.ts";
+import { UsageError } from "../../usage/usage-error.ts";
 import { openBranch } from "./branch.ts";
 import {
   choosePreVoteMove,

@@ -14,7 +14,7 @@ import {
 import { allowsJointChanges } from "../../../model/raft/rules.ts";
 import { findClosestVariant } from "../../../traces/render/configuration.ts";
 import { formatDuration } from "../../../traces/util/format.ts";
-import { UsageError } from "../../../traces/util/usage-error.ts";
+import { UsageError } from "../../usage/usage-error.ts";
 import {
   cutBranch,
   extendBranch,

@@ -8,7 +8,7 @@ import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
 import type { ExecutionTimeline } from "../../../traces/render/timeline.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { hashDigits } from "../../methods/exhaustive/concrete-steps.ts";
-import { UsageError } from "../../../traces/util/usage-error.ts";
+import { UsageError } from "../../usage/usage-error.ts";
 import { getTip, hasSwitch, listViolations, mergeStages, type Branch } from "./branch.ts";
 import { markModuleSteps } from "./modules.ts";
 

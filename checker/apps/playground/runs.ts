@@ -12,7 +12,7 @@ import { applyTransition } from "../../../model/system/successors.ts";
 import { Dice } from "../../methods/dice.ts";
 import { computeExpiryChance } from "../../methods/simulation/steps.ts";
 import { hasLeaderWithQuorum, isLeaderFollowedByAll } from "../../properties/invariants.ts";
-import { UsageError } from "../../../traces/util/usage-error.ts";
+import { UsageError } from "../../usage/usage-error.ts";
 import { toNodeInput } from "../../variants/differences.ts";
 import { getTip, hasMessages, type Branch } from "./branch.ts";
 

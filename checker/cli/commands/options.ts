@@ -3,7 +3,7 @@
 import { InvalidArgumentError, Option, type Command } from "commander";
 
 import type { Scenario } from "../../../model/cluster/scenarios.ts";
-import { optionGroups, toFlagName, type OptionDefinition } from "../../../traces/format/options.ts";
+import { optionGroups, toFlagName, type FlagDefinition } from "../../usage/flags.ts";
 import { parseDurationMs } from "../../../traces/util/duration.ts";
 
 /** The callbacks through which a command prints its output and reports its exit code. */
@@ -70,7 +70,7 @@ export function addCheckOptions(command: Command): Command {
   return command;
 }
 
-function addFlags(command: Command, flag: string, { syntax, help }: OptionDefinition): Command {
+function addFlags(command: Command, flag: string, { syntax, help }: FlagDefinition): Command {
   switch (syntax) {
     case "n":
       return command.option(`--${flag} <n>`, help, (text) =>

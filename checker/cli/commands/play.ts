@@ -8,7 +8,7 @@ import { saveReportFiles, sanitizeFileName } from "../../../traces/format/write.
 import { resolveVariant } from "../../plan/options/setup.ts";
 import { listStarts } from "../../apps/playground/starts.ts";
 import { findModuleScript } from "../../variants/load.ts";
-import { unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
+import { unwrapOrThrowUsageError } from "../../usage/usage-error.ts";
 import { saveExport } from "./export.ts";
 import { createIntegerParser, type CommandContext } from "./options.ts";
 

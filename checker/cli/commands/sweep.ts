@@ -17,7 +17,7 @@ import { createThreadPoolExecutor, type JobOutcome } from "../sweep/executor.ts"
 import { readSweepPlan } from "../sweep/plan.ts";
 import { createRedisQueueExecutor, runRedisQueueWorker } from "../sweep/queue.ts";
 import { getQuorateSourceHash, openResultCache } from "../sweep/store.ts";
-import { loadUserFile, UsageError } from "../../../traces/util/usage-error.ts";
+import { loadUserFile, UsageError } from "../../usage/usage-error.ts";
 import {
   addQuietOption,
   createFormatOption,

@@ -31,7 +31,7 @@ import { groupToMap } from "../../../traces/util/group.ts";
 import type { Result } from "../../../traces/util/result.ts";
 import { defaultMaxSeconds } from "../../plan/default-limits.ts";
 import { checkLinearizability } from "../../apps/jepsen/linearizability.ts";
-import { UsageError } from "../../../traces/util/usage-error.ts";
+import { UsageError } from "../../usage/usage-error.ts";
 import { formatTerminalTable } from "../output/table.ts";
 import { formatReportNote } from "../output/validation-report.ts";
 import { setPartialReport, startCommandClock } from "../output/supervisor.ts";

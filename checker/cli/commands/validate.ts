@@ -5,7 +5,7 @@ import { Option, type Command } from "commander";
 import { dataTypeNames } from "../../../traces/format/linearizability.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { defaultMaxSeconds } from "../../plan/default-limits.ts";
-import { UsageError, unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
+import { UsageError, unwrapOrThrowUsageError } from "../../usage/usage-error.ts";
 import {
   addLogOptions,
   createFormatOption,

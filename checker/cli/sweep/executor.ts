@@ -2,7 +2,7 @@
 
 import type { CheckReport } from "../../../traces/format/documents.ts";
 import { buildCheckReport } from "../../plan/results.ts";
-import { UsageError } from "../../../traces/util/usage-error.ts";
+import { UsageError } from "../../usage/usage-error.ts";
 import { check } from "../../plan/check.ts";
 import { getDefaultMaxSeconds, startLimits } from "../../plan/default-limits.ts";
 import { restoreTask, type CheckJob } from "../../plan/threads/job.ts";

@@ -11,7 +11,7 @@ import { hostname } from "node:os";
 import type * as BullMQ from "bullmq";
 import { uniq } from "es-toolkit";
 
-import { UsageError } from "../../../traces/util/usage-error.ts";
+import { UsageError } from "../../usage/usage-error.ts";
 import type { SweepJob } from "./plan.ts";
 import { isCacheableJobResult, parseJobResult } from "./store.ts";
 import { runSweepJob, type JobExecutor, type JobOutcome } from "./executor.ts";

@@ -2,7 +2,8 @@
 
 import { uniq } from "es-toolkit";
 
-import { toFlagName, type ModelOptions } from "../../../traces/format/options.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
+import { toFlagName } from "../../usage/flags.ts";
 import { formatList } from "../../../traces/util/format.ts";
 import { groupToMap } from "../../../traces/util/group.ts";
 import { isEverydayFault } from "../everyday-faults.ts";

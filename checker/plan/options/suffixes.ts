@@ -14,7 +14,7 @@ import type {
   ruleDefinitionsAfterEtcd34,
   VersionRules,
 } from "../../../model/raft/rules.ts";
-import { UsageError } from "../../../traces/util/usage-error.ts";
+import { UsageError } from "../../usage/usage-error.ts";
 
 /** Turns CheckQuorum off in a built-in variant, as programs other than etcd may. */
 export const noCheckQuorumSuffix = "+no-check-quorum";

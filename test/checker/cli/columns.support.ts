@@ -1,6 +1,6 @@
 /** Shared by columns.test.ts and columns.slow.test.ts. */
 
-import { unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
+import { unwrapOrThrowUsageError } from "../../../checker/usage/usage-error.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { runQuorate } from "./in-process.ts";
 

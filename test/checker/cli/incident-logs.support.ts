@@ -5,7 +5,7 @@ import { join } from "node:path";
 
 import type { TestContext } from "vitest";
 
-import { unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
+import { unwrapOrThrowUsageError } from "../../../checker/usage/usage-error.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { readIncidentCorpus, type RecordedLogFile } from "../../tools/incidents/recording.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";

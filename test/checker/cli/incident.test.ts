@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
-import { unwrapOrThrowUsageError } from "../../../traces/util/usage-error.ts";
+import { unwrapOrThrowUsageError } from "../../../checker/usage/usage-error.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import { parseQuorateDocument } from "../../../traces/format/read.ts";
 import { repositoryRoot } from "../../support/repository.ts";

@@ -10,7 +10,7 @@ import {
   type MemberView,
   type StateView,
 } from "../../../checker/properties/user-property.ts";
-import { UsageError } from "../../../traces/util/usage-error.ts";
+import { UsageError } from "../../../checker/usage/usage-error.ts";
 import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { toObservableMemberState } from "../../../model/cluster/member.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";

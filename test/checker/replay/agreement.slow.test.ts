@@ -14,7 +14,8 @@ import { progressProperties } from "../../../checker/properties/progress-propert
 import { planForVariant } from "../../../checker/replay/other-variant.ts";
 import { verifyTrace } from "../../../checker/replay/verify.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
-import { toCliArguments, type ModelOptions } from "../../../traces/format/options.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
+import { toCliArguments } from "../../../checker/usage/flags.ts";
 import { check } from "../../support/api.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";

@@ -13,7 +13,7 @@ import { toComparableVersion } from "../history/versions.ts";
 import { validateHistory, rankLikelyVariants, type VariantValidation } from "./validate.ts";
 import { resolveVariant } from "../../../plan/options/setup.ts";
 import { noCheckQuorumSuffix } from "../../../plan/options/suffixes.ts";
-import { UsageError } from "../../../../traces/util/usage-error.ts";
+import { UsageError } from "../../../usage/usage-error.ts";
 import { assertNotVariantModule } from "../../../variants/load.ts";
 import type { Limits } from "../../../explore/limits.ts";
 import { stopDescriptions } from "../../../methods/reasons.ts";

@@ -6,10 +6,10 @@ import { compact, uniq } from "es-toolkit";
 
 import type { Trace } from "../../../../traces/format/documents.ts";
 import type { CheckedRow, IncidentReport } from "../../../../traces/format/incident.ts";
-import { toCliArguments } from "../../../../traces/format/options.ts";
+import { toCliArguments } from "../../../usage/flags.ts";
 import type { IncidentReportTrace } from "../render/incident-report.tsx";
 import { quoteForShell } from "../../../../traces/util/format.ts";
-import { formatCommandHint } from "../../../../traces/util/command-hint.ts";
+import { formatCommandHint } from "../../../usage/command-hint.ts";
 import type { IncidentAnalysis } from "./incident.ts";
 
 type ModelResults = NonNullable<IncidentAnalysis["model"]>;

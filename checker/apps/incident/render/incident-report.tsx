@@ -15,7 +15,7 @@ import type {
   LoggedOutage,
   RemedyRow,
 } from "../../../../traces/format/incident.ts";
-import { formatCommandHint } from "../../../../traces/util/command-hint.ts";
+import { formatCommandHint } from "../../../usage/command-hint.ts";
 import {
   formatDuration,
   formatCountWithNoun,

@@ -29,7 +29,7 @@ import { Dice } from "../../../../checker/methods/dice.ts";
 import { createUnreducedStateMachine } from "../../../../checker/methods/exhaustive/concretize.ts";
 import { Simulator } from "../../../../checker/methods/simulation/simulator.ts";
 import { findInvariant } from "../../../../checker/properties/properties.ts";
-import { UsageError } from "../../../../traces/util/usage-error.ts";
+import { UsageError } from "../../../../checker/usage/usage-error.ts";
 import { findModuleScript } from "../../../../checker/variants/load.ts";
 import type { ClusterStep } from "../../../../model/cluster/path.ts";
 import type { ModelSetup } from "../../../../model/cluster/setup.ts";

@@ -10,7 +10,7 @@ import { expect, test } from "vitest";
 import { buildModel, resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
 import { defaultMemberIdentities } from "../../../../model/cluster/scenarios.ts";
 import type { ScenarioFile, ScenarioFileMember } from "../../../../traces/format/documents.ts";
-import { UsageError } from "../../../../traces/util/usage-error.ts";
+import { UsageError } from "../../../../checker/usage/usage-error.ts";
 import { check } from "../../../support/api.ts";
 import { describeTraceBounds, listExcesses } from "../../../support/fault-counts.ts";
 import { getTestSeed } from "../../../support/seeded.ts";

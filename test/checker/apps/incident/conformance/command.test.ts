@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 
 import { test } from "vitest";
 
-import { UsageError } from "../../../../../traces/util/usage-error.ts";
+import { UsageError } from "../../../../../checker/usage/usage-error.ts";
 import {
   runValidateLogsCommand,
   type ValidateLogsCommandOptions,

@@ -1,5 +1,5 @@
-import { escapeUntrustedText } from "./format.ts";
-import type { Result } from "./result.ts";
+import { escapeUntrustedText } from "../../traces/util/format.ts";
+import type { Result } from "../../traces/util/result.ts";
 
 export type UserFileKind =
   "JSON variant" | "variant module" | "property file" | "scenario" | "sweep plan" | "history";
