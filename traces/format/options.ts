@@ -13,7 +13,7 @@ import {
   type BudgetNameWith,
 } from "../../model/cluster/budgets.ts";
 import { reductionSwitchNames, type ReductionSwitch } from "../../model/reductions/registry.ts";
-import type { ScenarioFile } from "./documents.ts";
+import type { ScenarioFile } from "./input-files.ts";
 import {
   clusterSizeSchema,
   electionTickSchema,

@@ -5,7 +5,7 @@ import {
   type FaultyLinkWithBothEnds,
   type Scenario,
 } from "../../model/cluster/scenarios.ts";
-import type { ScenarioFile } from "./documents.ts";
+import type { ScenarioFile } from "./input-files.ts";
 import { nameMembers } from "./member-names.ts";
 import { pickDefined } from "./options.ts";
 

@@ -11,7 +11,8 @@ import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { resolveVariant } from "../../../checker/plan/options/setup.ts";
 import { variantSuffixes } from "../../../checker/plan/options/suffixes.ts";
 import { assertTraceUsesVariantModule } from "../../../checker/replay/verify.ts";
-import type { Trace, VariantFile } from "../../../traces/format/documents.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import type { VariantFile } from "../../../traces/format/input-files.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 

@@ -13,7 +13,7 @@ import {
 import { explainUnfairTimeouts } from "../../../checker/plan/fair-timeouts.ts";
 import { buildModel, resolveVariant } from "../../../checker/plan/options/setup.ts";
 import { loadVariantModuleObject } from "../../../checker/variants/load.ts";
-import type { ScenarioFile } from "../../../traces/format/documents.ts";
+import type { ScenarioFile } from "../../../traces/format/input-files.ts";
 import { check } from "../../support/api.ts";
 import { selectBySuite, slowTest } from "../../support/suite.ts";
 import {

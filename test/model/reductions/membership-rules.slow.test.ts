@@ -13,7 +13,7 @@ import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import { createCluster } from "../../../model/reductions/compose.ts";
 import { selectReductions } from "../../../model/reductions/registry.ts";
 import { memoizeByObject } from "../../../model/memoize.ts";
-import type { ScenarioFile } from "../../../traces/format/documents.ts";
+import type { ScenarioFile } from "../../../traces/format/input-files.ts";
 import { exploreWithTestDefaults } from "../../checker/explore/search-helpers.ts";
 
 /** Describes what every reduction must preserve of a member, whatever its terms and indexes. */

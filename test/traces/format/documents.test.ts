@@ -9,11 +9,8 @@ import { test, type TestContext } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
-import type {
-  RecoveryTimeEstimate,
-  CheckReport,
-  VariantFile,
-} from "../../../traces/format/documents.ts";
+import type { RecoveryTimeEstimate, CheckReport } from "../../../traces/format/documents.ts";
+import type { VariantFile } from "../../../traces/format/input-files.ts";
 import { parseQuorateDocument, type QuorateDocument } from "../../../traces/format/read.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";
 import { createSeededFastCheckOptions } from "../../support/seeded.ts";

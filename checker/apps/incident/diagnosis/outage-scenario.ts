@@ -8,11 +8,8 @@
  */
 
 import type { InitialMemberSpec } from "../../../../model/cluster/scenarios.ts";
-import type {
-  ScenarioFile,
-  ScenarioFileMember,
-  Trace,
-} from "../../../../traces/format/documents.ts";
+import type { Trace } from "../../../../traces/format/documents.ts";
+import type { ScenarioFile, ScenarioFileMember } from "../../../../traces/format/input-files.ts";
 import type { LoggedOutage } from "../../../../traces/format/incident.ts";
 import type { TraceMemberState } from "../../../../traces/format/model-schema.ts";
 import { readScenario } from "../../../../traces/format/record.ts";

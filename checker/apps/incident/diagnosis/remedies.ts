@@ -3,7 +3,7 @@
 import { compact } from "es-toolkit";
 
 import { latestKnownPatchVersions } from "../../../../model/cluster/releases.ts";
-import type { ScenarioFile } from "../../../../traces/format/documents.ts";
+import type { ScenarioFile } from "../../../../traces/format/input-files.ts";
 import type { OutageCause, RemedyId } from "../../../../traces/format/incident.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { resolveVariant } from "../../../plan/options/setup.ts";

@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 
 import { buildModel, resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
 import { defaultMemberIdentities } from "../../../../model/cluster/scenarios.ts";
-import type { ScenarioFile, ScenarioFileMember } from "../../../../traces/format/documents.ts";
+import type { ScenarioFile, ScenarioFileMember } from "../../../../traces/format/input-files.ts";
 import { UsageError } from "../../../../checker/usage/usage-error.ts";
 import { check } from "../../../support/api.ts";
 import { describeTraceBounds, listExcesses } from "../../../support/fault-counts.ts";

@@ -11,7 +11,7 @@ import { buildModel } from "../../../../checker/plan/options/setup.ts";
 import { createUnreducedCluster } from "../../../../model/cluster/cluster.ts";
 import type { InputWithoutTimeoutDraws } from "../../../../model/raft/inputs.ts";
 import type { Message } from "../../../../model/raft/message.ts";
-import type { ScenarioFile } from "../../../../traces/format/documents.ts";
+import type { ScenarioFile } from "../../../../traces/format/input-files.ts";
 import { repositoryRoot } from "../../../support/repository.ts";
 import { generateScenario } from "../../../tools/fuzz/generate-scenario.ts";
 

@@ -9,7 +9,7 @@ import {
   type Situation,
 } from "../../../../../checker/apps/incident/diagnosis/remedies.ts";
 import { resolveVariant } from "../../../../../checker/plan/options/setup.ts";
-import type { ScenarioFile } from "../../../../../traces/format/documents.ts";
+import type { ScenarioFile } from "../../../../../traces/format/input-files.ts";
 
 const member = { term: 1, commit: 0, log: [] };
 const rejoin: ScenarioFile = {
@@ -97,7 +97,7 @@ test("a loop is called endless only if the livelock remains without the other, a
     /Either can last forever.* just one of them, it still livelocks\. Without both \(\+a\+b, model only\), it takes at most 2 rounds\.$/,
   );
   expect(explain("violated", "holds")).toMatch(
-    /two loops: .* Without a, it still livelocks\. Without b \(/,
+    /two loops: Without a, it still livelocks\. Without b \(/,
   );
   expect(explain("violated", "violated", "violated")).toMatch(
     /two loops: .* It also livelocks without a and b\.$/,
