@@ -52,6 +52,14 @@ slowTest("a module's own values are closed under pre-votes too", async () => {
   );
 });
 
+slowTest("a module's own values include those that need an expired lease", async () => {
+  const options = resolveProperties(["safety"]);
+  const [task] = resolvePlan(await importModule("gives-in-late.mjs"), anyNetwork, options);
+  const { findings } = await termByTermProof.run(task as never, new Limits());
+  const finding = findings.find(({ property }) => property.name === "LeaderCompleteness");
+  expect(finding?.verdict).toMatch(/violated|unknown/);
+});
+
 slowTest("a proof that never ran a line is unknown, and names a scenario that does", async () => {
   const variant = findCase("compacted-vote.mjs");
   const { verdict, results } = await checkPlan(planProof(variant), new Limits());
