@@ -185,7 +185,10 @@ function processLine(
     state.isEtcdLog ||= !!(warning!.memberId ?? warning!.failure?.peer) || etcdUnit.test(text);
   }
   const { count, unknown } = state;
-  state.isEtcdLog ||= messages.some(isEtcdMessage) || etcdSource.test(text);
+  const showsEtcd = messages.some(isEtcdMessage) || etcdSource.test(text);
+  state.isEtcdLog ||= showsEtcd;
+  if (text.includes("etcd [flags]") && state.records.length > 0)
+    state.records.at(-1)!.showsEtcd = true;
   const prefix = text.slice(0, state.lastInfoLine === null ? undefined : maxPrefixLength);
   // A filter for errors keeps the few informational lines that mention one.
   const mayBeFiltered = state.lastInfoLine === null && /fail|error|warn/i.test(text);
@@ -202,6 +205,7 @@ function processLine(
       for (const record of createRecords(message, location, state.heading)) {
         if (budget.remaining <= 0) dropRecords(budget);
         budget.remaining -= 1;
+        record.showsEtcd = showsEtcd || etcdUnit.test(text);
         state.records.push(record);
       }
       continue;
@@ -226,7 +230,7 @@ const genericEventKinds: ReadonlySet<string> = new Set([
 
 /** Matches the server's usage, or a package of it as the source of a line. Raft and etcdmain have other users. */
 const etcdSource =
-  /(?:caller\W{1,6}|\t|[INWE] \\?\| )(?:etcdserver|etcdhttp|auth(?=: |\/s)|embed|mvcc|wal|rafthttp|v3rpc|(?:v3)?compactor|traceutil|(?:pkg\/)?fileutil)(?:: |\/(?!zap_raft)\w+\.go:)|etcd \[flags\]|etcdmain: error verifying/;
+  /(?:caller\W{1,6}|\t|[INWEC] \\?\| )(?:etcdserver|etcdhttp|auth(?=: |\/s)|embed|mvcc|wal|rafthttp|v3rpc|(?:v3)?compactor|traceutil|(?:pkg\/)?fileutil)(?:: |\/(?!zap_raft)\w+\.go:)|etcd \[flags\]|etcdmain: error verifying|C \\?\| etcdmain: |(?:caller\W{1,6}|\t)etcdmain\/etcd\.go:/;
 
 /** Matches the journal's prefix for a program that runs etcd. */
 const etcdUnit = /\s(?:etcd|k3s|rke2)[\w-]*\[\d+\]: /;

@@ -44,7 +44,9 @@ export function groupLogRecordsByMember(logs: readonly ParsedLogFile[]): Attribu
       const mayHoldAll = hasTwoIds || (logs.length === 1 && lines[0]!.origin === null);
       const mayBeShared = mayHoldAll && sections.slice(1).some(spansLines);
       const infer = (stream: readonly LogRecord[]) => inferWriters(stream, mayBeShared);
-      return sections.map((stream) => ({ ...log, stream, mayBeShared, owners: infer(stream) }));
+      const isEtcdLog =
+        log.isEtcdLog && (byOrigin.size === 1 || lines.some((any) => any.showsEtcd));
+      return sections.map((stream) => ({ isEtcdLog, stream, mayBeShared, owners: infer(stream) }));
     });
   });
   const identify = createIdLookup(streams);

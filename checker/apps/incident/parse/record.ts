@@ -20,6 +20,8 @@ export interface LogRecord extends LogLineOrigin {
    */
   readonly stage: number | null;
   readonly followsGap?: boolean;
+  /** Whether the line, or the usage after it, shows that etcd wrote it, and not a sidecar. */
+  showsEtcd?: boolean;
   /** If present, the record only stands for this warning while its writer is inferred. */
   readonly warning?: ServerWarning;
 }
