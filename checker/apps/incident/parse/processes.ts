@@ -134,8 +134,7 @@ function restoreOrder(records: readonly LogRecord[], file: string, warn: Warn) {
       return section.filter(({ owner, timestamp }) => owner ?? (timestamp?.ms ?? 0) < endMs);
     });
   const areRotations = rotations[0] !== records[0] && splitAtTimeJumps(rotations).length === 1;
-  if (!isReverse && areRotations && countTermDecreases(rotations) <= countTermDecreases(records))
-    return rotations;
+  if (!isReverse && areRotations && fitsAsRotations(rotations, records)) return rotations;
   if (!isReverse && (countTermDecreases(records) === 0 || !hasSubsecondTimestamps(records)))
     return records;
   const sorted = isReverse
@@ -144,6 +143,17 @@ function restoreOrder(records: readonly LogRecord[], file: string, warn: Warn) {
   if (!isReverse && countTermDecreases(sorted) >= countTermDecreases(records)) return records;
   warn(file, "lines were out of order and have been sorted by timestamp");
   return sorted;
+}
+
+/** A clock that is set back looks like a rotation. But nothing precedes a bootstrap or outlives an exit. */
+function fitsAsRotations(rotations: readonly LogRecord[], records: readonly LogRecord[]): boolean {
+  const start = records.find(({ parsed }) => parsed?.kind === "newRaft")?.parsed;
+  const isBootstrap = start?.kind === "newRaft" && start.fields.lastIndex === 0;
+  const lastMoved = rotations[rotations.indexOf(records[0]!) - 1]?.event?.kind ?? "";
+  const outlivesExit = /stopping|panic/.test(lastMoved) && !findProcessStarts(records).has(0);
+  const decreases = countTermDecreases(records);
+  if (decreases === 0 && (isBootstrap || outlivesExit)) return false;
+  return countTermDecreases(rotations) <= decreases;
 }
 
 /** Divides lines where their time goes back further than a logger's delay can explain. */
