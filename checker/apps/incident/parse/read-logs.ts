@@ -1,5 +1,7 @@
 /** Builds a {@link LogHistory} from streams of log data. */
 
+import { dirname } from "node:path";
+
 import { difference, partition, sortBy, sumBy } from "es-toolkit";
 
 import { groupToMap } from "../../../../traces/util/group.ts";
@@ -70,12 +72,15 @@ export async function readHistoryFromStreams(
   const hasWarnings = etcdLogs.some(({ report }) => report.serverWarnings.length > 0);
   if (patterns.length === 0 && !hasWarnings && history.members.length === 0)
     return err(describeUnsupportedInput(logs, readErrors));
-  // A file may be a log in an unknown format if it is a rotation, or is named like a missing log.
+  // A file may be a log in an unknown format if it is a rotation, or may be the missing log.
   const stems = etcdLogs.map(({ report }) => parseLogStem(report.file));
+  const directories = etcdLogs.map(({ report }) => dirname(report.file));
   const otherFiles: string[] = [];
   for (const { report } of difference(logs, etcdLogs)) {
     const { file, lines } = report;
-    const isLikeMissing = history.absent.length > 0 && patterns.includes(dropNumbers(report));
+    const isBeside = parseLogStem(file) !== undefined && directories.includes(dirname(file));
+    const isLikeMissing =
+      history.absent.length > 0 && (isBeside || patterns.includes(dropNumbers(report)));
     const mayBeLog = stems.includes(parseLogStem(file) ?? file) || isLikeMissing;
     if (readErrors.get(file) === notText && !mayBeLog) readErrors.delete(file);
     if (readErrors.has(file)) continue;
