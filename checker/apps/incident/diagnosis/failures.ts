@@ -25,8 +25,10 @@ export function findStartError({ exit, exitLine }: MemberDowntime, logs: LogAnal
   const error = startErrors.find(({ pattern }) => pattern.test(text));
   const { claims } = logs.summaries.get(member.id)!;
   const hadLeader = claims.some(({ event }) => event.line.process === line.process);
-  // A filter by level hides the start, but no running server has these errors.
-  const isStart = member.processes[line.process]!.begins || error !== undefined;
+  const hadPeer = member.server.some((any) => any.process === line.process && "peer" in any.event);
+  // A filter by level hides the start. Of these errors, a running server has only those of files.
+  const wasRunning = /failed to (?:purge|save)/.test(text) || (hadPeer && /denied|crc/.test(text));
+  const isStart = member.processes[line.process]!.begins || (error !== undefined && !wasRunning);
   return isStart && !hadLeader ? { error } : null;
 }
 
