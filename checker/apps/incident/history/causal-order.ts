@@ -104,10 +104,15 @@ function buildQueue(member: MemberHistory, clocks: ClockSkewEstimate): readonly 
     (a, b) => a.order - b.order,
   );
   let rank = -Infinity;
-  return lines.map((line) => {
+  return lines.map((line, i) => {
     const ms = clocks.toReferenceMs(member.id, line.timestamp);
     rank = ms === null ? rank : Math.max(rank, ms);
-    return { member, line, ms, rank };
+    // A rejected flag has no timestamp. After an unlogged exit, it must not preempt the peers' reports.
+    const [before, own] = [member.processes[line.process - 1], member.processes[line.process]!];
+    const isLate = ms === null && own.first === line.location && own.end && before?.end === null;
+    if (!isLate || rank === -Infinity) return { member, line, ms, rank };
+    const next = lines.slice(i).find(({ timestamp }) => timestamp !== null)?.timestamp ?? null;
+    return { member, line, ms, rank: clocks.toReferenceMs(member.id, next) ?? Infinity };
   });
 }
 
