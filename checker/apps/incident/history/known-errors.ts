@@ -86,7 +86,8 @@ export const startErrors: readonly (KnownError & { readonly lacksData?: true })[
     advice: "Check the --listen options, and that no other process holds their ports",
   },
   {
-    pattern: /open \S+\.(?:crt|key|pem): no such file|: permission denied/,
+    pattern:
+      /open \S+\.(?:crt|key|pem): no such file|\b(?:open|mkdir|l?stat|remove|rename|chmod) [^:]{1,500}: permission denied/,
     clause: "a file cannot be opened",
     advice: "Check the path that the error names, and that the user that runs etcd may use it",
   },
