@@ -94,9 +94,12 @@ export function findUnloggedRestart(id: string, analysis: LogAnalysis): LogState
   if (lastMs === undefined) return null;
   const down = downtimes.find((any) => any.member === id && isIntervalOngoing(any));
   const member = analysis.nameOf(id);
+  const earlier = placeWarnings(analysis).filter(({ timeMs }) => (timeMs ?? lastMs) < lastMs);
   const peers = [
     ...(analysis.listVoters(lastMs) ?? []),
     ...[...summaries].filter(([, { events }]) => events[0]!.timeMs <= lastMs).map(([peer]) => peer),
+    // An ID that was in use while the member still logged is not one that it got later.
+    ...uniq(earlier.map(({ memberId }) => memberId ?? id)),
   ].filter((peer) => peer !== id);
   // A member that returns under another ID still writes to the same file, or on the same host.
   const { origins } = summaries.get(id)!.member;
