@@ -147,12 +147,13 @@ function restoreOrder(records: readonly LogRecord[], file: string, warn: Warn) {
 
 /** A clock that is set back looks like a rotation. But nothing precedes a bootstrap or outlives an exit. */
 function fitsAsRotations(rotations: readonly LogRecord[], records: readonly LogRecord[]): boolean {
-  const start = records.find(({ parsed }) => parsed?.kind === "newRaft")?.parsed;
-  const isBootstrap = start?.kind === "newRaft" && start.fields.lastIndex === 0;
+  const precedesBootstrap = numberProcesses(rotations).raft.some(
+    ({ parsed, process }) => process > 0 && parsed.kind === "newRaft" && !parsed.fields.lastIndex,
+  );
   const lastMoved = rotations[rotations.indexOf(records[0]!) - 1]?.event?.kind ?? "";
   const outlivesExit = /stopping|panic/.test(lastMoved) && !findProcessStarts(records).has(0);
   const decreases = countTermDecreases(records);
-  if (decreases === 0 && (isBootstrap || outlivesExit)) return false;
+  if (decreases === 0 && (precedesBootstrap || outlivesExit)) return false;
   return countTermDecreases(rotations) <= decreases;
 }
 
