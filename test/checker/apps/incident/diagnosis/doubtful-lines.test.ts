@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 
 import { buildIncidentReport } from "../../../../../checker/apps/incident/diagnosis/report.ts";
+import { readHistoryFromStreams } from "../../../../../checker/apps/incident/parse/read-logs.ts";
 import { formatLogFindings } from "../../../../../checker/cli/output/incident-screen.ts";
 import { explain, type LogFiles } from "./causes.support.ts";
 
@@ -39,9 +40,9 @@ test.for([
 
 test.for([bootstrap(a), ""])("a clock that is set back is no rotation (%#)", async (start) => {
   const stop = at("09:00:30", "N | pkg/osutil: received terminated signal, shutting down...");
-  const screen = await show({ ...peers, "ash.log": start + follow(a) + stop });
-  expect(screen).toContain("ash was stopped at 09:00:30");
-  expect(screen).not.toContain("new history");
+  const chunks = [Buffer.from(start + follow(a) + stop)];
+  const read = await readHistoryFromStreams([{ name: "ash.log", chunks }]);
+  expect(read.ok && read.value.members[0]!.raft[0]!.order).toBe(0);
 });
 
 test("a rejected flag makes a member of etcd's container, but not of a sidecar", async () => {
