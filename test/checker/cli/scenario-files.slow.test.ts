@@ -91,7 +91,10 @@ test("names the field of an inconsistent cluster", () => {
       ],
       /the ID "f" is listed twice/,
     ],
-    [[leader, { ...b, progress: {} }], /\(b\)\.progress: expected only with "role": "leader"/],
+    [
+      [leader, { ...b, progress: { a: { match: 1 } } }],
+      /\(b\)\.progress: expected only with "role": "leader"/,
+    ],
     [[{ ...leader, progress: { c: { match: 1 } } }, b], /progress: unknown member "c"/],
     [[{ ...leader, progress: { b: { match: 11 } } }, b], /progress\.b\.match: expected at most 10/],
     [[{ ...leader, progress: { b: { match: 5, next: 5 } } }, b], /b\.next: expected 6 to 11/],
