@@ -154,6 +154,7 @@ function describeEvent(event: TimelineEvent, events: readonly TimelineEvent[], i
       return `rejects ${events.indexOf(event) > 1 || deposer ? "the message" : "it"}${reason}`;
     }
     case "lose":
+    case "routineLoss":
       return `misses ${event.message.from}'s ${nameMessage(event.message)}, which is lost`;
     case "preCampaign":
       return "requests pre-votes";

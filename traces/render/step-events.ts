@@ -46,6 +46,8 @@ const keyOfGrant = (voter: string, candidate: string, term: number | null): stri
 export function createEventDeriver(trace: Trace) {
   const { initial, claim, scenarioSettings } = trace;
   const requests = labelReadRequests(trace);
+  // With a bound on delay, a partition takes one loss for each heartbeat.
+  const hasManyLosses = claim.kind === "counterexample" && !trace.history && trace.network.loss > 2;
   /** The elections that are known to have been won, each as "TERM NAME". */
   const won = new Set(Object.values(initial.members).map(({ term, lead }) => `${term} ${lead}`));
   const sendTerms = new Map<number, number>();
@@ -69,7 +71,10 @@ export function createEventDeriver(trace: Trace) {
       grants.add(keyOfGrant(from, member, type === "MsgVoteResp" ? term : null));
     }
     const read = describeReadStep(step, before, after, requests);
-    yield read.input ? { kind: "note", member, text: read.input } : deriveInput(transition);
+    const input = read.input
+      ? { kind: "note" as const, member, text: read.input }
+      : deriveInput(transition);
+    yield input.kind === "lose" && hasManyLosses ? { ...input, kind: "routineLoss" } : input;
     if (writes)
       yield {
         kind: "note",

@@ -78,7 +78,8 @@ export function drawStart(
     const members = dice.pick(sizes);
     scenario = drawCluster({ ...scenario, budgets, members }, drawNumber(), mayChange, dice);
   }
-  return { setup: { ...setup, scenario }, draw: dice.roll(2 ** 30), meetsKnownBugs, excluded };
+  const [draw, isTimed] = [dice.roll(2 ** 30), options.isTimed ?? false];
+  return { setup: { ...setup, scenario }, draw, meetsKnownBugs, excluded, isTimed };
 }
 
 /** Gives the members logs that end at the drawn index, and sometimes a membership that can change. */

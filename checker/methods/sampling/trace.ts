@@ -2,7 +2,7 @@
 
 import { basename } from "node:path";
 
-import { omit, pickBy, sumBy } from "es-toolkit";
+import { minBy, omit, pickBy, sumBy } from "es-toolkit";
 
 import type { ClusterActionKind } from "../../../model/cluster/actions.ts";
 import { overrideSearchConfig } from "../../../model/cluster/config.ts";
@@ -52,8 +52,9 @@ export function recordCounterexamples(
   variantSteps: VariantSteps,
 ): Map<ClusterInvariant, Trace> {
   const { checked } = variantSteps;
-  const steps = listModelSteps(counterexample, checked);
-  const setup = allowFaults(counterexample.runner.start.setup, steps);
+  const { start } = counterexample.runner;
+  const steps = addLosses(start.setup, listModelSteps(counterexample, checked));
+  const setup = allowFaults(start.setup, steps);
   const cluster = createCluster(setup, stepNode);
   const machine = createUnreducedStateMachine(cluster);
   const path = followSteps(cluster, steps);
@@ -120,8 +121,13 @@ function listModelSteps(
     execution = runner.run([action], execution);
     const kind = action.kind === "timeout" ? "tick" : action.kind;
     if (hasNoRaftStep(action)) steps.push({ kind, member });
-    for (const call of calls.splice(0))
-      steps.push({ kind: isRetry ? "retryRead" : kind, member, call });
+    for (const [i, call] of calls.splice(0).entries()) {
+      const part = execution.history!.parts?.[i]!.kind as ClusterActionKind | undefined;
+      const { id } = call.node;
+      if (part === "advance" && steps.at(-1)!.kind !== part)
+        steps.push({ kind: "peersConnect", member: id });
+      steps.push({ kind: part ?? (isRetry ? "retryRead" : kind), member: id, call });
+    }
   }
   return steps.map((own, i) => (needsDuplicate(steps, i) ? { ...own, kind: "duplicate" } : own));
 }
@@ -153,6 +159,7 @@ function allowFaults(
     },
     searchConfig: overrideSearchConfig(searchConfig, {
       dup: count("duplicate"),
+      loss: searchConfig.network.loss + count("lose"),
       capacity: searchConfig.bounds.capacity + sent,
     }),
   };
@@ -184,21 +191,46 @@ function needsDuplicate(steps: readonly ModelStep[], position: number): boolean 
   return false;
 }
 
+/** With a bound on delay, the model must lose each overdue message before its receiver can tick. */
+function addLosses(setup: ModelSetup, steps: readonly ModelStep[]): readonly ModelStep[] {
+  if (typeof setup.searchConfig.network.delay !== "number") return steps;
+  const { searchConfig, ...faulty } = allowFaults(setup, steps);
+  const lossy = overrideSearchConfig(searchConfig, { loss: searchConfig.bounds.capacity });
+  const path = startPath(createCluster({ ...faulty, searchConfig: lossy }, stepNode));
+  return steps.flatMap((step) => {
+    const losses: ModelStep[] = [];
+    const loss = { kind: "lose", member: step.member } as const;
+    while (!followStep(path, step) && step.kind === "tick" && followStep(path, loss))
+      losses.push(loss);
+    return [...losses, step];
+  });
+}
+
 /** Returns the steps of the model that correspond to the given ones, as far as there are any. */
 function followSteps(cluster: ClusterTransitionSystem, steps: readonly ModelStep[]): Path {
   const path = startPath(cluster);
-  for (const step of steps) {
-    const { kind, member, call } = step;
-    const hasResult = ({ sent, after }: ClusterStep): boolean =>
-      call === undefined ||
-      (isPlainDataEqual(sent, call.result.sent) &&
-        representsResult(after.localStates[member - 1]!, call));
-    const hasAction = ({ action }: ClusterStep): boolean =>
-      action.kind === kind &&
-      isPlainDataEqual(Reflect.get(action, "message"), findDeliveredMessage(step));
-    if (!path.take((next) => hasAction(next) && hasResult(next), member)) break;
-  }
+  for (const step of steps) if (!followStep(path, step)) break;
   return path;
+}
+
+function followStep(path: Path, step: ModelStep): boolean {
+  const { kind, member, call } = step;
+  if (kind === "lose") {
+    const losses = path.listEnabled(member).filter(({ action }) => action.kind === kind);
+    const oldest = minBy(losses, ({ after }) =>
+      sumBy(after.localStates[member - 1]!.inbox, ({ age }) => age),
+    );
+    if (oldest !== undefined) path.push(oldest);
+    return oldest !== undefined;
+  }
+  const hasResult = ({ sent, after }: ClusterStep): boolean =>
+    call === undefined ||
+    (isPlainDataEqual(sent, call.result.sent) &&
+      representsResult(after.localStates[member - 1]!, call));
+  const hasAction = ({ action }: ClusterStep): boolean =>
+    action.kind === kind &&
+    isPlainDataEqual(Reflect.get(action, "message"), findDeliveredMessage(step));
+  return path.take((next) => hasAction(next) && hasResult(next), member);
 }
 
 /**

@@ -25,6 +25,7 @@ interface Taken {
   readonly action: { readonly kind: string; readonly message?: Message };
   readonly sent: readonly Message[];
   readonly previous: Taken | null;
+  readonly clocks: { isOverdue(message: Message): boolean } | undefined;
 }
 
 /**
@@ -60,5 +61,6 @@ function listUndelivered(taken: Taken | null, { id }: NodeState) {
     undelivered.unshift(...entry.sent.filter((sent) => sent.to === id && !delivered.has(sent)));
     delivered.add(entry.action.message);
   }
-  return sortBy(undelivered, ["from"]).map((message) => ({ message, age: 0 }));
+  const due = undelivered.filter((message) => !taken!.clocks?.isOverdue(message));
+  return sortBy(due, ["from"]).map((message) => ({ message, age: 0 }));
 }
