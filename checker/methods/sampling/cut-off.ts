@@ -7,6 +7,7 @@
 import { difference, remove } from "es-toolkit";
 
 import type { NodeId } from "../../../model/raft/ids.ts";
+import { votersOf } from "../../../model/raft/membership.ts";
 import { isVoteRequestType, type Message } from "../../../model/raft/message.ts";
 import { rarely, sometimes, usually } from "../dice.ts";
 import type { Nemesis } from "./random.ts";
@@ -22,41 +23,56 @@ export function cutOff(
   const { dice, runner } = nemesis;
   const { members, electionTick } = runner.rules;
   const { skew, delay } = runner.start.setup.searchConfig.network;
-  const victim = dice.happens(usually) ? leader : dice.pick(members);
-  const group = dice.happens(sometimes) ? members : nemesis.pickGroup(leader);
-  const isInGroup = ({ from, to }: Message): boolean => group.includes(from) === group.includes(to);
-
-  // The members outside the group may be ready to campaign by the time of the last renewal.
-  for (let left = Number(skew) + dice.roll(dice.pick([2, 2 * electionTick])); left > 0; left -= 1) {
-    nemesis.flush(isInGroup);
-    nemesis.act("tick", leader);
+  function renew(ticks: number, passes: (message: Message) => boolean): void {
+    for (let left = ticks; left > 0; left -= 1) {
+      nemesis.flush(passes);
+      nemesis.act("tick", leader);
+    }
   }
-  if (dice.happens(sometimes)) request(dice.pick(requests), leader);
-  nemesis.flush((message) => isInGroup(message) && message.to !== victim);
+  const victim = dice.happens(usually) ? leader : dice.pick(members);
+  const voters = votersOf(nemesis.execution.nodes[leader - 1]!, runner.rules);
+  const successor = dice.shuffle(voters).find((id) => id !== victim);
+  if (successor === undefined) return;
+
+  // The successor catches up. It may then miss heartbeats, so that its timeout is near.
+  renew(Number(skew), () => true);
+  nemesis.flush(() => true);
+  if (dice.happens(rarely)) request(dice.pick(requests), leader);
+  const isEarly = successor !== leader && dice.happens(sometimes);
+  const isHeard = ({ from, to }: Message): boolean => !isEarly || ![from, to].includes(successor);
+  renew(1 + dice.roll(isEarly ? electionTick : 1), isHeard);
+
+  // A successor whose appends are lost may answer reads before it knows of the last commit.
+  const losesAppends = dice.happens(rarely);
+  if (losesAppends) nemesis.act("propose", leader);
+
+  // The last renewal arrives as late as it can.
+  nemesis.flush((message) => isHeard(message) && message.to !== victim);
   const maxLateness = typeof delay === "number" ? delay : dice.roll(electionTick + 1);
   for (let left = dice.pick([0, maxLateness]); left > 0; left -= 1) nemesis.act("tick", victim);
   nemesis.delayPending();
-  const last = remove(nemesis.delayed, (message) => message.to === victim && isInGroup(message));
+  const last = remove(nemesis.delayed, (message) => message.to === victim && isHeard(message));
   for (const message of last.slice(-2 * members.length)) nemesis.deliver(message);
 
-  const side = members.filter((id) => id === victim || (id !== leader && dice.happens(rarely)));
+  const companions = dice.happens(usually) ? difference(members, voters) : nemesis.pickGroup(victim);
+  const side = [victim, ...difference(companions, [victim, leader, successor])];
   const others = difference(members, side);
   if (dice.happens(rarely)) request(dice.pick(requests), leader);
-  if (dice.happens(usually)) nemesis.flush(({ to }) => others.includes(to));
-  const restarts = dice.pick([0, 0, sometimes]);
-  for (const id of others) if (dice.happens(restarts)) nemesis.act("restart", id);
+  if (dice.happens(sometimes)) nemesis.flush(({ to }) => others.includes(to));
+  nemesis.delayPending();
+  const restarts = dice.pick([0, 0, 0, sometimes, 100]);
+  for (const id of others) if (id !== successor && dice.happens(restarts)) nemesis.act("restart", id);
   if (others.includes(leader)) nemesis.act("propose", leader);
 
-  // Only one member's campaign gets through, so that no vote splits.
-  const successor = dice.pick(others);
+  // Only the successor's campaign gets through, so that no vote splits.
   const passes = ({ type, from, to }: Message): boolean =>
-    side.includes(from) === side.includes(to) && (from === successor || !isVoteRequestType(type));
+    side.includes(from) === side.includes(to) && !(losesAppends && type === "MsgApp") && (from === successor || !isVoteRequestType(type));
   for (let left = 3 * electionTick; left > 0; left -= 1) {
     const { nodes } = nemesis.execution;
     if (nodes.some(({ commit }) => commit > nodes[victim - 1]!.commit)) break;
     for (const id of others) nemesis.act("tick", id);
     nemesis.flush(passes);
   }
-  for (const id of side) nemesis.act("read", id);
+  for (const id of [...side, successor]) nemesis.act("read", id);
   nemesis.flush(passes);
 }
