@@ -7,6 +7,7 @@ import {
 } from "../../model/cluster/budgets.ts";
 import { scenarioHasLateApplication, type Scenario } from "../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../model/cluster/setup.ts";
+import { findRegisteredModule } from "../../model/cluster/variant-modules.ts";
 import type { MethodSearch } from "../methods/method.ts";
 import { findUnusableBudgets } from "./options/ineffective-options.ts";
 import { modelsStorage } from "./power-losses.ts";
@@ -77,6 +78,7 @@ export function listExcludedFaults(setup: ModelSetup, { hasLatency = false } = {
   for (const { name, nouns } of [...listBudgets("request"), ...listBudgets("fault")]) {
     // If writes take no time, a power loss is a crash.
     if (name === "powerLosses" && !modelsStorage(setup)) continue;
+    if (name === "inputs" && !findRegisteredModule(setup.variant.rules.module)?.inputs) continue;
     // Compaction is never listed as excluded, because logs may be compacted from the start.
     if (name !== "compactions") isIncluded[nouns[1]] ??= (budgets[name] ?? 0) > 0;
   }

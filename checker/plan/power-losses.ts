@@ -37,7 +37,7 @@ export function withSampledBudgets(setup: ModelSetup, options: ModelOptions): Mo
   const needed: Record<BudgetName, number> = {
     // A sample takes these steps whatever their budgets are.
     ...{ crashes: 0, restarts: 0, partitions: 0, heals: 0, soloCampaigns: 0 },
-    ...{ proposals: 0, readRetries: 0, expiries: 0, heartbeats: 0 },
+    ...{ proposals: 0, readRetries: 0, expiries: 0, heartbeats: 0, inputs: 0 },
     // It draws these for each start (see sampling/starts.ts).
     ...{ transfers: 0, compactions: 0, reconfigurations: 0, reads: 0 },
     powerLosses: Number(addsPowerLosses(setup, options)),

@@ -14,10 +14,11 @@ import { isStartAllowed } from "../variants/design.ts";
 import type { ModuleStatement } from "../variants/instrument.ts";
 import { buildModel } from "./options/setup.ts";
 
-/** The last one has the inputs that no scenario has by itself. */
+/** The last two have the inputs that no scenario has by itself. */
 const candidates: readonly ModelOptions[] = [
   ...scenarioNames.map((scenario) => ({ scenario })),
   { scenario: "bootstrap", crashes: 0, restarts: 0, proposals: 1, transfers: 1, dup: 1 },
+  { scenario: "partition", inputs: 1 },
 ];
 
 /** Each candidate is searched for a fraction of a second. */

@@ -64,6 +64,7 @@ const ordinaryKinds: readonly ClusterAction["kind"][] = [
   "peersConnect",
   "advance",
   "resumeApply",
+  "notice",
 ];
 
 /** Tests whether a member's action is no new fault and no request, so that it may follow the write. */

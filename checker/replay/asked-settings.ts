@@ -60,7 +60,7 @@ export function findExceededBudget({
     restarts: false,
     reconfigurations: planned === undefined,
     ...{ crashes: true, powerLosses: true, transfers: true, compactions: true },
-    ...{ proposals: true, reads: true, readRetries: true },
+    ...{ proposals: true, reads: true, readRetries: true, inputs: true },
   } satisfies Record<BudgetNameWith<"action">, boolean>;
   const exceeded = budgetDefinitions.find(({ name, action }) => {
     const count = faulty.filter((step) => step.action.kind === action).length;

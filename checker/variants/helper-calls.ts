@@ -38,8 +38,11 @@ export function assertArgument(
   rejectCall(name, `${parameter} must be the ${parameter} of a step`);
 }
 
+/** The types that any loaded module declares. A helper does not know which module has called it. */
+export const declaredMessageTypes = new Set<string>();
+
 export function assertMessageType(name: HelperName, type: unknown): void {
-  if (typeof type !== "string" || !isMessageType(type))
+  if (typeof type !== "string" || !(isMessageType(type) || declaredMessageTypes.has(type)))
     rejectCall(name, `there is no message type ${JSON.stringify(type)}`);
 }
 

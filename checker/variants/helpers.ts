@@ -11,7 +11,7 @@ import { runStepUnfrozen, type RaftHandlerContext } from "../../model/raft/input
 import { announceCommit } from "../../model/raft/leader.ts";
 import { lastIndex, termAt as findTerm, truncateLog as truncate } from "../../model/raft/log.ts";
 import { membershipAt as findMembership, membershipOf } from "../../model/raft/membership.ts";
-import { createMessage, type MessageType } from "../../model/raft/message.ts";
+import { createMessage } from "../../model/raft/message.ts";
 import type { NodeState } from "../../model/raft/node.ts";
 import type { RaftRules } from "../../model/raft/rules.ts";
 import { applyCommitted, logLeaderChange } from "../../model/raft/step.ts";
@@ -20,15 +20,19 @@ import type { VariantNode, VariantRules, VariantStepInput, VariantStepResult } f
 
 type Result = VariantStepResult<unknown>;
 type Message = Result["sent"][number];
+type MessageType = Message["type"];
+type AnyInput = VariantStepInput<string>;
 
 /** Tests whether an input delivers a message of one of these types. */
-export function isMessage<Input extends VariantStepInput, Type extends MessageType>(
+export function isMessage<Input extends AnyInput, Type extends MessageType>(
   input: Input,
   ...types: Type[]
 ): input is Input & { kind: "deliver"; message: { type: Type } } {
   assertArgument("isMessage", "input", input);
   for (const type of types) assertMessageType("isMessage", type);
-  return input.kind === "deliver" && types.includes(input.message.type as Type);
+  return (
+    "message" in input && input.kind === "deliver" && types.includes(input.message.type as Type)
+  );
 }
 
 /**
@@ -130,11 +134,7 @@ function buildMessage(
  * Starts an election as if the timeout had expired: with a pre-vote if `rules.preVote` is set. As in
  * etcd, a leader, a non-voter and a member with an unapplied membership change do not campaign.
  */
-export const campaign = <R extends Result>(
-  result: R,
-  input: VariantStepInput,
-  rules: VariantRules,
-): R =>
+export const campaign = <R extends Result>(result: R, input: AnyInput, rules: VariantRules): R =>
   continueStep("campaign", result, input, rules, (raft) => {
     if (raft.node.role === "leader") return;
     raft.node.electionElapsed = 0;
@@ -142,11 +142,7 @@ export const campaign = <R extends Result>(
   });
 
 /** Becomes a follower in the same term, with no leader and a new election timeout. */
-export const stepDown = <R extends Result>(
-  result: R,
-  input: VariantStepInput,
-  rules: VariantRules,
-): R =>
+export const stepDown = <R extends Result>(result: R, input: AnyInput, rules: VariantRules): R =>
   continueStep("stepDown", result, input, rules, (raft) =>
     becomeFollower(raft, raft.node.term, noNode),
   );
@@ -158,7 +154,7 @@ export const stepDown = <R extends Result>(
 export const commitTo = <R extends Result>(
   result: R,
   index: number,
-  input: VariantStepInput,
+  input: AnyInput,
   rules: VariantRules,
 ): R =>
   continueStep("commitTo", result, input, rules, (raft) => {
@@ -196,7 +192,7 @@ export function andThen<R extends Result>(result: R, step: (node: R["node"]) => 
 export function deliverToSelf<R extends Result>(
   result: R,
   message: Partial<Message> & { readonly type: MessageType },
-  input: VariantStepInput,
+  input: AnyInput,
   rules: VariantRules,
   base: (node: R["node"], input: VariantStepInput, rules: VariantRules) => R,
 ): R {
@@ -214,7 +210,7 @@ export function deliverToSelf<R extends Result>(
 function continueStep<R extends Result>(
   name: HelperName,
   result: R,
-  input: VariantStepInput,
+  input: AnyInput,
   rules: VariantRules,
   handler: (raft: RaftHandlerContext) => void,
 ): R {

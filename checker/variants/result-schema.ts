@@ -7,7 +7,7 @@ import { pick } from "es-toolkit";
 
 import type { RaftEvent } from "../../model/raft/events.ts";
 import type { ReadIndexResult, RaftStepResult } from "../../model/raft/inputs.ts";
-import { messageTypes, messageTraits, type Message } from "../../model/raft/message.ts";
+import { traitsOf, type Message } from "../../model/raft/message.ts";
 import type {
   ReceivedVote,
   CompactionPoint,
@@ -132,7 +132,7 @@ export function createResultSchemas(members: number) {
   );
   const message = closedObjectSchema<Message>(
     {
-      type: { enum: messageTypes },
+      type: string,
       from: id,
       to: id,
       term: count,
@@ -144,8 +144,10 @@ export function createResultSchemas(members: number) {
       entries: runs,
       context: string,
       membership,
+      own: {},
     },
     "membership",
+    "own",
   );
   const kind = {
     enum: Object.keys(raftLineTemplates),
@@ -244,7 +246,7 @@ export function findStepResultProblem(
     return "node.disk: only the checker may set it";
   for (const [i, { type, from, index, entries }] of sent.entries()) {
     // A forwarded message may keep its original sender.
-    if (messageTraits[type].kind === "forwarded") continue;
+    if (traitsOf(type).kind === "forwarded") continue;
     if (from !== node.id) return `sent[${i}].from: expected ${node.id}, got ${from}`;
     if (!hasAscendingIndexes(index, entries))
       return `sent[${i}].entries: expected ascending indexes after ${index}`;

@@ -130,6 +130,13 @@ const table = {
     action: "stallDisk",
     isTargeted: true,
   },
+  inputs: {
+    role: "fault",
+    nouns: ["input of the module", "inputs of the module"],
+    help: "inputs that a module declares",
+    action: "input",
+    isNotedIfUnspent: true,
+  },
 } as const satisfies Record<string, BudgetDefinition>;
 
 export type BudgetName = keyof typeof table;

@@ -1,5 +1,7 @@
 /** Renumbers the terms or log indexes in nodes, inputs, messages and events. */
 
+import { mapValues } from "es-toolkit";
+
 import { copyWith } from "../raft/update.ts";
 
 /** The fields that hold log indexes. */
@@ -25,9 +27,30 @@ export const logIndexFieldNames: ReadonlySet<string> = new Set([
 export const termFieldNames: ReadonlySet<string> = new Set(["term", "logTerm"]);
 
 /**
- * Returns a deep copy of `value` in which `map` is applied to the numbers in `fields`. The custom
- * state of a variant module (`node.own`) is left unchanged.
+ * Says what a field of a module's `own` holds, in a node or a message. Its name declares that, as in
+ * `leaseTerm` or `matchIndexes`, so a state can be renumbered without the module that made it.
  */
+export function classifyOwnField(name: string): "term" | "index" | null {
+  if (/(^t|T)erms?$/.test(name)) return "term";
+  return /(^i|I)ndex(es)?$/.test(name) ? "index" : null;
+}
+
+/** Applies `map` to the terms and indexes in a module's `own`. Values such as 0 and -1 mean "none". */
+export const mapOwnNumbers = <Own extends object>(
+  own: Own,
+  map: (n: number, kind: "term" | "index") => number,
+): Own =>
+  mapValues(own, (field: unknown, name) => {
+    const kind = classifyOwnField(name as string);
+    const visit = (n: unknown) => (kind && typeof n === "number" && n > 0 ? map(n, kind) : n);
+    return Array.isArray(field) ? field.map(visit) : visit(field);
+  }) as Own;
+
+/** Lists the terms or the indexes in a module's `own`. */
+export const listOwnNumbers = (own: object | undefined, kind: "term" | "index"): number[] =>
+  own === undefined ? [] : listDistinctNumbersInFields({ own }, new Set([kind])).slice(1);
+
+/** Returns a deep copy of `value` in which `map` is applied to the numbers in `fields`. */
 export function mapNumericFields<T>(
   value: T,
   fields: ReadonlySet<string>,
@@ -35,7 +58,8 @@ export function mapNumericFields<T>(
 ): T {
   function visit(part: unknown, key: string): unknown {
     if (typeof part === "number") return fields.has(key) ? map(part, key) : part;
-    if (typeof part !== "object" || part === null || key === "own") return part;
+    if (typeof part !== "object" || part === null) return part;
+    if (key === "own") return mapOwnNumbers(part, (n, kind) => visit(n, kind) as number);
     if (Array.isArray(part)) return part.map((item) => visit(item, key));
     const copy = copyWith(part) as Record<string, unknown>;
     for (const field in copy) {

@@ -1,6 +1,12 @@
 /** Defines the Raft messages, which mirror those of etcd's raftpb package. */
 
-import type { CompactionPoint, Membership, NodeState, LogEntryRun } from "./node.ts";
+import type {
+  CompactionPoint,
+  Membership,
+  NodeState,
+  LogEntryRun,
+  VariantModuleState,
+} from "./node.ts";
 import { noIndex, noTerm, type LogIndex, type NodeId, type Term } from "./ids.ts";
 import type { Writable } from "./update.ts";
 
@@ -55,19 +61,22 @@ export type IgnoredBy<By extends Handler> = {
 export const isMessageType = (name: string): name is MessageType =>
   Object.hasOwn(messageTraits, name);
 
+/** A type that a module declares has no traits, so the built-in rules only compare its term. */
+export const traitsOf = (type: MessageType): { kind?: MessageKind; topic?: MessageTopic } =>
+  messageTraits[type] ?? {};
+
 export const isResponseType = (type: MessageType): type is ResponseType =>
-  messageTraits[type].kind === "response";
+  traitsOf(type).kind === "response";
 
 /** Tests whether a type is a request or a response of a vote or a pre-vote. */
-export const isElectionType = (type: MessageType): boolean =>
-  messageTraits[type].topic === "election";
+export const isElectionType = (type: MessageType): boolean => traitsOf(type).topic === "election";
 
 export const isVoteRequestType = (type: MessageType): boolean =>
-  isElectionType(type) && messageTraits[type].kind === "request";
+  isElectionType(type) && traitsOf(type).kind === "request";
 
 /** Tests whether the receiver of this type takes the sender as its leader. */
 export const announcesLeader = (type: MessageType): boolean =>
-  messageTraits[type].topic === "replication" && messageTraits[type].kind === "request";
+  traitsOf(type).topic === "replication" && traitsOf(type).kind === "request";
 
 /** A Raft message. As in raftpb, the fields that its type does not use are zero, false or empty. */
 export interface Message {
@@ -96,6 +105,8 @@ export interface Message {
   readonly context: string;
   /** The membership at `index`, in a MsgSnap. It is absent if the membership is fixed. */
   readonly membership?: Membership;
+  /** The fields that a variant module has declared for this type. */
+  readonly own?: VariantModuleState;
 }
 
 /** Returns the fields of a MsgSnap whose snapshot ends at this compaction point. */
@@ -130,5 +141,6 @@ export const createMessage = (
     context: fields.context ?? "",
   };
   if (fields.membership !== undefined) message.membership = fields.membership;
+  if (fields.own !== undefined) message.own = fields.own;
   return message;
 };

@@ -47,6 +47,8 @@ export function toVerdict(isViolated: boolean, holds: boolean): Answer["verdict"
 
 /** Whether each action can still happen once faults and repairs have stopped. */
 const isCalmAction: Readonly<Record<ClusterAction["kind"], boolean>> = {
+  input: false,
+  notice: true,
   tick: true,
   missedTick: true,
   advance: true,

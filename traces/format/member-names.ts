@@ -16,6 +16,7 @@ const memberFields = [
   "member",
   "from",
   "to",
+  "peer",
   "voters",
   "learners",
   "acks",

@@ -280,7 +280,9 @@ const messageNouns: Readonly<Record<string, string>> = {
 /** Logs can name types that the model lacks. */
 export const nameMessageType = (type: string): string => messageNouns[type] ?? type;
 
-export function nameMessage({ type, index = 0, entries = [], reject }: TraceMessage): string {
+export function nameMessage({ own, ...message }: TraceMessage): string {
+  if (own !== undefined) return `${nameMessage(message)} ${formatValue(own)}`;
+  const { type, index = 0, entries = [], reject } = message;
   if (reject) return "rejection";
   if (type === "MsgAppResp") return index === 0 ? "reply" : `ack of ${index}`;
   if (type === "MsgSnap") return `snapshot at ${index}`;

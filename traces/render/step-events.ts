@@ -3,7 +3,7 @@
  * vary with the release, and a module can change a step without changing the lines of its base.
  */
 
-import { isEqual, uniq, without } from "es-toolkit";
+import { compact, isEqual, uniq, without } from "es-toolkit";
 
 import { isPromotable, membershipOf } from "../../model/raft/membership.ts";
 import type { Membership, NodeState } from "../../model/raft/node.ts";
@@ -124,6 +124,13 @@ function deriveInput({ action, member, sent, before }: Transition): TimelineEven
     case "change":
     case "reportSnapshot":
       return { ...action, member };
+    case "input":
+    case "notice": {
+      const { kind, name, peer, value } = action;
+      const truth = kind === "notice" && "(which is down or cut off)";
+      const words = ["gets the input", name, String(value ?? ""), peer && `about ${peer}`, truth];
+      return { kind: "note", member, text: compact(words).join(" ") };
+    }
     case "read":
     case "retryRead":
       throw new Error("reads.ts describes the input of a read");

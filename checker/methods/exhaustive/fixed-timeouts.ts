@@ -83,7 +83,9 @@ export function withFixedTimeouts(
       const transitions = enabled.transitions.filter(({ action }) =>
         "fires" in action
           ? timeouts === null || action.fires === fires || (mayWait && !action.fires)
-          : hasFaults || action.kind === "missedTick" || immediateKinds.includes(action.kind),
+          : hasFaults ||
+            ["missedTick", "notice"].includes(action.kind) ||
+            immediateKinds.includes(action.kind),
       );
       const first = transitions.findIndex(({ kind }) => immediateKinds.includes(kind));
       return { transitions, ample: first === -1 ? null : first, refused: enabled.refused };

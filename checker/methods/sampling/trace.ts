@@ -27,7 +27,7 @@ import type {
   StepFunctionCall,
   VariantSteps,
 } from "../../variants/step-call.ts";
-import { markDifferences } from "../../variants/differences.ts";
+import { markDifferences, toNodeInput } from "../../variants/differences.ts";
 import { isPlainDataEqual } from "../../variants/plain-data.ts";
 import { hasNoRaftStep, ScheduleRunner } from "./runner.ts";
 import type { Failure } from "./shrink.ts";
@@ -195,6 +195,7 @@ function followSteps(cluster: ClusterTransitionSystem, steps: readonly ModelStep
         representsResult(after.localStates[member - 1]!, call));
     const hasAction = ({ action }: ClusterStep): boolean =>
       action.kind === kind &&
+      (kind !== "input" || isPlainDataEqual(toNodeInput(action), omit(call!.input, ["draws"]))) &&
       isPlainDataEqual(Reflect.get(action, "message"), findDeliveredMessage(step));
     if (!path.take((next) => hasAction(next) && hasResult(next), member)) break;
   }

@@ -223,6 +223,7 @@ test("every field in which the model numbers a member has a name in a trace", ()
     member: 2,
     from: 2,
     to: 2,
+    peer: 2,
     vote: 2,
     lead: 2,
     leadTransferee: 2,

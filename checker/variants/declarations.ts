@@ -1,0 +1,81 @@
+/** Validates the state, the messages and the inputs that a module declares, and holds its steps to them. */
+
+import { isPlainObject } from "es-toolkit";
+
+import { classifyOwnField } from "../../model/cluster/numbered-fields.ts";
+import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
+import { isMessageType } from "../../model/raft/message.ts";
+import { findModuleCustomStateProblem } from "./result-schema.ts";
+import type { VariantModule } from "./types.ts";
+
+/** The kinds of input that every module gets. */
+export const builtInInputKinds = Object.keys({
+  ...{ tick: 0, deliver: 0, propose: 0, transferLeader: 0 },
+  ...{ resumeApply: 0, readIndex: 0, restart: 0 },
+} satisfies Record<Exclude<NodeInput["kind"], "input">, 0>);
+
+type Declared = Partial<Record<"own" | "messages" | "inputs", unknown>>;
+
+/** Describes the first malformed declaration, beginning with the name of its field, or returns null. */
+export function findDeclarationProblem({ own, messages = {}, inputs = {} }: Declared) {
+  const problem = findModuleCustomStateProblem(own);
+  if (problem !== null) return problem;
+  // A state omits the initial `own`, so nothing in it could be renumbered.
+  for (const [name, value] of Object.entries(own ?? {})) {
+    const kind = classifyOwnField(name);
+    if (kind && [value].flat().some((each) => typeof each === "number" && each > 0))
+      return `own.${name}: expected 0 at first, because its name says that it holds ${kind === "term" ? "a term" : "an index"}. Rename it if it does not`;
+  }
+  if (!isPlainObject(messages)) return 'messages: expected an object such as { MsgWake: ["why"] }';
+  for (const [type, fields] of Object.entries(messages)) {
+    if (!/^Msg[A-Z]\w*$/.test(type)) return `messages.${type}: expected a name such as MsgWake`;
+    if (!Array.isArray(fields) || !fields.every(isName))
+      return `messages.${type}: expected an array with the names of its fields in message.own`;
+  }
+  if (!isPlainObject(inputs)) return "inputs: expected an object such as { promote: {} }";
+  for (const [name, declared] of Object.entries(inputs)) {
+    const problem = findInputProblem(name, declared);
+    if (problem !== null) return `inputs.${name}${problem}`;
+  }
+  return null;
+}
+
+const isName = (name: unknown): boolean => typeof name === "string" && /^[a-z]\w*$/i.test(name);
+
+function findInputProblem(name: string, declared: unknown): string | null {
+  if (!isName(name) || [...builtInInputKinds, "input"].includes(name))
+    return ": expected a name of letters and digits that no built-in input has";
+  if (!isPlainObject(declared)) return ": expected an object, which may have peer and values";
+  const { peer = "any", values = [0], ...others } = declared as Record<string, unknown>;
+  const [unknown] = Object.keys(others);
+  if (unknown !== undefined) return `.${unknown}: unknown field; expected peer or values`;
+  if (peer !== "any" && peer !== "down") return '.peer: expected "any" or "down"';
+  if (peer === "down" && "values" in declared)
+    return ".values: a notice that a peer is down has none, because each would be certain to come";
+  const isValue = (value: unknown): boolean =>
+    typeof value === "boolean" || Number.isSafeInteger(value) || isName(value);
+  return Array.isArray(values) && values.length > 0 && values.every(isValue)
+    ? null
+    : ".values: expected a non-empty array of integers, booleans or words";
+}
+
+/** Describes the first field or type of message in a valid result that its module has not declared. */
+export function findUndeclaredName(
+  { node, sent }: RaftStepResult,
+  { own, messages = {} }: VariantModule<unknown>,
+): string | null {
+  const field = Object.keys(node.own ?? {}).find((name) => !Object.hasOwn(own ?? {}, name));
+  if (field !== undefined)
+    return `node.own.${field}: unknown field; expected variant.own to give its initial value`;
+  for (const [i, { type, own: fields }] of sent.entries()) {
+    const declared = Object.hasOwn(messages, type) ? messages[type]! : null;
+    if (declared === null && !isMessageType(type))
+      return `sent[${i}].type: expected a type of etcd or of variant.messages, got ${JSON.stringify(type)}`;
+    const problem = findModuleCustomStateProblem(fields);
+    if (problem !== null) return `sent[${i}].${problem}`;
+    const field = Object.keys(fields ?? {}).find((name) => !declared?.includes(name));
+    if (field !== undefined)
+      return `sent[${i}].own.${field}: unknown field; expected variant.messages.${type} to list it`;
+  }
+  return null;
+}

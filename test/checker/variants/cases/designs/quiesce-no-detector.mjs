@@ -1,0 +1,3 @@
+// Expected: FAIL. The leader of a quiet group dies, and nobody notices.
+import { hibernation } from "./hibernation.mjs";
+export const variant = hibernation({ hasDetector: false });

@@ -1,0 +1,3 @@
+// Expected: PASS.
+import { hibernation } from "./hibernation.mjs";
+export const variant = hibernation({});

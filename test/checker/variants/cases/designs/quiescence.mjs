@@ -1,0 +1,41 @@
+// Quiescence, before and after https://github.com/cockroachdb/cockroach/pull/104057. An idle leader whose
+// followers have its whole log tells them to stop their clocks, and stops its own. Since that change, a
+// follower that another follower wakes also wakes its leader.
+import { ignore, isMessage, lastEntry, send, update } from "quorate";
+
+const [awake, quiet] = [{ isQuiet: false }, { isQuiet: true }];
+
+export const quiescence = ({ wakesLeader }) => ({
+  extends: "etcd-3.6",
+  own: awake,
+  messages: { MsgHeartbeat: ["quiesce"], MsgWake: [] },
+  inputs: { nodeDown: { peer: "down" } },
+  step(node, input, rules, base) {
+    if (input.kind === "tick" && node.own.isQuiet) return ignore(node);
+    if (input.kind === "nodeDown" && input.peer !== node.lead) return ignore(node);
+    const result = update(base(node, input, rules), { own: awake });
+    const next = result.node;
+    const last = lastEntry(next).index;
+    if (isMessage(input, "MsgHeartbeat") && input.message.own?.quiesce) {
+      const agrees = input.message.term === next.term && input.message.commit === last;
+      if (agrees) return update({ ...result, sent: [] }, { own: quiet });
+    }
+    if (input.kind === "tick" && next.role === "leader") {
+      const isDone =
+        next.commit === last &&
+        (next.applied ?? last) === last &&
+        next.progress.every(({ match }) => match === last);
+      if (!isDone || next.leadTransferee || next.reads) return result;
+      const sent = result.sent.map((message) =>
+        message.type === "MsgHeartbeat" ? { ...message, own: { quiesce: true } } : message,
+      );
+      return update({ ...result, sent }, { own: quiet });
+    }
+    const isWokenByPeer =
+      node.own.isQuiet &&
+      next.role === "follower" &&
+      input.kind === "deliver" &&
+      input.message.from !== next.lead;
+    return wakesLeader && isWokenByPeer && next.lead ? send(result, next.lead, "MsgWake") : result;
+  },
+});
