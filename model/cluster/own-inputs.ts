@@ -14,7 +14,7 @@
 
 import type { NodeId } from "../raft/ids.ts";
 import type { OwnInput } from "../raft/inputs.ts";
-import type { RaftRules } from "../raft/rules.ts";
+import type { RaftRules, VersionRules } from "../raft/rules.ts";
 import { edgeLabelFlags } from "./edge-labels.ts";
 import type { ClusterEnvironment, SharedEffect } from "./environment.ts";
 import { createSharedEffect, type ModelMemberTransition } from "./member-transition.ts";
@@ -23,6 +23,9 @@ import { awaitsDisk } from "./power-loss.ts";
 import type { ClusterTransitionSystem } from "./system.ts";
 import { expandStep, type TransitionContext } from "./transition-context.ts";
 import { findRegisteredModule } from "./variant-modules.ts";
+
+export const declaresNotices = ({ module }: VersionRules): boolean =>
+  Object.values(findRegisteredModule(module)?.inputs ?? {}).some(({ peer }) => peer === "down");
 
 /** Lists the inputs that a member can get, or only the notices among them. */
 export function listOwnInputs(rules: RaftRules, member: NodeId, only?: "notices"): OwnInput[] {
@@ -63,7 +66,7 @@ export function withOwnInputs(
   context: TransitionContext,
 ): ClusterTransitionSystem {
   const { rules } = cluster;
-  const hasNotices = listOwnInputs(rules, rules.members[0]!, "notices").length > 0;
+  const hasNotices = declaresNotices(rules);
   const listCuts = (member: Member): string[] =>
     rules.members
       .filter((to) => hasNotices && to !== member.node.id && !isLinkUp(member, member.node.id, to))

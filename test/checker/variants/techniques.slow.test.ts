@@ -14,9 +14,9 @@ import type { ModelOptions } from "../../../traces/format/options.ts";
 import { writeFile } from "./modules.support.ts";
 
 /** Writes a module whose step runs `body`, and otherwise returns `result`, which is that of its base. */
-const writeTechnique = (body: string, base = "etcd-3.6", own = "{}"): string =>
-  writeFile(`import { ignore, isMessage, membershipAt, send, truncateLog, update } from "quorate";
-    export const variant = { extends: "${base}", own: ${own}, step(node, input, rules, base) {
+const writeTechnique = (body: string, base = "etcd-3.6", own = "{}", messages?: string): string =>
+  writeFile(`import { deliverToSelf, ignore, isMessage, membershipAt, send, truncateLog, update } from "quorate";
+    export const variant = { extends: "${base}", own: ${own}, messages: ${messages}, step(node, input, rules, base) {
       const result = base(node, input, rules);
       ${body};
       return result;
@@ -131,12 +131,12 @@ test("a scenario that begins after a restart cannot host the loss of a term", as
   expect(notChecked).toBe("cannotHost");
 });
 
-test("a notice in the context of a message arrives", async () => {
-  const body = `if (isMessage(input, "MsgHeartbeat") && input.message.context === "bye")
+test("a message of the module's own arrives, and the trace shows its fields", async () => {
+  const body = `if (isMessage(input, "MsgResigned") && input.message.own.why === "bye")
       return update(ignore(node), { lead: 0, own: { heard: true } });
     if (node.role === "leader" && result.node.role === "follower")
-      return send(result, 2, "MsgHeartbeat", { context: "bye" })`;
-  const file = writeTechnique(body, "etcd-3.6", "{ heard: false }");
+      return send(result, 2, "MsgResigned", { own: { why: "bye" } })`;
+  const file = writeTechnique(body, "etcd-3.6", "{ heard: false }", '{ MsgResigned: ["why"] }');
   const deaf = { ...writeScenario([leader, follower]), broken: ["b->a"] };
   const unheard = writeProperty(`checkState: (s) => s.members[1].own?.heard ? "hears" : null`);
   const { verdict, screen } = await decide(file, deaf, unheard);
@@ -151,18 +151,30 @@ test.for([
   "a follower that gets the chunks %s of a snapshot: catching up %s",
   async ([chunks, expected]) => {
     const body = `if (isMessage(input, "MsgSnap")) {
-      if (input.message.context === "first") return update(ignore(node), { own: { hasFirst: true } });
+      if (input.message.own.chunk === "first") return update(ignore(node), { own: { hasFirst: true } });
       return node.own.hasFirst ? update(result, { own: { hasFirst: false } }) : ignore(node);
     }
-    const split = (m) => m.type === "MsgSnap" ? ${chunks}.map((context) => ({ ...m, context })) : m;
+    const split = (m) => m.type === "MsgSnap" ? ${chunks}.map((chunk) => ({ ...m, own: { chunk } })) : m;
     return { ...result, sent: result.sent.flatMap(split) }`;
-    const file = writeTechnique(body, "etcd-3.6", "{ hasFirst: false }");
+    const file = writeTechnique(body, "etcd-3.6", "{ hasFirst: false }", '{ MsgSnap: ["chunk"] }');
     const behind = { ...follower, commit: 1, log: [{ term: 2, last: 1 }] };
     const compacted = { commit: 3, compacted: 3, log: [{ term: 2, last: 3 }] };
     const scenario = writeScenario([{ ...leader, ...compacted }, behind]);
     expect((await decide(file, scenario, "EventuallyCaughtUp")).verdict).toBe(expected);
   },
 );
+
+test("a leader resumes its term after a restart, without an election", async () => {
+  const body = `if (input.kind === "restart" && node.role === "leader")
+    return deliverToSelf(update(result, { role: "candidate" }), { type: "MsgVoteResp" }, input,
+      { ...rules, quorum: ({ purpose }) => purpose === "elect" }, base)`;
+  const pair = { ...writeScenario([leader, follower]), crashes: 1, restarts: 1, targets: ["a"] };
+  const idle = writeProperty(
+    `checkState: ({ members: [a] }) => a.log.at(-1).term === 2 && a.log.at(-1).last > 2 ? "resumed" : null`,
+  );
+  expect((await decide("etcd-3.6", pair, idle)).verdict).toBe("holds");
+  expect((await decide(writeTechnique(body), pair, idle)).verdict).toBe("violated");
+});
 
 test("a trace marks no step that leaves a module's own state at its initial value", async () => {
   const body = `if (isMessage(input, "MsgHeartbeat"))

@@ -1,7 +1,7 @@
 // Quiescence, before and after https://github.com/cockroachdb/cockroach/pull/104057. An idle leader whose
 // followers have its whole log tells them to stop their clocks, and stops its own. Since that change, a
 // follower that another follower wakes also wakes its leader.
-import { ignore, isMessage, lastEntry, send, update } from "quorate";
+import { appliedMembership, ignore, isMessage, lastEntry, send, stepDown, update } from "quorate";
 
 const [awake, quiet] = [{ isQuiet: false }, { isQuiet: true }];
 
@@ -13,6 +13,13 @@ export const quiescence = ({ wakesLeader }) => ({
   step(node, input, rules, base) {
     if (input.kind === "tick" && node.own.isQuiet) return ignore(node);
     if (input.kind === "nodeDown" && input.peer !== node.lead) return ignore(node);
+    // A learner cannot campaign, so it would wait forever for a leader that slept while it restarted.
+    const isLearner =
+      node.role === "follower" && !appliedMembership(node, rules).voters.includes(node.id);
+    if (input.kind === "tick" && isLearner && node.electionElapsed >= rules.electionTick)
+      return rules.members
+        .filter((id) => id !== node.id)
+        .reduce((result, id) => send(result, id, "MsgWake"), stepDown(ignore(node), input, rules));
     const result = update(base(node, input, rules), { own: awake });
     const next = result.node;
     const last = lastEntry(next).index;
