@@ -8,6 +8,7 @@ import { replay } from "../../../checker/api.ts";
 import { Limits } from "../../../checker/explore/limits.ts";
 import { check as runPlan } from "../../../checker/plan/check.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
+import type { ModelOptions } from "../../../traces/format/options.ts";
 import { check, scaleSamples } from "../../support/api.ts";
 import { getTestSeed } from "../../support/seeded.ts";
 import { writeFile } from "./modules.support.ts";
@@ -97,15 +98,17 @@ test.for([
   const scenario = { ...healthy, cluster: healthy.cluster.slice(0, 2) };
   const config = { variant: writeResigning(condition), scenario, maxCampaigns: 4 };
   const properties = ["StepDowns:0", "StepDowns:1", "StepDowns:2", "StepDowns:3"];
-  const listViolated = async (noReduction: "term-normalization"[]) => {
-    const { results, explorations } = await check({ ...config, noReduction }, { properties });
+  const listViolated = async (options: ModelOptions) => {
+    const { results, explorations } = await check({ ...config, ...options }, { properties });
     const isRenumbered = explorations.some((each) =>
       each.reductions?.includes("term normalization"),
     );
-    expect(isRenumbered).toBe(noReduction.length === 0);
+    expect(isRenumbered).toBe(options.noReduction === undefined);
     return results.map(({ verdict }) => verdict === "violated");
   };
-  expect(await listViolated([])).toEqual(await listViolated(["term-normalization"]));
+  expect(await listViolated({})).toEqual(
+    await listViolated({ noReduction: ["term-normalization"] }),
+  );
 });
 
 test("a module that shifts every draw is simulated like its base", async () => {

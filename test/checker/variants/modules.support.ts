@@ -18,11 +18,13 @@ export function writeFile(text: string, name = `m${++fileCount}.variant.mjs`): s
 
 /**
  * Writes a module whose step runs `body`. In `body`, `r` is the result of the built-in rules, and
- * `set(fields)` returns a copy of `r` with those fields of its node replaced.
+ * `set(fields)` returns a copy of `r` with those fields of its node replaced. The module declares the
+ * first field of each `own` in `body`.
  */
 export function writeModule(body: string, preamble = ""): string {
+  const own = [...body.matchAll(/own: \{ (\w+):/g)].map(([, field]) => `${field}: -1`);
   return writeFile(`${preamble}
-    export const variant = { extends: "etcd-3.4", step(node, input, rules, base) {
+    export const variant = { extends: "etcd-3.4", own: { ${own.join()} }, step(node, input, rules, base) {
       const r = base(node, input, rules);
       const set = (fields) => ({ ...r, node: { ...r.node, ...fields } });
       ${body};

@@ -170,7 +170,7 @@ test("a leader resumes its term after a restart, without an election", async () 
       { ...rules, quorum: ({ purpose }) => purpose === "elect" }, base)`;
   const pair = { ...writeScenario([leader, follower]), crashes: 1, restarts: 1, targets: ["a"] };
   const idle = writeProperty(
-    `checkState: ({ members: [a] }) => a.log.at(-1).term === 2 && a.log.at(-1).last > 2 ? "resumed" : null`,
+    `checkState: ({ members: [a] }) => a.log.runs.some(({ term, last }) => term === 2 && last > 2) ? "resumed" : null`,
   );
   expect((await decide("etcd-3.6", pair, idle)).verdict).toBe("holds");
   expect((await decide(writeTechnique(body), pair, idle)).verdict).toBe("violated");

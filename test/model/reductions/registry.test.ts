@@ -80,8 +80,9 @@ test("disables a reduction if its soundness argument does not cover the scenario
     "stableTimers",
     "deadMessages",
   ]);
+  assert.deepEqual(listExcluded({}, { budgets: { inputs: 1 } }), allArguments.slice(1));
   for (const name of budgetDefinitions.map(({ name }): string => name)) {
-    if (name === "powerLosses") continue;
+    if (name === "powerLosses" || name === "inputs") continue;
     assert.deepEqual(
       listExcluded({}, { budgets: { [name]: 1 } }),
       [
