@@ -53,6 +53,8 @@ export const variant: VariantModule<Lease> = {
     const { voters } = appliedMembership(node, rules);
     const answered = voters.filter((id) => [node.id, input.message.from, ...acks].includes(id));
     const hasMajority = answered.length > voters.length / 2;
-    return keep(hasMajority ? { ticks: Math.max(0, rules.electionTick - 2) } : { ticks, acks: answered });
+    return keep(
+      hasMajority ? { ticks: Math.max(0, rules.electionTick - 2) } : { ticks, acks: answered },
+    );
   },
 };

@@ -54,19 +54,24 @@ export function cutOff(
   const last = remove(nemesis.delayed, (message) => message.to === victim && isHeard(message));
   for (const message of last.slice(-2 * members.length)) nemesis.deliver(message);
 
-  const companions = dice.happens(usually) ? difference(members, voters) : nemesis.pickGroup(victim);
+  const companions = dice.happens(usually)
+    ? difference(members, voters)
+    : nemesis.pickGroup(victim);
   const side = [victim, ...difference(companions, [victim, leader, successor])];
   const others = difference(members, side);
   if (dice.happens(rarely)) request(dice.pick(requests), leader);
   if (dice.happens(sometimes)) nemesis.flush(({ to }) => others.includes(to));
   nemesis.delayPending();
   const restarts = dice.pick([0, 0, 0, sometimes, 100]);
-  for (const id of others) if (id !== successor && dice.happens(restarts)) nemesis.act("restart", id);
+  for (const id of others)
+    if (id !== successor && dice.happens(restarts)) nemesis.act("restart", id);
   if (others.includes(leader)) nemesis.act("propose", leader);
 
   // Only the successor's campaign gets through, so that no vote splits.
   const passes = ({ type, from, to }: Message): boolean =>
-    side.includes(from) === side.includes(to) && !(losesAppends && type === "MsgApp") && (from === successor || !isVoteRequestType(type));
+    side.includes(from) === side.includes(to) &&
+    !(losesAppends && type === "MsgApp") &&
+    (from === successor || !isVoteRequestType(type));
   for (let left = 3 * electionTick; left > 0; left -= 1) {
     const { nodes } = nemesis.execution;
     if (nodes.some(({ commit }) => commit > nodes[victim - 1]!.commit)) break;

@@ -52,9 +52,8 @@ export function recordCounterexamples(
   variantSteps: VariantSteps,
 ): Map<ClusterInvariant, Trace> {
   const { checked } = variantSteps;
-  const { start } = counterexample.runner;
-  const steps = addLosses(start.setup, listModelSteps(counterexample, checked));
-  const setup = allowFaults(start.setup, steps);
+  const steps = listModelSteps(counterexample, checked);
+  const setup = allowFaults(counterexample.runner.start.setup, steps);
   const cluster = createCluster(setup, stepNode);
   const machine = createUnreducedStateMachine(cluster);
   const path = followSteps(cluster, steps);
@@ -129,7 +128,10 @@ function listModelSteps(
       steps.push({ kind: part ?? (isRetry ? "retryRead" : kind), member: id, call });
     }
   }
-  return steps.map((own, i) => (needsDuplicate(steps, i) ? { ...own, kind: "duplicate" } : own));
+  const marked = steps.map((own, i): ModelStep =>
+    needsDuplicate(steps, i) ? { ...own, kind: "duplicate" } : own,
+  );
+  return start.isTimed ? addLosses(start.setup, marked) : marked;
 }
 
 function allowFaults(
@@ -192,8 +194,7 @@ function needsDuplicate(steps: readonly ModelStep[], position: number): boolean 
 }
 
 /** With a bound on delay, the model must lose each overdue message before its receiver can tick. */
-function addLosses(setup: ModelSetup, steps: readonly ModelStep[]): readonly ModelStep[] {
-  if (typeof setup.searchConfig.network.delay !== "number") return steps;
+function addLosses(setup: ModelSetup, steps: readonly ModelStep[]): ModelStep[] {
   const { searchConfig, ...faulty } = allowFaults(setup, steps);
   const lossy = overrideSearchConfig(searchConfig, { loss: searchConfig.bounds.capacity });
   const path = startPath(createCluster({ ...faulty, searchConfig: lossy }, stepNode));

@@ -4,14 +4,12 @@
  * until a concrete trace confirms it.
  */
 
-import { findDeclaredTiming } from "../../../../model/cluster/timing.ts";
 import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
 import type { Trace } from "../../../../traces/format/documents.ts";
 import type { Limits, SearchStopReason } from "../../../explore/limits.ts";
 import type { ClusterInvariant } from "../../../properties/invariants.ts";
 import { safetyProperties } from "../../../properties/properties.ts";
 import { Dice } from "../../dice.ts";
-import { ProofFailure } from "../../method.ts";
 import { generateExecutions } from "../../sampling/random.ts";
 import { listNotableTerms, type SamplingOptions } from "../../sampling/starts.ts";
 import { ScheduleRunner } from "../../sampling/runner.ts";
@@ -20,7 +18,7 @@ import { recordCounterexamples } from "../../sampling/trace.ts";
 import { runWithoutCoverage } from "../../../variants/coverage.ts";
 import { loadVariantSteps } from "../../../variants/load.ts";
 import type { ConcreteTimeoutStepFunction } from "../../../variants/step-call.ts";
-import { AbstractProtocol, maxVariedValues } from "./abstract-protocol.ts";
+import { AbstractProtocol } from "./abstract-protocol.ts";
 import type { BrokenAssumption } from "./assumptions.ts";
 import { CounterexampleConcretizer, planCounterexampleGoalPerTerm } from "./counterexample.ts";
 import { MemberReachableStatesCache } from "./local-closure.ts";
@@ -35,7 +33,6 @@ export interface AsyncSafetyRequest extends SamplingOptions {
    */
   readonly properties: readonly ClusterInvariant[];
   readonly maxEntries: number;
-  readonly isSampledElsewhere?: boolean;
   readonly step: ConcreteTimeoutStepFunction;
 }
 
@@ -113,11 +110,7 @@ export async function checkAsyncSafety(
     if ((await limits.poll()) !== null) break;
   }
 
-  // The counters of a lease leave nothing to prove, and every new value would restart the search.
-  const mayDecline = request.isSampledElsewhere && findDeclaredTiming(setup.variant.rules);
   for (;;) {
-    if (mayDecline && protocol.hasTooManyOwnValues)
-      throw new ProofFailure(`the module's own state takes more than ${maxVariedValues} values`);
     const { refinements } = protocol;
     const local = new MemberReachableStatesCache(protocol, maxEntries);
     const outcome = await searchAbstraction(request, local, limits);

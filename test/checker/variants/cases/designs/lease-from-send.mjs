@@ -1,0 +1,40 @@
+// A lease that runs from when a heartbeat was sent, and so survives a delay. Expected: PASS.
+// Heartbeats carry the leader's clock, which wraps around later than any answer can arrive.
+import { appliedMembership, ignore, isMessage, termAt, update } from "quorate";
+
+const period = 8;
+const none = { now: 0, left: [], isRevoked: false, wait: 0 };
+
+export const variant = {
+  extends: "etcd-3.6+no-tick-advance",
+  timing: { skew: 1, delay: 1 },
+  own: none,
+  messages: { MsgHeartbeat: ["sentAt"], MsgHeartbeatResp: ["sentAt"] },
+  step(node, input, rules, base) {
+    const { voters } = appliedMembership(node, rules);
+    const live = voters.filter((id) => id === node.id || node.own.left[id - 1] > 0);
+    const holds =
+      live.length > Math.max(1, voters.length / 2) && termAt(node, node.commit) === node.term;
+    if (input.kind === "readIndex" && holds)
+      return { ...ignore(node), readStates: [{ index: node.commit, context: input.context }] };
+    const passed = input.kind === "tick" ? 1 : 0;
+    const waits =
+      node.own.wait > 0 && (passed || isMessage(input, "MsgPreVote", "MsgVote", "MsgTimeoutNow"));
+    const result = waits ? ignore(node) : base(node, input, rules);
+    const now = (node.own.now + passed) % period;
+    const stamps = { MsgHeartbeat: { sentAt: now }, MsgHeartbeatResp: input.message?.own };
+    const sent = result.sent.map((each) =>
+      stamps[each.type] ? { ...each, own: stamps[each.type] } : each,
+    );
+    const keep = (own) => update({ ...result, sent }, { own: { ...none, ...own } });
+    if (input.kind === "restart") return keep({ wait: rules.electionTick });
+    if (result.node.role !== "leader") return keep({ wait: Math.max(0, node.own.wait - passed) });
+    if (node.own.isRevoked || result.node.leadTransferee !== 0) return keep({ isRevoked: true });
+    const left = rules.members.map((id) => Math.max(0, (node.own.left[id - 1] ?? 0) - passed));
+    if (isMessage(input, "MsgHeartbeatResp") && input.message.term === node.term) {
+      const age = (now - input.message.own.sentAt + period) % period;
+      left[input.message.from - 1] = Math.max(0, rules.electionTick - 2 - age);
+    }
+    return keep({ now, left });
+  },
+};
