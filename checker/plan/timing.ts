@@ -29,6 +29,7 @@ export function listTimedElectionTicks({ rules }: RaftVariant): number[] {
 
 /** Takes the properties out of a task that the check has added, if its model exceeds their bounds. */
 export function confineToTiming(task: PlannedTask): PlannedTask[] {
+  if (findDeclaredTiming(task.setup.variant.rules) === undefined) return [task];
   const isClaimed = (name: string): boolean => findTimingConflict(task.setup, name) === null;
   const properties = task.properties.filter(({ name }) => task.role !== "added" || isClaimed(name));
   const writeInvariants = task.writeInvariants?.filter(isClaimed);
