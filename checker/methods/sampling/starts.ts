@@ -9,6 +9,7 @@ import {
   type Scenario,
 } from "../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { pickDefined } from "../../../traces/format/options.ts";
 import { listTermConstants } from "../../variants/load.ts";
 import type { Sampling } from "../method.ts";
 import { sometimes, rarely, type Dice } from "../dice.ts";
@@ -78,8 +79,14 @@ export function drawStart(
     const members = dice.pick(sizes);
     scenario = drawCluster({ ...scenario, budgets, members }, drawNumber(), mayChange, dice);
   }
-  const [draw, isTimed] = [dice.roll(2 ** 30), options.isTimed ?? false];
-  return { setup: { ...setup, scenario }, draw, meetsKnownBugs, excluded, isTimed };
+  const style = pickDefined(options, ["isTimed", "handsOver"]);
+  return {
+    setup: { ...setup, scenario },
+    draw: dice.roll(2 ** 30),
+    meetsKnownBugs,
+    excluded,
+    ...style,
+  };
 }
 
 /** Gives the members logs that end at the drawn index, and sometimes a membership that can change. */

@@ -48,6 +48,13 @@ test("a default check searches a shorter rejoin only for a module that catches u
   expect(["throttle", "stall-ok"].map(findName)).toEqual(["rejoin-2-behind, sync", "rejoin, sync"]);
 });
 
+test("a leader that rolls back when it votes is caught, although the lease mostly hides that", async (context) => {
+  const plan = resolvePlan(findCase("nebula-1303.mjs"), { seed: getTestSeed(context), effort: 5 });
+  const handOvers = plan.filter(({ scope }) => "handsOver" in scope);
+  const { traces } = await runPlan(handOvers, new Limits());
+  expect(replay(traces["LeaderCompleteness"]!).ok).toBe(true);
+});
+
 const member = { term: 1, commit: 1, log: [{ term: 1, last: 1 }] };
 const healthy = {
   format: "quorate-scenario",

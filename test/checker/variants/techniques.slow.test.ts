@@ -1,4 +1,4 @@
-/** Runs each technique in the table of checker/docs/variants.md that is not just a call of a helper. */
+/** Runs each technique in the table of checker/docs/steps.md that is not just a call of a helper. */
 
 import { expect, test } from "vitest";
 
