@@ -12,7 +12,12 @@ import type { Message } from "../../../model/raft/message.ts";
 import type { NodeState } from "../../../model/raft/node.ts";
 import { countDeferredRestartTicks } from "../../../model/raft/restart.ts";
 import type { RaftRules } from "../../../model/raft/rules.ts";
-import type { ScheduleAction } from "./runner.ts";
+
+/** A step that the passing of time brings about. */
+export type TimedStep = { readonly member: NodeId; readonly draw: number } & (
+  | { readonly kind: "tick" | "advance" }
+  | { readonly kind: "reportSnapshot"; readonly to: NodeId; readonly hasFailed: true }
+);
 
 /** The time in one state of a schedule. */
 export class Clocks {
@@ -42,7 +47,7 @@ export class Clocks {
     const isAhead = this.ahead[member - 1] === skew;
     const laggards = rules.members.filter((id) => isAhead && this.ahead[id - 1] === 0);
     return [...laggards, member].flatMap((id) => {
-      const steps: ScheduleAction[] = [];
+      const steps: TimedStep[] = [];
       // The ticks that etcd adds after a restart come late, so that they also shorten a new promise.
       const advances = this.restarted.includes(id) ? countDeferredRestartTicks(rules) : 0;
       while (steps.length < advances) steps.push({ kind: "advance", member: id, draw });
@@ -55,8 +60,9 @@ export class Clocks {
   }
 
   /** Returns the time after one step, which has led to `node`. */
-  afterStep({ kind, member }: ScheduleAction, node: NodeState, sent: readonly Message[]): Clocks {
+  afterStep(kind: string, node: NodeState, sent: readonly Message[]): Clocks {
     const { searchConfig } = this;
+    const member = node.id;
     const [delay, processIndex] = [this.#delay, member - 1];
     let { ahead, restarted, inFlight } = this;
     const move = (clock: "ticks" | "stops" | "starts") =>
