@@ -163,6 +163,7 @@ test("no fault, repair or request may follow the write", () => {
     "reportSnapshot",
     "resumeApply",
     "missedTick",
+    "notice",
   ]);
 });
 
