@@ -6,7 +6,6 @@
 
 import { range } from "es-toolkit";
 
-import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import { leaderChangeLabels } from "../../../model/cluster/edge-labels.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
 import type { PreVoteExperiment } from "../../../traces/render/html/page-data.ts";
@@ -17,24 +16,13 @@ import {
   choosePreVoteMove,
   formatLink,
   linkParameter,
-  listNextSteps,
-  makeMove,
-  type Move,
+  moveAtEnd,
+  takeStep,
   type Position,
 } from "./moves.ts";
 import { runUntilStable } from "./runs.ts";
 
 const runs = 10;
-
-const moveAtEnd = (position: Position, kind: Move["kind"], argument: string | number): Position =>
-  makeMove(position, { after: position.branch.steps.length, kind, argument: String(argument) });
-
-function takeStep(position: Position, member: number, kind: ClusterAction["kind"]): Position {
-  const index = listNextSteps(position.branch).findIndex(
-    ({ action }) => action.member === member && action.kind === kind && !("link" in action),
-  );
-  return moveAtEnd(position, "step", index);
-}
 
 const rejoin = (position: Position, member: number): Position =>
   takeStep(moveAtEnd(takeStep(position, member, "isolate"), "timeout", member), member, "heal");

@@ -16,9 +16,8 @@ export const moveKeys = {
   p: "Split the marked members off from the others",
   h: "Heal every link",
   d: "Deliver everything",
-  n: "Next tick",
-  s: "Run until a leader is stable",
-  S: "Run many times",
+  n: "Next step of the lesson",
+  s: "Compare many runs, with and without PreVote",
   v: "Turn PreVote on or off",
   g: "Go to a step by its number",
   u: "Undo a move",
@@ -31,12 +30,11 @@ export const withKey = (key: keyof typeof moveKeys, isActive = true) => ({
 });
 
 const allKeys = {
-  "1–7": "Choose the member, by its row",
+  "1–7": "Choose the member, from the left",
   ...moveKeys,
   P: "Play or pause (also Space)",
   "← →": "Previous or next row (also k and j)",
   e: "Show every step",
-  w: "Show or hide the moves",
 };
 
 /** `widenings` say where and how the network of the branch was widened. */
@@ -46,7 +44,7 @@ export function Help({ widenings }: { readonly widenings: readonly string[] }) {
   return (
     <>
       <button title="List the keys (?)" popovertarget="help">
-        Help
+        Keys
       </button>
       <div ref={help} id="help" popover="auto">
         <dl>

@@ -13,7 +13,7 @@ import {
 } from "../../../model/cluster/variants.ts";
 import { allowsJointChanges } from "../../../model/raft/rules.ts";
 import { findClosestVariant } from "../../../traces/render/configuration.ts";
-import { formatDuration } from "../../../traces/util/format.ts";
+import { formatDuration, formatWithThousandsSeparators } from "../../../traces/util/format.ts";
 import { UsageError } from "../../usage/usage-error.ts";
 import {
   cutBranch,
@@ -27,8 +27,8 @@ import {
   deliverEverything,
   horizonTimeouts,
   maxRunSteps,
+  passTicks,
   runUntilStable,
-  tickOnce,
   timeOutNext,
 } from "./runs.ts";
 
@@ -68,6 +68,9 @@ const takeAll = (branch: Branch, isWanted: (action: ClusterAction) => boolean, r
     return end.steps.slice(start.steps.length);
   });
 
+/** How far Play computes ahead. The page presents the whole branch again after each such stretch. */
+const playedTicks = 40;
+
 const moves = {
   step(branch, index) {
     const step = listNextSteps(branch)[Number(index)];
@@ -79,7 +82,11 @@ const moves = {
       throw new UsageError("There is no such member.");
     return { branch: extendOnWiderNetwork(branch, (start) => timeOutNext(start, Number(id))) };
   },
-  tick: (branch, seed) => ({ branch: extendBranch(branch, tickOnce(branch, Number(seed))) }),
+  play: (branch, seed) => ({
+    branch: extendBranch(branch, passTicks(branch, playedTicks, Number(seed))),
+  }),
+  /** Drops the steps that Play had computed ahead. */
+  stop: (branch) => ({ branch }),
   /** `group` has a digit for each member on one side. */
   partition(branch, group) {
     const isInside = (id: number): boolean => group.includes(String(id));
@@ -166,18 +173,44 @@ function keepMembershipRules(branch: Branch, release: RaftVariant): RaftVariant 
   return withSetting(variant, jointSuffix, rules);
 }
 
-/** These limits keep a link from occupying the browser for long. */
-const [maxMoves, maxNewSteps] = [500, 2 * maxRunSteps];
+/**
+ * These limits keep a page responsive, whether it follows a link or is left running. Play stops
+ * earlier than the other moves, so that those still work where it has stopped.
+ */
+const limits = {
+  play: { moves: 400, steps: maxRunSteps },
+  other: { moves: 500, steps: 2 * maxRunSteps },
+};
 
 /** Makes a move. Throws `UsageError`, with a reason for the reader, if it is not possible. */
 export function makeMove(previous: Position, move: Move): Position {
   const { branch } = previous;
   if (move.after > branch.steps.length) throw new UsageError(`There is no step ${move.after}.`);
-  if (previous.moves.length >= maxMoves || move.after - branch.shared > maxNewSteps)
-    throw new UsageError(`A branch has at most ${maxMoves} moves and ${maxNewSteps} new steps.`);
+  const limit = limits[move.kind === "play" ? "play" : "other"];
+  if (previous.moves.length >= limit.moves || move.after - branch.shared > limit.steps)
+    throw new UsageError(
+      `This run has reached its limit of ${formatWithThousandsSeparators(limit.steps)} steps or ${limit.moves} moves. “More” lets you save it, or start over.`,
+    );
   const result = moves[move.kind](cutBranch(branch, move.after), move.argument);
   return { ...result, moves: [...previous.moves, move], previous };
 }
+
+export const moveAtEnd = (position: Position, kind: Move["kind"], argument: string | number = "") =>
+  makeMove(position, { after: position.branch.steps.length, kind, argument: String(argument) });
+
+/** Takes a member's first step of some kind. Throws `UsageError` if it has none. */
+export function takeStep(
+  position: Position,
+  member: number,
+  kind: ClusterAction["kind"],
+): Position {
+  const index = listNextSteps(position.branch).findIndex(
+    ({ action }) => action.member === member && action.kind === kind && !("link" in action),
+  );
+  return moveAtEnd(position, "step", index);
+}
+
+export const isTimePassing = ({ kind }: Move): boolean => kind === "play" || kind === "stop";
 
 /** A later check may replace a page, so a link names the trace to which its moves belong. */
 const identifyTrace = ({ trace }: Branch): string => (trace.steps.at(-1) ?? trace.initial).hash;

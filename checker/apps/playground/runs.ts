@@ -144,12 +144,12 @@ export function deliverEverything(branch: Branch): TimedStep[] {
 const listPhases = (branch: Branch): number[] =>
   getTip(branch).state.shared.clocks.map((clock) => Math.min(clock, 1));
 
-/** Lets each running member tick once, with random timeouts. All messages arrive. */
-export function tickOnce(branch: Branch, seed: number): TimedStep[] {
+/** Lets each running member tick `count` times, with random timeouts. All messages arrive. */
+export function passTicks(branch: Branch, count: number, seed: number): TimedStep[] {
   const phases = listPhases(branch).map((phase) => Math.max(0, phase) / 2);
   const steps: TimedStep[] = [];
   for (const step of takeSteps(branch, { phases, dice: new Dice(seed) })) {
-    if (step.time >= 1) break;
+    if (step.time >= count) break;
     steps.push(step);
   }
   if (steps.length === 0) throw new UsageError("No member is running.");

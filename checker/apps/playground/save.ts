@@ -27,6 +27,15 @@ export function readQuery(): URLSearchParams {
   return saved === undefined || query.has("copy") ? query : new URLSearchParams(`${saved}&copy`);
 }
 
+/** Sets parameters of the URL's query. Null removes one. */
+export function writeQuery(values: Readonly<Record<string, string | null>>): void {
+  const query = readQuery();
+  for (const [name, value] of Object.entries(values))
+    if (value === null) query.delete(name);
+    else query.set(name, value);
+  history.replaceState(null, "", Object.assign(new URL(location.href), { search: `${query}` }));
+}
+
 /** Saves a copy of this page, which makes the same moves when it is opened. */
 export function savePage(): string {
   const copy = document.documentElement.cloneNode(true) as HTMLElement;

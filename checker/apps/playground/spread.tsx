@@ -1,15 +1,16 @@
-/** Runs on from a branch many times, and shows the spread of the recovery times. */
+/** Runs on from a branch many times, with and without PreVote, and compares the recovery times. */
 
 import { delay, differenceBy, range, sortBy } from "es-toolkit";
 import { useLayoutEffect, useState } from "preact/hooks";
 
-import { memoizeByObject } from "../../../model/memoize.ts";
 import { Prose } from "../../../traces/render/html/page-helpers.tsx";
 import { formatDuration } from "../../../traces/util/format.ts";
 import { extendBranch, getTip, listViolations, type Branch } from "./branch.ts";
+import { describeFailure } from "./controls.tsx";
+import { choosePreVoteMove, moveAtEnd, type Position } from "./moves.ts";
 import { followedTimeouts, horizonTimeouts, quorumTimeouts, runUntilStable } from "./runs.ts";
 
-export const runCount = 100;
+const runCount = 100;
 
 interface Run {
   readonly seed: number;
@@ -19,9 +20,11 @@ interface Run {
 }
 
 interface SpreadProps {
-  readonly branch: Branch;
-  readonly onPick: (seed: number) => void;
-  readonly onError: (error: unknown) => void;
+  readonly start: Position;
+  /** Shows the run with this seed. */
+  readonly onPick: (start: Position, seed: number) => void;
+  /** It is given if the reader asked for the comparison, which then also shows its longest run. */
+  readonly onClose?: () => void;
 }
 
 /** Returns the runs, fastest first. It pauses between them, so that the page stays responsive. */
@@ -46,7 +49,6 @@ const listTimes = (runs: readonly Run[]): number[] =>
 function describeRuns(runs: readonly Run[]): string {
   const times = listTimes(runs);
   const ranks = {
-    shortest: 1,
     median: runCount / 2,
     "9 in 10 within": 0.9 * runCount,
     longest: runCount,
@@ -57,7 +59,7 @@ function describeRuns(runs: readonly Run[]): string {
   const spread = times[runCount - 1] === 0 ? "0 s in every run" : quantiles.join(", ");
   const unsafe = runs.filter(({ violated }) => violated !== undefined);
   return [
-    times.length > 0 && `Time to a stable leader: ${spread}. `,
+    times.length > 0 && `${spread}. `,
     times.length < runCount &&
       `${runCount - times.length} of ${runCount} runs end without a stable leader. `,
     unsafe.length > 0 && `An invariant is violated in ${unsafe.length} of ${runCount} runs. `,
@@ -66,47 +68,51 @@ function describeRuns(runs: readonly Run[]): string {
     .join("");
 }
 
-/** Returns the samples that were begun from a state, by variant, so that they can be compared. */
-const getSamples = memoizeByObject<object, Map<string, Promise<Run[]>>>(() => new Map());
+const findExample = (runs: readonly Run[]): Run =>
+  runs.find(({ violated }) => violated !== undefined) ?? runs.at(-1)!;
 
-export function Spread({ branch, onPick, onError }: SpreadProps) {
-  const [samples, setSamples] = useState<ReadonlyMap<string, readonly Run[]>>(new Map());
-  const variant = getTip(branch).setup.variant.name;
-  // A key that is typed meanwhile acts at once. The sample goes on, so that a later one can compare.
+export function Spread({ start, onPick, onClose }: SpreadProps) {
+  const [samples, setSamples] = useState<readonly { from: Position; runs: Run[] }[]>([]);
+  const [status, setStatus] = useState("");
   useLayoutEffect(() => {
-    const begun = getSamples(branch.steps.at(-1) ?? branch.stages[0]!);
-    const own = sampleRuns(branch);
-    begun.set(variant, own);
-    own.catch(() => begun.delete(variant));
-    Promise.all([...begun].map(async ([name, sample]) => [name, await sample] as const)).then(
-      (entries) => setSamples(new Map(entries)),
-      onError,
-    );
-  }, [branch]);
-  const runs = samples.get(variant);
-  if (runs === undefined) return <p>Running…</p>;
-  const times = listTimes(runs);
-  const longest = Math.max(...[...samples.values()].flatMap(listTimes));
-  const example = runs.find(({ violated }) => violated !== undefined) ?? runs.at(-1)!;
+    let isShown = true;
+    async function sample(): Promise<void> {
+      setSamples([]);
+      setStatus("Running…");
+      const own = { from: start, runs: await sampleRuns(start.branch) };
+      const from = moveAtEnd(start, ...choosePreVoteMove(start.branch));
+      const other = { from, runs: await sampleRuns(from.branch) };
+      if (!isShown) return;
+      setSamples([own, other]);
+      setStatus("");
+      if (onClose) onPick(start, findExample(own.runs).seed);
+    }
+    sample().catch((error: unknown) => setStatus(describeFailure(error)));
+    return () => void (isShown = false);
+  }, [start]);
+  const longest = Math.max(...samples.flatMap(({ runs }) => listTimes(runs)));
   return (
-    <div class="spread">
-      {describeRuns(runs)}
-      <button onClick={() => onPick(example.seed)}>
-        {example.violated ? `Show ${example.violated}` : "Show the longest"}
-      </button>
-      {times.some((ms) => ms > 0) && <Histogram {...{ times, longest }} />}
-      {[...samples].map(
-        ([name, other]) =>
-          other !== runs && (
-            <p key={name}>
-              <Prose text={`Compare ${name}. ${describeRuns(other)}`} />
-            </p>
-          ),
-      )}
-      <p class="muted">
-        {`A sample, with instant messages and no new fault, for up to ${horizonTimeouts} election timeouts. A leader is stable once all in its reach have followed it for ${followedTimeouts} timeouts, or it has kept a quorum for ${quorumTimeouts}.`}
+    <section class="spread" aria-label="Comparison" aria-live="polite">
+      <p
+        title={`A leader is stable once all in its reach have followed it for ${followedTimeouts} election timeouts, or it has kept a quorum for ${quorumTimeouts}.`}
+      >
+        {`Time to a stable leader in a sample of ${runCount} random runs each, with instant messages and no new fault, for up to ${horizonTimeouts} election timeouts. ${status}`}
+        {onClose && <button onClick={onClose}>Close</button>}
       </p>
-    </div>
+      {samples.map(({ from, runs }, i) => {
+        const { seed, violated = "the longest" } = findExample(runs);
+        return (
+          <div key={i}>
+            <b>
+              <Prose text={`${getTip(from.branch).setup.variant.name}: `} />
+            </b>
+            {describeRuns(runs)}
+            <button onClick={() => onPick(from, seed)}>{`Show ${violated}`}</button>
+            {longest > 0 && <Histogram times={listTimes(runs)} longest={longest} />}
+          </div>
+        );
+      })}
+    </section>
   );
 }
 

@@ -74,7 +74,7 @@ function recordFigure8(variant: RaftVariant | string) {
 }
 
 /**
- * Lists the starts of a playground. It opens on the first: `scenario`, or else a healthy cluster.
+ * Lists the starts of a playground. It opens on `scenario`, or else a healthy cluster. The lessons follow.
  *
  * @throws UsageError if the scenario is unknown, or does not allow that many members.
  */
@@ -87,17 +87,32 @@ export function listStarts(
   const { name, description, members } = given.scenario;
   const follower = listHealthyMembers(2)[1]!;
   const crashed = { ...follower, condition: "down", lead: 0 } as const;
-  const figure8Moves =
-    "Crash S1, lose both copies of entry 3, let S5 time out, and deliver everything";
-  const starts = [
+  const figure8 =
+    "As in the Raft paper, S1 leads term 4 and has copied entry 2, of term 2, to a majority.";
+  const healthy = record(buildCluster(variant, listHealthyMembers(members)));
+  const invitation = "Click a member's name to crash it, cut it off or give it a write.";
+  return [
+    options.scenario === undefined
+      ? { title: "Free play", introduction: invitation, trace: healthy }
+      : {
+          title: `Scenario ${name}`,
+          introduction: `${description} ${invitation}`,
+          trace: record(given),
+        },
     {
-      title: "A healthy cluster",
-      hint: "Give S1 a write and deliver everything; then crash S1, and run until a leader is stable.",
-      trace: record(buildCluster(variant, listHealthyMembers(members))),
+      title: "The incident",
+      introduction:
+        "In etcd 3.1.4, mn-1 is back from a reboot with a stale log and a higher term. It cannot win an election, so how can it keep the others from leading?",
+      trace: record(buildModel("etcd-3.1.4", { scenario: "rejoin" })),
+    },
+    {
+      title: "A leader crashes",
+      introduction: "S1 leads term 1. Who takes over if it crashes, and when?",
+      trace: healthy,
     },
     {
       title: "A new cluster",
-      hint: "Let any member time out, and deliver its messages one by one to see the first election.",
+      introduction: "Every member starts as a follower with an empty log, and waits for a leader.",
       trace: record(
         buildCluster(
           variant,
@@ -107,30 +122,24 @@ export function listStarts(
     },
     {
       title: "A split vote",
-      hint: "This start has three members, and their leader is down: let S2 time out, then S3, and only then deliver everything.",
+      introduction: "The leader of three members is down. What if the other two time out together?",
       trace: record(buildCluster(variant, [crashed, follower, follower])),
     },
     {
       title: "A leader in the minority",
-      hint: "This start has five members: mark S1 and S2 and split them off, give S1 a write, let S3 time out and deliver everything; then heal, and run until stable to see what becomes of the write.",
+      introduction:
+        "S1 leads five members. What becomes of a write that it takes during a partition?",
       trace: record(buildCluster(variant, listHealthyMembers(5))),
     },
     {
       title: "Figure 8",
-      hint: `${figure8Moves} to see why S1 must not commit entry 2, which a majority holds.`,
+      introduction: `${figure8} Would it be safe to commit that entry?`,
       trace: recordFigure8(variant),
     },
     {
       title: "Figure 8, with the bug",
-      hint: `${figure8Moves} to see what it costs that S1 has committed entry 2 by counting its copies.`,
+      introduction: `${figure8} This variant has a bug: S1 has counted those copies, and committed the entry.`,
       trace: recordFigure8("mutant:commits-older-term-by-counting"),
     },
-    {
-      title: "The incident's reboot",
-      hint: "mn-1 is back with a higher term and a stale log (etcd#9464): run 100 times, then turn PreVote on and compare.",
-      trace: record(buildModel("etcd-3.1.4", { scenario: "rejoin" })),
-    },
   ];
-  if (options.scenario === undefined) return starts;
-  return [{ title: `Scenario ${name}`, hint: description, trace: record(given) }, ...starts];
 }

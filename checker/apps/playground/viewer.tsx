@@ -1,178 +1,269 @@
-/** The page of a trace, which shows a branch instead once the reader has made a move. */
+/** The page of a trace, which shows a branch instead once the reader has made a move or let time run. */
 
 import { attempt } from "es-toolkit";
-import { useEffect, useMemo, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
 import { describeTraceConfiguration } from "../../../traces/render/configuration.ts";
-import { ExecutionViewer } from "../../../traces/render/html/execution-viewer.tsx";
+import { ExecutionView, findOpeningStep } from "../../../traces/render/html/execution-viewer.tsx";
 import {
   buildPageHeaderData,
   escapeInvisibleCharacters,
+  presentTrace,
   type ExecutionPageData,
 } from "../../../traces/render/html/page-data.ts";
-import {
-  Prose,
-  formatStepUrlHash,
-  useKeyboardShortcuts,
-} from "../../../traces/render/html/page-helpers.tsx";
-import { endSentence, formatCountWithNoun } from "../../../traces/util/format.ts";
-import { getTip, openBranch } from "./branch.ts";
-import { Controls, describeFailure } from "./controls.tsx";
-import { Help } from "./keys.tsx";
+import { Prose } from "../../../traces/render/html/page-helpers.tsx";
+import { prefersReducedMotion, usePlayback } from "../../../traces/render/html/playback.ts";
+import { endSentence } from "../../../traces/util/format.ts";
+import { cutBranch, getTip, openBranch, type Branch } from "./branch.ts";
+import { StepField, describeFailure, useMoveMenus } from "./controls.tsx";
+import { Help, withKey } from "./keys.tsx";
+import { Lesson, locateInLesson, runLesson } from "./lesson.tsx";
+import { lessons } from "./lessons.ts";
 import { loadPageModule, type EmbeddedModule } from "./modules.ts";
-import { followLink, formatLink, linkParameter, type Position } from "./moves.ts";
+import {
+  followLink,
+  formatLink,
+  isTimePassing,
+  linkParameter,
+  makeMove,
+  moveAtEnd,
+  type Move,
+  type Position,
+} from "./moves.ts";
 import { describeWidenings, presentBranch } from "./record.ts";
-import { readQuery, readSavedQuery } from "./save.ts";
+import { readQuery, readSavedQuery, writeQuery } from "./save.ts";
+import { Spread } from "./spread.tsx";
+
+type TraceData = Extract<ExecutionPageData, { kind: "trace" }>;
 
 interface ViewerProps {
-  readonly data: Extract<ExecutionPageData, { kind: "trace" }>;
+  readonly data: TraceData;
   readonly module: EmbeddedModule | undefined;
 }
 
-/** Returns the index of the start that the URL selects. */
-const readStart = (): number => Number(readQuery().get("start"));
-
-function openPosition({ data, module }: ViewerProps): Position {
-  const { trace } = data.options?.starts?.[readStart()] ?? data;
-  loadPageModule(trace, module);
-  const start = { branch: openBranch(trace), moves: [] };
+/** Opens the start that the URL selects, and follows its link. `root` is null if it cannot branch. */
+function openStart({ data, module }: ViewerProps) {
+  const index = Number(readQuery().get("start"));
+  const start = data.options?.starts?.[index];
+  const { trace } = start ?? data;
+  const [error, root] = attempt((): Position => {
+    loadPageModule(trace, module);
+    return { branch: openBranch(trace), moves: [] };
+  });
   const link = readQuery().get(linkParameter);
-  try {
-    return link === null ? start : followLink(start, link);
-  } catch (error) {
-    return { ...start, outcome: `The link's branch is not shown. ${describeFailure(error)}` };
-  }
-}
-
-function setUrl(query: URLSearchParams, stepCount: number): void {
-  const url = new URL(formatStepUrlHash(Math.max(0, stepCount - 1)), location.href);
-  history.replaceState(null, "", Object.assign(url, { search: query.toString() }));
-  dispatchEvent(new Event("hashchange"));
+  const [fault, linked] = attempt(() => root && (link === null ? root : followLink(root, link)));
+  return {
+    index,
+    root,
+    course: start && root && runLesson(start, root),
+    isLesson: start !== undefined && start.title in lessons,
+    obstacle: `This trace cannot branch. ${describeFailure(error)}`,
+    position:
+      linked ??
+      (root && { ...root, outcome: `The link's branch is not shown. ${describeFailure(fault)}` }),
+  };
 }
 
 export function WhatIfViewer(props: ViewerProps) {
-  // A saved copy is not beside the other pages of its report.
-  const data =
-    readSavedQuery() === undefined
-      ? props.data
-      : { ...props.data, options: { ...props.data.options, links: [] } };
-  const starts = data.options?.starts;
-  const open = () => attempt(() => openPosition(props));
-  const [[error, position], setOpened] = useState(open);
-  const isBranch = position !== null && (starts !== undefined || position.previous !== undefined);
-  const { violated, ...shown } = useMemo(
-    () => (isBranch ? present(position, data) : { data, violated: "" }),
+  const starts = props.data.options?.starts;
+  const [opened, setOpened] = useState(() => openStart(props));
+  const { root, course, position } = opened;
+  const isBranch = position !== null && (starts !== undefined || position.moves.length > 0);
+  const { data, timeline, header, violations } = useMemo(
+    () => present(props.data, isBranch ? position.branch : null),
     [position],
   );
+  const last = timeline.steps.length - 1;
+  const canGoOn = position?.branch.steps.length === last + 1;
+  const first = isBranch ? last : findOpeningStep(data, timeline);
+  const playback = usePlayback(timeline, first, canGoOn ? extend : undefined);
+  const { step, played, goal, setHead } = playback;
+  const place = course && locateInLesson(course, position!);
+  const isOnCourse = opened.isLesson && place?.hasLeft === false;
+  const isOver = isOnCourse && place.index === course!.stops.length - 1 && played === last;
+  // Play stops where a recording or a lesson's step ends. Pressed there, it goes on.
+  const playsTo = isBranch && !isOnCourse ? "onward" : "end";
+  const [notice, say] = useState("");
+  const [compared, compare] = useState<Position | null>(null);
 
-  // On a phone, with many members or below a violation, the controls would push the state off the first screen.
-  const { members, claim, history: logs } = data.trace;
-  const showsViolation = claim.kind === "counterexample" && logs === undefined;
-  const hasRoom = innerWidth > 860 && members.length <= 3 && !showsViolation;
-  const [isOpen, setOpen] = useState(hasRoom || isBranch || readQuery().has(linkParameter));
-  const section = useRef<HTMLElement>(null);
-  // A move can lengthen the heading, which would push the controls off a small screen.
-  useEffect(() => {
-    if (position?.previous) section.current!.parentElement!.scrollIntoView({ block: "nearest" });
-  }, [position]);
-  function reveal(): void {
-    // A hidden field cannot take the focus, and the next rendering comes too late for that.
-    section.current!.hidden = false;
-    setOpen(true);
+  /** Lets the model take further steps, and returns whether it could. */
+  function extend(): boolean {
+    const [error, next] = attempt(() =>
+      moveAtEnd(position!, "play", Math.floor(Math.random() * 1e6)),
+    );
+    if (next === null) say(`Paused. ${describeFailure(error)}`);
+    else setOpened({ ...opened, position: next });
+    return next !== null;
   }
-  useKeyboardShortcuts({ w: () => setOpen(!isOpen) });
+  /** Shows a position after `count` steps, and plays on from there if there is a goal. */
+  function show(next: Position, count: number, wanted: typeof goal = null): void {
+    const isSkipped = wanted === "end" && prefersReducedMotion();
+    const index = (isSkipped ? Infinity : count) - 1;
+    const step = Math.min(index, next.branch.steps.length - 1);
+    setOpened((current) => ({ ...current, position: next }));
+    setHead({
+      step,
+      played: next.moves.length > 0 ? step : Infinity,
+      goal: isSkipped ? null : wanted,
+    });
+    say("");
+  }
+  // A move follows the step that is shown. If an earlier move is still being shown, it follows that.
+  const wanted = goal === "end" && playsTo === "onward" ? last + 1 : step + 1;
+  const after = Math.min(wanted, position?.branch.steps.length ?? 0);
+  function move(
+    kind: Move["kind"],
+    argument: string | number = "",
+    from = position!,
+    count = after,
+  ) {
+    const [error, next] = attempt(() =>
+      makeMove(from, { after: count, kind, argument: String(argument) }),
+    );
+    if (next === null) say(describeFailure(error));
+    else show(next, count + 1, goal === "onward" ? goal : "end");
+  }
+  /** Takes back the last move or step of a lesson, and the time that has passed since. */
+  function undo(): void {
+    let undone = position!;
+    while (undone.previous?.previous && isTimePassing(undone.moves.at(-1)!))
+      undone = undone.previous;
+    compare(null);
+    if (undone.previous === undefined) say("There is no move to undo.");
+    else if (isOnCourse) show(course!.stops[place.index - 1]!.position, Infinity);
+    else show(undone.previous, undone.moves.at(-1)!.after);
+  }
+  function showNextStep(): void {
+    const [current, next] = course!.stops.slice(place!.index).map((stop) => stop.position);
+    compare(null);
+    if (next === undefined) chooseStart((opened.index + 1) % starts!.length);
+    else show(next, next.moves[current!.moves.length]!.after + 1, "end");
+  }
 
-  /** The position in which the reader has left each start. */
-  const left = useRef(new Map<number, Position | null>()).current;
+  /** The link with which the reader has left each start. */
+  const links = useRef(new Map<number, string | null>()).current;
   function chooseStart(index: number): void {
-    const { title } = starts![readStart()] ?? starts![0]!;
-    left.set(readStart(), position);
-    const query = readQuery();
-    query.set("start", String(index));
-    query.delete(linkParameter);
-    setUrl(query, starts![index]!.trace.steps.length);
-    const kept = left.get(index);
-    const [failure, next] = kept ? [null, kept] : open();
-    if (next === null) return setOpened([failure, null]);
-    const count = position?.moves.length ?? 0;
-    const outcome =
-      count === 0
-        ? ""
-        : `Choose “${title}” again to return to your ${formatCountWithNoun(count, "move")}.`;
-    show({ ...next, outcome }, next.branch.steps.length);
+    links.set(opened.index, saveLink());
+    writeQuery({ start: String(index), [linkParameter]: links.get(index) ?? null });
+    const next = openStart(props);
+    setOpened(next);
+    compare(null);
+    if (next.position)
+      show(next.position, Infinity, next.isLesson || prefersReducedMotion() ? null : "onward");
   }
-  const toolsButton = (
+  /** Puts the moves into the URL, as far as they have been played, and returns their link. */
+  function saveLink(): string | null {
+    const isCut = played < last && !isOnCourse;
+    const stop = { after: played + 1, kind: "stop", argument: "" } as const;
+    const link = position?.moves.length
+      ? formatLink({ ...position, moves: [...position.moves, ...(isCut ? [stop] : [])] })
+      : null;
+    writeQuery({ [linkParameter]: link });
+    return link;
+  }
+  useLayoutEffect(() => {
+    if (goal === null || !position?.moves.every(isTimePassing)) saveLink();
+  }, [position, goal]);
+  useLayoutEffect(() => {
+    if (starts && !opened.isLesson && position === root && !prefersReducedMotion())
+      playback.play("onward");
+  }, []);
+
+  const branch = useMemo(() => position && cutBranch(position.branch, after), [position, after]);
+  const { memberMenus, menu } = useMoveMenus(branch, {
+    move,
+    say,
+    commit() {
+      saveLink();
+      return cutBranch(position!.branch, played + 1);
+    },
+    compare() {
+      playback.select(step);
+      compare({ ...position!, branch: branch! });
+    },
+    startOver: () => show(root!, Infinity),
+  });
+  let status = played >= last && !isOnCourse ? (position?.outcome ?? "") : "";
+  if (position && wanted > after)
+    status = `Faults stop at step ${after + 1}. A branch cannot begin later, because the model changes there.`;
+  const pick = (from: Position, seed: number) => move("run", seed, from, from.branch.steps.length);
+  const found = violations.filter(({ step }) => step <= played).map(({ text }) => text);
+  const banner = (
     <>
-      <button title="Go on differently (w)" aria-pressed={isOpen} onClick={() => setOpen(!isOpen)}>
-        What if?
-      </button>
-      <Help widenings={position ? describeWidenings(position.branch) : []} />
+      {course && <Lesson {...{ course, ...place!, isOver }} onNext={showNextStep} />}
+      {compared && <Spread start={compared} onPick={pick} onClose={() => compare(null)} />}
+      {isOver &&
+        !compared &&
+        position!.branch.stages.some(({ change }) => change === "variant") && (
+          <Spread start={root!} onPick={pick} />
+        )}
+    </>
+  );
+  const tools = (
+    <>
+      <StepField
+        count={step + 1}
+        onChange={(count) => playback.select(Math.min(count - 1, played))}
+      />
+      {position && (
+        <button {...withKey("u")} aria-disabled={!position.previous} onClick={undo}>
+          Undo
+        </button>
+      )}
       {starts && (
         <select
-          aria-label="Start"
-          value={readStart()}
+          aria-label="Lesson"
+          value={opened.index}
           onChange={({ currentTarget }) => chooseStart(currentTarget.selectedIndex)}
         >
           {starts.map(({ title }, i) => (
             <option key={i} value={i}>
-              {escapeInvisibleCharacters(title)}
+              {escapeInvisibleCharacters(i === 0 ? title : `${i}. ${title}`)}
             </option>
           ))}
         </select>
       )}
+      <p role="status">
+        <Prose text={position ? notice || status : opened.obstacle} />
+      </p>
     </>
   );
-
-  function show(next: Position, stepCount: number): void {
-    const query = readQuery();
-    if (next.moves.length > 0) query.set(linkParameter, formatLink(next));
-    else query.delete(linkParameter);
-    setOpened([null, next]);
-    setUrl(query, stepCount);
-  }
-
-  const renderTools = (selected: number, rowEnd: number) => (
-    <section ref={section} hidden={!isOpen} class="what-if" aria-label="What if">
-      {position === null ? (
-        <p>
-          <b>What if? </b>
-          <Prose text={`This trace cannot branch. ${describeFailure(error)}`} />
-        </p>
-      ) : (
-        <Controls key={readStart()} {...{ position, selected, rowEnd, show, reveal }} />
-      )}
-      <div role="alert">{violated && `This branch violates ${violated}.`}</div>
-    </section>
+  return (
+    <ExecutionView
+      {...{ data, timeline, playback, playsTo, banner, tools, memberMenus }}
+      header={found.length > 0 ? { ...header, paragraphs: found } : header}
+      menu={[menu, <Help widenings={position ? describeWidenings(position.branch) : []} />]}
+    />
   );
-  return <ExecutionViewer {...shown} {...{ renderTools, toolsButton }} />;
 }
 
-function present({ branch, moves }: Position, original: ViewerProps["data"]) {
+/** Returns what the page shows of a branch, or of its own trace if there is none. */
+function present(given: TraceData, branch: Branch | null) {
+  // A saved copy is not beside the other pages of its report.
+  const original =
+    readSavedQuery() === undefined ? given : { ...given, options: { ...given.options, links: [] } };
+  if (branch === null) {
+    const { timeline } = presentTrace(original.trace);
+    return { data: original, timeline, header: buildPageHeaderData(original), violations: [] };
+  }
   const { trace, timeline, violations } = presentBranch(branch);
   const data = { ...original, trace, violations };
   const variants = branch.stages
     .flatMap(({ change, setup }) => (change === "network" ? [] : setup.variant.name))
     .join(", then ");
-  const paragraphs = violations.map(
-    ({ claim, reason }) =>
-      `Step ${(claim.step ?? -1) + 1} violates ${claim.property}: ${endSentence(reason)}`,
-  );
-  const violated = violations.map(({ claim }) => claim.property).join(", ");
   const { name: variant, rules } = getTip(branch).setup.variant;
   const header = {
     ...buildPageHeaderData({ ...data, trace: { ...trace, variant, rules } }),
-    paragraphs,
+    title: `What if: ${variants}, in a branch after step ${branch.shared}`,
+    paragraphs: ["No step violates a built-in safety invariant."],
   };
-  const start = original.options?.starts?.[readStart()];
-  if (start === undefined) {
-    header.title = `What if: ${variants}, in a branch after step ${branch.shared}`;
-    if (violated === "") paragraphs.push("No step violates a built-in safety invariant.");
-  } else {
-    const { Network, Clocks } = describeTraceConfiguration(trace);
-    header.title = `Playground: ${variants}`;
-    header.subtitle = `Network: ${Network}. Clocks: ${Clocks}.`;
-    if (violated === "") paragraphs.push(start.hint);
-  }
-  const firstNewStep = moves.at(-1)?.after ?? branch.steps.length;
-  return { data, timeline, violated, header, firstNewStep };
+  const { Network, Clocks } = describeTraceConfiguration(trace);
+  const subtitle = `Network: ${Network}. Clocks: ${Clocks}.`;
+  if (original.options?.starts)
+    Object.assign(header, { title: `Playground: ${variants}`, subtitle, paragraphs: [] });
+  const told = violations.map(({ claim, reason }) => {
+    const step = claim.step ?? -1;
+    return { step, text: `Step ${step + 1} violates ${claim.property}: ${endSentence(reason)}` };
+  });
+  return { data, timeline, header, violations: told };
 }

@@ -1,5 +1,7 @@
 /** Renders the head of each lane: a member's name, term, election timer, lease and votes. */
 
+import type { ComponentChild } from "preact";
+
 import type { PartialMemberState } from "../../format/election-events.ts";
 import { findSides } from "../partition.ts";
 import { isLearner } from "../step-events.ts";
@@ -17,28 +19,40 @@ interface HeadsProps {
   /** The heads show the state after `lastStep`, and the resets of timers from `firstStep` on. */
   readonly firstStep: number;
   readonly lastStep: number;
+  /** The moves of each member, which open from its name. */
+  readonly memberMenus: readonly ComponentChild[] | undefined;
 }
 
-/** Screen readers find the same values in the table of the panel. */
 export function LaneHeads(props: HeadsProps) {
-  const { timeline, geometry, lastStep } = props;
+  const { timeline, geometry, lastStep, memberMenus } = props;
   const states = getStatesAfter(timeline, lastStep);
   const { sides, links } = findSides(states);
   const cuts = links.map(({ from, to, oneWay }) => `${from} ${oneWay ? "→" : "↔"} ${to}`);
   const [isTrace, hasTimers] = [timeline.tickMs !== null, timeline.timerRules.length > 0];
   return (
-    <div class={geometry.lane < 76 ? "lane-heads narrow" : "lane-heads"} aria-hidden="true">
+    <div class={geometry.lane < 76 ? "lane-heads narrow" : "lane-heads"}>
       <div class="captions" style={{ width: `${geometry.gutter}px` }}>
         <span>term</span>
         {hasTimers && <span>election timer</span>}
       </div>
-      {[...states].map(([name, state]) => {
+      {[...states].map(([name, state], i) => {
         const { role, term, up } = state;
         let mark = role === "leader" ? "★ " : "";
         if (isLearner(name, state)) mark = geometry.lane > 80 ? "learner " : "○ ";
+        const text = escapeInvisibleCharacters(name);
+        const label = <b title={text}>{text}</b>;
         return (
           <div key={name} class="head" style={{ width: `${geometry.lane}px` }}>
-            <b title={escapeInvisibleCharacters(name)}>{escapeInvisibleCharacters(name)}</b>
+            {memberMenus ? (
+              <button aria-label={`Moves of ${text}`} popovertarget={`moves-${i}`}>
+                {label}
+              </button>
+            ) : (
+              label
+            )}
+            <div id={`moves-${i}`} class="menu" popover="auto" role="group" aria-label={text}>
+              {memberMenus?.[i]}
+            </div>
             <TermBadge term={term} text={up === false ? "down" : `${mark}${term ?? "?"}`} />
             {isTrace && <Meters {...props} name={name} state={state} />}
           </div>

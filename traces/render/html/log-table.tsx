@@ -55,6 +55,14 @@ export function LogTable(props: LogTableProps) {
     const names = mark.parentElement!.firstElementChild!.getBoundingClientRect();
     scroller.current!.scrollLeft -= Math.max(0, names.right - mark.getBoundingClientRect().left);
   }, [marks.join()]);
+  // Part of a number would be misread, so a cell that the names cover in part is hidden.
+  function hideCoveredCells(): void {
+    const cells = [...(scroller.current?.querySelectorAll<HTMLElement>("td, [scope=col]") ?? [])];
+    const edge = scroller.current?.querySelector("th")!.getBoundingClientRect().right ?? 0;
+    const areCovered = cells.map((cell) => cell.getBoundingClientRect().left < edge - 2);
+    for (const [i, cell] of cells.entries()) cell.style.opacity = areCovered[i] ? "0" : "";
+  }
+  useLayoutEffect(hideCoveredCells);
   const runs = rows.flatMap(({ log, old }) => [log.base, ...log.runs, old.base, ...old.runs]);
   const edges = runs.flatMap((run) => ("change" in run ? [run.last - 1, run.last] : [run.last]));
   edges.push(...marks.flatMap((index) => [index - 1, index]));
@@ -97,6 +105,7 @@ export function LogTable(props: LogTableProps) {
         tabIndex={0}
         role="group"
         aria-label="Log of each member"
+        onScroll={hideCoveredCells}
       >
         <table class="logs">
           <tbody>

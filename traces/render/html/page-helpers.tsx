@@ -104,29 +104,6 @@ export const readStepFromUrl = (): number | null => {
   return digits === undefined ? null : Number(digits) - 1;
 };
 
-/**
- * Returns the index of the selected step and a setter, and keeps the selection in sync with the URL
- * fragment. The selection defaults to `first`.
- */
-export function useStepInUrl(
-  count: number,
-  first: number,
-): readonly [number, (index: number) => void] {
-  const [step, setStep] = useState(first);
-  useLayoutEffect(() => {
-    const sync = (): void => setStep((before) => readStepFromUrl() ?? before);
-    sync();
-    addEventListener("hashchange", sync);
-    return () => removeEventListener("hashchange", sync);
-  }, []);
-  const clamp = (index: number): number => Math.max(0, Math.min(count - 1, index));
-  const select = (index: number): void => {
-    setStep(clamp(index));
-    history.replaceState(null, "", formatStepUrlHash(clamp(index)));
-  };
-  return [clamp(step), select];
-}
-
 /** Binds actions to `KeyboardEvent.key` values. */
 export function useKeyboardShortcuts(actions: Readonly<Record<string, () => void>>): void {
   const latest = useRef(actions);

@@ -1,71 +1,102 @@
-/** Plays an execution, and finds the step on which the view rests after a run. */
+/** Holds the one step that all parts of a page show, and advances it while the execution plays. */
 
-import { useLayoutEffect, useState } from "preact/hooks";
+import { clamp } from "es-toolkit";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import { findCandidate } from "../narration.ts";
 import { isNotable } from "../summarize.ts";
-import type { ExecutionTimeline, TimelineEventKind, TimelineStep } from "../timeline.ts";
+import type { ExecutionTimeline, TimelineStep } from "../timeline.ts";
+import { formatStepUrlHash, readStepFromUrl } from "./page-helpers.tsx";
 
 /** How long a step stays on the screen: long enough to see a timer move, or to follow an event. */
-const [tickFrameMs, eventFrameMs] = [350, 800];
+const [tickFrameMs, eventFrameMs] = [400, 700];
 
 const isEvent = (step: TimelineStep): boolean =>
   isNotable(step) || step.lines.length > 0 || findCandidate(step.events) !== undefined;
 
-/** Returns the next step worth showing: an event, the end of a tick that moves a timer, or the last. */
-function findNextFrame({ steps }: ExecutionTimeline, current: number): number {
-  const movesTimer = ({ after }: TimelineStep): boolean =>
-    [...steps[current]!.after].some(
-      ([name, { role, electionElapsed }]) =>
-        role !== "leader" && after.get(name)!.electionElapsed !== electionElapsed,
-    );
-  return steps.findIndex((step, i) => {
-    const next = steps[i + 1];
-    return i > current && (!next || isEvent(step) || (next.tick > step.tick && movesTimer(step)));
-  });
+/** Returns the next step worth showing: an event, the end of a tick, or the last. */
+const findNextFrame = ({ steps }: ExecutionTimeline, current: number): number =>
+  steps.findIndex(
+    (step, i) => i > current && (isEvent(step) || (steps[i + 1]?.tick ?? Infinity) > step.tick),
+  );
+
+export const prefersReducedMotion = (): boolean =>
+  matchMedia("(prefers-reduced-motion: reduce)").matches;
+
+/** Indexes of steps, where -1 is the initial state. */
+interface Head {
+  /** The page shows the state after this step. */
+  readonly step: number;
+  /** The step that playback showed before, if it has just advanced. */
+  readonly previous?: number;
+  /** The last step that has happened. The model may have computed more, which the page hides. */
+  readonly played: number;
+  /** How far it plays: to the timeline's end, or on into new steps. Null while it is paused. */
+  readonly goal: "end" | "onward" | null;
 }
+
+export type Playback = ReturnType<typeof usePlayback>;
 
 /**
- * Advances the selected step while the execution plays. Playback ends at the last step, and as soon
- * as anything else changes the selection or the timeline.
+ * Plays a timeline from the step in the URL, or else from `first`.
+ *
+ * @param extend - Asks for a longer timeline, and returns whether there will be one.
  */
-export function usePlayback(
-  timeline: ExecutionTimeline,
-  selected: number,
-  select: (index: number) => void,
-) {
-  const [head, setHead] = useState<{ timeline: ExecutionTimeline; step: number; runs: boolean }>();
-  const isAtHead = head?.timeline === timeline && head.step === selected;
-  const isPlaying = isAtHead && head.runs;
-  function playFrom(step: number): void {
-    select(step);
-    setHead({ timeline, step, runs: step < timeline.steps.length - 1 });
+export function usePlayback(timeline: ExecutionTimeline, first: number, extend?: () => boolean) {
+  const last = timeline.steps.length - 1;
+  const opening = useRef<Head>({ step: Math.min(first, last), played: last, goal: null }).current;
+  const [head, setHead] = useState(opening);
+  const [speed, setSpeed] = useState(1);
+  const { step, goal } = head;
+  const reach = (index: number): Head => ({
+    step: index,
+    played: Math.max(head.played, index),
+    goal: null,
+  });
+  const select = (index: number): void => setHead(reach(clamp(index, -1, last)));
+  function followUrl(): void {
+    const index = readStepFromUrl();
+    if (index !== null) select(index);
   }
-  const stop = (): void => setHead(undefined);
+  useLayoutEffect(followUrl, []);
   useLayoutEffect(() => {
-    if (!isAtHead) stop();
-    if (!isPlaying) return;
-    const delayMs = isEvent(timeline.steps[selected]!) ? eventFrameMs : tickFrameMs;
-    const timer = setTimeout(() => playFrom(findNextFrame(timeline, selected)), delayMs);
+    addEventListener("hashchange", followUrl);
+    return () => removeEventListener("hashchange", followUrl);
+  });
+  useLayoutEffect(() => {
+    // Browsers limit how often a page may change its URL, so it waits for a pause.
+    if (goal === null && head !== opening) history.replaceState(null, "", formatStepUrlHash(step));
+    if (goal === null) return;
+    if (step >= last) {
+      if (goal === "end" || !extend?.()) setHead({ ...head, goal: null });
+      return;
+    }
+    const advance = () =>
+      setHead({ ...reach(findNextFrame(timeline, step)), previous: step, goal });
+    const frameMs = step >= 0 && isEvent(timeline.steps[step]!) ? eventFrameMs : tickFrameMs;
+    const timer = setTimeout(advance, frameMs / speed);
     return () => clearTimeout(timer);
-  }, [head, isAtHead]);
-  return { isAtHead, isPlaying, playFrom, stop, pause: () => setHead({ ...head!, runs: false }) };
+  }, [head, timeline]);
+  /** Plays to `wanted`. At the end of a timeline that cannot grow, it starts over. */
+  function play(wanted: "end" | "onward"): void {
+    if (step < last) setHead({ ...reach(step), goal: wanted });
+    else setHead(extend ? { ...reach(step), goal: "onward" } : { ...reach(-1), goal: "end" });
+  }
+  return { ...head, setHead, select, play, speed, setSpeed };
 }
 
-/** What a reader looks for after a run, most important first. */
-const keyKinds: readonly TimelineEventKind[] = [
-  "violated",
-  "overwritten",
-  "elected",
-  "deposed",
-  "lostQuorum",
-  "campaign",
-];
-
-/** Returns the index of the step that matters most among `steps`, unless all are routine. */
-export function findKeyStep(steps: readonly TimelineStep[]): number | undefined {
-  const has = (kind: TimelineEventKind) => (step: TimelineStep) =>
-    step.events.some((event) => event.kind === kind);
-  const key = keyKinds.map((kind) => steps.findLast(has(kind))).find(Boolean);
-  return (key ?? steps.find(has("committed")) ?? steps.find(isNotable))?.index;
+/** Returns a timeline as it stood after step `last`, when later deliveries were still in flight. */
+export function cutTimeline(timeline: ExecutionTimeline, last: number): ExecutionTimeline {
+  const arrows = timeline.arrows
+    .filter(({ sendStep }) => sendStep <= last)
+    .map((arrow): typeof arrow =>
+      (arrow.endStep ?? last) > last ? { ...arrow, endStep: null, outcome: "inFlight" } : arrow,
+    );
+  const markers = timeline.markers?.filter(({ step }) => step <= last + 1);
+  return {
+    ...timeline,
+    steps: timeline.steps.slice(0, last + 1),
+    arrows,
+    ...(markers && { markers }),
+  };
 }

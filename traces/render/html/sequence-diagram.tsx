@@ -52,6 +52,8 @@ interface DrawingProps {
   readonly from: number;
   readonly to: number;
   readonly selected: number;
+  /** The step from which playback has just advanced. The messages since then are seen to travel. */
+  readonly previous: number | undefined;
   readonly height: number;
   /** Returns the vertical position of a step. Steps out of range map to the nearest edge. */
   readonly y: (index: number) => number;
@@ -114,6 +116,7 @@ export function SequenceDiagram(props: DrawingProps) {
       {arrows.map((route, i) => (
         <ArrowShape key={i} {...route} />
       ))}
+      <Packets {...props} key={props.selected} />
       {icons.map((icon, i) => (
         <EventIconSvgView key={i} {...icon} />
       ))}
@@ -124,6 +127,21 @@ export function SequenceDiagram(props: DrawingProps) {
       ))}
     </svg>
   );
+}
+
+/** Moves a dot along each message that has just arrived. An answer starts when its request is there. */
+function Packets(props: DrawingProps) {
+  const { timeline, selected, previous = selected } = props;
+  const arrived = timeline.arrows.filter(
+    ({ endStep }) => endStep !== null && previous < endStep && endStep <= selected,
+  );
+  return arrived.map((arrow, i) => {
+    const route = routeArrow(arrow, props);
+    if (route === null || arrow.outcome === "dropped") return null;
+    const isAnswer = arrived.some(({ endStep }) => endStep === arrow.sendStep);
+    const style = `offset-path: path("M${route.x1} ${route.y1}L${route.x2} ${route.y2}"); --hop: ${Number(isAnswer)}`;
+    return <circle key={i} class={`packet ${termCssClassOf(arrow.term)}`} r="5" style={style} />;
+  });
 }
 
 /**

@@ -308,13 +308,13 @@ function Experiment({ member, leader, lastStep, runs, queries }: PreVoteExperime
           href: `incident.html${formatStepUrlHash(lastStep)}`,
         })}
         <Prose
-          text={`. Choose “is cut off”, “times out” and “reconnects” for ${member}, and then “Run until stable”.`}
+          text={`. Click ${member} to choose “is cut off”, “times out” and “reconnects”, and then press “Play”.`}
         />
       </p>
       <ul>
         <li>Without PreVote, {renderResult(queries.asItWas, `${member} deposes ${leader}`)}</li>
         <li>
-          {"If you “Turn PreVote on” first, "}
+          {"If you first “Turn PreVote on”, under “More”, "}
           {renderResult(queries.withPreVote, `${leader} stays the leader`)}
         </li>
       </ul>
