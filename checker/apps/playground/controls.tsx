@@ -175,11 +175,7 @@ function MemberMoves({ branch, actions, chosen, move, say, name, id, group, mark
         />
         is marked for a partition
       </label>
-      <button
-        {...withKey("p")}
-        hidden={group.length === 0}
-        onClick={() => move("partition", group.join(""))}
-      >
+      <button {...withKey("p")} onClick={() => move("partition", group.join(""))}>
         Split off the marked
       </button>
     </>

@@ -17,7 +17,7 @@ import {
   formatLink,
   linkParameter,
   moveAtEnd,
-  takeStep,
+  runScript,
   type Position,
 } from "./moves.ts";
 import { runUntilStable } from "./runs.ts";
@@ -25,7 +25,7 @@ import { runUntilStable } from "./runs.ts";
 const runs = 10;
 
 const rejoin = (position: Position, member: number): Position =>
-  takeStep(moveAtEnd(takeStep(position, member, "isolate"), "timeout", member), member, "heal");
+  runScript(position, `isolate ${member}, timeout ${member}, heal`);
 
 /**
  * Runs the experiment with the moves that a reader would make.

@@ -37,8 +37,7 @@ const allKeys = {
   e: "Show every step",
 };
 
-/** `widenings` say where and how the network of the branch was widened. */
-export function Help({ widenings }: { readonly widenings: readonly string[] }) {
+export function Help() {
   const help = useRef<HTMLDivElement>(null);
   useKeyboardShortcuts({ "?": () => void help.current!.togglePopover() });
   return (
@@ -57,13 +56,7 @@ export function Help({ widenings }: { readonly widenings: readonly string[] }) {
         </dl>
         <p>
           Each step of a branch is checked against the built-in safety invariants, and no other
-          property.
-        </p>
-        <p>
-          {[
-            "If the network forbids a move, it is widened as far as the move needs.",
-            ...widenings,
-          ].join(" ")}
+          property. If the network forbids a move, it is widened as far as the move needs.
         </p>
       </div>
     </>

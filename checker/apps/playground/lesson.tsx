@@ -1,80 +1,86 @@
-/** Leads through a lesson, step by step. */
+/** Leads through a lesson step by step, and computes its conclusion from the run. */
 
-import { attempt } from "es-toolkit";
-import { useMemo } from "preact/hooks";
+import { attempt, compact, uniq } from "es-toolkit";
 
 import type { PlaygroundStart } from "../../../traces/render/html/page-data.ts";
 import { Prose } from "../../../traces/render/html/page-helpers.tsx";
+import { formatCountWithNoun, formatDuration, formatList } from "../../../traces/util/format.ts";
+import { groupToMap } from "../../../traces/util/group.ts";
+import { getTip, type Branch } from "./branch.ts";
 import { describeFailure } from "./controls.tsx";
 import { withKey } from "./keys.tsx";
-import { describeRun, lessons } from "./lessons.ts";
-import { formatLink, type Position } from "./moves.ts";
+import { runScript, type Position } from "./moves.ts";
+import { presentBranch } from "./record.ts";
 
-export type Course = ReturnType<typeof runLesson>;
-
-/** Returns the start and the position after each step. A variant may refuse a step, which ends it. */
-export function runLesson({ title, introduction }: PlaygroundStart, start: Position) {
-  const stops = [{ text: introduction, position: start }];
-  for (const [text, script] of lessons[title] ?? []) {
-    const { position: before } = stops.at(-1)!;
-    const [error, position] = attempt(() => script(before));
-    if (position === null)
-      return { stops, refusal: `The lesson ends early. ${describeFailure(error)}` };
-    stops.push({ text, position });
-  }
-  return { stops, refusal: "" };
+/** What a lesson says at one of its positions. */
+export interface Slide {
+  readonly heading: string;
+  readonly texts: readonly string[];
+  readonly position: Position;
 }
 
-/** Returns the last step of a lesson that a position includes, and whether it has gone its own way since. */
-export function locateInLesson({ stops }: Course, position: Position) {
-  const link = `${formatLink(position)}_`;
-  const index = stops.findLastIndex((stop) => link.startsWith(`${formatLink(stop.position)}_`));
-  return { index, hasLeft: position.moves.length > stops[index]!.position.moves.length };
+/** Runs a lesson, and returns its introduction, its steps and its conclusion. */
+export function runLesson({ introduction, steps = [] }: PlaygroundStart, start: Position): Slide[] {
+  const slides: Slide[] = [{ heading: "", texts: [introduction], position: start }];
+  if (steps.length === 0) return slides;
+  const conclusions: string[] = [];
+  let position = start;
+  const [refusal] = attempt(() => {
+    for (const [i, [script, text]] of steps.entries()) {
+      if (script.startsWith("rewind")) conclusions.push(describeRun(position.branch));
+      position = runScript(position, script);
+      slides.push({ heading: `Step ${i + 1} of ${steps.length}`, texts: [text], position });
+    }
+  });
+  conclusions.push(describeRun(position.branch));
+  if (refusal) conclusions.push(`This variant ends the lesson early. ${describeFailure(refusal)}`);
+  const end = { heading: "Conclusion", texts: conclusions, position: runScript(position, "stop") };
+  return [...slides, end];
 }
 
-interface LessonProps {
-  readonly course: Course;
-  readonly index: number;
-  /** Whether the reader has made moves of their own since step `index`. */
-  readonly hasLeft: boolean;
-  /** Whether the last step has been played to its end. */
-  readonly isOver: boolean;
-  readonly onNext: () => void;
-}
-
-export function Lesson({ course, index, hasLeft, isOver, onNext }: LessonProps) {
-  const { stops, refusal } = course;
-  const count = stops.length - 1;
-  // A step that begins again under other rules ends one run, and each run has its conclusion.
-  const conclusions = useMemo(
-    () =>
-      stops
-        .map(({ position }) => position.branch)
-        .filter(
-          ({ steps }, i) =>
-            i === count || (i > 0 && steps[0] !== stops[i + 1]!.position.branch.steps[0]),
-        )
-        .map(describeRun),
-    [course],
+/** Says what happened in a branch: its elections, the entries that were lost, and its safety. */
+function describeRun(branch: Branch): string {
+  const { timeline, violations } = presentBranch(branch);
+  const events = timeline.steps.flatMap(({ events, timeMs }) =>
+    events.map((event) => ({ ...event, timeMs })),
   );
-  let heading = index === 0 ? `${count} steps` : `Step ${index} of ${count}`;
-  let texts = [stops[index]!.text];
-  if (isOver) [heading, texts] = ["Conclusion", [...conclusions, refusal]];
-  if (hasLeft && index < count)
-    texts = ["You are making your own moves. Next returns to the lesson."];
-  return (
-    <div class="lesson">
-      <div aria-live="polite">
-        {count > 0 && <b>{heading}</b>}
-        {texts.map((text) => (
-          <p key={text}>
-            <Prose text={text} />
-          </p>
-        ))}
-      </div>
-      <button {...withKey("n")} onClick={onNext}>
-        {index < count ? "Next" : "Next lesson"}
-      </button>
+  const campaigns = events.flatMap((event) => (event.kind === "campaign" ? event.term : []));
+  const wins = events.filter((event) => event.kind === "elected");
+  const futile = campaigns.filter((term) => !wins.some((win) => win.term === term));
+  const deposed = events.filter(({ kind }) => kind === "deposed").length;
+  const win = wins.at(-1);
+  const time = win?.timeMs ? ` after ${formatDuration(win.timeMs)}` : "";
+  const losses = groupToMap(
+    events.flatMap((event) => ("wasCommitted" in event ? event : [])),
+    ({ first, wasCommitted }) => `${wasCommitted ? "committed" : "uncommitted"} entry ${first}`,
+  );
+  const violated = formatList(violations.map(({ claim }) => claim.property));
+  return compact([
+    `In ${getTip(branch).setup.variant.name},`,
+    win ? `${win.member} won term ${win.term}${time}.` : "nobody was elected.",
+    futile.length > 0 && `${futile.length} of ${campaigns.length} campaigns failed.`,
+    deposed > 0 && `${formatCountWithNoun(deposed, "leader")} had to step down.`,
+    ...[...losses].map(
+      ([entry, lost]) => `${formatList(uniq(lost.map(({ member }) => member)))} lost the ${entry}.`,
+    ),
+    violated ? `The run violates ${violated}.` : "No safety invariant was violated.",
+  ]).join(" ");
+}
+
+type SlideProps = Omit<Slide, "position"> & { readonly next: string; readonly onNext: () => void };
+
+export const SlideView = ({ heading, texts, next, onNext }: SlideProps) => (
+  <div class="lesson">
+    <div aria-live="polite">
+      {heading && <b>{heading}</b>}
+      {texts.map((text) => (
+        <p key={text}>
+          <Prose text={text} />
+        </p>
+      ))}
     </div>
-  );
-}
+    <button {...withKey("n")} onClick={onNext}>
+      {next}
+    </button>
+  </div>
+);

@@ -85,7 +85,7 @@ const moves = {
   play: (branch, seed) => ({
     branch: extendBranch(branch, passTicks(branch, playedTicks, Number(seed))),
   }),
-  /** Drops the steps that Play had computed ahead. */
+  /** Only ends the branch, such as before the steps that Play had computed ahead. */
   stop: (branch) => ({ branch }),
   /** `group` has a digit for each member on one side. */
   partition(branch, group) {
@@ -198,17 +198,20 @@ export function makeMove(previous: Position, move: Move): Position {
 export const moveAtEnd = (position: Position, kind: Move["kind"], argument: string | number = "") =>
   makeMove(position, { after: position.branch.steps.length, kind, argument: String(argument) });
 
-/** Takes a member's first step of some kind. Throws `UsageError` if it has none. */
-export function takeStep(
-  position: Position,
-  member: number,
-  kind: ClusterAction["kind"],
-): Position {
-  const index = listNextSteps(position.branch).findIndex(
-    ({ action }) => action.member === member && action.kind === kind && !("link" in action),
-  );
-  return moveAtEnd(position, "step", index);
-}
+/**
+ * Makes the moves of a script such as "crash 1, timeout 2, deliver". A command is a move, a kind of
+ * action with the member that takes it, or "rewind", which returns to the initial state.
+ */
+export const runScript = (start: Position, script: string): Position =>
+  script.split(", ").reduce((position, command) => {
+    const [kind = "", argument] = command.split(" ");
+    if (kind === "rewind") return makeMove(position, { after: 0, kind: "stop", argument: "" });
+    if (Object.hasOwn(moves, kind)) return moveAtEnd(position, kind as Move["kind"], argument);
+    const index = listNextSteps(position.branch).findIndex(
+      ({ action }) => action.kind === kind && action.member === Number(argument),
+    );
+    return moveAtEnd(position, "step", index);
+  }, start);
 
 export const isTimePassing = ({ kind }: Move): boolean => kind === "play" || kind === "stop";
 

@@ -6,7 +6,6 @@ import type { Trace } from "../../../traces/format/documents.ts";
 import { createStepRecorder, recordTrace } from "../../../traces/format/record.ts";
 import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
 import type { ExecutionTimeline } from "../../../traces/render/timeline.ts";
-import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { hashDigits } from "../../methods/exhaustive/concrete-steps.ts";
 import { UsageError } from "../../usage/usage-error.ts";
 import { getTip, hasSwitch, listViolations, mergeStages, type Branch } from "./branch.ts";
@@ -68,21 +67,6 @@ export function presentBranch(branch: Branch) {
   const timerRules = stages.map(({ from, cluster }) => ({ from, members: cluster.memberRules }));
   const timeline: ExecutionTimeline = { ...buildTraceTimeline(trace), markers, timerRules };
   return { trace, timeline, violations };
-}
-
-/** Returns a sentence for each time that a move has widened the network. */
-export function describeWidenings({ stages }: Branch): string[] {
-  const formatTicks = (ticks: unknown): string => formatCountWithNoun(Number(ticks), "tick");
-  return stages.flatMap(({ change, from, setup }, i) => {
-    if (change !== "network") return [];
-    const { delay, skew } = setup.searchConfig.network;
-    const old = stages[i - 1]!.setup.searchConfig.network;
-    const bounds = [];
-    if (delay !== old.delay)
-      bounds.push(`a message may take ${delay === 0 ? "part of a tick" : formatTicks(delay)}`);
-    if (skew !== old.skew) bounds.push(`a clock may run ${formatTicks(skew)} ahead`);
-    return `From step ${from + 1} on, ${bounds.join(", and ")}.`;
-  });
 }
 
 /**

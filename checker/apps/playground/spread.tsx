@@ -24,7 +24,7 @@ interface SpreadProps {
   /** Shows the run with this seed. */
   readonly onPick: (start: Position, seed: number) => void;
   /** It is given if the reader asked for the comparison, which then also shows its longest run. */
-  readonly onClose?: () => void;
+  readonly onClose: (() => void) | null;
 }
 
 /** Returns the runs, fastest first. It pauses between them, so that the page stays responsive. */

@@ -17,8 +17,7 @@ import { endSentence } from "../../../traces/util/format.ts";
 import { cutBranch, getTip, openBranch, type Branch } from "./branch.ts";
 import { StepField, describeFailure, useMoveMenus } from "./controls.tsx";
 import { Help, withKey } from "./keys.tsx";
-import { Lesson, locateInLesson, runLesson } from "./lesson.tsx";
-import { lessons } from "./lessons.ts";
+import { SlideView, runLesson } from "./lesson.tsx";
 import { loadPageModule, type EmbeddedModule } from "./modules.ts";
 import {
   followLink,
@@ -27,10 +26,9 @@ import {
   linkParameter,
   makeMove,
   moveAtEnd,
-  type Move,
   type Position,
 } from "./moves.ts";
-import { describeWidenings, presentBranch } from "./record.ts";
+import { presentBranch } from "./record.ts";
 import { readQuery, readSavedQuery, writeQuery } from "./save.ts";
 import { Spread } from "./spread.tsx";
 
@@ -52,22 +50,19 @@ function openStart({ data, module }: ViewerProps) {
   });
   const link = readQuery().get(linkParameter);
   const [fault, linked] = attempt(() => root && (link === null ? root : followLink(root, link)));
-  return {
-    index,
-    root,
-    course: start && root && runLesson(start, root),
-    isLesson: start !== undefined && start.title in lessons,
-    obstacle: `This trace cannot branch. ${describeFailure(error)}`,
-    position:
-      linked ??
-      (root && { ...root, outcome: `The link's branch is not shown. ${describeFailure(fault)}` }),
-  };
+  const outcome = `The link's branch is not shown. ${describeFailure(fault)}`;
+  const position = linked ?? (root && { ...root, outcome });
+  return { index, root, error, position, slides: start && root ? runLesson(start, root) : [] };
 }
+
+/** Time runs at once in a playground, unless it opens on a lesson or on earlier moves. */
+const opensRunning = ({ slides, position, root }: ReturnType<typeof openStart>): boolean =>
+  slides.length === 1 && position === root && !prefersReducedMotion();
 
 export function WhatIfViewer(props: ViewerProps) {
   const starts = props.data.options?.starts;
   const [opened, setOpened] = useState(() => openStart(props));
-  const { root, course, position } = opened;
+  const { root, slides, position } = opened;
   const isBranch = position !== null && (starts !== undefined || position.moves.length > 0);
   const { data, timeline, header, violations } = useMemo(
     () => present(props.data, isBranch ? position.branch : null),
@@ -78,9 +73,11 @@ export function WhatIfViewer(props: ViewerProps) {
   const first = isBranch ? last : findOpeningStep(data, timeline);
   const playback = usePlayback(timeline, first, canGoOn ? extend : undefined);
   const { step, played, goal, setHead } = playback;
-  const place = course && locateInLesson(course, position!);
-  const isOnCourse = opened.isLesson && place?.hasLeft === false;
-  const isOver = isOnCourse && place.index === course!.stops.length - 1 && played === last;
+  // The lesson stands at the last slide whose moves have been made. The reader may have added others.
+  const link = position && `${formatLink(position)}_`;
+  const place = slides.findLastIndex((each) => link!.startsWith(`${formatLink(each.position)}_`));
+  const lessonMoves = slides[place]?.position.moves.length ?? 0;
+  const isOnCourse = slides.length > 1 && position!.moves.length === lessonMoves;
   // Play stops where a recording or a lesson's step ends. Pressed there, it goes on.
   const playsTo = isBranch && !isOnCourse ? "onward" : "end";
   const [notice, say] = useState("");
@@ -88,9 +85,8 @@ export function WhatIfViewer(props: ViewerProps) {
 
   /** Lets the model take further steps, and returns whether it could. */
   function extend(): boolean {
-    const [error, next] = attempt(() =>
-      moveAtEnd(position!, "play", Math.floor(Math.random() * 1e6)),
-    );
+    const seed = Math.floor(Math.random() * 1e6);
+    const [error, next] = attempt(() => moveAtEnd(position!, "play", seed));
     if (next === null) say(`Paused. ${describeFailure(error)}`);
     else setOpened({ ...opened, position: next });
     return next !== null;
@@ -98,46 +94,36 @@ export function WhatIfViewer(props: ViewerProps) {
   /** Shows a position after `count` steps, and plays on from there if there is a goal. */
   function show(next: Position, count: number, wanted: typeof goal = null): void {
     const isSkipped = wanted === "end" && prefersReducedMotion();
-    const index = (isSkipped ? Infinity : count) - 1;
-    const step = Math.min(index, next.branch.steps.length - 1);
+    const end = next.branch.steps.length - 1;
+    const step = isSkipped ? end : Math.min(count - 1, end);
+    const played = wanted === null && next.moves.at(-1)?.kind !== "play" ? end : step;
     setOpened((current) => ({ ...current, position: next }));
-    setHead({
-      step,
-      played: next.moves.length > 0 ? step : Infinity,
-      goal: isSkipped ? null : wanted,
-    });
+    setHead({ step, played, goal: isSkipped ? null : wanted });
     say("");
   }
   // A move follows the step that is shown. If an earlier move is still being shown, it follows that.
   const wanted = goal === "end" && playsTo === "onward" ? last + 1 : step + 1;
   const after = Math.min(wanted, position?.branch.steps.length ?? 0);
-  function move(
-    kind: Move["kind"],
-    argument: string | number = "",
-    from = position!,
-    count = after,
-  ) {
-    const [error, next] = attempt(() =>
-      makeMove(from, { after: count, kind, argument: String(argument) }),
-    );
+  function showMove(make: () => Position): void {
+    const [error, next] = attempt(make);
     if (next === null) say(describeFailure(error));
-    else show(next, count + 1, goal === "onward" ? goal : "end");
+    else show(next, next.moves.at(-1)!.after + 1, goal === "onward" ? goal : "end");
   }
   /** Takes back the last move or step of a lesson, and the time that has passed since. */
   function undo(): void {
     let undone = position!;
-    while (undone.previous?.previous && isTimePassing(undone.moves.at(-1)!))
-      undone = undone.previous;
+    while (undone.moves.length > lessonMoves + 1 && isTimePassing(undone.moves.at(-1)!))
+      undone = undone.previous!;
     compare(null);
     if (undone.previous === undefined) say("There is no move to undo.");
-    else if (isOnCourse) show(course!.stops[place.index - 1]!.position, Infinity);
+    else if (isOnCourse) show(slides[place - 1]!.position, Infinity);
     else show(undone.previous, undone.moves.at(-1)!.after);
   }
-  function showNextStep(): void {
-    const [current, next] = course!.stops.slice(place!.index).map((stop) => stop.position);
+  function showNextSlide(): void {
+    const next = slides[place + 1]?.position;
     compare(null);
     if (next === undefined) chooseStart((opened.index + 1) % starts!.length);
-    else show(next, next.moves[current!.moves.length]!.after + 1, "end");
+    else show(next, next.moves[lessonMoves]!.after + 1, "end");
   }
 
   /** The link with which the reader has left each start. */
@@ -148,30 +134,24 @@ export function WhatIfViewer(props: ViewerProps) {
     const next = openStart(props);
     setOpened(next);
     compare(null);
-    if (next.position)
-      show(next.position, Infinity, next.isLesson || prefersReducedMotion() ? null : "onward");
+    if (next.position) show(next.position, Infinity, opensRunning(next) ? "onward" : null);
   }
   /** Puts the moves into the URL, as far as they have been played, and returns their link. */
   function saveLink(): string | null {
-    const isCut = played < last && !isOnCourse;
-    const stop = { after: played + 1, kind: "stop", argument: "" } as const;
-    const link = position?.moves.length
-      ? formatLink({ ...position, moves: [...position.moves, ...(isCut ? [stop] : [])] })
-      : null;
-    writeQuery({ [linkParameter]: link });
-    return link;
+    const stop = played < last && !isOnCourse ? `_${played + 1}.stop.` : "";
+    const saved = position?.moves.length ? formatLink(position) + stop : null;
+    writeQuery({ [linkParameter]: saved });
+    return saved;
   }
   useLayoutEffect(() => {
     if (goal === null || !position?.moves.every(isTimePassing)) saveLink();
   }, [position, goal]);
-  useLayoutEffect(() => {
-    if (starts && !opened.isLesson && position === root && !prefersReducedMotion())
-      playback.play("onward");
-  }, []);
+  useLayoutEffect(() => void (opensRunning(opened) && playback.play("onward")), []);
 
   const branch = useMemo(() => position && cutBranch(position.branch, after), [position, after]);
   const { memberMenus, menu } = useMoveMenus(branch, {
-    move,
+    move: (kind, argument = "") =>
+      showMove(() => makeMove(position!, { after, kind, argument: String(argument) })),
     say,
     commit() {
       saveLink();
@@ -186,17 +166,37 @@ export function WhatIfViewer(props: ViewerProps) {
   let status = played >= last && !isOnCourse ? (position?.outcome ?? "") : "";
   if (position && wanted > after)
     status = `Faults stop at step ${after + 1}. A branch cannot begin later, because the model changes there.`;
-  const pick = (from: Position, seed: number) => move("run", seed, from, from.branch.steps.length);
+  if (position === null) status = `This trace cannot branch. ${describeFailure(opened.error)}`;
   const found = violations.filter(({ step }) => step <= played).map(({ text }) => text);
+
+  const isLastSlide = place === slides.length - 1;
+  // A lesson that has run two variants concludes with a sample of both.
+  const hasTwoVariants = position?.branch.stages.some(({ change }) => change === "variant");
+  const sampled = compared ?? (isOnCourse && isLastSlide && hasTwoVariants ? root : null);
+  function showRun(from: Position, seed: number): void {
+    compare(sampled);
+    showMove(() => moveAtEnd(from, "run", seed));
+  }
   const banner = (
     <>
-      {course && <Lesson {...{ course, ...place!, isOver }} onNext={showNextStep} />}
-      {compared && <Spread start={compared} onPick={pick} onClose={() => compare(null)} />}
-      {isOver &&
-        !compared &&
-        position!.branch.stages.some(({ change }) => change === "variant") && (
-          <Spread start={root!} onPick={pick} />
-        )}
+      {slides[place] && (
+        <SlideView
+          {...slides[place]}
+          {...(!isOnCourse &&
+            !isLastSlide && { texts: ["You have taken over. Next returns to the lesson."] })}
+          next={
+            isLastSlide
+              ? starts![opened.index + 1]
+                ? `Lesson ${opened.index + 1}`
+                : "Free play"
+              : "Next"
+          }
+          onNext={showNextSlide}
+        />
+      )}
+      {sampled && (
+        <Spread start={sampled} onPick={showRun} onClose={compared && (() => compare(null))} />
+      )}
     </>
   );
   const tools = (
@@ -224,7 +224,7 @@ export function WhatIfViewer(props: ViewerProps) {
         </select>
       )}
       <p role="status">
-        <Prose text={position ? notice || status : opened.obstacle} />
+        <Prose text={notice || status} />
       </p>
     </>
   );
@@ -232,7 +232,7 @@ export function WhatIfViewer(props: ViewerProps) {
     <ExecutionView
       {...{ data, timeline, playback, playsTo, banner, tools, memberMenus }}
       header={found.length > 0 ? { ...header, paragraphs: found } : header}
-      menu={[menu, <Help widenings={position ? describeWidenings(position.branch) : []} />]}
+      menu={[menu, <Help />]}
     />
   );
 }
@@ -252,15 +252,16 @@ function present(given: TraceData, branch: Branch | null) {
     .flatMap(({ change, setup }) => (change === "network" ? [] : setup.variant.name))
     .join(", then ");
   const { name: variant, rules } = getTip(branch).setup.variant;
+  const { Rules, Network, Clocks } = describeTraceConfiguration({ ...trace, variant, rules });
+  const isPlayground = original.options?.starts !== undefined;
   const header = {
-    ...buildPageHeaderData({ ...data, trace: { ...trace, variant, rules } }),
-    title: `What if: ${variants}, in a branch after step ${branch.shared}`,
-    paragraphs: ["No step violates a built-in safety invariant."],
+    ...buildPageHeaderData(data),
+    title: isPlayground
+      ? `Playground: ${variants}`
+      : `What if: ${variants}, in a branch after step ${branch.shared}`,
+    paragraphs: isPlayground ? [] : ["No step violates a built-in safety invariant."],
+    subtitle: `Model: ${Rules}. Network: ${Network}. Clocks: ${Clocks}.`,
   };
-  const { Network, Clocks } = describeTraceConfiguration(trace);
-  const subtitle = `Network: ${Network}. Clocks: ${Clocks}.`;
-  if (original.options?.starts)
-    Object.assign(header, { title: `Playground: ${variants}`, subtitle, paragraphs: [] });
   const told = violations.map(({ claim, reason }) => {
     const step = claim.step ?? -1;
     return { step, text: `Step ${step + 1} violates ${claim.property}: ${endSentence(reason)}` };

@@ -18,7 +18,7 @@ export const renderLink = ({ text, href }: PageLink) => (
 );
 
 export const PageHeader = ({ title, paragraphs, subtitle, links, holdsModule }: PageHeaderData) => (
-  <header class="titles">
+  <header class="titles" aria-live="polite">
     {links.length > 0 && <nav>{links.map(renderLink)}</nav>}
     <h1>
       <Prose text={title} />
