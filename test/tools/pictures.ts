@@ -17,8 +17,8 @@ import { generateIncidentCaseStudyFiles } from "../traces/render/report.ts";
 
 /** Parts a leader and one follower from the majority, which elects another leader. */
 async function teachMinority(page: Page): Promise<void> {
-  await page.getByLabel("Start", { exact: true }).selectOption("A leader in the minority");
-  for (const key of "m2mp1r3td") await page.keyboard.press(key);
+  await page.getByLabel("Lesson").selectOption("5. A leader in the minority");
+  for (const key of "nnn") await page.keyboard.press(key);
 }
 
 const starts = listStarts(resolveVariant("raft-basic"), {});

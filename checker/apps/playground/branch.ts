@@ -2,13 +2,14 @@
 
 import { mapValues, omit, pick, unionBy } from "es-toolkit";
 
-import { clusterStateKey, createUnreducedCluster } from "../../../model/cluster/cluster.ts";
+import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
 import { overrideSearchConfig, type NetworkModel } from "../../../model/cluster/config.ts";
 import { nodeStateKey } from "../../../model/cluster/member.ts";
 import { startPath, type ClusterStep } from "../../../model/cluster/path.ts";
 import { listScenarioMembers } from "../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
 import type { ClusterTransitionSystem, ClusterState } from "../../../model/cluster/system.ts";
+import { findRegisteredModule } from "../../../model/cluster/variant-modules.ts";
 import type { RaftVariant } from "../../../model/cluster/variants.ts";
 import { computeMaxElectionTimeout } from "../../../model/raft/election.ts";
 import type { Trace } from "../../../traces/format/documents.ts";
@@ -51,6 +52,8 @@ function widenSetup(trace: Trace): ModelSetup {
   for (const name of ["crashes", "restarts", "partitions", "heals", "proposals"] as const)
     budgets[name] += allowance;
   if (mayLoseWrites(variant.rules)) budgets.powerLosses = (budgets.powerLosses ?? 0) + allowance;
+  if (findRegisteredModule(variant.rules.module)?.inputs)
+    budgets.inputs = (budgets.inputs ?? 0) + allowance;
   // Only a flapping link can be cut or healed. Those of the trace keep their direction.
   const ids = listScenarioMembers(scenario).map(({ node }) => node);
   const flappingLinks = unionBy(
@@ -126,13 +129,8 @@ export const extendBranch = (branch: Branch, steps: readonly ClusterStep[]): Bra
   steps: [...branch.steps, ...steps],
 });
 
-/** Tests whether a branch needs two variants. One that is chosen in its own initial state does not. */
 export const hasSwitch = ({ stages }: Branch): boolean =>
-  stages.some(
-    ({ change, from, start, cluster }) =>
-      change === "variant" &&
-      (from > 0 || clusterStateKey(start) !== clusterStateKey(cluster.initial[0])),
-  );
+  stages.some(({ change }) => change === "variant");
 
 export const hasMessages = ({ localStates }: ClusterState): boolean =>
   localStates.some(({ inbox, up, paused }) => inbox.length > 0 && up && paused === undefined);
@@ -199,7 +197,8 @@ export function mergeStages(branch: Branch): Branch {
 
 /**
  * Lets every member go on under other rules, without a restart. If they leave a module, they lose
- * its state, and their timeouts return to etcd's range.
+ * its state, and their timeouts return to etcd's range. Before the first step, the branch begins in
+ * the variant's own initial state instead, so that it can be saved as a trace.
  */
 export function switchVariant(
   branch: Branch,
@@ -212,6 +211,8 @@ export function switchVariant(
   );
   const setup = { ...old, variant, scenario: { ...old.scenario, memberOverrides } };
   const cluster = createUnreducedCluster(setup);
+  if (branch.steps.length === 0)
+    return { ...branch, stages: [{ from: 0, setup, cluster, start: cluster.initial[0] }] };
   const localStates = state.localStates.map((member, i) => {
     if (variant.rules.module === old.variant.rules.module) return member;
     const { own, maxTimeout, ...node } = member.node;

@@ -11,7 +11,6 @@ import { Prose, useKeyboardShortcuts } from "../../../traces/render/html/page-he
 import { nameMessage } from "../../../traces/render/narration.ts";
 import { formatChange } from "../../../traces/render/values.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
-import { isJsonEqual } from "../../../traces/util/json-diff.ts";
 import { UsageError } from "../../usage/usage-error.ts";
 import { getTip, hasSwitch, type Branch } from "./branch.ts";
 import { moveKeys, withKey } from "./keys.tsx";
@@ -112,6 +111,7 @@ export function useMoveMenus(branch: Branch | null, commands: Commands) {
       <button aria-disabled={hasSwitch(branch)} onClick={saveAsTrace}>
         Save trace
       </button>
+      <button popovertarget="help">Keys (?)</button>
     </div>
   );
   return { memberMenus, menu };
@@ -211,12 +211,16 @@ function Switches({ branch, move }: Pick<MemberProps, "branch" | "move">) {
   );
 }
 
-/** Words an action that has no button of its own, because few traces allow it. */
-function describeRareAction(
-  action: ClusterAction,
-  members: readonly { name: string }[],
-): string | null {
+/** Words an action that is offered only while it is possible, or returns null if it is not offered. */
+function describeAction(action: ClusterAction, { trace: { members } }: Branch): string | null {
   const nameOf = (id: number): string => members[id - 1]!.name;
+  if (action.kind === "deliver" || action.kind === "lose") {
+    const message = toTraceMessage(action.message, members);
+    const term = message.term ? ` (term ${message.term})` : "";
+    return `${action.kind === "lose" ? "misses" : "gets"} ${message.from}'s ${nameMessage(message)}${term}`;
+  }
+  if (action.kind === "input")
+    return `gets ${action.name} ${action.value ?? ""} ${action.peer ? `about ${nameOf(action.peer)}` : ""}`;
   if (action.kind === "read") return "gets a read";
   if (action.kind === "stallDisk") return "has its disk stall";
   if (action.kind === "restart" && action.writes)
@@ -230,25 +234,18 @@ function describeRareAction(
 
 /** Offers a member's rare actions, and to deliver or lose each message that can arrive there next. */
 function SingleSteps({ branch, actions, chosen, move, id }: MemberProps) {
-  const { members } = branch.trace;
-  return actions.map((action, i) => {
-    if (action.member !== id) return null;
-    let text = describeRareAction(action, members);
-    let attributes = {};
-    if (action.kind === "deliver" || action.kind === "lose") {
-      // A delivery is listed once for each of its outcomes, such as the timeouts that it may draw.
-      if (isJsonEqual(action, actions[i - 1])) return null;
-      const message = toTraceMessage(action.message, members);
-      const term = message.term ? ` (term ${message.term})` : "";
-      text = `${action.kind === "lose" ? "misses" : "gets"} ${message.from}'s ${nameMessage(message)}${term}`;
-      attributes = withKey(action.kind === "lose" ? "l" : "a", id === chosen);
-    }
+  const texts = actions.map((action) => action.member === id && describeAction(action, branch));
+  return texts.map((text, i) => {
+    // An action is listed once for each of its outcomes, such as the timeouts that it may draw.
+    if (!text || text === texts[i - 1]) return null;
+    const { kind } = actions[i]!;
+    const key =
+      (kind === "deliver" || kind === "lose") &&
+      withKey(kind === "lose" ? "l" : "a", id === chosen);
     return (
-      text && (
-        <button key={i} {...attributes} onClick={() => move("step", i)}>
-          <Prose text={text} />
-        </button>
-      )
+      <button key={i} {...key} onClick={() => move("step", i)}>
+        <Prose text={text} />
+      </button>
     );
   });
 }

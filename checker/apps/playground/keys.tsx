@@ -41,24 +41,19 @@ export function Help() {
   const help = useRef<HTMLDivElement>(null);
   useKeyboardShortcuts({ "?": () => void help.current!.togglePopover() });
   return (
-    <>
-      <button title="List the keys (?)" popovertarget="help">
-        Keys
-      </button>
-      <div ref={help} id="help" popover="auto">
-        <dl>
-          {Object.entries(allKeys).map(([key, text]) => (
-            <div key={key}>
-              <dt>{key}</dt>
-              <dd>{text}</dd>
-            </div>
-          ))}
-        </dl>
-        <p>
-          Each step of a branch is checked against the built-in safety invariants, and no other
-          property. If the network forbids a move, it is widened as far as the move needs.
-        </p>
-      </div>
-    </>
+    <div ref={help} id="help" popover="auto">
+      <dl>
+        {Object.entries(allKeys).map(([key, text]) => (
+          <div key={key}>
+            <dt>{key}</dt>
+            <dd>{text}</dd>
+          </div>
+        ))}
+      </dl>
+      <p>
+        Each step of a branch is checked against the built-in safety invariants, and no other
+        property. If the network forbids a move, it is widened as far as the move needs.
+      </p>
+    </div>
   );
 }

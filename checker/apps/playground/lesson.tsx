@@ -2,10 +2,15 @@
 
 import { attempt, compact, uniq } from "es-toolkit";
 
+import type { PartialMemberState } from "../../../traces/format/election-events.ts";
 import type { PlaygroundStart } from "../../../traces/render/html/page-data.ts";
 import { Prose } from "../../../traces/render/html/page-helpers.tsx";
-import { formatCountWithNoun, formatDuration, formatList } from "../../../traces/util/format.ts";
-import { groupToMap } from "../../../traces/util/group.ts";
+import {
+  formatCountWithNoun,
+  formatDuration,
+  formatList,
+  formatTimesOccurred,
+} from "../../../traces/util/format.ts";
 import { getTip, type Branch } from "./branch.ts";
 import { describeFailure } from "./controls.tsx";
 import { withKey } from "./keys.tsx";
@@ -50,19 +55,22 @@ function describeRun(branch: Branch): string {
   const deposed = events.filter(({ kind }) => kind === "deposed").length;
   const win = wins.at(-1);
   const time = win?.timeMs ? ` after ${formatDuration(win.timeMs)}` : "";
-  const losses = groupToMap(
-    events.flatMap((event) => ("wasCommitted" in event ? event : [])),
-    ({ first, wasCommitted }) => `${wasCommitted ? "committed" : "uncommitted"} entry ${first}`,
-  );
+  const losses = events.filter((event) => "wasCommitted" in event);
+  function describeLoss({ first, term }: (typeof losses)[number]): string {
+    const losers = losses.filter((loss) => loss.first === first).map(({ member }) => member);
+    const hasCommitted = ({ commit = 0, log }: PartialMemberState): boolean =>
+      commit >= first && log?.runs.find(({ last }) => last >= first)?.term === term;
+    const keeper = timeline.steps.find(({ member, after }) => hasCommitted(after.get(member)!));
+    return `${formatList(uniq(losers).sort())} lost entry ${first}, which ${keeper?.member ?? "nobody"} had committed.`;
+  }
   const violated = formatList(violations.map(({ claim }) => claim.property));
   return compact([
     `In ${getTip(branch).setup.variant.name},`,
     win ? `${win.member} won term ${win.term}${time}.` : "nobody was elected.",
-    futile.length > 0 && `${futile.length} of ${campaigns.length} campaigns failed.`,
-    deposed > 0 && `${formatCountWithNoun(deposed, "leader")} had to step down.`,
-    ...[...losses].map(
-      ([entry, lost]) => `${formatList(uniq(lost.map(({ member }) => member)))} lost the ${entry}.`,
-    ),
+    futile.length > 0 &&
+      `Of ${formatCountWithNoun(campaigns.length, "campaign")}, ${futile.length} failed.`,
+    deposed > 0 && `A leader was deposed ${formatTimesOccurred(deposed)}.`,
+    ...uniq(losses.map(describeLoss)),
     violated ? `The run violates ${violated}.` : "No safety invariant was violated.",
   ]).join(" ");
 }

@@ -1,6 +1,6 @@
 /** Continues a branch without faults: messages arrive at once, and the members tick in turn. */
 
-import { sortBy } from "es-toolkit";
+import { isEqual, sortBy } from "es-toolkit";
 
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
 import { edgeLabelFlags, leaderChangeLabels } from "../../../model/cluster/edge-labels.ts";
@@ -46,6 +46,9 @@ const isImmediate = ({ kind }: ClusterAction): boolean =>
 
 const isSnapshotSuccess = (action: ClusterAction): boolean =>
   action.kind === "reportSnapshot" && !action.hasFailed;
+
+const isSameInput = (a: ClusterAction, b: ClusterAction): boolean =>
+  isEqual({ ...a, draws: null }, { ...b, draws: null });
 
 const isTick = ({ kind }: ClusterAction, { paused }: Member): boolean =>
   kind === "tick" || kind === "missedTick" || (kind === "pause" && paused !== undefined);
@@ -108,6 +111,11 @@ function* takeSteps(
     let next: ReturnType<typeof tryAction>;
     for (const member of state.localStates) next ??= tryAction(member, isImmediate);
     next ??= deliverNext();
+    // The model allows a module's notice once between two ticks, and only while it is true.
+    for (const member of state.localStates)
+      for (const { action } of listTransitions(member))
+        if (action.kind === "notice")
+          next ??= tryAction(member, (other) => isSameInput(action, other));
     for (const member of sortBy(state.localStates, [({ node }) => dueAt[node.id - 1]])) {
       // A module may ignore a report, which must not keep it from ticking.
       const order = hasReported ? [isTick, isSnapshotSuccess] : [isSnapshotSuccess, isTick];

@@ -41,7 +41,8 @@ async function sampleRuns(branch: Branch): Promise<Run[]> {
   return sortBy(runs, ["recoveryMs"]);
 }
 
-const formatTime = (ms: number): string => (ms === 0 ? "0 s" : formatDuration(ms));
+const formatTime = (ms: number): string =>
+  (ms === 0 ? "0 s" : formatDuration(ms)).replace(" ", "\u00a0");
 
 const listTimes = (runs: readonly Run[]): number[] =>
   runs.map(({ recoveryMs }) => recoveryMs).filter(Number.isFinite);

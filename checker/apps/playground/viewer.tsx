@@ -14,7 +14,7 @@ import {
 import { Prose } from "../../../traces/render/html/page-helpers.tsx";
 import { prefersReducedMotion, usePlayback } from "../../../traces/render/html/playback.ts";
 import { endSentence } from "../../../traces/util/format.ts";
-import { cutBranch, getTip, openBranch, type Branch } from "./branch.ts";
+import { cutBranch, openBranch, type Branch } from "./branch.ts";
 import { StepField, describeFailure, useMoveMenus } from "./controls.tsx";
 import { Help, withKey } from "./keys.tsx";
 import { SlideView, runLesson } from "./lesson.tsx";
@@ -171,7 +171,7 @@ export function WhatIfViewer(props: ViewerProps) {
 
   const isLastSlide = place === slides.length - 1;
   // A lesson that has run two variants concludes with a sample of both.
-  const hasTwoVariants = position?.branch.stages.some(({ change }) => change === "variant");
+  const hasTwoVariants = position?.branch.stages[0] !== root?.branch.stages[0];
   const sampled = compared ?? (isOnCourse && isLastSlide && hasTwoVariants ? root : null);
   function showRun(from: Position, seed: number): void {
     compare(sampled);
@@ -223,6 +223,7 @@ export function WhatIfViewer(props: ViewerProps) {
           ))}
         </select>
       )}
+      <Help />
       <p role="status">
         <Prose text={notice || status} />
       </p>
@@ -230,9 +231,8 @@ export function WhatIfViewer(props: ViewerProps) {
   );
   return (
     <ExecutionView
-      {...{ data, timeline, playback, playsTo, banner, tools, memberMenus }}
+      {...{ data, timeline, playback, playsTo, banner, tools, menu, memberMenus }}
       header={found.length > 0 ? { ...header, paragraphs: found } : header}
-      menu={[menu, <Help />]}
     />
   );
 }
@@ -251,8 +251,7 @@ function present(given: TraceData, branch: Branch | null) {
   const variants = branch.stages
     .flatMap(({ change, setup }) => (change === "network" ? [] : setup.variant.name))
     .join(", then ");
-  const { name: variant, rules } = getTip(branch).setup.variant;
-  const { Rules, Network, Clocks } = describeTraceConfiguration({ ...trace, variant, rules });
+  const { Network, Clocks } = describeTraceConfiguration(trace);
   const isPlayground = original.options?.starts !== undefined;
   const header = {
     ...buildPageHeaderData(data),
@@ -260,7 +259,7 @@ function present(given: TraceData, branch: Branch | null) {
       ? `Playground: ${variants}`
       : `What if: ${variants}, in a branch after step ${branch.shared}`,
     paragraphs: isPlayground ? [] : ["No step violates a built-in safety invariant."],
-    subtitle: `Model: ${Rules}. Network: ${Network}. Clocks: ${Clocks}.`,
+    subtitle: `Network: ${Network}. Clocks: ${Clocks}.`,
   };
   const told = violations.map(({ claim, reason }) => {
     const step = claim.step ?? -1;

@@ -1,5 +1,6 @@
 /** Opens HTML reports in the locally installed Chromium. */
 
+import assert from "node:assert/strict";
 import { existsSync, mkdtempSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -48,6 +49,16 @@ export interface BrowserPageOptions {
   readonly height?: number;
   readonly scheme?: "light" | "dark";
   readonly hash?: string;
+  /**
+   * Lets the page animate, on a clock that moves only when the test says so. All pages of the browser
+   * then share that clock. By default, the page is asked for reduced motion, so moves take no time.
+   */
+  readonly hasMotion?: boolean;
+}
+
+export async function stopClock(page: Page): Promise<void> {
+  await page.clock.install({ time: 0 });
+  await page.clock.pauseAt(86_400_000);
 }
 
 /** Writes HTML to a temporary file, opens it, and waits until its script has started. */
@@ -60,7 +71,9 @@ export async function openHtmlInBrowser(
   writeFileSync(file, html);
   const page = await (await (sharedWindow ??= openWindow())).newPage();
   await page.setViewportSize({ width, height });
-  await page.emulateMedia({ colorScheme: scheme });
+  const reducedMotion = options.hasMotion ? "no-preference" : "reduce";
+  await page.emulateMedia({ colorScheme: scheme, reducedMotion });
+  if (options.hasMotion) await stopClock(page);
   const errors: string[] = [];
   const requests: string[] = [];
   page.on("console", (message) => {
@@ -85,13 +98,38 @@ export async function readSelectedStep(page: Page): Promise<number> {
 export const waitForText = (page: Page, selector: string, text: RegExp): Promise<void> =>
   page.locator(selector).filter({ hasText: text }).first().waitFor();
 
-/** Chooses the step after which "What if" goes on, by keyboard. */
+/** Chooses the step after which a move goes on, by keyboard. */
 export async function branchAfter(page: Page, step: number): Promise<void> {
   for (const key of ["g", ...String(step), "Enter"]) await page.keyboard.press(key);
 }
 
-/** Presses a button by keyboard. `group` names the member or message to which it belongs. */
-export function pressButton(page: Page, name: string, group?: string): Promise<void> {
-  const scope = group === undefined ? page : page.getByRole("group", { name: group, exact: true });
-  return scope.getByRole("button", { name, exact: true }).press("Enter");
+/** Presses a button by keyboard. It first opens the menu of `member`, or "More" if that holds it. */
+export async function pressButton(
+  page: Page,
+  name: string | RegExp,
+  member?: string,
+): Promise<void> {
+  const button = page.getByRole("button", { name, exact: true });
+  if (member !== undefined) await page.getByLabel(`Moves of ${member}`).press("Enter");
+  else if (!(await button.isVisible()))
+    await page.getByText("More", { exact: true }).press("Enter");
+  await button.press("Enter");
+}
+
+export async function pressKeys(page: Page, keys: string): Promise<void> {
+  for (const key of keys.replaceAll(" ", "")) await page.keyboard.press(key);
+}
+
+/** Returns the step that the page shows, after asserting that all of its parts show that one. */
+export async function readShownStep(page: Page): Promise<number> {
+  const step = Number(await page.getByLabel("Step", { exact: true }).inputValue());
+  if (step === 0) return step;
+  assert.match(await page.innerText(".moment"), new RegExp(`^After step ${step}\\b`));
+  assert.match(await page.innerText(".step-panel h2"), new RegExp(`^Steps? (\\d+ to )?${step}\\b`));
+  const row = (await page.innerText("[aria-current] .step-number")).split("–").map(Number);
+  assert.ok(
+    row[0]! <= step && step <= row.at(-1)!,
+    `step ${step} is not in the row ${row.join("–")}`,
+  );
+  return step;
 }

@@ -1,7 +1,7 @@
 /** Tests the navigation, security and accessibility of HTML reports in Chromium. */
 
 import assert from "node:assert/strict";
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { once } from "es-toolkit";
@@ -13,6 +13,7 @@ import {
   branchAfter,
   closeBrowser,
   pressButton,
+  pressKeys,
   openHtmlInBrowser,
   waitForText,
   readSelectedStep,
@@ -189,30 +190,30 @@ describe("interactive HTML report", () => {
 describe("What if", () => {
   test("the guide's lesson on Figure 8 has its three endings", async () => {
     await withPage(await renderTracePage(figure8Trace), {}, async ({ page }) => {
-      async function crashAndElect(fate: "Lose" | "Deliver"): Promise<void> {
+      async function crashAndElect(fate: "misses" | "gets"): Promise<void> {
         await pressButton(page, "crashes", "mn-0");
-        await pressButton(page, fate, "mn-0 → mn-1: entry 3");
+        await pressButton(page, new RegExp(`^${fate} mn-0's entry 3`), "mn-1");
         await pressButton(page, "times out", "sn-2");
         await pressButton(page, "Deliver everything");
       }
-      await page.keyboard.press("w");
-      await page.press(".what-if summary", "Enter");
       await branchAfter(page, 6);
-      await crashAndElect("Lose");
-      await waitForText(page, "[role=alert]", /LeaderCompleteness, StateMachineSafety/);
+      await crashAndElect("misses");
+      await waitForText(page, "header", /violates LeaderCompleteness.*violates StateMachineSafety/);
       assert.match(await saveAndReplay(page), /LeaderCompleteness is violated/);
 
       await branchAfter(page, 6);
-      await crashAndElect("Deliver");
+      await crashAndElect("gets");
       await waitForText(page, ".row", /sn-2 campaigns.*mn-1 rejects/);
-      assert.equal(await page.textContent("[role=alert]"), "");
+      await waitForText(page, "header", /No step violates/);
 
       await branchAfter(page, 5);
-      await page.selectOption(".what-if select", "raft-basic");
-      await pressButton(page, "Deliver", "mn-1 → mn-0: ack of 2");
-      await crashAndElect("Lose");
+      await pressButton(page, "More");
+      await page.getByLabel("Variant").selectOption("raft-basic");
+      await page.keyboard.press("Escape");
+      await pressButton(page, /^gets mn-1's ack of 2/, "mn-0");
+      await crashAndElect("misses");
       await waitForText(page, ".row", /overwrites its entry 2/);
-      assert.equal(await page.textContent("[role=alert]"), "");
+      await waitForText(page, "header", /No step violates/);
     });
   });
 
@@ -221,14 +222,16 @@ describe("What if", () => {
       const readRows = () => page.locator(".rows li").allTextContents();
       const original = await readRows();
       await branchAfter(page, 14);
-      for (const key of [...Array<string>(7).fill("Tab"), "Enter"]) await page.keyboard.press(key);
-      await waitForText(page, ":focus", /restarts/);
-      await page.keyboard.press("Enter");
+      // The first member follows the list, and the first move in its menu is a crash.
+      for (const key of ["Tab", "Enter", "Tab", "Enter"]) await page.keyboard.press(key);
+      await waitForText(page, ".row", /mn-0 crashes/);
+      for (const key of ["Enter", "Tab", "Enter"]) await page.keyboard.press(key);
+      await waitForText(page, ".row", /mn-0 restarts/);
       await pressButton(page, "Turn PreVote on");
       await waitForText(page, ".marker", /etcd-3.4\+prevote/);
-      await waitForText(page, "header", /Model: etcd-3.4\+prevote/);
-      await pressButton(page, "Run 100 times");
-      await pressButton(page, "Show the longest");
+      await waitForText(page, "h1", /then etcd-3.4\+prevote/);
+      await pressKeys(page, "s");
+      await page.waitForSelector(".histogram");
       await pressButton(page, "Save trace");
       await waitForText(page, "[role=status]", /with a switch as a page/);
       await page.locator(".row > a").first().click();
@@ -250,11 +253,10 @@ describe("What if", () => {
       await renderTracePage(figure8Trace),
       { width, height: 768, scheme },
       async ({ page }) => {
-        await page.keyboard.press("w");
-        await page.press(".what-if summary", "Enter");
         await pressButton(page, "crashes", "sn-2");
-        await pressButton(page, "Run 100 times");
+        await pressKeys(page, "s");
         await page.waitForSelector(".histogram");
+        await page.getByLabel("Moves of mn-1").click();
         await assertAccessible(page, scheme);
         for (const selector of ["html", ".panel"])
           assert.ok(await page.$eval(selector, (box) => box.scrollWidth <= box.clientWidth));
@@ -262,7 +264,7 @@ describe("What if", () => {
     );
   });
 
-  test("a page holds a module's code only after an export that names it", async (context) => {
+  test("a page holds a module's code only after a command that names it", async (context) => {
     const directory = createTempDirectory(context);
     const [file, json, out] = [
       join(directory, "own.mjs"),
@@ -285,8 +287,7 @@ describe("What if", () => {
     const plain = await renderTracePage(trace);
     assert.ok(!plain.includes("own code"));
     await withPage(plain, {}, async ({ page }) => {
-      await page.keyboard.press("w");
-      await waitForText(page, ".what-if", /cannot branch.*--variant FILE/);
+      await waitForText(page, "[role=status]", /cannot branch.*--variant FILE/);
     });
 
     await runQuorate("export", json, "--to", "html", "--variant", file, "--out", out);
@@ -295,9 +296,19 @@ describe("What if", () => {
       assert.ok(!html.includes(secret), secret);
     await withPage(html, {}, async ({ page }) => {
       await waitForText(page, ".subtitle", /contains the module’s code/);
-      await page.keyboard.press("w");
-      await pressButton(page, "Run 100 times");
-      await pressButton(page, "Show the longest");
+      await pressKeys(page, "s");
+      await waitForText(page, "h1", /^What if/);
+      await saveAndReplay(page, "--variant", file);
+    });
+
+    const checked = join(directory, "checked");
+    await runQuorate("check", file, "--property", "StepDowns:0", "--out", checked);
+    const name = readdirSync(checked, { recursive: true, encoding: "utf8" }).find((each) =>
+      each.endsWith(".html"),
+    )!;
+    await withPage(readFileSync(join(checked, name), "utf8"), {}, async ({ page }) => {
+      await waitForText(page, ".subtitle", /contains the module’s code/);
+      await pressButton(page, "crashes", "mn-0");
       await saveAndReplay(page, "--variant", file);
     });
   });

@@ -8,16 +8,21 @@ import { afterEach, test } from "vitest";
 import { renderTracePage } from "../../../checker/apps/playground/page.ts";
 import { incidentTrace } from "../../checker/apps/playground/traces.ts";
 import { assertInView, withPage } from "./assertions.ts";
-import { closeBrowser, pressButton, readSelectedStep } from "./browser.ts";
+import {
+  branchAfter,
+  closeBrowser,
+  pressButton,
+  readSelectedStep,
+  readShownStep,
+  stopClock,
+} from "./browser.ts";
 
 // All pages of a browser share the stopped clock.
 afterEach(closeBrowser);
 
 const withIncident = async (hash: string, act: (page: Page) => Promise<void>) =>
   withPage(await renderTracePage(incidentTrace), { hash }, async ({ page }) => {
-    await page.emulateMedia({ reducedMotion: "reduce" });
-    await page.clock.install({ time: 0 });
-    await page.clock.pauseAt(86_400_000);
+    await stopClock(page);
     await act(page);
   });
 
@@ -43,7 +48,9 @@ test("playing the incident shows lost elections resetting the voters' timers", a
 
     await page.emulateMedia({ reducedMotion: "no-preference" });
     await page.keyboard.press("Space");
-    assert.equal(await readSelectedStep(page), 1);
+    await showNextFrame(page);
+    assert.ok((await readShownStep(page)) > incidentTrace.steps.length);
+    assert.match(await page.innerText("h1"), /^What if/);
     assert.notEqual(
       await page.$eval(".elapsed", (bar) => getComputedStyle(bar).transitionDuration),
       "0s",
@@ -51,24 +58,18 @@ test("playing the incident shows lost elections resetting the voters' timers", a
   });
 });
 
-test("a pause keeps its step within a row, and another key or a move ends playback", async () => {
+test("a pause keeps its step within a row, and so does a step that is typed", async () => {
   await withIncident("#step=117", async (page) => {
+    assert.equal(await readShownStep(page), 117);
     await pressButton(page, "Play");
     await showNextFrame(page);
     // The button has the focus, and must not be pressed twice.
     await page.keyboard.press("Space");
     await showNextFrame(page);
-    assert.equal(await page.getByLabel("After step").inputValue(), "118");
-    for (const key of ["k", "c"]) {
-      await page.keyboard.press("P");
-      assert.equal(await page.innerText(".play"), "Pause");
-      await page.keyboard.press(key);
-      const step = await readSelectedStep(page);
-      await showNextFrame(page);
-      assert.deepEqual(
-        [await page.innerText(".play"), await readSelectedStep(page)],
-        ["Play", step],
-      );
-    }
+    assert.deepEqual([await readShownStep(page), await readSelectedStep(page)], [118, 118]);
+    await page.keyboard.press("P");
+    await branchAfter(page, 120);
+    await showNextFrame(page);
+    assert.deepEqual([await page.innerText(".play"), await readShownStep(page)], ["Play", 120]);
   });
 });

@@ -7,11 +7,19 @@ import { join } from "node:path";
 
 import { memoize } from "es-toolkit";
 import type { Page } from "playwright-core";
-import { afterAll, describe, test } from "vitest";
+import { afterAll, afterEach, describe, test } from "vitest";
 
+import type { Trace } from "../../../traces/format/documents.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
 import { assertAccessible, assertInView, saveAndReplay, saveFile, withPage } from "./assertions.ts";
-import { closeBrowser, pressButton, waitForText } from "./browser.ts";
+import {
+  closeBrowser,
+  pressButton,
+  pressKeys,
+  readShownStep,
+  stopClock,
+  waitForText,
+} from "./browser.ts";
 
 /** Returns the page that `quorate play` writes for arguments that are separated by spaces. */
 const writePage = memoize(async (args: string): Promise<string> => {
@@ -31,11 +39,7 @@ const writePage = memoize(async (args: string): Promise<string> => {
 });
 
 const chooseStart = (page: Page, label: string) =>
-  page.getByLabel("Start", { exact: true }).selectOption({ label });
-
-async function pressKeys(page: Page, keys: string): Promise<void> {
-  for (const key of keys.replaceAll(" ", "")) await page.keyboard.press(key);
-}
+  page.getByLabel("Lesson").selectOption({ label });
 
 /** Returns the terms in each member's log. A star marks a committed entry. */
 const readLogs = (page: Page) =>
@@ -49,91 +53,250 @@ const readLogs = (page: Page) =>
 
 const readRoles = (page: Page) =>
   page
-    .$$eval(".step-panel .state tbody tr:first-child td", (cells) =>
-      cells.map((cell) => (cell.querySelector("ins") ?? cell).textContent),
-    )
-    .then((cells) => cells.slice(0, cells.length / 2));
+    .locator(".state")
+    .first()
+    .locator("tbody tr:first-child td")
+    .evaluateAll((cells) => cells.map((cell) => (cell.querySelector("ins") ?? cell).textContent));
 
 afterAll(closeBrowser);
 
+describe("time runs", () => {
+  // All pages of a browser share the stopped clock.
+  afterEach(closeBrowser);
+
+  /** Moves the clock until the page shows a row. Random timeouts decide how long that takes. */
+  async function playUntil(page: Page, text: RegExp): Promise<void> {
+    for (
+      let seconds = 0;
+      (await page.locator(".row", { hasText: text }).count()) === 0;
+      seconds += 1
+    ) {
+      assert.ok(seconds < 200, `no row matches ${text}`);
+      await page.clock.runFor(1000);
+      await readShownStep(page);
+    }
+  }
+
+  test.for([
+    [1366, 768],
+    [390, 844],
+  ] as const)(
+    "a crashed leader is replaced without another click, at %i × %i",
+    async ([width, height]) => {
+      await withPage(await writePage(""), { width, height, hasMotion: true }, async ({ page }) => {
+        await page.clock.runFor(2000);
+        assert.ok((await page.locator(".packet").count()) > 0);
+        assert.ok((await page.locator(".timeline").boundingBox())!.height > 0.6 * height);
+        const beforeCrash = await readShownStep(page);
+        await page.getByLabel("Moves of S1").click();
+        await page.getByRole("button", { name: "crashes" }).click();
+        await page.clock.runFor(2500);
+        assert.match(await page.locator(".timer").nth(1).innerText(), /^[4-7]/);
+        await playUntil(page, /is elected/);
+        assert.equal(await page.evaluate("document.documentElement.scrollWidth"), width);
+
+        const saved = await saveFile(page, "Save trace");
+        const { steps } = JSON.parse(readFileSync(saved, "utf8")) as Trace;
+        assert.equal(steps.length, await readShownStep(page));
+        assert.equal((await runQuorate("replay", saved)).code, 0);
+
+        await pressButton(page, "Undo");
+        await page.clock.runFor(2000);
+        assert.equal(await readShownStep(page), beforeCrash);
+        assert.deepEqual(await readRoles(page), ["leader", "follower", "follower"]);
+      });
+    },
+  );
+
+  test("the speed scales time, and a move is shown step by step even while it is paused", async () => {
+    await withPage(await writePage(""), { hasMotion: true }, async ({ page }) => {
+      const readTick = async () =>
+        Number(/tick (\d+)/.exec(await page.innerText(".step-time"))![1]);
+      await page.clock.runFor(4000);
+      assert.equal(await readTick(), 10);
+      await page.getByLabel("Speed").selectOption("4");
+      await page.clock.runFor(4300);
+      assert.equal(await readTick(), 50);
+      await pressKeys(page, "P 1c 2t");
+      assert.deepEqual(await readRoles(page), ["down", "follower", "follower"]);
+      await page.clock.runFor(60_000);
+      assert.deepEqual(await readRoles(page), ["down", "candidate", "follower"]);
+    });
+  });
+
+  test("with reduced motion it starts paused, and Play still advances the model", async () => {
+    await withPage(await writePage(""), {}, async ({ page }) => {
+      assert.deepEqual([await page.innerText(".play"), await readShownStep(page)], ["Play", 0]);
+      await stopClock(page);
+      await pressKeys(page, "1c P");
+      await playUntil(page, /is elected/);
+    });
+  });
+
+  test("a page that is left running pauses at its limit, says so, and still saves", async () => {
+    await withPage(await writePage("--members 7"), { hasMotion: true }, async ({ page }) => {
+      // Each selection beyond the last step makes Play compute its next stretch.
+      while ((await page.innerText("[role=status]")) === "") {
+        await page.evaluate(() => {
+          history.replaceState(null, "", "#step=99999");
+          dispatchEvent(new Event("hashchange"));
+        });
+        await pressKeys(page, "P");
+      }
+      assert.match(await page.innerText("[role=status]"), /^Paused\..* limit of 10,000 steps/);
+      assert.ok((await page.locator("*").count()) < 2000);
+      await pressKeys(page, "1c");
+      assert.equal((await readRoles(page))[0], "down");
+      await saveAndReplay(page);
+      await pressButton(page, "Start over");
+      assert.equal(await readShownStep(page), 0);
+    });
+  });
+
+  test("a module's own messages and notices are played, and its inputs are offered", async () => {
+    const file = "test/checker/variants/cases/designs/quiesce-ok.mjs";
+    await withPage(await writePage(file), { hasMotion: true }, async ({ page }) => {
+      await page.clock.runFor(2000);
+      await pressButton(page, "gets nodeDown about S3", "S2");
+      await pressKeys(page, "1c");
+      await playUntil(page, /is elected/);
+      await saveAndReplay(page, "--variant", file);
+    });
+  });
+
+  test("Next plays a step of a lesson and waits, and Undo returns to the step before", async () => {
+    await withPage(await writePage(""), { hasMotion: true }, async ({ page }) => {
+      await chooseStart(page, "7. Figure 8, with the bug");
+      await pressKeys(page, "nnn");
+      assert.doesNotMatch(await page.innerText("header"), /violates/);
+      await playUntil(page, /violates LeaderCompleteness/);
+      await page.clock.runFor(60_000);
+      assert.match(await page.innerText("header"), /violates StateMachineSafety/);
+      assert.equal(await page.innerText(".play"), "Play");
+      await assertInView(page, "[aria-current] .description");
+      await pressKeys(page, "u");
+      assert.match(await page.innerText(".lesson"), /^Step 2 of 3/);
+      await pressKeys(page, "2c");
+      assert.match(await page.innerText(".lesson"), /Next returns to the lesson/);
+      await pressKeys(page, "n");
+      assert.equal((await readRoles(page))[1], "follower");
+    });
+  });
+});
+
 describe("a teacher's lessons", () => {
-  test.for(["raft-basic", "etcd-3.6"])("a split vote in %s takes three moves", async (variant) => {
-    await withPage(await writePage(variant), {}, async ({ page }) => {
-      await chooseStart(page, "A split vote");
+  /** Presses Next until the conclusion, and returns it. */
+  async function conclude(page: Page): Promise<string> {
+    while (!(await page.innerText(".lesson")).startsWith("Conclusion")) {
+      await pressButton(page, "Next");
+      await readShownStep(page);
+    }
+    return await page.innerText(".lesson");
+  }
+
+  test("the first lesson shows the incident's two loops, and then PreVote", async () => {
+    await withPage(await writePage(""), { width: 1366, height: 768 }, async ({ page }) => {
+      await pressButton(page, "Lesson 1");
+      await pressKeys(page, "nn");
+      await waitForText(page, ".row", /ignore it \(lease\)/);
+      await assertInView(page, ".row:has-text('deposes mn-0') .description");
+      await pressKeys(page, "n");
+      assert.equal(await page.locator(".reset").count(), 2);
+      const conclusion = await conclude(page);
+      assert.match(
+        conclusion,
+        /In etcd-3.1.4, .* Of 7 campaigns, 5 failed\. A leader was deposed 2 times/,
+      );
+      assert.match(
+        conclusion,
+        /In etcd-3.4\+prevote, \S+ won term 153 after [\d.]+ s\. A leader was deposed once/,
+      );
+      await page.waitForSelector(".histogram");
+      const samples = await page.locator(".spread > div").allInnerTexts();
+      const [without, withPreVote] = samples.map((text) =>
+        Number(/longest ([\d.]+)\ss/.exec(text)![1]),
+      );
+      assert.ok(2 * withPreVote! < without!);
+      assert.deepEqual(
+        await page.locator(".histogram span:last-child").allInnerTexts(),
+        Array(2).fill(`${without}\u00a0s`),
+      );
+      await assertAccessible(page);
+      await saveAndReplay(page);
+    });
+  });
+
+  test.for(["raft-basic", "etcd-3.6"])(
+    "the other lessons reach their conclusions in %s",
+    async (variant) => {
+      await withPage(await writePage(variant), {}, async ({ page }) => {
+        for (const [title, expected] of [
+          ["2. A leader crashes", /S[23] won term/],
+          ["3. A new cluster", /S1 won term/],
+          [
+            "4. A split vote",
+            variant === "raft-basic" ? /Of 3 campaigns, 2 failed/ : /S[23] won term/,
+          ],
+          [
+            "5. A leader in the minority",
+            /S3 won term 2.* S1 and S2 lost entry 2, which nobody had/,
+          ],
+          [
+            "6. Figure 8",
+            /S5 won term 5.* lost entry 2, which nobody had committed\. No safety invariant/,
+          ],
+          ["7. Figure 8, with the bug", /which S1 had committed.* violates LeaderCompleteness/],
+        ] as const) {
+          await chooseStart(page, title);
+          const conclusion = await conclude(page);
+          assert.match(conclusion, expected);
+          assert.doesNotMatch(conclusion, /ends the lesson early/);
+          await saveAndReplay(page);
+        }
+      });
+    },
+  );
+
+  test("a conclusion follows the run: a leader that commits with a minority is unsafe", async () => {
+    await withPage(await writePage("mutant:minority-quorum"), {}, async ({ page }) => {
+      await chooseStart(page, "5. A leader in the minority");
+      assert.match(await conclude(page), /The run violates/);
+    });
+  });
+
+  test("a split vote takes three moves by hand", async () => {
+    await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
+      await chooseStart(page, "4. A split vote");
       await pressButton(page, "times out", "S2");
       await pressButton(page, "times out", "S3");
       await pressButton(page, "Deliver everything");
       assert.deepEqual(await readRoles(page), ["down", "candidate", "candidate"]);
       await waitForText(page, ".row", /S3 rejects .*\(already voted for itself\)/);
       assert.equal(await page.locator(".marker").count(), 0);
-      assert.match(
-        (await page.textContent("#help"))!,
-        /From step \d+ on, a message may take 1 tick/,
-      );
+      assert.match(await page.innerText(".subtitle"), /Network: .*1 tick/);
       await saveAndReplay(page);
     });
   });
 
-  test.for(["raft-basic", "etcd-3.6"])(
-    "in %s, a leader in the minority loses its write in eight moves",
-    async (variant) => {
-      await withPage(await writePage(variant), {}, async ({ page }) => {
-        await chooseStart(page, "A leader in the minority");
-        await pressKeys(page, "1m 2m p 1r 3t d");
-        assert.deepEqual(await readLogs(page), ["1* 1", "1* 1", "1* 2*", "1* 2*", "1* 2*"]);
-        assert.match(await page.innerText(".moment"), /Partition: S1, S2 \| S3, S4, S5/);
-        assert.equal(await page.locator(".timer").nth(2).innerText(), "–");
-        assert.equal(await page.locator(".drawing .wall").count(), 1);
-        await pressKeys(page, "h s");
-        assert.doesNotMatch(await page.innerText(".moment"), /Partition/);
-        await assertInView(page, ".row.key:has-text('overwrites') .description");
-        for (const log of await readLogs(page)) assert.match(log, /^1\* 2\*/);
-        await waitForText(page, ".row", /S1 .*overwrites its entry 2/);
-        await saveAndReplay(page);
-      });
-    },
-  );
-
-  test("Figure 8 takes five moves, and violates an invariant only with the bug", async () => {
-    await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
-      await chooseStart(page, "Figure 8");
-      assert.deepEqual(await readLogs(page), ["1* 2 4", "1* 2", "1* 2", "1*", "1* 3"]);
-      await pressKeys(page, "1c 2l 3l 5t d");
-      assert.equal((await readLogs(page))[1], "1* 3* 5*");
-      assert.equal(await page.textContent("[role=alert]"), "");
-
-      await pressKeys(page, "uuuu 2a 3a 5t d");
-      assert.deepEqual(await readLogs(page), ["1* 2 4", "1* 2 4", "1* 2 4", "1*", "1* 3"]);
-
-      await chooseStart(page, "Figure 8, with the bug");
-      await waitForText(
-        page,
-        ".step-panel",
-        /differs from its base[^]*Step 9: S1 .* commits entry 2/,
-      );
-      await pressKeys(page, "1c 2l 3l 5t d");
-      await waitForText(page, "[role=alert]", /LeaderCompleteness, StateMachineSafety/);
-      assert.match(await saveAndReplay(page), /LeaderCompleteness is violated/);
+  test("the keys split off a minority, whose leader cannot commit", async () => {
+    await withPage(await writePage("raft-basic --members 5"), {}, async ({ page }) => {
+      await pressKeys(page, "1m 2m p 1r 3t d");
+      assert.deepEqual(await readLogs(page), ["1* 1", "1* 1", "1* 2*", "1* 2*", "1* 2*"]);
+      assert.match(await page.innerText(".moment"), /Partition: S1, S2 \| S3, S4, S5/);
+      assert.equal(await page.locator(".timer").nth(2).innerText(), "–");
+      assert.equal(await page.locator(".drawing .wall").count(), 1);
+      await pressKeys(page, "h");
+      assert.doesNotMatch(await page.innerText(".moment"), /Partition/);
     });
   });
 
-  test("the guide's keys commit a write, and elect a first leader", async () => {
+  test("in Figure 8, S5 cannot win if entry 3 arrives, and votes are counted one by one", async () => {
     await withPage(await writePage("raft-basic --members 5"), {}, async ({ page }) => {
-      await pressKeys(page, "1r d c s");
-      assert.deepEqual((await readRoles(page)).sort(), [
-        "down",
-        "follower",
-        "follower",
-        "follower",
-        "leader",
-      ]);
-      await assertInView(page, ".row.key:has-text('is elected') .description");
-      assert.ok((await page.locator(".drawing .idle").count()) > 0);
-      assert.ok((await page.locator(".drawing .arrow:has-text('MsgHeartbeat')").count()) < 20);
-      assert.equal((await readLogs(page))[0], "1* 1*");
-      // The last row spans two election timeouts, and the panel shows the state at its end.
-      assert.ok(Number(/tick (\d+)/.exec(await page.innerText(".step-time"))![1]) > 25);
-      await chooseStart(page, "A new cluster");
+      await chooseStart(page, "6. Figure 8");
+      assert.deepEqual(await readLogs(page), ["1* 2 4", "1* 2", "1* 2", "1*", "1* 3"]);
+      await pressKeys(page, "1c 2a 3a 5t d");
+      assert.deepEqual(await readLogs(page), ["1* 2 4", "1* 2 4", "1* 2 4", "1*", "1* 3"]);
+      await chooseStart(page, "3. A new cluster");
       await pressKeys(page, "1t 2a 1a");
       assert.equal(await page.innerText(".ballots"), "votes ✓✓···");
       await pressKeys(page, "3a 1a");
@@ -141,21 +304,14 @@ describe("a teacher's lessons", () => {
     });
   });
 
-  test("three moves show that PreVote shortens the incident", async () => {
-    await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
-      async function sampleLongestSeconds(): Promise<number> {
-        await pressButton(page, "Run 100 times");
-        return Number(/longest ([\d.]+) s/.exec(await page.innerText(".spread"))![1]);
-      }
-      await chooseStart(page, "The incident's reboot");
-      const without = await sampleLongestSeconds();
-      await pressButton(page, "Turn PreVote on");
-      assert.ok(2 * (await sampleLongestSeconds()) < without);
-      const earlier = /Compare etcd-3\.1\.4\..* longest ([\d.]+) s/.exec(
-        await page.innerText(".spread"),
-      );
-      assert.equal(Number(earlier?.[1]), without);
-      assert.equal(await page.innerText(".histogram span:last-child"), `${earlier![1]} s`);
+  test("a comparison has a histogram for each variant, and shows its longest run", async () => {
+    await withPage(await writePage("raft-basic --members 5"), {}, async ({ page }) => {
+      await pressKeys(page, "1c s");
+      await waitForText(page, ".row", /is elected/);
+      assert.equal(await page.locator(".histogram").count(), 2);
+      await assertInView(page, "[aria-current] .description");
+      await pressButton(page, "Close");
+      assert.equal(await page.locator(".spread").count(), 0);
     });
   });
 });
@@ -165,8 +321,8 @@ describe("the playground", () => {
     const readRows = (page: Page) => page.locator(".rows li").allTextContents();
     let [html, rows] = ["", [""]];
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
-      await chooseStart(page, "A split vote");
-      await pressKeys(page, "2t 3t d v n");
+      await chooseStart(page, "4. A split vote");
+      await pressKeys(page, "2t 3t d v 2t");
       rows = await readRows(page);
       html = readFileSync(await saveFile(page, "Save page"), "utf8");
     });
@@ -174,7 +330,8 @@ describe("the playground", () => {
       assert.deepEqual(await readRows(page), rows);
       await pressKeys(page, "uuuuu");
       await page.reload();
-      await page.waitForSelector("html[data-ready] .initial-state");
+      await page.waitForSelector("html[data-ready]");
+      assert.equal(await readShownStep(page), 0);
       await pressKeys(page, "2t");
       rows = await readRows(page);
       html = readFileSync(await saveFile(page, "Save page"), "utf8");
@@ -182,35 +339,23 @@ describe("the playground", () => {
     await withPage(html, {}, async ({ page }) => assert.deepEqual(await readRows(page), rows));
   });
 
-  test("another lesson keeps the moves, and keys that are typed during a run all count", async () => {
+  test("another lesson keeps the moves", async () => {
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
       await pressKeys(page, "1c");
-      await chooseStart(page, "A new cluster");
-      await waitForText(
-        page,
-        "[role=status]",
-        /“A healthy cluster” again to return to your 1 move/,
-      );
-      await chooseStart(page, "A healthy cluster");
+      await chooseStart(page, "3. A new cluster");
+      await chooseStart(page, "Free play");
       assert.deepEqual(await readRoles(page), ["down", "follower", "follower"]);
-      // Only promises settle between these keys, so no run can end before the last.
-      await page.evaluate(async () => {
-        for (const key of "SvS") {
-          document.body.dispatchEvent(new KeyboardEvent("keydown", { key, bubbles: true }));
-          await Promise.resolve();
-        }
-      });
-      await waitForText(page, ".spread", /Compare raft-basic\. Time to a stable leader/);
     });
   });
 
   test("? lists the keys, and neither the menu nor the step field keeps them", async () => {
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
-      await page.getByLabel("Start", { exact: true }).focus();
+      await page.getByLabel("Lesson").focus();
       await pressKeys(page, "2c");
       await page.keyboard.press("ArrowRight");
-      assert.equal(await page.getByLabel("Start", { exact: true }).inputValue(), "0");
+      assert.equal(await page.getByLabel("Lesson").inputValue(), "0");
       await pressKeys(page, "g?");
+      assert.ok(await page.isVisible("#help"));
       assert.match(await page.innerText(":popover-open"), /times out/);
       await assertAccessible(page);
       await page.keyboard.press("Escape");
@@ -244,13 +389,13 @@ describe("the playground", () => {
     [1366, 768, "light"],
     [911, 512, "dark"],
   ] as const)(
-    "the diagram, five logs and the moves fit in %i × %i",
+    "the diagram, five logs and the controls fit in %i × %i",
     async ([width, height, scheme]) => {
       await withPage(await writePage("raft-basic"), { width, height, scheme }, async ({ page }) => {
-        await chooseStart(page, "Figure 8, with the bug");
+        await chooseStart(page, "7. Figure 8, with the bug");
         await pressKeys(page, "1c 2l 3l 5t d");
         assert.deepEqual(await page.locator("tr:has(.conflict) th").allInnerTexts(), ["S1", "S5"]);
-        for (const selector of [".timeline", ".member-logs", ".parties", ".what-if"]) {
+        for (const selector of [".timeline", ".member-logs", ".parties", ".toolbar"]) {
           const box = (await page.locator(selector).first().boundingBox())!;
           assert.ok(box.y >= 0 && box.y + box.height <= height + 1, selector);
         }
@@ -265,7 +410,7 @@ describe("the playground", () => {
       await writePage("etcd-3.6 --scenario reads"),
       { width: 390 },
       async ({ page }) => {
-        await pressButton(page, "mn-0 gets a read");
+        await pressButton(page, "gets a read", "mn-0");
         await pressKeys(page, "d");
         await waitForText(page, ".row", /read index/);
         assert.equal(await page.evaluate("document.documentElement.scrollWidth"), 390);

@@ -71,7 +71,7 @@ function playRandomly(start: Position, dice: Dice, others: Move["kind"][] = []):
       "timeout",
       "deliver",
       "run",
-      "tick",
+      "play",
       "partition",
       "heal",
       ...others,

@@ -9,17 +9,9 @@ import { parseTrace } from "../../../../checker/api.ts";
 import { resolveVariant } from "../../../../checker/plan/options/setup.ts";
 import { verifyTrace } from "../../../../checker/replay/verify.ts";
 import { cutBranch, getTip, openBranch } from "../../../../checker/apps/playground/branch.ts";
-import {
-  listNextSteps,
-  makeMove,
-  type Move,
-  type Position,
-} from "../../../../checker/apps/playground/moves.ts";
-import {
-  describeWidenings,
-  presentBranch,
-  saveBranch,
-} from "../../../../checker/apps/playground/record.ts";
+import { runScript } from "../../../../checker/apps/playground/moves.ts";
+import { presentBranch, saveBranch } from "../../../../checker/apps/playground/record.ts";
+import { passTicks } from "../../../../checker/apps/playground/runs.ts";
 import { listStarts } from "../../../../checker/apps/playground/starts.ts";
 import { summarizeStepRanges } from "../../../../traces/render/summarize.ts";
 
@@ -28,17 +20,7 @@ const starts = once(() => listStarts(resolveVariant("raft-basic"), {}));
 /** Makes moves such as "timeout 2" or "crash 1", each at the end of the branch. */
 function play(title: string, ...moves: string[]) {
   const { trace } = starts().find((start) => start.title === title)!;
-  let position: Position = { branch: openBranch(trace), moves: [] };
-  for (const move of moves) {
-    const [kind = "", argument = ""] = move.split(" ");
-    const after = position.branch.steps.length;
-    const index = listNextSteps(position.branch).findIndex(
-      ({ action }) => action.kind === kind && action.member === Number(argument),
-    );
-    position = ["crash", "restart", "propose"].includes(kind)
-      ? makeMove(position, { after, kind: "step", argument: String(index) })
-      : makeMove(position, { after, kind: kind as Move["kind"], argument });
-  }
+  const position = runScript({ branch: openBranch(trace), moves: [] }, moves.join(", "));
   const { setup, state } = getTip(position.branch);
   const nodes = state.localStates.map(({ node }) => node);
   return { ...position, ...state, nodes, network: setup.searchConfig.network };
@@ -65,9 +47,6 @@ test("a vote splits on a network that is widened by one tick, and the trace repl
   );
   assert.deepEqual([network.delay, network.skew], [1, 1]);
   const { from } = branch.stages[1]!;
-  assert.deepEqual(describeWidenings(branch), [
-    `From step ${from + 1} on, a message may take 1 tick.`,
-  ]);
   assert.equal(getTip(cutBranch(branch, from)).setup.searchConfig.network.delay, "sync");
   const saved = await saveBranch(branch);
   assert.equal(saved.network.delay, 1);
@@ -75,15 +54,14 @@ test("a vote splits on a network that is widened by one tick, and the trace repl
 });
 
 test("a follower that hears from its leader times out because its clock runs ahead", async () => {
-  const { branch, nodes, network } = play("A healthy cluster", "timeout 2");
+  const { branch, nodes, network } = play("Free play", "timeout 2");
   assert.deepEqual([nodes[1]!.role, network.delay, network.skew], ["candidate", "sync", 10]);
   assert.ok(verifyTrace(await saveBranch(branch), null).ok);
 });
 
 test("in one tick, every member ticks once, even if its clock is ahead", () => {
-  const before = play("A healthy cluster", "timeout 2", "deliver").branch.steps.length;
-  const { branch } = play("A healthy cluster", "timeout 2", "deliver", "tick 0");
-  const ticks = branch.steps.slice(before).filter(({ action }) => action.kind === "tick");
+  const { branch } = play("Free play", "timeout 2", "deliver");
+  const ticks = passTicks(branch, 1, 0).filter(({ action }) => action.kind === "tick");
   assert.deepEqual(ticks.map(({ action }) => action.member).sort(), [1, 2, 3]);
 });
 
@@ -99,12 +77,12 @@ test("a partition cuts the links between two groups only, also with messages in 
   assert.equal(rows.at(-1)!.description, "The links from S1 and S2 to S3, S4 and S5 break.");
   assert.ok(verifyTrace(await saveBranch(branch), null).ok);
   for (const group of ["", "123"])
-    assert.throws(() => play("A healthy cluster", `partition ${group}`), /Mark some/);
+    assert.throws(() => play("Free play", `partition ${group}`), /Mark some/);
 });
 
 test("a member that is down is parted too, but cannot heal its links", () => {
   const { nodes } = play(
-    "A healthy cluster",
+    "Free play",
     "crash 3",
     "partition 3",
     "restart 3",
@@ -115,21 +93,18 @@ test("a member that is down is parted too, but cannot heal its links", () => {
     nodes.map(({ commit }) => commit),
     [2, 2, 1],
   );
-  assert.match(
-    play("A healthy cluster", "partition 12", "crash 2", "heal").outcome!,
-    /has not healed/,
-  );
+  assert.match(play("Free play", "partition 12", "crash 2", "heal").outcome!, /has not healed/);
 });
 
 test("a switch that is taken back at once leaves a branch that can be saved", async () => {
-  const { branch } = play("A healthy cluster", "tick 0", "prevote", "prevote off");
+  const { branch } = play("Free play", "propose 1", "prevote", "prevote off");
   assert.equal((await saveBranch(branch)).variant, "raft-basic");
 });
 
-test.for(["A healthy cluster", "The incident's reboot"])(
+test.for(["Free play", "The incident"])(
   "%s with PreVote from the start saves as a trace of that variant",
   async (title) => {
-    const { branch } = play(title, "prevote", "tick 0", "timeout 3", "deliver");
+    const { branch } = play(title, "prevote", "timeout 3", "deliver");
     const saved = await saveBranch(branch);
     assert.ok(saved.rules.preVote && saved.steps.length === branch.steps.length);
     assert.ok(verifyTrace(parseTrace(JSON.stringify(saved)), null).ok);
