@@ -82,7 +82,7 @@ export function useMoveMenus(branch: Branch | null, commands: Commands) {
   const memberMenus = members.map(({ name }, i) => {
     const props = { branch, actions, chosen, move, say, name, id: i + 1, group, mark };
     return (
-      <div key={name} class={i + 1 === chosen ? "chosen" : ""} onClick={closeMenu}>
+      <div key={name} class={i + 1 === chosen ? "chosen" : ""} onClickCapture={closeMenu}>
         {steps === null && <Prose text={describeFailure(error)} />}
         <MemberMoves {...props} />
         <SingleSteps {...props} />
@@ -95,7 +95,7 @@ export function useMoveMenus(branch: Branch | null, commands: Commands) {
     say(savePage());
   }
   const menu = (
-    <div onClick={closeMenu}>
+    <div onClickCapture={closeMenu}>
       <button {...withKey("d")} onClick={() => move("deliver")}>
         Deliver everything
       </button>

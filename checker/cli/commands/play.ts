@@ -1,4 +1,4 @@
-/** `quorate play`: writes a page in which the reader drives a cluster by hand. */
+/** `quorate play`: writes a page in which a cluster runs, and the reader disturbs it. */
 
 import { dirname, join } from "node:path";
 
