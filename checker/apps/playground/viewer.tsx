@@ -96,7 +96,7 @@ export function WhatIfViewer(props: ViewerProps) {
     const isSkipped = wanted === "end" && prefersReducedMotion();
     const end = next.branch.steps.length - 1;
     const step = isSkipped ? end : Math.min(count - 1, end);
-    const played = wanted === null && next.moves.at(-1)?.kind !== "play" ? end : step;
+    const played = wanted === null && next.moves.at(-1)?.kind !== "play" ? Infinity : step;
     setOpened((current) => ({ ...current, position: next }));
     setHead({ step, played, goal: isSkipped ? null : wanted });
     say("");
@@ -158,8 +158,9 @@ export function WhatIfViewer(props: ViewerProps) {
       return cutBranch(position!.branch, played + 1);
     },
     compare() {
+      const [, start] = attempt(() => makeMove(position!, { after, kind: "stop", argument: "" }));
       playback.select(step);
-      compare({ ...position!, branch: branch! });
+      compare(start);
     },
     startOver: () => show(root!, Infinity),
   });
@@ -177,6 +178,7 @@ export function WhatIfViewer(props: ViewerProps) {
     compare(sampled);
     showMove(() => moveAtEnd(from, "run", seed));
   }
+  const sequel = starts?.[opened.index + 1] ? `Lesson ${opened.index + 1}` : "Free play";
   const banner = (
     <>
       {slides[place] && (
@@ -184,13 +186,7 @@ export function WhatIfViewer(props: ViewerProps) {
           {...slides[place]}
           {...(!isOnCourse &&
             !isLastSlide && { texts: ["You have taken over. Next returns to the lesson."] })}
-          next={
-            isLastSlide
-              ? starts![opened.index + 1]
-                ? `Lesson ${opened.index + 1}`
-                : "Free play"
-              : "Next"
-          }
+          next={isLastSlide ? sequel : "Next"}
           onNext={showNextSlide}
         />
       )}

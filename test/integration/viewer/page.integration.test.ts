@@ -245,6 +245,17 @@ describe("What if", () => {
     });
   });
 
+  test("undoing a comparison from the middle of a trace restores all of its steps", async () => {
+    await withPage(await renderTracePage(incidentTrace), { hash: "#step=14" }, async ({ page }) => {
+      await pressKeys(page, "s");
+      await waitForText(page, "h1", /^What if/);
+      await pressKeys(page, "uu");
+      await page.keyboard.press("End");
+      assert.equal(await readSelectedStep(page), incidentTrace.steps.length);
+      assert.equal(await page.innerText("[role=status]"), "");
+    });
+  });
+
   test.for([
     [1366, "dark"],
     [390, "light"],

@@ -50,7 +50,7 @@ export function usePlayback(timeline: ExecutionTimeline, first: number, extend?:
   const { step, goal } = head;
   const reach = (index: number): Head => ({
     step: index,
-    played: Math.max(head.played, index),
+    played: clamp(head.played, index, last),
     goal: null,
   });
   const select = (index: number): void => setHead(reach(clamp(index, -1, last)));
