@@ -89,10 +89,10 @@ test("the page of a matching trace quotes each line of the log with its number a
     /Counterexample: [^]*125 of 125 election lines match[^]*9 election rounds, and exceeds ElectionRounds:8 at step 165/,
   );
   assert.doesNotMatch(page, /violates/);
-  const quotes = [...page.matchAll(/<code title="([^"]+)">(\S+) .*?incident\.txt:(\d+)</g)];
+  const quotes = [...page.matchAll(/incident\.txt:(\d+)<\/span><code title="([^"]+)">(\S+) /g)];
   assert.match(page, />mn-0 ignored MsgVote from mn-1 at term 151: lease is not expired/);
   assert.equal(quotes.length, 125);
-  for (const [, text, member, line] of quotes)
+  for (const [, line, text, member] of quotes)
     for (const part of [member!, text!]) assert.ok(log[Number(line) - 1]!.includes(part), line);
   const times = [...page.matchAll(/"log-time">(\S+) on <.*?>(.*?)'s<.*?incident\.txt:(\d+)/g)];
   assert.ok(times.length > 9);

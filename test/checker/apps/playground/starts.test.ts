@@ -104,7 +104,7 @@ test("a switch that is taken back at once leaves a branch that can be saved", as
 test.for(["Free play", "The incident"])(
   "%s with PreVote from the start saves as a trace of that variant",
   async (title) => {
-    const { branch } = play(title, "prevote", "timeout 3", "deliver");
+    const { branch } = play(title, "prevote", "timeout 2", "deliver");
     const saved = await saveBranch(branch);
     assert.ok(saved.rules.preVote && saved.steps.length === branch.steps.length);
     assert.ok(verifyTrace(parseTrace(JSON.stringify(saved)), null).ok);
