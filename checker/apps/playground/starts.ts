@@ -73,8 +73,35 @@ function recordFigure8(variant: RaftVariant | string) {
   );
 }
 
+// A lesson's text says what is done and what to watch. What comes of it depends on the variant.
+const incidentSteps = [
+  [
+    "timeout 2, deliver",
+    "mn-1 answers a heartbeat with its higher term, and campaigns. A member that has just heard from a leader ignores campaigns: that is its lease.",
+  ],
+  [
+    "timeout 1, deliver",
+    "The first loop: because of the lease, the others have not learned mn-1's new term. Watch what its reply does to the leader that they elect.",
+  ],
+  [
+    "timeout 2, deliver, timeout 2, deliver, timeout 2, deliver",
+    "The second loop: we let mn-1 time out first, three times. Its log is too old to win, but watch what its vote requests do to the others' timers.",
+  ],
+  ["run 0", "Now the timeouts are random. Another member must time out before mn-1 does."],
+  [
+    "rewind, release etcd-3.4+prevote, timeout 2, deliver, run 0",
+    "The same reboot with PreVote: mn-1 asks whether it could win before it raises its term. Watch its term, and the others' timers.",
+  ],
+] as const;
+
+const figure8Steps = [
+  ["crash 1, lose 2, lose 3", "S1 crashes, and both copies of its entry 3 are lost on their way."],
+  ["timeout 5", "S5 times out. Its last entry is of term 3, which is newer than the others'."],
+  ["deliver", "The messages arrive. Watch entry 2 in the members' logs."],
+] as const;
+
 /**
- * Lists the starts of a playground. It opens on the first: `scenario`, or else a healthy cluster.
+ * Lists the starts of a playground. It opens on `scenario`, or else a healthy cluster. The lessons follow.
  *
  * @throws UsageError if the scenario is unknown, or does not allow that many members.
  */
@@ -87,50 +114,77 @@ export function listStarts(
   const { name, description, members } = given.scenario;
   const follower = listHealthyMembers(2)[1]!;
   const crashed = { ...follower, condition: "down", lead: 0 } as const;
-  const figure8Moves =
-    "Crash S1, lose both copies of entry 3, let S5 time out, and deliver everything";
-  const starts = [
+  const figure8 =
+    "As in the Raft paper, S1 leads term 4 and has copied entry 2, of term 2, to a majority.";
+  const healthy = record(buildCluster(variant, listHealthyMembers(members)));
+  const invitation = "Click a member's name to crash it, cut it off or give it a write.";
+  return [
+    options.scenario === undefined
+      ? { title: "Free play", introduction: invitation, trace: healthy }
+      : {
+          title: `Scenario ${name}`,
+          introduction: `${description} ${invitation}`,
+          trace: record(given),
+        },
     {
-      title: "A healthy cluster",
-      hint: "Give S1 a write and deliver everything; then crash S1, and run until a leader is stable.",
-      trace: record(buildCluster(variant, listHealthyMembers(members))),
+      title: "The incident",
+      introduction:
+        "In etcd 3.1.4, mn-1 is back from a reboot with a stale log and a higher term. It cannot win an election, so how can it keep the others from leading?",
+      trace: record(buildModel("etcd-3.1.4", { scenario: "rejoin" })),
+      steps: incidentSteps,
+    },
+    {
+      title: "A leader crashes",
+      introduction: "S1 leads term 1. Who takes over if it crashes, and when?",
+      trace: healthy,
+      steps: [
+        ["propose 1, deliver", "S1 gets a write. It is committed once a majority has it."],
+        ["crash 1", "S1 crashes. No heartbeat resets the others' timers any more."],
+        ["run 0", "Time passes. The member whose random timeout expires first asks for votes."],
+      ],
     },
     {
       title: "A new cluster",
-      hint: "Let any member time out, and deliver its messages one by one to see the first election.",
-      trace: record(
-        buildCluster(
-          variant,
-          range(members).map(() => emptyMember),
-        ),
-      ),
+      introduction: "Every member starts as a follower with an empty log, and waits for a leader.",
+      trace: record(buildCluster(variant, Array<MemberSpec>(members).fill(emptyMember))),
+      steps: [
+        ["timeout 1", "S1's timeout expires first, and it asks the others for their votes."],
+        ["deliver", "The messages arrive. S1 needs a majority, which includes its own vote."],
+      ],
     },
     {
       title: "A split vote",
-      hint: "This start has three members, and their leader is down: let S2 time out, then S3, and only then deliver everything.",
+      introduction: "The leader of three members is down. What if the other two time out together?",
       trace: record(buildCluster(variant, [crashed, follower, follower])),
+      steps: [
+        ["timeout 2, timeout 3", "S2 times out, and so does S3 before S2's request has arrived."],
+        ["deliver", "The requests arrive. A member has only one vote in each term."],
+        ["run 0", "Each draws a new random timeout, so they are unlikely to collide again."],
+      ],
     },
     {
       title: "A leader in the minority",
-      hint: "This start has five members: mark S1 and S2 and split them off, give S1 a write, let S3 time out and deliver everything; then heal, and run until stable to see what becomes of the write.",
+      introduction:
+        "S1 leads five members. What becomes of a write that it takes during a partition?",
       trace: record(buildCluster(variant, listHealthyMembers(5))),
+      steps: [
+        ["partition 12", "The network splits S1 and S2 off from the other three."],
+        ["propose 1, deliver", "S1 gets a write. To commit it, S1 needs three copies."],
+        ["timeout 3, deliver", "S3 hears no heartbeat, and campaigns among the majority."],
+        ["heal, run 0", "The network heals. Watch S1's write in the members' logs."],
+      ],
     },
     {
       title: "Figure 8",
-      hint: `${figure8Moves} to see why S1 must not commit entry 2, which a majority holds.`,
+      introduction: `${figure8} Would it be safe to commit that entry?`,
       trace: recordFigure8(variant),
+      steps: figure8Steps,
     },
     {
       title: "Figure 8, with the bug",
-      hint: `${figure8Moves} to see what it costs that S1 has committed entry 2 by counting its copies.`,
+      introduction: `${figure8} This variant has a bug: S1 has counted those copies, and committed the entry.`,
       trace: recordFigure8("mutant:commits-older-term-by-counting"),
-    },
-    {
-      title: "The incident's reboot",
-      hint: "mn-1 is back with a higher term and a stale log (etcd#9464): run 100 times, then turn PreVote on and compare.",
-      trace: record(buildModel("etcd-3.1.4", { scenario: "rejoin" })),
+      steps: figure8Steps,
     },
   ];
-  if (options.scenario === undefined) return starts;
-  return [{ title: `Scenario ${name}`, hint: description, trace: record(given) }, ...starts];
 }
