@@ -2,7 +2,7 @@
 
 import Type from "typebox";
 
-import { logValidationReportSchema } from "./documents.ts";
+import { logValidationReportSchema } from "./reports.ts";
 import {
   countSchema,
   createDocumentSchema,

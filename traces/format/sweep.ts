@@ -11,7 +11,7 @@ import {
   scalarOptionSchemas,
   type SearchLimitOptions,
 } from "./options.ts";
-import { checkReportSchema } from "./documents.ts";
+import { checkReportSchema } from "./reports.ts";
 import {
   partialObject,
   createDocumentSchema,

@@ -1,6 +1,6 @@
 /** Formats estimates with only their significant digits. */
 
-import type { Estimate } from "../format/documents.ts";
+import type { Estimate } from "../format/reports.ts";
 import { formatWithThousandsSeparators } from "../util/format.ts";
 
 /**

@@ -39,7 +39,7 @@ import {
   listQualifications,
   notePowerLosses,
 } from "../output/result-text.ts";
-import { summarySeparator } from "../../../traces/format/documents.ts";
+import { summarySeparator } from "../../../traces/format/reports.ts";
 
 interface SweepCommandOptions {
   readonly jobs?: number;

@@ -2,7 +2,7 @@
 
 import { basename, join } from "node:path";
 
-import type { LogValidationReport } from "../../../traces/format/documents.ts";
+import type { LogValidationReport } from "../../../traces/format/reports.ts";
 import type { LinearizabilityResult } from "../../../traces/format/linearizability.ts";
 import {
   hashForFileName,

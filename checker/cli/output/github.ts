@@ -2,7 +2,7 @@
 
 import { stripVTControlCharacters } from "node:util";
 
-import type { CheckReport } from "../../../traces/format/documents.ts";
+import type { CheckReport } from "../../../traces/format/reports.ts";
 import { formatScopeBounds } from "./bounds.ts";
 import { listObstacles, isInconclusiveVerdict } from "../../plan/verdict.ts";
 import { summarizeCheck, type ScopedResult } from "./summary.ts";

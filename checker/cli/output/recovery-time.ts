@@ -2,7 +2,7 @@
 
 import { range, sumBy } from "es-toolkit";
 
-import type { RecoveryTimeEstimate } from "../../../traces/format/documents.ts";
+import type { RecoveryTimeEstimate } from "../../../traces/format/reports.ts";
 import {
   formatChance,
   formatEstimate,

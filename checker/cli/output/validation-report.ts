@@ -1,6 +1,6 @@
 /** Formats the text report of `quorate validate` on etcd's logs. */
 
-import type { LogValidationReport } from "../../../traces/format/documents.ts";
+import type { LogValidationReport } from "../../../traces/format/reports.ts";
 import {
   formatList,
   formatWithThousandsSeparators,

@@ -1,6 +1,6 @@
 /** Defines how the jobs of a sweep are run, and runs them on this machine. See also queue.ts. */
 
-import type { CheckReport } from "../../../traces/format/documents.ts";
+import type { CheckReport } from "../../../traces/format/reports.ts";
 import { buildCheckReport } from "../../plan/results.ts";
 import { UsageError } from "../../usage/usage-error.ts";
 import { check } from "../../plan/check.ts";

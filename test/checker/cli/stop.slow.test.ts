@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { test, type TestContext } from "vitest";
 
 import { parseTrace, replay } from "../../../checker/api.ts";
-import type { CheckReport } from "../../../traces/format/documents.ts";
+import type { CheckReport } from "../../../traces/format/reports.ts";
 import type { SweepReport } from "../../../traces/format/sweep.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { spawnQuorate } from "./sweep/processes.ts";

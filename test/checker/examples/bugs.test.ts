@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { test } from "vitest";
 
 import { decideVerdict } from "../../../checker/plan/verdict.ts";
-import type { CheckReport } from "../../../traces/format/documents.ts";
+import type { CheckReport } from "../../../traces/format/reports.ts";
 import { selectBySuite } from "../../support/suite.ts";
 import { runQuorate } from "../cli/in-process.ts";
 

@@ -11,7 +11,7 @@ import {
   weaken,
   type Finding,
 } from "../../../checker/methods/finding.ts";
-import type { RecoveryTimeEstimate } from "../../../traces/format/documents.ts";
+import type { RecoveryTimeEstimate } from "../../../traces/format/reports.ts";
 import {
   buildTrace,
   gap,

@@ -8,7 +8,7 @@ import { uniq } from "es-toolkit";
 import { test, vi } from "vitest";
 
 import { methodOrder } from "../../../checker/plan/order.ts";
-import type { CheckReport } from "../../../traces/format/documents.ts";
+import type { CheckReport } from "../../../traces/format/reports.ts";
 import { repositoryRoot } from "../../support/repository.ts";
 import { runQuorate } from "../cli/in-process.ts";
 

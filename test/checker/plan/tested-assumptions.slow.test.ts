@@ -11,7 +11,7 @@ import { Limits } from "../../../checker/explore/limits.ts";
 import { check } from "../../../checker/plan/check.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { buildCheckReport } from "../../../checker/plan/results.ts";
-import type { CheckReport } from "../../../traces/format/documents.ts";
+import type { CheckReport } from "../../../traces/format/reports.ts";
 import { runCheckAndParseReport } from "../variants/support.ts";
 
 const findCase = (name: string): string => join(import.meta.dirname, "cases/verdicts", name);

@@ -8,7 +8,7 @@ import {
   listObstacles,
   sortByImportance,
 } from "../../../checker/plan/verdict.ts";
-import type { PropertyResult, Verdict } from "../../../traces/format/documents.ts";
+import type { PropertyResult, Verdict } from "../../../traces/format/reports.ts";
 import { specify } from "../../support/specify.ts";
 
 const defineResult =

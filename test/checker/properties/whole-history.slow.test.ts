@@ -5,7 +5,8 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import type { CheckReport, Trace } from "../../../traces/format/documents.ts";
+import type { Trace } from "../../../traces/format/documents.ts";
+import type { CheckReport } from "../../../traces/format/reports.ts";
 import { createTempDirectory } from "../../support/temp-directory.ts";
 import { runQuorate } from "../cli/in-process.ts";
 

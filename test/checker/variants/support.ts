@@ -1,7 +1,7 @@
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 
-import type { CheckReport, PropertyResult } from "../../../traces/format/documents.ts";
+import type { CheckReport, PropertyResult } from "../../../traces/format/reports.ts";
 import { runQuorate } from "../cli/in-process.ts";
 
 /** Returns the absolute path of a file in checker/examples/variants. */

@@ -7,7 +7,7 @@ import { countBy, mean, sumBy } from "es-toolkit";
 import { simulateRecovery } from "../../checker/methods/simulation/simulate.support.ts";
 import { buildModelSetup } from "../../support/model.ts";
 import { selectVariantForEtcdVersion } from "../../../checker/apps/incident/history/versions.ts";
-import type { LogValidationReport } from "../../../traces/format/documents.ts";
+import type { LogValidationReport } from "../../../traces/format/reports.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
 import { memberNames, type EtcdServerSettings } from "./cluster.ts";
 import { runKsTest, type TickDistribution } from "./ks-test.ts";

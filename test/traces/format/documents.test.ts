@@ -9,7 +9,7 @@ import { test, type TestContext } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
 import { etcdVariants } from "../../../model/cluster/variants.ts";
-import type { RecoveryTimeEstimate, CheckReport } from "../../../traces/format/documents.ts";
+import type { RecoveryTimeEstimate, CheckReport } from "../../../traces/format/reports.ts";
 import type { VariantFile } from "../../../traces/format/input-files.ts";
 import { parseQuorateDocument, type QuorateDocument } from "../../../traces/format/read.ts";
 import { serializeQuorateDocument } from "../../../traces/format/write.ts";

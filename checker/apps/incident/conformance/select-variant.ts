@@ -3,7 +3,7 @@
 import { mapValues, maxBy, uniq } from "es-toolkit";
 
 import { etcdVariants } from "../../../../model/cluster/variants.ts";
-import type { LogValidationReport } from "../../../../traces/format/documents.ts";
+import type { LogValidationReport } from "../../../../traces/format/reports.ts";
 import type { LogHistory } from "../history/history.ts";
 import { splitByLineage } from "../history/lineages.ts";
 import { listMembersSeenInLogs } from "./expected-lines.ts";

@@ -6,7 +6,7 @@
 import { difference, minBy, sumBy } from "es-toolkit";
 
 import type { VersionRules } from "../../../../model/raft/rules.ts";
-import type { LogValidationReport } from "../../../../traces/format/documents.ts";
+import type { LogValidationReport } from "../../../../traces/format/reports.ts";
 import { estimateClockSkew, type ClockSkewEstimate } from "../history/clock-skew.ts";
 import type { LogHistory, MemberHistory } from "../history/history.ts";
 import { formatCountWithNoun } from "../../../../traces/util/format.ts";

@@ -2,7 +2,7 @@
 
 import { compact } from "es-toolkit";
 
-import type { PropertyResult, RecoveryTimeEstimate } from "../../../../traces/format/documents.ts";
+import type { PropertyResult, RecoveryTimeEstimate } from "../../../../traces/format/reports.ts";
 import type { ResultCell } from "../../../../traces/format/incident.ts";
 import type { ModelOptions } from "../../../../traces/format/options.ts";
 import { formatEstimatedTime } from "../../../../traces/render/estimate.ts";

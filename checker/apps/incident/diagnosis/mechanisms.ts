@@ -2,7 +2,7 @@
 
 import { uniq } from "es-toolkit";
 
-import type { PropertyResult } from "../../../../traces/format/documents.ts";
+import type { PropertyResult } from "../../../../traces/format/reports.ts";
 import type { LoggedLoop, LoggedOutage } from "../../../../traces/format/incident.ts";
 import { formatCountWithNoun, formatList } from "../../../../traces/util/format.ts";
 import { formatLogTimeOfDay, type LogAnalysis } from "./analysis.ts";
