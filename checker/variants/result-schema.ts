@@ -242,6 +242,8 @@ export function findStepResultProblem(
     if ((node[field] === undefined) !== (before[field] === undefined))
       return `node.${field}: must be present if and only if the input node has it`;
   }
+  if (node.applied === undefined && node.log.runs.some(({ change }) => change !== undefined))
+    return "node.log: this cluster would never apply a membership change. A module that proposes its own must declare variant.inputs, even as {}";
   if (node.disk !== undefined && before.disk === undefined)
     return "node.disk: only the checker may set it";
   for (const [i, { type, from, index, entries }] of sent.entries()) {

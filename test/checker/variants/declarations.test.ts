@@ -12,6 +12,7 @@ import {
   stepDown,
   update,
 } from "../../../checker/variants/helpers.ts";
+import { listMistakes } from "../../../checker/variants/lint.ts";
 import { listUncoveredFeatures } from "../../../model/cluster/features.ts";
 import { mapOwnNumbers } from "../../../model/cluster/numbered-fields.ts";
 import type { ScenarioFile } from "../../../traces/format/input-files.ts";
@@ -154,4 +155,26 @@ test("an option that concerns inputs takes effect or is an error", async () => {
   await expect(decide(trustLeader("down", dropLeader), leaderDown, "RecoveryTime")).rejects.toThrow(
     "no probabilities for when",
   );
+});
+
+test("a membership change that a module proposes is applied, or is an error", async () => {
+  const step = `base(node, input.kind === "tick" && node.role === "leader" && node.log.runs.at(-1).last === 1
+    ? { kind: "propose", change: { kind: "remove", member: 2 }, draws: input.draws } : input, rules)`;
+  const cluster = createCluster({ role: "leader" }).cluster!;
+  const scenario = {
+    ...createCluster({}),
+    cluster: cluster.with(2, { name: "c", term: 1, condition: "down" }),
+  };
+  const checkWith = (declared: object) =>
+    check(
+      { variant: writeFile(toSource({ extends: "etcd-3.6", ...declared }, step)), scenario },
+      { properties: ["EventuallyStableLeader"] },
+    );
+  await expect(checkWith({})).rejects.toThrow("would never apply a membership change");
+  expect((await checkWith({ inputs: {} })).verdict).toBe("fail");
+});
+
+test("a function that maps the draws may have variables of its own", () => {
+  const code = "input.draws.map((d) => { let later = d + 1; later += 1; return later; })";
+  expect(listMistakes(code)).toEqual([]);
 });
