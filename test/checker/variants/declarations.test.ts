@@ -163,7 +163,7 @@ test("a membership change that a module proposes is applied, or is an error", as
   const cluster = createCluster({ role: "leader" }).cluster!;
   const scenario = {
     ...createCluster({}),
-    cluster: cluster.with(2, { name: "c", term: 1, condition: "down" }),
+    cluster: cluster.with(2, { name: "c", term: 1, commit: 0, log: [], condition: "down" }),
   };
   const checkWith = (declared: object) =>
     check(
