@@ -28,9 +28,12 @@ import { toFlagName } from "../../../../checker/usage/flags.ts";
 import { scaleSamples } from "../../../support/api.ts";
 import { resolveWholeSample } from "../../../support/plan.ts";
 import { checkTasks, claim, neverLeads, writeDesign } from "../../variants/design.support.ts";
-import { writeModule } from "../../variants/modules.support.ts";
+import { writeFile, writeModule } from "../../variants/modules.support.ts";
 
 const design = writeDesign(claim(neverLeads));
+
+const panicsOnInput = writeFile(`export const variant = { extends: "etcd-3.6", inputs: { go: {} },
+  step: (node, input, rules, base) => ({ ...base(node, input, rules), ...(input.kind === "go" && { panic: "go" }) }) };`);
 
 /** The first of the options is the one under test. The others make it valid. */
 type Row = readonly [
@@ -139,6 +142,7 @@ const rows: readonly Row[] = [
   ],
   ...budgets.map(excludeBudget),
   ...budgets.map((name) => allowBudget(name, { ...withFaults, [name]: 7 })),
+  allowBudget("inputs"),
   allowBudget("expiries", { network: "async" }),
   allowBudget("heartbeats", { network: "async", expiries: 1 }),
   [
@@ -208,7 +212,8 @@ function isDisclaimed(name: string, task: PlannedTask): boolean {
 test.for(rows)("%j holds in each search, or a note says where it does not", (row) => {
   const [options, follows, properties = []] = row;
   const [name] = Object.keys(options);
-  const variant = name === "powerLosses" ? "etcd-3.6+parallel-fsync" : design;
+  const variant =
+    { powerLosses: "etcd-3.6+parallel-fsync", inputs: panicsOnInput }[name!] ?? design;
   const plan = resolvePlan(variant, options, loadProperties(properties));
   const searches = uniqBy(
     plan.filter(({ skipped }) => skipped === undefined),
@@ -312,5 +317,19 @@ test.for([{ maxStates: 1 }, { deadlineMs: 0, finalDeadlineMs: 0 }])(
     const { results } = await check(scaleSamples(plan, 0.02), new Limits(limit));
     const decided = results.filter(({ verdict }) => verdict === "holds");
     expect(decided.map(({ question, method }) => `${question} ${method}`)).toEqual([]);
+  },
+);
+
+test.for(["random-search", "recovery"])(
+  "%s gives a module no input with --inputs 0",
+  async (id) => {
+    const search = async (options: ModelOptions) => {
+      const tasks = resolvePlan(panicsOnInput, options).filter((task) => task.id === id);
+      const watched = tasks
+        .slice(0, 1)
+        .map((task) => ({ ...task, properties: loadProperties(["NoPanic"]) }));
+      return (await check(scaleSamples(watched, 0.2), new Limits())).results[0]!.verdict;
+    };
+    expect([await search({}), await search({ inputs: 0 })]).toEqual(["violated", "unknown"]);
   },
 );
