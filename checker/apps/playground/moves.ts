@@ -215,6 +215,13 @@ export const runScript = (start: Position, script: string): Position =>
 
 export const isTimePassing = ({ kind }: Move): boolean => kind === "play" || kind === "stop";
 
+/** Returns the number of steps up to the end of the move that took a step. Time can stop anywhere. */
+export function findEndOfMove({ branch, moves: made }: Position, step: number): number {
+  const i = made.findLastIndex(({ after }) => after <= step);
+  if (i === -1 || ["play", "run"].includes(made[i]!.kind)) return step + 1;
+  return Math.min(branch.steps.length, ...made.slice(i + 1).map(({ after }) => after));
+}
+
 /** A later check may replace a page, so a link names the trace to which its moves belong. */
 const identifyTrace = ({ trace }: Branch): string => (trace.steps.at(-1) ?? trace.initial).hash;
 

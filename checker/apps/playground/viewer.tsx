@@ -20,6 +20,7 @@ import { Help, withKey } from "./keys.tsx";
 import { SlideView, runLesson } from "./lesson.tsx";
 import { loadPageModule, type EmbeddedModule } from "./modules.ts";
 import {
+  findEndOfMove,
   followLink,
   formatLink,
   isTimePassing,
@@ -101,8 +102,10 @@ export function WhatIfViewer(props: ViewerProps) {
     setHead({ step, played, goal: isSkipped ? null : wanted });
     say("");
   }
-  // A move follows the step that is shown. If an earlier move is still being shown, it follows that.
-  const wanted = goal === "end" && playsTo === "onward" ? last + 1 : step + 1;
+  // A move follows the step that is shown. Only a reader who goes back can cut an earlier move short.
+  const hasGoneBack = step < played && goal === null && playback.previous === undefined;
+  const wanted = position && !hasGoneBack ? findEndOfMove(position, step) : step + 1;
+  const countPlayed = (): number => findEndOfMove(position!, played);
   const after = Math.min(wanted, position?.branch.steps.length ?? 0);
   function showMove(make: () => Position): void {
     const [error, next] = attempt(make);
@@ -138,7 +141,7 @@ export function WhatIfViewer(props: ViewerProps) {
   }
   /** Puts the moves into the URL, as far as they have been played, and returns their link. */
   function saveLink(): string | null {
-    const stop = played < last && !isOnCourse ? `_${played + 1}.stop.` : "";
+    const stop = position && !isOnCourse && countPlayed() <= last ? `_${countPlayed()}.stop.` : "";
     const saved = position?.moves.length ? formatLink(position) + stop : null;
     writeQuery({ [linkParameter]: saved });
     return saved;
@@ -155,11 +158,11 @@ export function WhatIfViewer(props: ViewerProps) {
     say,
     commit() {
       saveLink();
-      return cutBranch(position!.branch, played + 1);
+      return cutBranch(position!.branch, countPlayed());
     },
     compare() {
       const [, start] = attempt(() => makeMove(position!, { after, kind: "stop", argument: "" }));
-      playback.select(step);
+      if (goal) playback.pause();
       compare(start);
     },
     startOver: () => show(root!, Infinity),

@@ -27,7 +27,7 @@ export const prefersReducedMotion = (): boolean =>
 interface Head {
   /** The page shows the state after this step. */
   readonly step: number;
-  /** The step that playback showed before, if it has just advanced. */
+  /** The step that playback showed before, unless the reader has selected this one. */
   readonly previous?: number;
   /** The last step that has happened. The model may have computed more, which the page hides. */
   readonly played: number;
@@ -82,7 +82,8 @@ export function usePlayback(timeline: ExecutionTimeline, first: number, extend?:
     if (step < last) setHead({ ...reach(step), goal: wanted });
     else setHead(extend ? { ...reach(step), goal: "onward" } : { ...reach(-1), goal: "end" });
   }
-  return { ...head, setHead, select, play, speed, setSpeed };
+  const pause = (): void => setHead({ ...head, previous: step, goal: null });
+  return { ...head, setHead, select, play, pause, speed, setSpeed };
 }
 
 /** Returns a timeline as it stood after step `last`, when later deliveries were still in flight. */
