@@ -60,6 +60,8 @@ function openStart({ data, module }: ViewerProps) {
 const opensRunning = ({ slides, position, root }: ReturnType<typeof openStart>): boolean =>
   slides.length === 1 && position === root && !prefersReducedMotion();
 
+const takenOver = { heading: "", texts: ["You have taken over. Next returns to the lesson."] };
+
 export function WhatIfViewer(props: ViewerProps) {
   const starts = props.data.options?.starts;
   const [opened, setOpened] = useState(() => openStart(props));
@@ -79,6 +81,8 @@ export function WhatIfViewer(props: ViewerProps) {
   const place = slides.findLastIndex((each) => link!.startsWith(`${formatLink(each.position)}_`));
   const lessonMoves = slides[place]?.position.moves.length ?? 0;
   const isOnCourse = slides.length > 1 && position!.moves.length === lessonMoves;
+  const hasTakenOver = slides.length > 1 && !isOnCourse;
+  const isLastSlide = place === slides.length - 1;
   // Play stops where a recording or a lesson's step ends. Pressed there, it goes on.
   const playsTo = isBranch && !isOnCourse ? "onward" : "end";
   const [notice, say] = useState("");
@@ -100,6 +104,7 @@ export function WhatIfViewer(props: ViewerProps) {
     const played = wanted === null && next.moves.at(-1)?.kind !== "play" ? Infinity : step;
     setOpened((current) => ({ ...current, position: next }));
     setHead({ step, played, goal: isSkipped ? null : wanted });
+    compare(null);
     say("");
   }
   // A move follows the step that is shown. Only a reader who goes back can cut an earlier move short.
@@ -117,16 +122,15 @@ export function WhatIfViewer(props: ViewerProps) {
     let undone = position!;
     while (undone.moves.length > lessonMoves + 1 && isTimePassing(undone.moves.at(-1)!))
       undone = undone.previous!;
-    compare(null);
     if (undone.previous === undefined) say("There is no move to undo.");
     else if (isOnCourse) show(slides[place - 1]!.position, Infinity);
     else show(undone.previous, undone.moves.at(-1)!.after);
   }
   function showNextSlide(): void {
     const next = slides[place + 1]?.position;
-    compare(null);
-    if (next === undefined) chooseStart((opened.index + 1) % starts!.length);
-    else show(next, next.moves[lessonMoves]!.after + 1, "end");
+    if (next) show(next, next.moves[lessonMoves]!.after + 1, "end");
+    else if (hasTakenOver) show(slides[place]!.position, Infinity);
+    else chooseStart((opened.index + 1) % starts!.length);
   }
 
   /** The link with which the reader has left each start. */
@@ -136,7 +140,6 @@ export function WhatIfViewer(props: ViewerProps) {
     writeQuery({ start: String(index), [linkParameter]: links.get(index) ?? null });
     const next = openStart(props);
     setOpened(next);
-    compare(null);
     if (next.position) show(next.position, Infinity, opensRunning(next) ? "onward" : null);
   }
   /** Puts the moves into the URL, as far as they have been played, and returns their link. */
@@ -173,23 +176,20 @@ export function WhatIfViewer(props: ViewerProps) {
   if (position === null) status = `This trace cannot branch. ${describeFailure(opened.error)}`;
   const found = violations.filter(({ step }) => step <= played).map(({ text }) => text);
 
-  const isLastSlide = place === slides.length - 1;
   // A lesson that has run two variants concludes with a sample of both.
   const hasTwoVariants = position?.branch.stages[0] !== root?.branch.stages[0];
   const sampled = compared ?? (isOnCourse && isLastSlide && hasTwoVariants ? root : null);
   function showRun(from: Position, seed: number): void {
-    compare(sampled);
     showMove(() => moveAtEnd(from, "run", seed));
+    compare(sampled);
   }
   const sequel = starts?.[opened.index + 1] ? `Lesson ${opened.index + 1}` : "Free play";
   const banner = (
     <>
       {slides[place] && (
         <SlideView
-          {...slides[place]}
-          {...(!isOnCourse &&
-            !isLastSlide && { texts: ["You have taken over. Next returns to the lesson."] })}
-          next={isLastSlide ? sequel : "Next"}
+          {...(hasTakenOver ? takenOver : slides[place])}
+          next={isLastSlide && !hasTakenOver ? sequel : "Next"}
           onNext={showNextSlide}
         />
       )}
