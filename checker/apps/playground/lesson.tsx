@@ -22,6 +22,8 @@ export interface Slide {
   readonly heading: string;
   readonly texts: readonly string[];
   readonly position: Position;
+  /** A lesson that has run two variants concludes with a sample of both, which starts here. */
+  readonly sampled?: Position | undefined;
 }
 
 /** Runs a lesson, and returns its introduction, its steps and its conclusion. */
@@ -37,10 +39,11 @@ export function runLesson({ introduction, steps = [] }: PlaygroundStart, start: 
       slides.push({ heading: `Step ${i + 1} of ${steps.length}`, texts: [text], position });
     }
   });
+  position = runScript(position, "stop");
+  const sampled = conclusions.length > 0 ? runScript(position, "rewind") : undefined;
   conclusions.push(describeRun(position.branch));
   if (refusal) conclusions.push(`This variant ends the lesson early. ${describeFailure(refusal)}`);
-  const end = { heading: "Conclusion", texts: conclusions, position: runScript(position, "stop") };
-  return [...slides, end];
+  return [...slides, { heading: "Conclusion", texts: conclusions, position, sampled }];
 }
 
 /** Says what happened in a branch: its elections, the entries that were lost, and its safety. */

@@ -20,6 +20,7 @@ import {
   extendBranch,
   extendOnWiderNetwork,
   getTip,
+  openBranch,
   switchVariant,
   type Branch,
 } from "./branch.ts";
@@ -87,6 +88,8 @@ const moves = {
   }),
   /** Only ends the branch, such as before the steps that Play had computed ahead. */
   stop: (branch) => ({ branch }),
+  /** Returns to the start, and to its variant. */
+  rewind: ({ trace }) => ({ branch: openBranch(trace) }),
   /** `group` has a digit for each member on one side. */
   partition(branch, group) {
     const isInside = (id: number): boolean => group.includes(String(id));
@@ -199,13 +202,12 @@ export const moveAtEnd = (position: Position, kind: Move["kind"], argument: stri
   makeMove(position, { after: position.branch.steps.length, kind, argument: String(argument) });
 
 /**
- * Makes the moves of a script such as "crash 1, timeout 2, deliver". A command is a move, a kind of
- * action with the member that takes it, or "rewind", which returns to the initial state.
+ * Makes the moves of a script such as "crash 1, timeout 2, deliver". A command is a move, or a kind
+ * of action with the member that takes it.
  */
 export const runScript = (start: Position, script: string): Position =>
   script.split(", ").reduce((position, command) => {
     const [kind = "", argument] = command.split(" ");
-    if (kind === "rewind") return makeMove(position, { after: 0, kind: "stop", argument: "" });
     if (Object.hasOwn(moves, kind)) return moveAtEnd(position, kind as Move["kind"], argument);
     const index = listNextSteps(position.branch).findIndex(
       ({ action }) => action.kind === kind && action.member === Number(argument),

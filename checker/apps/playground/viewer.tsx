@@ -124,11 +124,12 @@ export function WhatIfViewer(props: ViewerProps) {
       undone = undone.previous!;
     if (undone.previous === undefined) say("There is no move to undo.");
     else if (isOnCourse) show(slides[place - 1]!.position, Infinity);
-    else show(undone.previous, undone.moves.at(-1)!.after);
+    else show(undone.previous, undone.moves[undone.previous.moves.length]!.after);
   }
   function showNextSlide(): void {
     const next = slides[place + 1]?.position;
-    if (next) show(next, next.moves[lessonMoves]!.after + 1, "end");
+    const origins = next?.moves.slice(lessonMoves).map(({ after }) => after) ?? [];
+    if (next) show(next, Math.min(...origins) + 1, "end");
     else if (hasTakenOver) show(slides[place]!.position, Infinity);
     else chooseStart((opened.index + 1) % starts!.length);
   }
@@ -176,11 +177,10 @@ export function WhatIfViewer(props: ViewerProps) {
   if (position === null) status = `This trace cannot branch. ${describeFailure(opened.error)}`;
   const found = violations.filter(({ step }) => step <= played).map(({ text }) => text);
 
-  // A lesson that has run two variants concludes with a sample of both.
-  const hasTwoVariants = position?.branch.stages[0] !== root?.branch.stages[0];
-  const sampled = compared ?? (isOnCourse && isLastSlide && hasTwoVariants ? root : null);
+  const sampled = compared ?? ((isOnCourse && slides[place]!.sampled) || null);
+  /** Shows a run of the sample. One Undo also takes back the moves that prepared it. */
   function showRun(from: Position, seed: number): void {
-    showMove(() => moveAtEnd(from, "run", seed));
+    showMove(() => ({ ...moveAtEnd(from, "run", seed), previous: sampled!.previous! }));
     compare(sampled);
   }
   const sequel = starts?.[opened.index + 1] ? `Lesson ${opened.index + 1}` : "Free play";

@@ -249,7 +249,7 @@ describe("What if", () => {
     await withPage(await renderTracePage(incidentTrace), { hash: "#step=14" }, async ({ page }) => {
       await pressKeys(page, "s");
       await waitForText(page, "h1", /^What if/);
-      await pressKeys(page, "uu");
+      await pressKeys(page, "u");
       await page.keyboard.press("End");
       assert.equal(await readSelectedStep(page), incidentTrace.steps.length);
       assert.equal(await page.innerText("[role=status]"), "");
