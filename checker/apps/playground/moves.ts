@@ -1,6 +1,7 @@
 /** The moves that a reader can make. Each is deterministic, so a list of them identifies a branch. */
 
 import type { ClusterAction } from "../../../model/cluster/actions.ts";
+import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
 import { listEnabledSteps } from "../../../model/cluster/path.ts";
 import {
   appendTimeRules,
@@ -127,6 +128,12 @@ const moves = {
     if (recoveryMs === Infinity) outcome = `In this run, no leader is stable within ${limit}.`;
     return { branch: extendBranch(branch, steps), outcome };
   },
+  /** Ends a run at the election of its stable leader, so that idle time does not scroll that away. */
+  elect(branch, seed) {
+    const { steps } = runUntilStable(branch, Number(seed));
+    const end = steps.findLastIndex(({ edgeLabels }) => edgeLabels & edgeLabelFlags.election);
+    return { branch: extendBranch(branch, steps.slice(0, end + 1)) };
+  },
   release(branch, name) {
     const variant = etcdVariants.find((known) => known.name === name);
     if (variant === undefined) throw new UsageError("There is no such release.");
@@ -220,7 +227,7 @@ export const isTimePassing = ({ kind }: Move): boolean => kind === "play" || kin
 /** Returns the number of steps up to the end of the move that took a step. Time can stop anywhere. */
 export function findEndOfMove({ branch, moves: made }: Position, step: number): number {
   const i = made.findLastIndex(({ after }) => after <= step);
-  if (i === -1 || ["play", "run"].includes(made[i]!.kind)) return step + 1;
+  if (i === -1 || ["play", "run", "elect"].includes(made[i]!.kind)) return step + 1;
   return Math.min(branch.steps.length, ...made.slice(i + 1).map(({ after }) => after));
 }
 

@@ -86,7 +86,10 @@ export function Spread({ start, onPick, onClose }: SpreadProps) {
       if (!isShown) return;
       setSamples([own, other]);
       setStatus("");
-      if (onClose) onPick(start, findExample(own.runs).seed);
+      if (onClose === null) return;
+      onPick(start, findExample(own.runs).seed);
+      // On a phone, the panel is below the diagram.
+      document.querySelector(".spread")!.scrollIntoView({ block: "nearest" });
     }
     sample().catch((error: unknown) => setStatus(describeFailure(error)));
     return () => void (isShown = false);

@@ -87,11 +87,12 @@ const incidentSteps = [
     "timeout 2, deliver, timeout 2, deliver, timeout 2, deliver",
     "The second loop: we let mn-1 time out first, three times. Its log is too old to win, but watch what its vote requests do to the others' timers.",
   ],
-  ["run 0", "Now the timeouts are random. Another member must time out before mn-1 does."],
+  ["elect 0", "Now the timeouts are random. Another member must time out before mn-1 does."],
   [
-    "rewind, release etcd-3.4+prevote, timeout 2, deliver, run 0",
+    "rewind, release etcd-3.4+prevote, timeout 2, deliver",
     "The same reboot with PreVote: mn-1 asks whether it could win before it raises its term. Watch its term, and the others' timers.",
   ],
+  ["elect 0", "The timeouts are random again. See whether mn-1 can still delay the election."],
 ] as const;
 
 const figure8Steps = [

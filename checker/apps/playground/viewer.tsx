@@ -184,19 +184,15 @@ export function WhatIfViewer(props: ViewerProps) {
     compare(sampled);
   }
   const sequel = starts?.[opened.index + 1] ? `Lesson ${opened.index + 1}` : "Free play";
-  const banner = (
-    <>
-      {slides[place] && (
-        <SlideView
-          {...(hasTakenOver ? takenOver : slides[place])}
-          next={isLastSlide && !hasTakenOver ? sequel : "Next"}
-          onNext={showNextSlide}
-        />
-      )}
-      {sampled && (
-        <Spread start={sampled} onPick={showRun} onClose={compared && (() => compare(null))} />
-      )}
-    </>
+  const banner = slides[place] && (
+    <SlideView
+      {...(hasTakenOver ? takenOver : slides[place])}
+      next={isLastSlide && !hasTakenOver ? sequel : "Next"}
+      onNext={showNextSlide}
+    />
+  );
+  const aside = sampled && (
+    <Spread start={sampled} onPick={showRun} onClose={compared && (() => compare(null))} />
   );
   const tools = (
     <>
@@ -230,7 +226,7 @@ export function WhatIfViewer(props: ViewerProps) {
   );
   return (
     <ExecutionView
-      {...{ data, timeline, playback, playsTo, banner, tools, menu, memberMenus }}
+      {...{ data, timeline, playback, playsTo, banner, aside, tools, menu, memberMenus }}
       header={found.length > 0 ? { ...header, paragraphs: found } : header}
     />
   );
