@@ -129,7 +129,7 @@ export const extendBranch = (branch: Branch, steps: readonly ClusterStep[]): Bra
   steps: [...branch.steps, ...steps],
 });
 
-export const hasSwitch = ({ stages }: Branch): boolean =>
+const hasSwitch = ({ stages }: Branch): boolean =>
   stages.some(({ change }) => change === "variant");
 
 export const hasMessages = ({ localStates }: ClusterState): boolean =>
@@ -176,9 +176,9 @@ export function extendOnWiderNetwork(
 }
 
 /**
- * Repeats a branch that has no switch on its last network, because a trace has only one.
+ * Repeats a branch in its last variant and on its last network, because a trace has only one of each.
  *
- * @throws UsageError if that network forbids a step. It is slower to report on a lost snapshot.
+ * @throws UsageError if they forbid a step. A wider network is slower to report on a lost snapshot.
  */
 export function mergeStages(branch: Branch): Branch {
   const { setup, cluster } = getTip(branch);
@@ -189,8 +189,12 @@ export function mergeStages(branch: Branch): Branch {
     const keyOf = ({ localStates }: ClusterState) => nodeStateKey(localStates[actor]!.node);
     const matches = (step: ClusterStep): boolean =>
       isJsonEqual(step.action, action) && keyOf(step.after) === keyOf(after);
-    if (!path.take(matches, action.member))
-      throw new UsageError(`That needs a wider network, which forbids step ${steps.length + 1}.`);
+    if (path.take(matches, action.member)) continue;
+    throw new UsageError(
+      hasSwitch(branch)
+        ? `A trace has one variant, and step ${steps.length + 1} differs in ${setup.variant.name}. Save such a branch with a switch as a page.`
+        : `That needs a wider network, which forbids step ${steps.length + 1}.`,
+    );
   }
   return { ...branch, stages: [{ from: 0, setup, cluster, start }], steps };
 }

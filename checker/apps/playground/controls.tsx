@@ -12,7 +12,7 @@ import { nameMessage } from "../../../traces/render/narration.ts";
 import { formatChange } from "../../../traces/render/values.ts";
 import { formatCountWithNoun } from "../../../traces/util/format.ts";
 import { UsageError } from "../../usage/usage-error.ts";
-import { getTip, hasSwitch, type Branch } from "./branch.ts";
+import { getTip, type Branch } from "./branch.ts";
 import { moveKeys, withKey } from "./keys.tsx";
 import { choosePreVoteMove, listNextSteps, type Move } from "./moves.ts";
 import { savePage, saveTrace } from "./save.ts";
@@ -108,9 +108,7 @@ export function useMoveMenus(branch: Branch | null, commands: Commands) {
       </button>
       <button onClick={commands.startOver}>Start over</button>
       <button onClick={saveAsPage}>Save page</button>
-      <button aria-disabled={hasSwitch(branch)} onClick={saveAsTrace}>
-        Save trace
-      </button>
+      <button onClick={saveAsTrace}>Save trace</button>
       <button popovertarget="help">Keys (?)</button>
     </div>
   );

@@ -8,7 +8,7 @@ import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
 import type { ExecutionTimeline } from "../../../traces/render/timeline.ts";
 import { hashDigits } from "../../methods/exhaustive/concrete-steps.ts";
 import { UsageError } from "../../usage/usage-error.ts";
-import { getTip, hasSwitch, listViolations, mergeStages, type Branch } from "./branch.ts";
+import { getTip, listViolations, mergeStages, type Branch } from "./branch.ts";
 import { markModuleSteps } from "./modules.ts";
 
 const noViolation = {
@@ -72,11 +72,9 @@ export function presentBranch(branch: Branch) {
 /**
  * Records a branch as a trace that replays. It claims the first violation, if there is one.
  *
- * @throws UsageError if the branch switches its variant.
+ * @throws UsageError if the branch switches to a variant that cannot take its earlier steps.
  */
 export async function saveBranch(staged: Branch): Promise<Trace> {
-  if (hasSwitch(staged))
-    throw new UsageError("A trace has one variant. Save a branch with a switch as a page.");
   const branch = staged.stages.length > 1 ? mergeStages(staged) : staged;
   if (crypto.subtle === undefined)
     throw new UsageError("To save a trace, open this page from a file or over HTTPS.");
