@@ -39,7 +39,8 @@ export function computeDiagramGeometry(
   width: number,
   hasQuotes: boolean,
 ): DiagramGeometry {
-  const lane = clamp(Math.min(520, 0.62 * width - 100) / members, 32, hasQuotes ? 84 : 124);
+  const [least, most] = hasQuotes ? [32, 84] : [clamp(200 / members, 32, 40), 124];
+  const lane = clamp(Math.min(520, 0.62 * width - 100) / members, least, most);
   const gutter = width < 600 ? 68 : 84;
   return { gutter, lane, band: lane < 60 ? 22 : 26, width: gutter + lane * members + 6 };
 }
@@ -363,12 +364,14 @@ function labelTerms({ lanes, geometry, y }: DrawingProps): readonly DiagramLabel
 
 /**
  * Creates a label for each selected or non-routine message, selected ones first. Positions near the
- * receiver are tried first, because the arrows of a broadcast are farthest apart there.
+ * receiver are tried first, because the arrows of a broadcast are farthest apart there. Between
+ * narrow lanes, a label would hide its neighbors, so none is drawn.
  */
 function labelArrows(
   routes: readonly ArrowRoute[],
   { lane, band }: DiagramGeometry,
 ): readonly DiagramLabel[] {
+  if (lane <= 40) return [];
   return routes
     .filter(
       ({ arrow, isSelected }) => isSelected || (!arrow.isRoutine && arrow.outcome !== "dropped"),
