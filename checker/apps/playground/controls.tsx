@@ -63,7 +63,9 @@ function closeMenu({ target }: Event): void {
 export function useMoveMenus(branch: Branch | null, commands: Commands) {
   const { move, say, commit } = commands;
   const [error, steps] = useMemo(() => attempt(() => branch && listNextSteps(branch)), [branch]);
-  const [chosen, choose] = useState(1);
+  // The keys apply to the first member until a digit chooses one, which is then underlined.
+  const [digit, choose] = useState<number>();
+  const chosen = digit ?? 1;
   const [group, setGroup] = useState<readonly number[]>([]);
   const mark = (id: number): void => setGroup(xor(group, [id]));
   const members = branch?.trace.members ?? [];
@@ -82,7 +84,7 @@ export function useMoveMenus(branch: Branch | null, commands: Commands) {
   const memberMenus = members.map(({ name }, i) => {
     const props = { branch, actions, chosen, move, say, name, id: i + 1, group, mark };
     return (
-      <div key={name} class={i + 1 === chosen ? "chosen" : ""} onClickCapture={closeMenu}>
+      <div key={name} class={i + 1 === digit ? "chosen" : ""} onClickCapture={closeMenu}>
         {steps === null && <Prose text={describeFailure(error)} />}
         <MemberMoves {...props} />
         <SingleSteps {...props} />
@@ -159,6 +161,7 @@ function MemberMoves({ branch, actions, chosen, move, say, name, id, group, mark
       {offer("propose", "gets a write", "r")}
       <button
         {...withKey("t", id === chosen)}
+        hidden={up && node.role === "leader"}
         aria-disabled={!up}
         onClick={() => move("timeout", id)}
       >

@@ -30,7 +30,7 @@ export const withKey = (key: keyof typeof moveKeys, isActive = true) => ({
 });
 
 const allKeys = {
-  "1–7": "Choose the member, from the left",
+  "1–7": "Choose and underline the member, from the left",
   ...moveKeys,
   P: "Play or pause (also Space)",
   "← →": "Previous or next row (also k and j)",

@@ -57,7 +57,7 @@ function describeRuns(runs: readonly Run[]): string {
   const quantiles = Object.entries(ranks)
     .filter(([, rank]) => rank <= times.length)
     .map(([name, rank]) => `${name} ${formatTime(times[rank - 1]!)}`);
-  const spread = times[runCount - 1] === 0 ? "0 s in every run" : quantiles.join(", ");
+  const spread = times[runCount - 1] === 0 ? "a leader is stable at once" : quantiles.join(", ");
   const unsafe = runs.filter(({ violated }) => violated !== undefined);
   return [
     times.length > 0 && `${spread}. `,
@@ -69,8 +69,9 @@ function describeRuns(runs: readonly Run[]): string {
     .join("");
 }
 
-const findExample = (runs: readonly Run[]): Run =>
-  runs.find(({ violated }) => violated !== undefined) ?? runs.at(-1)!;
+/** Returns a run that violates an invariant, or else the longest, unless none takes any time. */
+const findExample = (runs: readonly Run[]): Run | undefined =>
+  runs.find(({ violated }) => violated) ?? runs.findLast(({ recoveryMs }) => recoveryMs > 0);
 
 export function Spread({ start, onPick, onClose }: SpreadProps) {
   const [samples, setSamples] = useState<readonly { from: Position; runs: Run[] }[]>([]);
@@ -85,9 +86,10 @@ export function Spread({ start, onPick, onClose }: SpreadProps) {
       const other = { from, runs: await sampleRuns(from.branch) };
       if (!isShown) return;
       setSamples([own, other]);
-      setStatus("");
+      const [example, otherExample] = [own, other].map(({ runs }) => findExample(runs));
+      setStatus((example ?? otherExample) ? "" : "Crash the leader first, to compare elections.");
       if (onClose === null) return;
-      onPick(start, findExample(own.runs).seed);
+      if (example) onPick(start, example.seed);
       // On a phone, the panel is below the diagram.
       document.querySelector(".spread")!.scrollIntoView({ block: "nearest" });
     }
@@ -104,14 +106,14 @@ export function Spread({ start, onPick, onClose }: SpreadProps) {
         {onClose && <button onClick={onClose}>Close</button>}
       </p>
       {samples.map(({ from, runs }, i) => {
-        const { seed, violated = "the longest" } = findExample(runs);
+        const { seed, violated = "the longest" } = findExample(runs) ?? {};
         return (
           <div key={i}>
             <b>
               <Prose text={`${getTip(from.branch).setup.variant.name}: `} />
             </b>
             {describeRuns(runs)}
-            <button onClick={() => onPick(from, seed)}>{`Show ${violated}`}</button>
+            {seed !== undefined && <button onClick={() => onPick(from, seed)}>{`Show ${violated}`}</button>}
             {longest > 0 && <Histogram times={listTimes(runs)} longest={longest} />}
           </div>
         );
