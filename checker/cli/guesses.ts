@@ -17,6 +17,15 @@ const commandAdvice: Advice = [
     /^(traces?|record|generate)$/,
     '"quorate check" saves counterexamples as traces, and the page of "quorate play" saves any execution. "quorate replay" and "quorate export" read them.',
   ],
+  [/^(lessons?|teach|demo)$/, '"quorate play" writes a page that has the lessons.'],
+  [
+    /^(view|open)$/,
+    '"quorate export TRACE --to html --out page.html" writes a page, and "quorate replay TRACE" lists the events.',
+  ],
+  [
+    /^(explain|describe)$/,
+    '"quorate incident LOGS" explains an outage, and "quorate list" describes the properties and variants.',
+  ],
   [/^version$/, 'Run "quorate --version".'],
 ];
 

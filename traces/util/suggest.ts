@@ -36,8 +36,8 @@ const synonyms: readonly (readonly [guess: RegExp, ...names: string[]])[] = [
   [/^(no)?livelock$/, "EventuallyStableLeader"],
   [/^(no)?splitbrain$/, "ElectionSafety", "partition"],
   [/^(run|verify|test|explore|prove|fuzz|etcd\d.*)$/, "check"],
-  [/^(analy[sz]e|explain|diagnose|logs?|why)$/, "incident"],
-  [/^(show|view|convert|render|visuali[sz]e)$/, "replay", "export"],
+  [/^(analy[sz]e|diagnose|logs?|why)$/, "incident"],
+  [/^(show|convert|render|visuali[sz]e)$/, "replay", "export"],
   [/^(ls|variants|scenarios|properties)$/, "list"],
   [/^(playground|demo|serve|ui)$/, "play"],
 ];

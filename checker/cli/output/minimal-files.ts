@@ -35,6 +35,7 @@ export const minimalFiles: Readonly<Record<UserFileKind, string>> = {
 /** Where to put what users expect in a kind of file, but has no field there. */
 export const fileNotes: Readonly<Partial<Record<UserFileKind, string>>> = {
   "JSON variant": "Timers and sizes are options, such as --election-timeout 3s and --members 5.",
-  "variant module": "For recipes that change Raft in step(), see checker/docs/variants.md.",
+  "variant module":
+    "A suffix switches a setting, as in etcd-3.6+no-check-quorum. For other changes, see checker/docs/variants.md.",
   scenario: 'Faults are counted, not scheduled, as in "budgets": { "crashes": 1 }.',
 };

@@ -62,6 +62,8 @@ test("says so if the logs show no outage, and exits with 0", async (context) => 
   const { code, out } = await runIncident(context, logs, "--no-out");
   assert.equal(code, 0);
   assert.match(out, /^etcd [\d.]+: the logs show no outage\nkv\d is the leader/);
+  const partial = await runIncident(context, logs.slice(1), "--no-out");
+  assert.match(partial.out, /^etcd [\d.]+: the logs show no outage; 1 voter has no log\n/);
 });
 
 test("exits with 1 if the logs violate an invariant", async (context) => {

@@ -348,17 +348,25 @@ function listWitnesses(outage: LeaderOutage, analysis: LogAnalysis): string[] {
 /** Smaller clock offsets can be an effect of timestamps with a resolution of one second. */
 const minNotedOffsetMs = 1000;
 
-function listNotes(outages: readonly LeaderOutage[], analysis: LogAnalysis): string[] {
-  const { history, order, listVoters, nameOf, formatNames } = analysis;
-  const { absent, otherClusterMembers = [], sources, unreadable = [], otherFiles = [] } = history;
-  const notes: string[] = [];
+/** Lists the voters, at the start of an outage or at the end, of which no log was read. */
+export function listMissingLogs(
+  outages: readonly LeaderOutage[],
+  { history, listVoters }: LogAnalysis,
+) {
   const times = [...outages.map(({ startMs }) => startMs), Infinity];
-  const missing = absent.filter(
+  return history.absent.filter(
     ({ id, name }) =>
-      (name === null || !otherClusterMembers.includes(name)) &&
+      (name === null || !history.otherClusterMembers?.includes(name)) &&
       listPossibleLogs(id, history.members).length === 0 &&
       times.some((timeMs) => listVoters(timeMs)?.includes(id) ?? true),
   );
+}
+
+function listNotes(outages: readonly LeaderOutage[], analysis: LogAnalysis): string[] {
+  const { history, order, nameOf, formatNames } = analysis;
+  const { otherClusterMembers = [], sources, unreadable = [], otherFiles = [] } = history;
+  const notes: string[] = [];
+  const missing = listMissingLogs(outages, analysis);
   const verb = unreadable.length > 0 ? "read" : "given";
   if (missing.length > 0)
     notes.push(`No log was ${verb} for ${formatNames(missing.map(({ id }) => id))}.`);
