@@ -113,7 +113,9 @@ export function Spread({ start, onPick, onClose }: SpreadProps) {
               <Prose text={`${getTip(from.branch).setup.variant.name}: `} />
             </b>
             {describeRuns(runs)}
-            {seed !== undefined && <button onClick={() => onPick(from, seed)}>{`Show ${violated}`}</button>}
+            {seed !== undefined && (
+              <button onClick={() => onPick(from, seed)}>{`Show ${violated}`}</button>
+            )}
             {longest > 0 && <Histogram times={listTimes(runs)} longest={longest} />}
           </div>
         );

@@ -13,6 +13,7 @@ import type { Trace } from "../../../traces/format/documents.ts";
 import { runQuorate } from "../../checker/cli/in-process.ts";
 import { assertAccessible, assertInView, saveAndReplay, saveFile, withPage } from "./assertions.ts";
 import {
+  branchAfter,
   closeBrowser,
   pressButton,
   pressKeys,
@@ -184,6 +185,45 @@ describe("time runs", () => {
   });
 });
 
+describe("a move of several steps is completed", () => {
+  afterEach(closeBrowser);
+  const partition = /Partition: S1, S2 \| S3, S4, S5/;
+  const withSplit = async (keys: string, act: (page: Page) => Promise<void>) =>
+    withPage(await writePage("raft-basic --members 5"), { hasMotion: true }, async ({ page }) => {
+      await page.clock.runFor(1000);
+      if (keys.startsWith("n")) await chooseStart(page, "5. A leader in the minority");
+      await pressKeys(page, keys);
+      await act(page);
+    });
+
+  test.for([
+    ["the next move", "1m2mp 1r"],
+    ["a move after Pause", "1m2mp P 1r"],
+    ["a move that is undone", "1m2mp 3c u 1r"],
+    ["a move during a lesson's step", "n 1r"],
+  ] as const)("before %s", async ([, keys]) => {
+    await withSplit(keys, async (page) => {
+      await pressKeys(page, "d");
+      await page.clock.runFor(4000);
+      assert.match(await page.innerText(".moment"), partition);
+      assert.deepEqual((await readLogs(page)).slice(0, 3), ["1* 1", "1* 1", "1*"]);
+    });
+  });
+
+  test("in a saved trace, and in the link", async () => {
+    await withSplit("1m2mp P", async (page) => {
+      assert.doesNotMatch(await page.innerText(".moment"), partition);
+      const saved = await saveFile(page, "Save trace");
+      const { steps } = JSON.parse(readFileSync(saved, "utf8")) as Trace;
+      assert.equal(steps.filter(({ action }) => action.kind === "cut").length, 6);
+      await page.reload();
+      await page.waitForSelector("html[data-ready]");
+      await page.keyboard.press("End");
+      assert.match(await page.innerText(".moment"), partition);
+    });
+  });
+});
+
 describe("a teacher's lessons", () => {
   /** Presses Next until the conclusion, and returns it. */
   async function conclude(page: Page): Promise<string> {
@@ -223,6 +263,51 @@ describe("a teacher's lessons", () => {
       );
       await assertAccessible(page);
       await saveAndReplay(page);
+    });
+  });
+
+  test.for([
+    ["2. A leader crashes", 17, "2t"],
+    ["4. A split vote", 10, "1c"],
+  ] as const)("a move withdraws the conclusion of %s", async ([title, step, keys]) => {
+    await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
+      await chooseStart(page, title);
+      const conclusion = await conclude(page);
+      await branchAfter(page, step);
+      await pressKeys(page, keys);
+      assert.match(await page.innerText(".lesson"), /^You have taken over[^]*Next$/);
+      await pressButton(page, "Next");
+      assert.equal(await page.innerText(".lesson"), conclusion);
+    });
+  });
+
+  test("Undo returns from a run of the first lesson's sample to its conclusion", async () => {
+    await withPage(await writePage(""), {}, async ({ page }) => {
+      await pressButton(page, "Lesson 1");
+      const [conclusion, end] = [await conclude(page), await readShownStep(page)];
+      for (const [i, variant] of ["etcd-3.1.4", "etcd-3.4+prevote"].entries()) {
+        await page.getByRole("button", { name: "Show the longest" }).nth(i).click();
+        assert.equal(await page.innerText("h1"), `Playground: ${variant}`);
+        await pressButton(page, "Undo");
+        assert.equal(await page.innerText(".lesson"), conclusion);
+        assert.equal(await readShownStep(page), end);
+      }
+    });
+  });
+
+  test.for([
+    [1366, 768],
+    [390, 844],
+  ] as const)("the first lesson keeps its events in view at %i × %i", async ([width, height]) => {
+    await withPage(await writePage(""), { width, height }, async ({ page }) => {
+      await pressKeys(page, "n nnnn");
+      assert.match(await page.innerText("[aria-current]"), /is elected/);
+      await pressKeys(page, "n");
+      await assertInView(page, ".row:has-text('pre-vote') .description");
+      await conclude(page);
+      await page.waitForSelector(".histogram");
+      const box = (await page.locator(".timeline").boundingBox())!;
+      assert.ok(Math.min(box.height, height - box.y) > 0.6 * height);
     });
   });
 
@@ -314,6 +399,17 @@ describe("a teacher's lessons", () => {
       assert.equal(await page.locator(".spread").count(), 0);
     });
   });
+
+  test("a comparison under a stable leader has no run to show, and a move closes it", async () => {
+    await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
+      await pressKeys(page, "s");
+      await waitForText(page, ".spread div", /./);
+      assert.match(await page.innerText(".spread"), /Crash the leader first/);
+      assert.deepEqual(await page.locator(".spread button").allInnerTexts(), ["Close"]);
+      await pressKeys(page, "1c");
+      assert.equal(await page.locator(".spread").count(), 0);
+    });
+  });
 });
 
 describe("the playground", () => {
@@ -337,6 +433,50 @@ describe("the playground", () => {
       html = readFileSync(await saveFile(page, "Save page"), "utf8");
     });
     await withPage(html, {}, async ({ page }) => assert.deepEqual(await readRows(page), rows));
+  });
+
+  test("a switch saves as a trace, unless an earlier step differs in the new variant", async () => {
+    await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
+      await pressKeys(page, "1r d 1c v 2t d");
+      assert.match(await saveAndReplay(page), /prevote/);
+      await pressKeys(page, "v");
+      await pressButton(page, "Save trace");
+      await waitForText(page, "[role=status]", /one variant, and step \d+ differs in raft-basic/);
+    });
+  });
+
+  test("the arrow keys go through a member's menu, and a leader's has no timeout", async () => {
+    await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
+      await page.getByLabel("Moves of S1").press("Enter");
+      assert.doesNotMatch(await page.innerText(":popover-open"), /times out/);
+      for (const key of ["ArrowDown", "ArrowDown", "ArrowUp", "Enter"])
+        await page.keyboard.press(key);
+      assert.equal((await readRoles(page))[0], "down");
+    });
+  });
+
+  test("only a digit underlines a member, and the legend has no term's color", async () => {
+    await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
+      assert.equal(await page.locator(".chosen").count(), 0);
+      await pressKeys(page, "2r");
+      assert.equal(await page.locator(".head:has(.chosen) b").innerText(), "S2");
+      await page.waitForSelector(".legend .band");
+      assert.equal(await page.locator(".legend [class*=term-]").count(), 0);
+    });
+  });
+
+  test("on a phone, five lanes have half of the width, and nothing covers them", async () => {
+    await withPage(await writePage("raft-basic --members 5"), { width: 390 }, async ({ page }) => {
+      await pressKeys(page, "1c 2t d");
+      const locate = (selector: string) =>
+        page.$$eval(selector, (all) =>
+          all.map((each) => each.getBoundingClientRect().toJSON() as DOMRect),
+        );
+      const [heads, badges] = [await locate(".head"), await locate(".head .term-chip")];
+      assert.ok(heads.at(-1)!.right - heads[0]!.left > 390 / 2);
+      assert.ok(badges.slice(1).every(({ left }, i) => left > badges[i]!.right));
+      assert.equal(await page.locator(".label.message").count(), 0);
+    });
   });
 
   test("another lesson keeps the moves", async () => {
