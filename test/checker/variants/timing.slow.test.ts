@@ -21,6 +21,8 @@ import { edit, examplePath, findDesign } from "./timing.support.ts";
 const planTimedSample = (variant: string, seed: number) =>
   resolvePlan(variant, { seed }).filter(({ id }) => id === "timed-search");
 
+const onDemand = findDesign("lease-on-demand");
+
 const declare = (base: string, timing: string): string =>
   writeFile(`export const variant = { extends: "${base}", timing: ${timing} };`);
 
@@ -46,7 +48,7 @@ test.for([
   expect([...missing]).toEqual([]);
 });
 
-test.for([examplePath, findDesign("lease-fixed"), findDesign("lease-from-send")])(
+test.for([examplePath, findDesign("lease-fixed"), findDesign("lease-from-send"), onDemand])(
   "the timed sample raises no alarm for %s",
   async (variant, context) => {
     const plan = scaleSamples(planTimedSample(variant, getTestSeed(context)), 0.15);
@@ -61,6 +63,16 @@ test.for<[string, () => string, string]>([
   ["does not wait after a restart", withoutWait, "restart"],
   ["counts from a late answer", () => edit("skew: 1, delay: 0", "skew: 1"), "read"],
   ["ignores the age of an answer", () => edit(" - age", "", findDesign("lease-from-send")), "read"],
+  [
+    "a read renews from a late answer",
+    () => edit("left, isGranted: true", "left: span, isGranted: true", onDemand),
+    "read",
+  ],
+  [
+    "a follower forgets on a notice",
+    () => edit("if (wait === 0) return forget({});", "return forget({ own: none });", onDemand),
+    "input",
+  ],
   ["is one tick too long", () => edit("electionTick - 2", "electionTick - 1"), "lose"],
   ["is shortened by the tick advance", () => edit("+no-tick-advance", ""), "advance"],
   ["is checked only from time to time", () => findDesign("sofa-jraft-34"), "lose"],
