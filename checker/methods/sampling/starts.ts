@@ -9,6 +9,7 @@ import {
   type Scenario,
 } from "../../../model/cluster/scenarios.ts";
 import type { ModelSetup } from "../../../model/cluster/setup.ts";
+import { findRegisteredModule } from "../../../model/cluster/variant-modules.ts";
 import { pickDefined } from "../../../traces/format/options.ts";
 import { listTermConstants } from "../../variants/load.ts";
 import type { Sampling } from "../method.ts";
@@ -63,6 +64,9 @@ export function drawStart(
     electionTick: dice.pick(electionTicks),
     oneEntryPerAppend: dice.happens(sometimes),
   };
+  // With a module's inputs, the membership can change in any cluster. No schedule stops a member.
+  if (findRegisteredModule(setup.variant.rules.module)?.inputs)
+    scenario = { ...scenario, removedMembers: "keep-running" };
   if (sizes !== undefined) {
     const allowed = difference(["reads", "transfers", "compactions"], excluded);
     const budgets = {

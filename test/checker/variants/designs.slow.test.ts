@@ -6,8 +6,13 @@ import { expect, test } from "vitest";
 
 import { replay } from "../../../checker/api.ts";
 import { Limits } from "../../../checker/explore/limits.ts";
+import { Dice } from "../../../checker/methods/dice.ts";
+import { RecoveryAttempt } from "../../../checker/methods/recovery/attempt.ts";
+import { generateExecutions } from "../../../checker/methods/sampling/random.ts";
+import { followSchedule } from "../../../checker/methods/sampling/trace.ts";
 import { check as runPlan } from "../../../checker/plan/check.ts";
 import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { loadVariantSteps } from "../../../checker/variants/load.ts";
 import type { ModelOptions } from "../../../traces/format/options.ts";
 import { check, scaleSamples } from "../../support/api.ts";
 import { getTestSeed } from "../../support/seeded.ts";
@@ -53,6 +58,21 @@ test("a leader that rolls back when it votes is caught, although the lease mostl
   const handOvers = plan.filter(({ scope }) => "handsOver" in scope);
   const { traces } = await runPlan(handOvers, new Limits());
   expect(replay(traces["LeaderCompleteness"]!).ok).toBe(true);
+});
+
+test("the model repeats random executions with inputs, and their recovery", (context) => {
+  const plan = resolvePlan(findCase("quiesce-ok.mjs"), { seed: getTestSeed(context) });
+  const { setup, scope } = plan.find(({ id }) => id === "recovery")!;
+  if (scope.kind !== "sample") throw new Error("expected a sample");
+  const { checked } = loadVariantSteps(setup.variant);
+  const executions = generateExecutions({ ...scope, setup, sizes: [3], electionTicks: [3] }, checked);
+  for (let i = 0; i < 25; i += 1) {
+    const { runner, states } = executions.next().value;
+    const attempt = new RecoveryAttempt(runner, new Dice(i), states[1]!);
+    attempt.resumeApplying().disturbIdleCluster().run();
+    const { execution, down } = attempt;
+    expect(() => followSchedule({ runner, execution, down }, checked)).not.toThrow();
+  }
 });
 
 const member = { term: 1, commit: 1, log: [{ term: 1, last: 1 }] };
