@@ -64,9 +64,6 @@ export function drawStart(
     electionTick: dice.pick(electionTicks),
     oneEntryPerAppend: dice.happens(sometimes),
   };
-  // With a module's inputs, the membership can change in any cluster. No schedule stops a member.
-  if (findRegisteredModule(setup.variant.rules.module)?.inputs)
-    scenario = { ...scenario, removedMembers: "keep-running" };
   if (sizes !== undefined) {
     const allowed = difference(["reads", "transfers", "compactions"], excluded);
     const budgets = {
@@ -85,13 +82,19 @@ export function drawStart(
   }
   const style = pickDefined(options, ["isTimed", "handsOver"]);
   return {
-    setup: { ...setup, scenario },
+    setup: keepRemovedRunning({ ...setup, scenario }),
     draw: dice.roll(2 ** 30),
     meetsKnownBugs,
     excluded,
     ...style,
   };
 }
+
+/** No schedule stops a removed member, and with a module's inputs, any cluster can remove one. */
+export const keepRemovedRunning = (setup: ModelSetup): ModelSetup =>
+  findRegisteredModule(setup.variant.rules.module)?.inputs
+    ? { ...setup, scenario: { ...setup.scenario, removedMembers: "keep-running" } }
+    : setup;
 
 /** Gives the members logs that end at the drawn index, and sometimes a membership that can change. */
 function drawCluster(empty: Scenario, drawn: number, mayChange: boolean, dice: Dice): Scenario {

@@ -65,7 +65,10 @@ test("the model repeats random executions with inputs, and their recovery", (con
   const { setup, scope } = plan.find(({ id }) => id === "recovery")!;
   if (scope.kind !== "sample") throw new Error("expected a sample");
   const { checked } = loadVariantSteps(setup.variant);
-  const executions = generateExecutions({ ...scope, setup, sizes: [3], electionTicks: [3] }, checked);
+  const executions = generateExecutions(
+    { ...scope, setup, sizes: [3], electionTicks: [3] },
+    checked,
+  );
   for (let i = 0; i < 25; i += 1) {
     const { runner, states } = executions.next().value;
     const attempt = new RecoveryAttempt(runner, new Dice(i), states[1]!);
