@@ -41,7 +41,7 @@ export const mapOwnNumbers = <Own extends object>(
   map: (n: number, kind: "term" | "index") => number,
 ): Own =>
   mapValues(own, (field: unknown, name) => {
-    const kind = classifyOwnField(name as string);
+    const kind = classifyOwnField(name);
     const visit = (n: unknown) => (kind && typeof n === "number" && n > 0 ? map(n, kind) : n);
     return Array.isArray(field) ? field.map(visit) : visit(field);
   }) as Own;
