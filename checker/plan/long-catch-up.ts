@@ -3,7 +3,9 @@
  * follower lacks over a thousand entries, and a search would have to visit each of them in turn.
  */
 
-import { attempt } from "es-toolkit";
+import { runInNewContext } from "node:vm";
+
+import { attempt, memoize } from "es-toolkit";
 
 import { initialStatesByScenario, listScenarioMembers } from "../../model/cluster/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "../../model/cluster/setup.ts";
@@ -17,6 +19,9 @@ import { loadVariantSteps } from "../variants/load.ts";
 /** In etcd, the logs of the followers have two lengths before a new leader's first entry. */
 const maxLogLengths = 16;
 
+/** An execution takes milliseconds. A step that never returns must not keep other variants from their checks. */
+const maxProbeMs = 3000;
+
 /** The entries that the follower lacks in the shorter scenario. */
 const shortLag = 2;
 
@@ -29,19 +34,24 @@ function catchesUpSlowly(setup: ModelSetup): boolean {
       lengths.add(lastIndex(node.log));
     return unchecked(node, input, rules);
   };
-  attempt(() =>
-    runWithoutCoverage(() => {
-      const runner = new ScheduleRunner({ setup, draw: 0 }, step, []);
-      new RecoveryAttempt(runner, new Dice(1), runner.initial).countLostLeaders(8);
-    }),
+  function probe(): void {
+    const runner = new ScheduleRunner({ setup, draw: 0 }, step, []);
+    new RecoveryAttempt(runner, new Dice(1), runner.initial).countLostLeaders(8);
+  }
+  runWithoutCoverage(() =>
+    attempt(() => void runInNewContext("probe()", { probe }, { timeout: maxProbeMs })),
   );
   return lengths.size > maxLogLengths;
 }
 
+const isKnownToBeSlow = memoize(catchesUpSlowly, {
+  getCacheKey: ({ variant, scenario }) => JSON.stringify([variant.rules, scenario]),
+});
+
 /** Returns the model of `rejoin`, with a follower that is less far behind if it catches up slowly. */
 export function shortenLongCatchUp(setup: ModelSetup): ModelSetup {
   const { variant, scenario } = setup;
-  if (variant.rules.module === undefined || !catchesUpSlowly(setup)) return setup;
+  if (variant.rules.module === undefined || !isKnownToBeSlow(setup)) return setup;
   const members = listScenarioMembers(scenario).map(({ node, name }) => ({
     name,
     ...initialStatesByScenario.rejoin.member(node, scenario.term, resolveSetupRules(setup)),
