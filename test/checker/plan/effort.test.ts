@@ -30,7 +30,7 @@ slowTest(
     const ofSafety = tasks.filter(({ id }) => id === "random-search");
     const parts = await Promise.all(ofSafety.map((each) => check([each], new Limits())));
     const searches = parts.flatMap(({ explorations }) => explorations);
-    expect(new Set(ofSafety.map(({ scope }) => "seed" in scope && scope.seed)).size).toBe(3 * 4);
+    expect(new Set(ofSafety.map(({ scope }) => "seed" in scope && scope.seed)).size).toBe(3 * 5);
     expect(new Set(searches.map(({ states }) => states)).size).toBeGreaterThan(8);
     expect(report.results[0]!.basis!.states).toBe(sumBy(searches, ({ states }) => states));
     expect(report.results).toHaveLength(parts[0]!.results.length + 2);
