@@ -201,8 +201,9 @@ function addLosses(setup: ModelSetup, steps: readonly ModelStep[]): ModelStep[] 
   return steps.flatMap((step) => {
     const losses: ModelStep[] = [];
     const loss = { kind: "lose", member: step.member } as const;
-    while (!followStep(path, step) && step.kind === "tick" && followStep(path, loss))
-      losses.push(loss);
+    // The report of a snapshot takes the place of a tick.
+    const isTick = step.kind === "tick" || step.kind === "reportSnapshot";
+    while (!followStep(path, step) && isTick && followStep(path, loss)) losses.push(loss);
     return [...losses, step];
   });
 }
