@@ -27,16 +27,18 @@ export const quiescence = ({ wakesLeader }) => ({
       const agrees = input.message.term === next.term && input.message.commit === last;
       if (agrees) return update({ ...result, sent: [] }, { own: quiet });
     }
-    if (input.kind === "tick" && next.role === "leader") {
+    // The leader quiesces instead of ticking. Nobody answers that, so a tick would count against its quorum.
+    if (input.kind === "tick" && node.role === "leader") {
       const isDone =
-        next.commit === last &&
-        (next.applied ?? last) === last &&
-        next.progress.every(({ match }) => match === last);
-      if (!isDone || next.leadTransferee || next.reads) return result;
-      const sent = result.sent.map((message) =>
-        message.type === "MsgHeartbeat" ? { ...message, own: { quiesce: true } } : message,
-      );
-      return update({ ...result, sent }, { own: quiet });
+        node.commit === last &&
+        (node.applied ?? last) === last &&
+        node.progress.every(({ match }) => match === last);
+      if (!isDone || node.leadTransferee || node.reads) return result;
+      const tell = (all, { id }) =>
+        send(all, id, "MsgHeartbeat", { commit: last, own: { quiesce: true } });
+      return node.progress
+        .filter(({ id }) => id !== node.id)
+        .reduce(tell, update(ignore(node), { own: quiet }));
     }
     const isWokenByPeer =
       node.own.isQuiet &&
