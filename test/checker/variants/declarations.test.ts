@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 
 import { replay, type VariantModule } from "../../../checker/api.ts";
 import { buildModel } from "../../../checker/plan/options/setup.ts";
+import { resolvePlan } from "../../../checker/plan/plan.ts";
 import { findDeclarationProblem } from "../../../checker/variants/declarations.ts";
 import {
   deliverToSelf,
@@ -13,6 +14,7 @@ import {
   update,
 } from "../../../checker/variants/helpers.ts";
 import { listMistakes } from "../../../checker/variants/lint.ts";
+import { listModuleStatements } from "../../../checker/variants/load.ts";
 import { listUncoveredFeatures } from "../../../model/cluster/features.ts";
 import { mapOwnNumbers } from "../../../model/cluster/numbered-fields.ts";
 import type { ScenarioFile } from "../../../traces/format/input-files.ts";
@@ -177,4 +179,21 @@ test("a membership change that a module proposes is applied, or is an error", as
 test("a function that maps the draws may have variables of its own", () => {
   const code = "input.draws.map((d) => { let later = d + 1; later += 1; return later; })";
   expect(listMistakes(code)).toEqual([]);
+});
+
+test("empty inputs let a module remove a member, but leave nothing for their budget", () => {
+  const variant = writeFile(toSource({ extends: "etcd-3.6", inputs: {} }));
+  const scenario = { ...createCluster({}), removedMembers: "keep-running" } as const;
+  expect(() => resolvePlan(variant, { scenario })).not.toThrow();
+  expect(() => resolvePlan("etcd-3.6", { scenario })).toThrow("the membership never changes");
+  expect(() => resolvePlan(variant, { inputs: 1 })).toThrow("declares none");
+});
+
+test("of the operands in a map, only the unchanged item need not run", () => {
+  const count = (operand: string): number => {
+    const step = `({ ...base(node, input, rules), sent: [].map((m) => (m.reject ? { ...m } : ${operand})) })`;
+    const { variant } = buildModel(writeFile(toSource({ extends: "etcd-3.6" }, step)));
+    return listModuleStatements(variant)!.length;
+  };
+  expect(count("input") - count("m")).toBe(1);
 });

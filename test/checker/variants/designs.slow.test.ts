@@ -50,7 +50,10 @@ test.for([
 test("a default check searches a shorter rejoin only for a module that catches up slowly", () => {
   const findName = (name: string) =>
     resolvePlan(findCase(`${name}.mjs`), {}).find(({ id }) => id === "scenario")!.scopeName;
-  expect(["throttle", "stall-ok"].map(findName)).toEqual(["rejoin-2-behind, sync", "rejoin, sync"]);
+  expect(["../../../judge/cases/throttle", "stall-ok"].map(findName)).toEqual([
+    "rejoin-2-behind, sync",
+    "rejoin, sync",
+  ]);
 });
 
 test("a leader that rolls back when it votes is caught, although the lease mostly hides that", async (context) => {
