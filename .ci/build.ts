@@ -10,10 +10,10 @@ import { fileURLToPath } from "node:url";
 
 import type { Metafile } from "esbuild";
 
-import { hashSourceFiles } from "../checker/cli/sweep/store.ts";
-import { writeViewerBundles } from "../traces/render/html/page.tsx";
-import { bundleSources } from "../checker/cli/bundle.js";
-import { playgroundScript } from "../checker/apps/playground/page.ts";
+import { hashSourceFiles } from "#checker/cli/sweep/store.ts";
+import { writeViewerBundles } from "#traces/render/html/page.tsx";
+import { bundleSources } from "#checker/cli/bundle.js";
+import { playgroundScript } from "#checker/playground/page.ts";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");
 
@@ -75,6 +75,13 @@ export async function buildPackage(dist = join(root, "dist")): Promise<void> {
       stdio: "inherit",
     },
   );
+  // The declarations import each other by subpath, and the package's own map leads to the sources.
+  const imports = {
+    "#model/*": "./model/*",
+    "#traces/*": "./traces/*",
+    "#checker/*": "./checker/*",
+  };
+  writeFileSync(join(dist, "types/package.json"), JSON.stringify({ type: "module", imports }));
   cpSync(join(root, "traces/schema"), join(dist, "schema"), { recursive: true });
 }
 

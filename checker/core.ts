@@ -4,10 +4,10 @@
  * from the other methods and from the plan.
  */
 
-export { defaultSearchConfig, overrideSearchConfig } from "../model/cluster/config.ts";
-export { builtInScenarios } from "../model/cluster/scenarios.ts";
-export { etcdVariants } from "../model/cluster/variants.ts";
-export { createCluster } from "../model/reductions/compose.ts";
+export { defaultSearchConfig, overrideSearchConfig } from "#model/cluster/config.ts";
+export { builtInScenarios } from "#model/cluster/scenarios.ts";
+export { etcdVariants } from "#model/cluster/variants.ts";
+export { createCluster } from "#model/reductions/compose.ts";
 export { Limits } from "./explore/limits.ts";
 export { exploreStateGraph } from "./methods/exhaustive/finished-search.ts";
 export { analyzeProgressProperties } from "./methods/exhaustive/progress-analysis.ts";

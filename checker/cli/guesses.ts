@@ -2,10 +2,10 @@
 
 import type { Command } from "commander";
 
-import { formatList } from "../../traces/util/format.ts";
-import { findSynonyms, suggestSimilarNames } from "../../traces/util/suggest.ts";
-import { UsageError } from "../usage/usage-error.ts";
-import { memberOverridesAdvice, variantSuffixes } from "../plan/options/suffixes.ts";
+import { formatList } from "#traces/util/format.ts";
+import { findSynonyms, suggestSimilarNames } from "#traces/util/suggest.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { memberOverridesAdvice, variantSuffixes } from "#checker/plan/options/suffixes.ts";
 
 type Advice = readonly (readonly [guess: RegExp, advice: string])[];
 

@@ -2,7 +2,7 @@ import { PairCache, ProjectionCache } from "./caches.ts";
 import type { ComponentTable } from "./components.ts";
 import type { Counter, NamedCounters } from "./counters.ts";
 import { Interner } from "./interner.ts";
-import type { StateCanonicalizer, StateRelabeling } from "../../model/system/transition-system.ts";
+import type { StateCanonicalizer, StateRelabeling } from "#model/system/transition-system.ts";
 
 /** A {@link StateRelabeling} in terms of IDs. */
 export interface InternedRelabeling {

@@ -1,5 +1,5 @@
 import { Interner } from "./interner.ts";
-import type { GlobalState, TransitionSystem } from "../../model/system/transition-system.ts";
+import type { GlobalState, TransitionSystem } from "#model/system/transition-system.ts";
 
 /**
  * Assigns IDs to the components of states, which are the local states and the shared state. The

@@ -1,7 +1,7 @@
 import { PairCache, ProjectionCache } from "./caches.ts";
 import type { ComponentTable } from "./components.ts";
 import { Interner } from "./interner.ts";
-import type { InvariantProperty, StateObserver } from "../../model/system/transition-system.ts";
+import type { InvariantProperty, StateObserver } from "#model/system/transition-system.ts";
 
 /** The maximum number of properties. A set of properties is a bit set in one small integer. */
 const maxProperties = 30;

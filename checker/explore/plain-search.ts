@@ -9,12 +9,8 @@ import {
   computeSuccessors,
   applyTransition,
   type StateSuccessors,
-} from "../../model/system/successors.ts";
-import type {
-  GlobalState,
-  Transition,
-  TransitionSystem,
-} from "../../model/system/transition-system.ts";
+} from "#model/system/successors.ts";
+import type { GlobalState, Transition, TransitionSystem } from "#model/system/transition-system.ts";
 
 /**
  * Computes the successors of a state under partial-order reduction. Uses the ample transition of

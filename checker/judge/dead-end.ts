@@ -3,10 +3,10 @@
  * because a bound of the model, such as the capacity of a channel, disables the step that leads on.
  */
 
-import { clusterStateKey } from "../../model/cluster/cluster.ts";
-import { listEnabledSteps, type ClusterStep } from "../../model/cluster/path.ts";
-import type { ClusterState, ClusterTransitionSystem } from "../../model/cluster/system.ts";
-import { computeSuccessors } from "../../model/system/successors.ts";
+import { clusterStateKey } from "#model/cluster/cluster.ts";
+import { listEnabledSteps, type ClusterStep } from "#model/cluster/path.ts";
+import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { computeSuccessors } from "#model/system/successors.ts";
 
 /** The bounds that disable steps which a real cluster would take, with their names for users. */
 const artificialBounds: Readonly<Record<string, string>> = {

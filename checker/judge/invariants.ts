@@ -1,12 +1,12 @@
 /** Runs the definitions of invariants over a concrete execution. A page can run it too. */
 
-import type { ClusterStep } from "../../model/cluster/path.ts";
-import type { ClusterState, ClusterTransitionSystem } from "../../model/cluster/system.ts";
-import type { Trace } from "../../traces/format/documents.ts";
-import type { Party } from "../../traces/format/party.ts";
-import { formatBreach, type Breach } from "../properties/breach.ts";
-import { History } from "../properties/history.ts";
-import type { ClusterInvariant } from "../properties/invariants.ts";
+import type { ClusterStep } from "#model/cluster/path.ts";
+import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import type { Party } from "#traces/format/party.ts";
+import { formatBreach, type Breach } from "#checker/properties/breach.ts";
+import { History } from "#checker/properties/history.ts";
+import type { ClusterInvariant } from "#checker/properties/invariants.ts";
 
 /** The first violation of an invariant. `claim.step` is null if the initial state violates it. */
 export interface Violation extends Pick<Trace, "claim" | "reason"> {

@@ -1,9 +1,9 @@
 /** Defines what the judge is given, and what it answers. */
 
-import type { Path } from "../../model/cluster/path.ts";
-import type { ModelSetup } from "../../model/cluster/setup.ts";
-import type { Trace } from "../../traces/format/documents.ts";
-import type { ClusterTransitionSystem } from "../../model/cluster/system.ts";
+import type { Path } from "#model/cluster/path.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 
 /** A path from the initial state of a model. */
 export interface Execution {

@@ -7,14 +7,14 @@ import { runInNewContext } from "node:vm";
 
 import { attempt, memoize } from "es-toolkit";
 
-import { initialStatesByScenario, listScenarioMembers } from "../../model/cluster/scenarios.ts";
-import { resolveSetupRules, type ModelSetup } from "../../model/cluster/setup.ts";
-import { lastIndex, lastTerm } from "../../model/raft/log.ts";
-import { Dice } from "../methods/dice.ts";
-import { RecoveryAttempt } from "../methods/recovery/attempt.ts";
-import { ScheduleRunner } from "../methods/sampling/runner.ts";
-import { runWithoutCoverage } from "../variants/coverage.ts";
-import { loadVariantSteps } from "../variants/load.ts";
+import { initialStatesByScenario, listScenarioMembers } from "#model/cluster/scenarios.ts";
+import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
+import { lastIndex, lastTerm } from "#model/raft/log.ts";
+import { Dice } from "#checker/methods/dice.ts";
+import { RecoveryAttempt } from "#checker/methods/recovery/attempt.ts";
+import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
+import { runWithoutCoverage } from "#checker/variants/coverage.ts";
+import { loadVariantSteps } from "#checker/variants/load.ts";
 
 /** In etcd, the logs of the followers have two lengths before a new leader's first entry. */
 const maxLogLengths = 16;

@@ -1,17 +1,17 @@
 /** Looks for a built-in scenario in which some statements of a module run. */
 
-import { scenarioNames } from "../../model/cluster/scenarios.ts";
-import type { RaftVariant } from "../../model/cluster/variants.ts";
-import { createCluster } from "../../model/reductions/compose.ts";
-import type { ModelOptions } from "../../traces/format/options.ts";
-import { toCliArguments } from "../usage/flags.ts";
-import { UsageError } from "../usage/usage-error.ts";
-import type { Limits } from "../explore/limits.ts";
-import { exploreStateGraph } from "../methods/exhaustive/finished-search.ts";
-import { withoutStateSpaceReductions } from "../methods/exhaustive/reductions.ts";
-import { recordCoverage } from "../variants/coverage.ts";
-import { isStartAllowed } from "../variants/design.ts";
-import type { ModuleStatement } from "../variants/instrument.ts";
+import { scenarioNames } from "#model/cluster/scenarios.ts";
+import type { RaftVariant } from "#model/cluster/variants.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import type { ModelOptions } from "./options/schema.ts";
+import { toCliArguments } from "./options/flags.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import type { Limits } from "#checker/explore/limits.ts";
+import { exploreStateGraph } from "#checker/methods/exhaustive/finished-search.ts";
+import { withoutStateSpaceReductions } from "#checker/methods/exhaustive/reductions.ts";
+import { recordCoverage } from "#checker/variants/coverage.ts";
+import { isStartAllowed } from "#checker/variants/design.ts";
+import type { ModuleStatement } from "#checker/variants/instrument.ts";
 import { buildModel } from "./options/setup.ts";
 
 /** The last two have the inputs that no scenario has by itself. */

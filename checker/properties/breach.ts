@@ -1,6 +1,6 @@
 /** What a built-in invariant reports. It knows the members only by their IDs. */
 
-import type { Party } from "../../traces/format/party.ts";
+import type { Party } from "#traces/format/party.ts";
 
 /** A text in which an object stands for the name of a member. */
 export type Phrase = string | number | { readonly id: number } | readonly Phrase[];

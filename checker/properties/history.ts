@@ -4,10 +4,10 @@
  * restart may forget the commit index.
  */
 
-import type { ObservableMemberState } from "../../model/cluster/member.ts";
-import type { Message } from "../../model/raft/message.ts";
-import type { NodeId } from "../../model/raft/ids.ts";
-import type { NodeState } from "../../model/raft/node.ts";
+import type { ObservableMemberState } from "#model/cluster/member.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import type { NodeState } from "#model/raft/node.ts";
 import type { Breach } from "./breach.ts";
 
 /** One member's step, as an invariant sees it. */

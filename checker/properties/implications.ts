@@ -8,7 +8,7 @@
 
 import { isEqual, uniq } from "es-toolkit";
 
-import type { Trace } from "../../traces/format/documents.ts";
+import type { Trace } from "#traces/format/documents.ts";
 import { eventuallyStableLeader } from "./progress-properties.ts";
 import { isWorstCase, submitsWrite, type Property } from "./properties.ts";
 

@@ -5,10 +5,10 @@
 
 import { union } from "es-toolkit";
 
-import type { ObservableMemberState } from "../../model/cluster/member.ts";
-import type { Membership, NodeState, RaftLog } from "../../model/raft/node.ts";
-import type { QuorumPurpose, QuorumRule } from "../../model/raft/rules.ts";
-import type { EveryField } from "../../model/raft/update.ts";
+import type { ObservableMemberState } from "#model/cluster/member.ts";
+import type { Membership, NodeState, RaftLog } from "#model/raft/node.ts";
+import type { QuorumPurpose, QuorumRule } from "#model/raft/rules.ts";
+import type { EveryField } from "#model/raft/update.ts";
 
 export interface MembershipView {
   /** The sets of voters of which a quorum needs a majority each. Joint consensus has two. */

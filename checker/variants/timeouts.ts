@@ -9,13 +9,13 @@
  * executions and their probabilities are exact.
  */
 
-import { maxDraws } from "../../model/cluster/step-cache.ts";
-import type { TimeoutDrawOutcome } from "../../model/cluster/variant-modules.ts";
-import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "../../model/raft/inputs.ts";
-import type { NodeState } from "../../model/raft/node.ts";
-import type { RaftRules } from "../../model/raft/rules.ts";
-import { copyNode, copyWith } from "../../model/raft/update.ts";
-import { groupToMap } from "../../traces/util/group.ts";
+import { maxDraws } from "#model/cluster/step-cache.ts";
+import type { TimeoutDrawOutcome } from "#model/cluster/variant-modules.ts";
+import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import { copyNode, copyWith } from "#model/raft/update.ts";
+import { groupToMap } from "#traces/util/group.ts";
 import {
   stepResultKey,
   type ConcreteTimeoutStepFunction,

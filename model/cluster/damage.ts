@@ -4,10 +4,10 @@
  * property yet, so this file tests the stronger invariants on which those properties rest.
  */
 
-import { asNodeId, noNode } from "../raft/ids.ts";
-import { termAt as termOfEntry } from "../raft/log.ts";
-import type { NodeState } from "../raft/node.ts";
-import { hasQuorum } from "../raft/quorum.ts";
+import { asNodeId, noNode } from "#model/raft/ids.ts";
+import { termAt as termOfEntry } from "#model/raft/log.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { hasQuorum } from "#model/raft/quorum.ts";
 import type { MemberSpec, Scenario } from "./scenarios.ts";
 
 type Cluster = readonly MemberSpec[];

@@ -4,7 +4,7 @@
  * gives none, and is run in every case that a guarantee would have ruled out.
  */
 
-import type { VersionRules } from "../raft/rules.ts";
+import type { VersionRules } from "#model/raft/rules.ts";
 
 export interface StepGuarantees {
   /** No step reads a timer beyond its timeout, or the index of a change that has been applied. */

@@ -4,10 +4,10 @@
  * until then, so that the invariants see a torn write only after a module's restart could repair it.
  */
 
-import { toStoredState, withoutDisk } from "../raft/disk.ts";
-import type { NodeState } from "../raft/node.ts";
-import type { VersionRules } from "../raft/rules.ts";
-import { copyNode } from "../raft/update.ts";
+import { toStoredState, withoutDisk } from "#model/raft/disk.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import type { VersionRules } from "#model/raft/rules.ts";
+import { copyNode } from "#model/raft/update.ts";
 import { getVariantModuleTransitions } from "./variant-modules.ts";
 
 /** Returns the node once its disk has stalled, or null if that has already happened. */

@@ -1,6 +1,6 @@
 /** The rules of each patch release of etcd, as changes to the variants of variants.ts. */
 
-import type { VersionRules } from "../raft/rules.ts";
+import type { VersionRules } from "#model/raft/rules.ts";
 import { etcdVariants, type RaftVariant } from "./variants.ts";
 
 interface PatchRuleChange {

@@ -10,10 +10,10 @@
  * unbounded skew, a scenario with compactions allows a report at any time.
  */
 
-import type { NodeId } from "../raft/ids.ts";
-import type { Message } from "../raft/message.ts";
-import type { NodeState } from "../raft/node.ts";
-import { createSnapshotStatusMessage } from "../raft/step.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { createSnapshotStatusMessage } from "#model/raft/step.ts";
 import type { NetworkModel } from "./config.ts";
 import type { ModelMemberTransition } from "./member-transition.ts";
 import type { Member } from "./member.ts";

@@ -6,7 +6,7 @@
  * model, and the judge confirms its violation in no other. All other properties ignore the bounds.
  */
 
-import type { VersionRules } from "../raft/rules.ts";
+import type { VersionRules } from "#model/raft/rules.ts";
 import { getMaxMessageDelayTicks } from "./config.ts";
 import type { ModelSetup } from "./setup.ts";
 import { findRegisteredModule } from "./variant-modules.ts";

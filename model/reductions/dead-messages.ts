@@ -17,14 +17,14 @@
  *   cannot change its log, and so neither its membership if changes count once appended.
  */
 
-import type { SearchConfig } from "../cluster/config.ts";
-import { nodeStateKey, type Member } from "../cluster/member.ts";
-import { scenarioHasMembershipChanges, type Scenario } from "../cluster/scenarios.ts";
-import type { ClusterTransitionSystem } from "../cluster/system.ts";
-import { memoizeByObject } from "../memoize.ts";
-import { isResponseType, type Message, type ResponseType } from "../raft/message.ts";
-import { noTerm } from "../raft/ids.ts";
-import type { NodeState } from "../raft/node.ts";
+import type { SearchConfig } from "#model/cluster/config.ts";
+import { nodeStateKey, type Member } from "#model/cluster/member.ts";
+import { scenarioHasMembershipChanges, type Scenario } from "#model/cluster/scenarios.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import { isResponseType, type Message, type ResponseType } from "#model/raft/message.ts";
+import { noTerm } from "#model/raft/ids.ts";
+import type { NodeState } from "#model/raft/node.ts";
 
 /** The responses that the last case covers. A follower can yet start a pre-vote or a read. */
 const isCovered: Record<ResponseType, boolean> = {

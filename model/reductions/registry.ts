@@ -3,10 +3,10 @@
  * if `selectReductions` returns it, so reports name exactly the reductions that were applied.
  */
 
-import type { SearchConfig, SearchConfigOverrides } from "../cluster/config.ts";
-import type { Scenario } from "../cluster/scenarios.ts";
-import { resolveSetupRules, type ModelSetup } from "../cluster/setup.ts";
-import type { RaftRules } from "../raft/rules.ts";
+import type { SearchConfig, SearchConfigOverrides } from "#model/cluster/config.ts";
+import type { Scenario } from "#model/cluster/scenarios.ts";
+import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
 import {
   isReductionApplicable,
   mayTermsDiverge,

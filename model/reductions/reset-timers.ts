@@ -12,13 +12,13 @@
  *   restarts the timer but keeps the timeout, so a follower keeps its timeout for a vote request.
  */
 
-import { knowsLeader, nodeStateKey, type Member } from "../cluster/member.ts";
-import type { StepCache } from "../cluster/step-cache.ts";
-import { memoizeByObject } from "../memoize.ts";
-import { createTimeoutWithLowerBound } from "../raft/election.ts";
-import type { Message } from "../raft/message.ts";
-import type { NodeState } from "../raft/node.ts";
-import type { RaftRules } from "../raft/rules.ts";
+import { knowsLeader, nodeStateKey, type Member } from "#model/cluster/member.ts";
+import type { StepCache } from "#model/cluster/step-cache.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import { createTimeoutWithLowerBound } from "#model/raft/election.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
 
 /** Returns a function that resets the parts of a member's timer that a delivery will reset. */
 export function createEarlyTimerReset(

@@ -4,7 +4,7 @@ import { posix } from "node:path";
 import { sumBy } from "es-toolkit";
 import { test } from "vitest";
 
-import { parseTranscript, readDocument } from "../documents/markdown.ts";
+import { parseTranscript, readDocument } from "#test/documents/markdown.ts";
 
 /** Lists the files of the repository that a source imports, also for their types. */
 const listImports = (path: string, source: string): string[] =>

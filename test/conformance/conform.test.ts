@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 
 import { test, type TestContext } from "vitest";
 
-import { createTempDirectory } from "../support/temp-directory.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { findRecordingFiles, readRecordedTraces } from "./recording.ts";
 import { replayRecordingFiles, replayTrace } from "./replay.ts";
 

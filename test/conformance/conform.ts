@@ -5,7 +5,7 @@
 
 import { parseArgs } from "node:util";
 
-import { formatCountWithNoun } from "../../traces/util/format.ts";
+import { formatCountWithNoun } from "#traces/util/format.ts";
 import { findRecordingFiles } from "./recording.ts";
 import { replayRecordingFiles } from "./replay.ts";
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { etcd3_4RaftRules, etcd3_6RaftRules } from "../../model/cluster/variants.ts";
+import { etcd3_4RaftRules, etcd3_6RaftRules } from "#model/cluster/variants.ts";
 import { runInteractionTest } from "./interaction.ts";
 
 /** Returns a test in which member 3 receives no message until member 1 has compacted its log. */

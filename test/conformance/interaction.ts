@@ -6,27 +6,18 @@
 
 import { partition } from "es-toolkit";
 
-import { selectJointRules } from "../../model/cluster/variants.ts";
-import type { RaftEvent } from "../../model/raft/events.ts";
+import { selectJointRules } from "#model/cluster/variants.ts";
+import type { RaftEvent } from "#model/raft/events.ts";
 import {
   runStep,
   type NodeInput,
   type RaftHandlerContext,
   type RaftStepResult,
-} from "../../model/raft/inputs.ts";
-import { becomeFollower, startElection } from "../../model/raft/election.ts";
-import { lastIndex, termAt } from "../../model/raft/log.ts";
-import {
-  compactLog,
-  membershipLogFields,
-  membershipOf,
-  votersOf,
-} from "../../model/raft/membership.ts";
-import {
-  createMessage,
-  buildSnapshotMessageFields,
-  type Message,
-} from "../../model/raft/message.ts";
+} from "#model/raft/inputs.ts";
+import { becomeFollower, startElection } from "#model/raft/election.ts";
+import { lastIndex, termAt } from "#model/raft/log.ts";
+import { compactLog, membershipLogFields, membershipOf, votersOf } from "#model/raft/membership.ts";
+import { createMessage, buildSnapshotMessageFields, type Message } from "#model/raft/message.ts";
 import {
   asLogIndex,
   noIndex,
@@ -35,7 +26,7 @@ import {
   asNodeId,
   asTerm,
   type NodeId,
-} from "../../model/raft/ids.ts";
+} from "#model/raft/ids.ts";
 import type {
   ConfChange,
   RaftLog,
@@ -43,16 +34,16 @@ import type {
   NodeState,
   PeerProgress,
   SingleChange,
-} from "../../model/raft/node.ts";
+} from "#model/raft/node.ts";
 import {
   isReplicationPaused,
   isInflightWindowFull,
   becomeProbe,
-} from "../../model/raft/peer-progress.ts";
-import { createNode } from "../../model/raft/restart.ts";
-import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
-import { stepNodeWithoutApplying, stepNode } from "../../model/raft/step.ts";
-import { formatRaftEventAsLogLine } from "../../traces/format/raft-lines.ts";
+} from "#model/raft/peer-progress.ts";
+import { createNode } from "#model/raft/restart.ts";
+import type { RaftRules, VersionRules } from "#model/raft/rules.ts";
+import { stepNodeWithoutApplying, stepNode } from "#model/raft/step.ts";
+import { formatRaftEventAsLogLine } from "#traces/format/raft-lines.ts";
 
 /** Output lines, keyed by member or by command. */
 type OutputLines = Map<string, string[]>;

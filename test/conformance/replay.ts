@@ -18,17 +18,17 @@ import {
   etcd3_4RaftRules,
   etcd3_5RaftRules,
   etcd3_6RaftRules,
-} from "../../model/cluster/variants.ts";
-import { asLogIndex, asNodeId } from "../../model/raft/ids.ts";
-import { stepWithoutOutput, type NodeInput, type RaftStepResult } from "../../model/raft/inputs.ts";
-import { canProposeConfChange } from "../../model/raft/leader.ts";
-import { compactLog } from "../../model/raft/membership.ts";
-import type { Message } from "../../model/raft/message.ts";
-import type { NodeState } from "../../model/raft/node.ts";
-import type { RaftRules } from "../../model/raft/rules.ts";
-import { createSnapshotStatusMessage } from "../../model/raft/step.ts";
-import { formatRaftEventAsLogLine } from "../../traces/format/raft-lines.ts";
-import { findJsonDifference } from "../../traces/util/json-diff.ts";
+} from "#model/cluster/variants.ts";
+import { asLogIndex, asNodeId } from "#model/raft/ids.ts";
+import { stepWithoutOutput, type NodeInput, type RaftStepResult } from "#model/raft/inputs.ts";
+import { canProposeConfChange } from "#model/raft/leader.ts";
+import { compactLog } from "#model/raft/membership.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import { createSnapshotStatusMessage } from "#model/raft/step.ts";
+import { formatRaftEventAsLogLine } from "#traces/format/raft-lines.ts";
+import { findJsonDifference } from "#traces/util/json-diff.ts";
 import {
   isRecordedNodeAction,
   readRecordedTraces,
@@ -37,7 +37,7 @@ import {
   type RecordedNodeAction,
   type RecordedTrace,
 } from "./recording.ts";
-import { stepOrDefer } from "../support/deferring-step.ts";
+import { stepOrDefer } from "#test/support/deferring-step.ts";
 
 interface ReplaySummary {
   readonly traces: number;

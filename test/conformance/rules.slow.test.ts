@@ -14,12 +14,12 @@ import {
   requiredRuleDefinitions,
   type RaftRules,
   type VersionRules,
-} from "../../model/raft/rules.ts";
+} from "#model/raft/rules.ts";
 import { readRecordedTraces, type RecordedTrace } from "./recording.ts";
 import { deriveRulesFromRecordingHeader, replayTrace } from "./replay.ts";
-import { mutantVariants } from "../../checker/variants/mutants.ts";
-import { createMutantStep } from "../support/mutants.ts";
-import { stepOrDefer } from "../support/deferring-step.ts";
+import { mutantVariants } from "#checker/variants/mutants.ts";
+import { createMutantStep } from "#test/support/mutants.ts";
+import { stepOrDefer } from "#test/support/deferring-step.ts";
 
 /** The server implements these rules, so no recording of the library exercises them. */
 const serverRules: readonly string[] = ["restartTicks", "repeatedRead", "fsync"];

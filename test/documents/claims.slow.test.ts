@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { escapeRegExp } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { runQuorate } from "../checker/cli/in-process.ts";
-import { repositoryRoot } from "../support/repository.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
 import { readDocument } from "./markdown.ts";
 
 const tables = readDocument("checker/docs/the-incident.md")

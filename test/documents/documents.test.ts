@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 
 import { test } from "vitest";
 
-import { repositoryRoot } from "../support/repository.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
 import {
   documentPaths,
   listRelativeLinks,

@@ -5,7 +5,7 @@ import { join } from "node:path";
 
 import { escapeRegExp } from "es-toolkit";
 
-import { repositoryRoot } from "../support/repository.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
 
 /** The paths of all documents, relative to the repository root. */
 export const documentPaths: readonly string[] = [

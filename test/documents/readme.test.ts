@@ -5,10 +5,10 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { parseTrace } from "../../checker/api.ts";
-import { runQuorate } from "../checker/cli/in-process.ts";
-import { repositoryRoot } from "../support/repository.ts";
-import { createTempDirectory } from "../support/temp-directory.ts";
+import { parseTrace } from "#checker/api.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 
 test("the README's variant fails, and its counterexample is saved as JSON that replays", async (context) => {
   const readme = readFileSync(join(repositoryRoot, "README.md"), "utf8");

@@ -8,9 +8,9 @@ import { join } from "node:path";
 import { isEqual } from "es-toolkit";
 import { test } from "vitest";
 
-import { parseTrace, replay, type TraceStep } from "../../checker/api.ts";
-import { requireProgram } from "../support/programs.ts";
-import { repositoryRoot } from "../support/repository.ts";
+import { parseTrace, replay, type TraceStep } from "#checker/api.ts";
+import { requireProgram } from "#test/support/programs.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
 
 requireProgram("jq", "jq");
 

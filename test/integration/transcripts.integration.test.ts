@@ -6,9 +6,9 @@ import { join } from "node:path";
 
 import { afterAll, test } from "vitest";
 
-import { startRedisServer } from "../checker/cli/sweep/processes.ts";
-import { assertCommandsMatch, listDocumentCommands } from "../documents/run-transcripts.ts";
-import { requireProgram } from "../support/programs.ts";
+import { startRedisServer } from "#test/checker/cli/sweep/processes.ts";
+import { assertCommandsMatch, listDocumentCommands } from "#test/documents/run-transcripts.ts";
+import { requireProgram } from "#test/support/programs.ts";
 
 requireProgram("jq", "jq");
 requireProgram("redis-server", "redis-server");

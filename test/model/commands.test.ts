@@ -9,16 +9,16 @@ import { range } from "es-toolkit";
 import fc from "fast-check";
 import { test, type TestContext } from "vitest";
 
-import { resolveModelOptions } from "../../checker/plan/options/setup.ts";
-import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
-import { asLogIndex } from "../../model/raft/ids.ts";
-import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "../../model/raft/inputs.ts";
-import { termAt } from "../../model/raft/log.ts";
-import type { Message } from "../../model/raft/message.ts";
-import type { NodeState } from "../../model/raft/node.ts";
-import { stepNodeUnfrozen } from "../../model/raft/step.ts";
-import { createMutantStep } from "../support/mutants.ts";
-import { createSeededFastCheckOptions } from "../support/seeded.ts";
+import { resolveModelOptions } from "#checker/plan/options/setup.ts";
+import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import { asLogIndex } from "#model/raft/ids.ts";
+import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
+import { termAt } from "#model/raft/log.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { stepNodeUnfrozen } from "#model/raft/step.ts";
+import { createMutantStep } from "#test/support/mutants.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 
 interface History {
   readonly leadersByTerm: Map<number, number>;

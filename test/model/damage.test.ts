@@ -3,7 +3,7 @@
  * is in term 5, knows no leader, and has committed half of the log 444555.
  */
 
-import { hasFalseAcknowledgment, mayBeDamaged } from "../../model/cluster/damage.ts";
+import { hasFalseAcknowledgment, mayBeDamaged } from "#model/cluster/damage.ts";
 import {
   buildLeader,
   buildLog,
@@ -12,8 +12,8 @@ import {
   buildPeerProgress,
   buildScenario,
   type MemberSpecOverrides,
-} from "../support/builders.ts";
-import { specify } from "../support/specify.ts";
+} from "#test/support/builders.ts";
+import { specify } from "#test/support/specify.ts";
 
 const classify = (members: MemberSpecOverrides[], scenario = {}): string =>
   mayBeDamaged(buildScenario({ ...scenario, cluster: buildMemberSpecs(members) }))

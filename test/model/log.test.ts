@@ -4,17 +4,11 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import {
-  asLogIndex,
-  incrementIndex,
-  asTerm,
-  type LogIndex,
-  type Term,
-} from "../../model/raft/ids.ts";
-import type { RaftLog, LogEntryRun } from "../../model/raft/node.ts";
-import * as logs from "../../model/raft/log.ts";
-import { createSeededFastCheckOptions } from "../support/seeded.ts";
-import { expandEntryTerms } from "../support/entry-terms.ts";
+import { asLogIndex, incrementIndex, asTerm, type LogIndex, type Term } from "#model/raft/ids.ts";
+import type { RaftLog, LogEntryRun } from "#model/raft/node.ts";
+import * as logs from "#model/raft/log.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { expandEntryTerms } from "#test/support/entry-terms.ts";
 
 /**
  * A reference log as a list of terms. The first element is the term of the compaction point, whose

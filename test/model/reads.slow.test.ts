@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { validateHistories } from "../support/api.ts";
+import { validateHistories } from "#test/support/api.ts";
 import { checkReads, verdictOf, withRules } from "./reads.support.ts";
-import { formatClientHistory } from "../support/client-history.ts";
+import { formatClientHistory } from "#test/support/client-history.ts";
 
 test("retrying a ReadIndex request with the same ID is safe if there is only one read", async () => {
   assert.equal(verdictOf(await checkReads("etcd-3.4.41", { reads: 1 })), "holds");

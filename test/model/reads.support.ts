@@ -2,9 +2,9 @@
 
 import assert from "node:assert/strict";
 
-import { replay, type ModelConfig, type CheckResult } from "../../checker/api.ts";
-import type { VersionRules } from "../../model/raft/rules.ts";
-import { check } from "../support/api.ts";
+import { replay, type ModelConfig, type CheckResult } from "#checker/api.ts";
+import type { VersionRules } from "#model/raft/rules.ts";
+import { check } from "#test/support/api.ts";
 
 export const checkReads = (
   variant: ModelConfig["variant"],

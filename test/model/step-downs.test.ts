@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 
-import { extractRaftStepEffects } from "../../model/cluster/member-transition.ts";
-import { asNodeId } from "../../model/raft/ids.ts";
-import type { Message } from "../../model/raft/message.ts";
-import { stepNode } from "../../model/raft/step.ts";
-import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
-import { buildModelSetup } from "../support/model.ts";
+import { extractRaftStepEffects } from "#model/cluster/member-transition.ts";
+import { asNodeId } from "#model/raft/ids.ts";
+import type { Message } from "#model/raft/message.ts";
+import { stepNode } from "#model/raft/step.ts";
+import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import { buildModelSetup } from "#test/support/model.ts";
 
 const cluster = createUnreducedCluster(buildModelSetup("raft-basic", { scenario: "partition" }));
 const leader = cluster.initial[0].localStates[2]!.node;

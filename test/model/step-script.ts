@@ -26,7 +26,7 @@
  * Every random timeout equals `electionTick`, so scripts are deterministic.
  */
 
-import { createNode } from "../../model/raft/restart.ts";
+import { createNode } from "#model/raft/restart.ts";
 import {
   asLogIndex,
   noIndex,
@@ -35,17 +35,17 @@ import {
   asNodeId,
   asTerm,
   type NodeId,
-} from "../../model/raft/ids.ts";
-import type { ConfChange, RaftLog, NodeState } from "../../model/raft/node.ts";
-import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
-import type { Message, MessageType } from "../../model/raft/message.ts";
-import { appendEntryRuns } from "../../model/raft/log.ts";
-import { compactNode, membershipOf } from "../../model/raft/membership.ts";
-import type { RaftRules } from "../../model/raft/rules.ts";
-import { stepNode } from "../../model/raft/step.ts";
-import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "../../model/cluster/variants.ts";
-import { formatRaftEventAsLogLine } from "../../traces/format/raft-lines.ts";
-import { expandEntryTerms } from "../support/entry-terms.ts";
+} from "#model/raft/ids.ts";
+import type { ConfChange, RaftLog, NodeState } from "#model/raft/node.ts";
+import type { NodeInput, RaftStepResult } from "#model/raft/inputs.ts";
+import type { Message, MessageType } from "#model/raft/message.ts";
+import { appendEntryRuns } from "#model/raft/log.ts";
+import { compactNode, membershipOf } from "#model/raft/membership.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import { stepNode } from "#model/raft/step.ts";
+import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "#model/cluster/variants.ts";
+import { formatRaftEventAsLogLine } from "#traces/format/raft-lines.ts";
+import { expandEntryTerms } from "#test/support/entry-terms.ts";
 
 /**
  * Runs a script, and returns it with the expected output of each block replaced by the actual

@@ -7,16 +7,16 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import { createNode } from "../../model/raft/restart.ts";
-import { asLogIndex, noNode, asNodeId, asTerm } from "../../model/raft/ids.ts";
-import type { NodeInput, RaftStepResult } from "../../model/raft/inputs.ts";
-import { nodeStateKey } from "../../model/cluster/member.ts";
-import { createMessage } from "../../model/raft/message.ts";
-import type { NodeState } from "../../model/raft/node.ts";
-import type { RaftRules } from "../../model/raft/rules.ts";
-import { stepNode } from "../../model/raft/step.ts";
-import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "../../model/cluster/variants.ts";
-import { createSeededFastCheckOptions } from "../support/seeded.ts";
+import { createNode } from "#model/raft/restart.ts";
+import { asLogIndex, noNode, asNodeId, asTerm } from "#model/raft/ids.ts";
+import type { NodeInput, RaftStepResult } from "#model/raft/inputs.ts";
+import { nodeStateKey } from "#model/cluster/member.ts";
+import { createMessage } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import { stepNode } from "#model/raft/step.ts";
+import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "#model/cluster/variants.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 
 const settings = {
   members: [1, 2, 3].map(asNodeId),

@@ -5,13 +5,13 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import type { ModelConfig } from "../../checker/api.ts";
-import { buildModel } from "../../checker/plan/options/setup.ts";
-import { listUncoveredFeatures } from "../../model/cluster/features.ts";
-import { untimedFeatures } from "../../checker/methods/proofs/untimed/model.ts";
-import { check } from "../support/api.ts";
-import { isAnyStateProofApplicable } from "../support/proofs.ts";
-import { createTempDirectory } from "../support/temp-directory.ts";
+import type { ModelConfig } from "#checker/api.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
+import { listUncoveredFeatures } from "#model/cluster/features.ts";
+import { untimedFeatures } from "#checker/methods/proofs/untimed/model.ts";
+import { check } from "#test/support/api.ts";
+import { isAnyStateProofApplicable } from "#test/support/proofs.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 
 const suffixes = ["+no-lease", "+paper-timer", "+no-lease+paper-timer"];
 

@@ -7,14 +7,14 @@
 import { isEqual, pick } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { messageKey, nodeStateKey } from "../../model/cluster/member.ts";
-import { awaitsDisk, listRestartStates, stallDisk } from "../../model/cluster/power-loss.ts";
-import { applyStall, withoutDisk, type Storage } from "../../model/raft/disk.ts";
-import type { RaftStepResult } from "../../model/raft/inputs.ts";
-import type { Message } from "../../model/raft/message.ts";
-import type { NodeState, StoredState } from "../../model/raft/node.ts";
-import { stepNodeUnfrozen } from "../../model/raft/step.ts";
-import { buildLeader, buildNode, buildPeerProgress, buildRules } from "../support/builders.ts";
+import { messageKey, nodeStateKey } from "#model/cluster/member.ts";
+import { awaitsDisk, listRestartStates, stallDisk } from "#model/cluster/power-loss.ts";
+import { applyStall, withoutDisk, type Storage } from "#model/raft/disk.ts";
+import type { RaftStepResult } from "#model/raft/inputs.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState, StoredState } from "#model/raft/node.ts";
+import { stepNodeUnfrozen } from "#model/raft/step.ts";
+import { buildLeader, buildNode, buildPeerProgress, buildRules } from "#test/support/builders.ts";
 
 const rules = buildRules({ members: [1, 2], checkQuorum: false });
 const leader = buildLeader({ progress: [1, 2].map((id) => buildPeerProgress(id)) });

@@ -10,9 +10,9 @@ import { join } from "node:path";
 import { without } from "es-toolkit";
 import { test, type TestContext } from "vitest";
 
-import { variants } from "../../checker/api.ts";
-import { recordCoverage } from "../../checker/variants/coverage.ts";
-import { getTestSeed } from "../support/seeded.ts";
+import { variants } from "#checker/api.ts";
+import { recordCoverage } from "#checker/variants/coverage.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
 import { compare, isDecided, listDisagreements, type Comparison } from "./compare.support.ts";
 import { createPair, listModules, scenarios, selectScenarios } from "./pairs.support.ts";
 

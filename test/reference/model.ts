@@ -1,16 +1,16 @@
 /** The model's concrete steps. This is all that the reference checker shares with `check`. */
 
-import type { ClusterAction } from "../../model/cluster/actions.ts";
-import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
-import { overrideSearchConfig } from "../../model/cluster/config.ts";
-import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
-import { createTimerValueCanonicalizer } from "../../model/cluster/free-timers.ts";
-import type { ModelMemberTransition } from "../../model/cluster/member-transition.ts";
-import type { Member } from "../../model/cluster/member.ts";
-import type { ModelSetup } from "../../model/cluster/setup.ts";
-import type { ReadIndexResult } from "../../model/raft/inputs.ts";
-import type { Message } from "../../model/raft/message.ts";
-import type { NodeState, RaftLog } from "../../model/raft/node.ts";
+import type { ClusterAction } from "#model/cluster/actions.ts";
+import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import { overrideSearchConfig } from "#model/cluster/config.ts";
+import type { ClusterEnvironment } from "#model/cluster/environment.ts";
+import { createTimerValueCanonicalizer } from "#model/cluster/free-timers.ts";
+import type { ModelMemberTransition } from "#model/cluster/member-transition.ts";
+import type { Member } from "#model/cluster/member.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ReadIndexResult } from "#model/raft/inputs.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState, RaftLog } from "#model/raft/node.ts";
 
 export type { ClusterAction, Member, ModelSetup, NodeState, RaftLog };
 

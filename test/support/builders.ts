@@ -11,19 +11,19 @@ import {
   defaultSearchConfig,
   overrideSearchConfig,
   type SearchConfigOverrides,
-} from "../../model/cluster/config.ts";
-import { createMember, type Member } from "../../model/cluster/member.ts";
+} from "#model/cluster/config.ts";
+import { createMember, type Member } from "#model/cluster/member.ts";
 import {
   builtInScenarios,
   hasPowerLosses,
   type InitialMemberSpec,
   type Scenario,
-} from "../../model/cluster/scenarios.ts";
-import { etcd3_4RaftRules } from "../../model/cluster/variants.ts";
-import type { ModelSetup } from "../../model/cluster/setup.ts";
-import type { Message, MessageType } from "../../model/raft/message.ts";
-import type { RaftLog, NodeState, PeerProgress } from "../../model/raft/node.ts";
-import type { RaftRules, VersionRules } from "../../model/raft/rules.ts";
+} from "#model/cluster/scenarios.ts";
+import { etcd3_4RaftRules } from "#model/cluster/variants.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { Message, MessageType } from "#model/raft/message.ts";
+import type { RaftLog, NodeState, PeerProgress } from "#model/raft/node.ts";
+import type { RaftRules, VersionRules } from "#model/raft/rules.ts";
 
 /** A copy of type `T` that replaces branded terms, indexes and member IDs with plain numbers. */
 export type Unbranded<T> = T extends number ? number : { [Key in keyof T]: Unbranded<T[Key]> };

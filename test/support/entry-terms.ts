@@ -1,6 +1,6 @@
-import { asLogIndex, noTerm, type LogIndex, type Term } from "../../model/raft/ids.ts";
-import { lastIndexOfEntries } from "../../model/raft/log.ts";
-import type { LogEntryRun } from "../../model/raft/node.ts";
+import { asLogIndex, noTerm, type LogIndex, type Term } from "#model/raft/ids.ts";
+import { lastIndexOfEntries } from "#model/raft/log.ts";
+import type { LogEntryRun } from "#model/raft/node.ts";
 
 /** Returns the term of each of `entries`, which begin after index `after`. */
 export function expandEntryTerms(

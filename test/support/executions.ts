@@ -5,19 +5,19 @@
 
 import { omit } from "es-toolkit";
 
-import type { ClusterAction } from "../../model/cluster/actions.ts";
-import { createUnreducedCluster } from "../../model/cluster/cluster.ts";
-import { edgeLabelFlags } from "../../model/cluster/edge-labels.ts";
-import type { ClusterEnvironment } from "../../model/cluster/environment.ts";
+import type { ClusterAction } from "#model/cluster/actions.ts";
+import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import type { ClusterEnvironment } from "#model/cluster/environment.ts";
 import {
   createSharedEffect,
   type ModelMemberTransition,
-} from "../../model/cluster/member-transition.ts";
-import type { Member } from "../../model/cluster/member.ts";
-import { Path } from "../../model/cluster/path.ts";
-import type { ClusterState, ClusterTransitionSystem } from "../../model/cluster/system.ts";
-import type { Message } from "../../model/raft/message.ts";
-import type { NodeState, RaftLog } from "../../model/raft/node.ts";
+} from "#model/cluster/member-transition.ts";
+import type { Member } from "#model/cluster/member.ts";
+import { Path } from "#model/cluster/path.ts";
+import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState, RaftLog } from "#model/raft/node.ts";
 import {
   buildFixtureSetup,
   buildLog,

@@ -5,9 +5,9 @@
 
 import assert from "node:assert/strict";
 
-import { findMutantModule, mutantVariants } from "../../checker/variants/mutants.ts";
-import type { ModelSetup } from "../../model/cluster/setup.ts";
-import { stepNodeUnfrozen } from "../../model/raft/step.ts";
+import { findMutantModule, mutantVariants } from "#checker/variants/mutants.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { stepNodeUnfrozen } from "#model/raft/step.ts";
 
 type Step = typeof stepNodeUnfrozen;
 

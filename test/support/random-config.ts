@@ -6,21 +6,21 @@
 import fc from "fast-check";
 import type { TestContext } from "vitest";
 
-import type { ModelConfig, ScenarioFile, VariantFile } from "../../checker/api.ts";
-import { resolveModelOptions } from "../../checker/plan/options/setup.ts";
-import type { ModelSetup } from "../../model/cluster/setup.ts";
-import { UsageError } from "../../checker/usage/usage-error.ts";
-import { overrideSearchConfig, type SearchConfigOverrides } from "../../model/cluster/config.ts";
-import { etcdVariants, withSetting } from "../../model/cluster/variants.ts";
+import type { ModelConfig, ScenarioFile, VariantFile } from "#checker/api.ts";
+import { resolveModelOptions } from "#checker/plan/options/setup.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { overrideSearchConfig, type SearchConfigOverrides } from "#model/cluster/config.ts";
+import { etcdVariants, withSetting } from "#model/cluster/variants.ts";
 import {
   optionalRuleDefinitions,
   requiredRuleDefinitions,
   type RaftRuleDefinition,
-} from "../../model/raft/rules.ts";
-import { zeroFaultBudgets } from "../../model/cluster/budgets.ts";
+} from "#model/raft/rules.ts";
+import { zeroFaultBudgets } from "#model/cluster/budgets.ts";
 import { arbitraryCluster } from "./random-cluster.ts";
 import { createSeededFastCheckOptions } from "./seeded.ts";
-import { mutantVariants } from "../../checker/variants/mutants.ts";
+import { mutantVariants } from "#checker/variants/mutants.ts";
 import { withoutModule } from "./mutants.ts";
 import { generalScenarioNames } from "./builders.ts";
 

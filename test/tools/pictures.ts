@@ -8,12 +8,12 @@ import { join } from "node:path";
 
 import type { Page } from "playwright-core";
 
-import { resolveVariant } from "../../checker/plan/options/setup.ts";
-import { listStarts } from "../../checker/apps/playground/starts.ts";
-import { renderTracePage } from "../../checker/apps/playground/page.ts";
-import { repositoryRoot } from "../support/repository.ts";
-import { closeBrowser, openHtmlInBrowser } from "../integration/viewer/browser.ts";
-import { generateIncidentCaseStudyFiles } from "../traces/render/report.ts";
+import { resolveVariant } from "#checker/plan/options/setup.ts";
+import { listStarts } from "#checker/playground/starts.ts";
+import { renderTracePage } from "#checker/playground/page.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { closeBrowser, openHtmlInBrowser } from "#test/integration/viewer/browser.ts";
+import { generateIncidentCaseStudyFiles } from "#test/traces/render/report.ts";
 
 /** Parts a leader and one follower from the majority, which elects another leader. */
 async function teachMinority(page: Page): Promise<void> {

@@ -2,8 +2,8 @@
 
 import { lowerFirst } from "es-toolkit";
 
-import { err, type Result } from "../util/result.ts";
-import { stripLeadingDot, formatJsonPathSegment } from "../util/json-diff.ts";
+import { err, type Result } from "#traces/util/result.ts";
+import { stripLeadingDot, formatJsonPathSegment } from "#traces/util/json-diff.ts";
 
 /**
  * Parses JSON text, ignoring a leading byte order mark. Returns a one-line error if the text is

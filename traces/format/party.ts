@@ -1,5 +1,5 @@
-import type { NodeId } from "../../model/raft/ids.ts";
-import type { RaftLog } from "../../model/raft/node.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import type { RaftLog } from "#model/raft/node.ts";
 
 /** The entry at an index of a log. */
 interface Entry {

@@ -3,7 +3,7 @@
  * the line and to parse it.
  */
 
-import type { RaftEvent, RaftEventKind } from "../../model/raft/events.ts";
+import type { RaftEvent, RaftEventKind } from "#model/raft/events.ts";
 import {
   compileLogLineTemplate,
   wordingVersions,

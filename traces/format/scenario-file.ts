@@ -4,10 +4,10 @@ import {
   startsWithNewMember,
   type FaultyLinkWithBothEnds,
   type Scenario,
-} from "../../model/cluster/scenarios.ts";
+} from "#model/cluster/scenarios.ts";
 import type { ScenarioFile } from "./input-files.ts";
 import { nameMembers } from "./member-names.ts";
-import { pickDefined } from "./options.ts";
+import { pickDefined } from "#traces/util/pick-defined.ts";
 
 /** Returns a file that spells out a built-in scenario or a generated start. */
 export function toScenarioFile(scenario: Scenario): ScenarioFile {

@@ -29,7 +29,6 @@ export const createDocumentSchema = <
   const Version extends number = 2,
 >(
   format: Format,
-  file: string,
   description: string,
   fields: Fields,
   version = 2 as Version,
@@ -43,12 +42,24 @@ export const createDocumentSchema = <
     },
     {
       $schema: "https://json-schema.org/draft/2020-12/schema",
-      $id: `${file}.json`,
+      $id: getSchemaFileName(format),
       title: format,
       description,
       ...noAdditionalProperties,
     },
   );
+
+/** Returns the name of a format's file in traces/schema. Users' files refer to these names. */
+export const getSchemaFileName = (format: string): string =>
+  format === "quorate-scenario" ? "scenario-file.json" : `${format.replace("quorate-", "")}.json`;
+
+/** Lets a hand-written file omit `format` and `version`. Parsing adds them, so the type keeps them. */
+export const withOptionalHeader = <Schema extends { required: readonly string[] }>(
+  schema: Schema,
+): Schema => ({
+  ...schema,
+  required: schema.required.filter((name) => name !== "format" && name !== "version"),
+});
 
 /** Creates the schema of an integer within inclusive bounds. */
 export const createIntegerSchema = (

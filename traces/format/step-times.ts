@@ -1,8 +1,8 @@
 /** Gives each step of an execution its time. The model's states hold only relative clocks. */
 
-import type { SearchConfig } from "../../model/cluster/config.ts";
-import { untilResumed, type Member } from "../../model/cluster/member.ts";
-import type { ClusterAction } from "../../model/cluster/actions.ts";
+import type { SearchConfig } from "#model/cluster/config.ts";
+import { untilResumed, type Member } from "#model/cluster/member.ts";
+import type { ClusterAction } from "#model/cluster/actions.ts";
 
 /** Whether ticks measure a time that all members share. Message delay makes no difference. */
 export const hasCommonTime = ({ skew, timers }: SearchConfig["network"]): boolean =>

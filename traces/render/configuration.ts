@@ -2,11 +2,11 @@
 
 import { minBy, pickBy, union } from "es-toolkit";
 
-import { budgetDefinitions } from "../../model/cluster/budgets.ts";
-import { etcdVariants } from "../../model/cluster/variants.ts";
-import type { VersionRules } from "../../model/raft/rules.ts";
-import type { Trace } from "../format/documents.ts";
-import { formatCountWithNoun } from "../util/format.ts";
+import { budgetDefinitions } from "#model/cluster/budgets.ts";
+import { etcdVariants } from "#model/cluster/variants.ts";
+import type { VersionRules } from "#model/raft/rules.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { formatCountWithNoun } from "#traces/util/format.ts";
 
 /** Returns the built-in variant that is closest to some rules, and the rules that differ from it. */
 export function findClosestVariant({ module, ...rules }: VersionRules) {

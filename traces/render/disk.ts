@@ -2,10 +2,10 @@
 
 import { compact, isEqual } from "es-toolkit";
 
-import type { StalledDisk, StoredState } from "../../model/raft/node.ts";
-import type { Named } from "../format/member-names.ts";
-import type { TraceMemberState } from "../format/model-schema.ts";
-import { formatList } from "../util/format.ts";
+import type { StalledDisk, StoredState } from "#model/raft/node.ts";
+import type { Named } from "#traces/format/member-names.ts";
+import type { TraceMemberState } from "#traces/format/model-schema.ts";
+import { formatList } from "#traces/util/format.ts";
 import { formatValue } from "./values.ts";
 
 type Stored = Named<StoredState>;

@@ -1,6 +1,6 @@
 /** Exports a trace as etcd log lines. */
 
-import type { Trace } from "../format/documents.ts";
+import type { Trace } from "#traces/format/documents.ts";
 
 /**
  * Formats the log output of a trace. Each line is prefixed with the tick and the member's name, as

@@ -1,8 +1,8 @@
 /** Reads a member's election timer and lease from its state in a timeline. */
 
-import { computeMaxElectionTimeout } from "../../model/raft/election.ts";
-import { hasLease } from "../../model/raft/rules.ts";
-import type { TraceMemberState } from "../format/model-schema.ts";
+import { computeMaxElectionTimeout } from "#model/raft/election.ts";
+import { hasLease } from "#model/raft/rules.ts";
+import type { TraceMemberState } from "#traces/format/model-schema.ts";
 import { mayCampaign } from "./step-events.ts";
 import { getStatesAfter, type ExecutionTimeline } from "./timeline.ts";
 

@@ -2,9 +2,9 @@
 
 import { InvalidArgumentError, Option, type Command } from "commander";
 
-import type { Scenario } from "../../../model/cluster/scenarios.ts";
-import { optionGroups, toFlagName, type FlagDefinition } from "../../usage/flags.ts";
-import { parseDurationMs } from "../../../traces/util/duration.ts";
+import type { Scenario } from "#model/cluster/scenarios.ts";
+import { optionGroups, toFlagName, type FlagDefinition } from "#checker/plan/options/flags.ts";
+import { parseDurationMs } from "#traces/util/duration.ts";
 
 /** The callbacks through which a command prints its output and reports its exit code. */
 export interface CommandContext {

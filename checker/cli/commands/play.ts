@@ -4,11 +4,11 @@ import { dirname, join } from "node:path";
 
 import type { Command } from "commander";
 
-import { saveReportFiles, sanitizeFileName } from "../../../traces/format/write.ts";
-import { resolveVariant } from "../../plan/options/setup.ts";
-import { listStarts } from "../../apps/playground/starts.ts";
-import { findModuleScript } from "../../variants/load.ts";
-import { unwrapOrThrowUsageError } from "../../usage/usage-error.ts";
+import { saveReportFiles, sanitizeFileName } from "#traces/format/write.ts";
+import { resolveVariant } from "#checker/plan/options/setup.ts";
+import { listStarts } from "#checker/playground/starts.ts";
+import { findModuleScript } from "#checker/variants/load.ts";
+import { unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
 import { saveExport } from "./export.ts";
 import { createIntegerParser, type CommandContext } from "./options.ts";
 
@@ -27,7 +27,7 @@ export function addPlayCommand(program: Command, { out }: CommandContext): void 
         const { out: file = join("traces-out", "play", fileName), ...model } = options;
         const starts = listStarts(variant, model);
         const script = findModuleScript(variant.rules.module);
-        const { renderTracePage } = await import("../../apps/playground/page.ts");
+        const { renderTracePage } = await import("#checker/playground/page.ts");
         const page = await renderTracePage(starts[0]!.trace, { starts }, script);
         if (options.out !== undefined) saveExport(file, page);
         else unwrapOrThrowUsageError(saveReportFiles(dirname(file), new Map([[fileName, page]])));

@@ -8,16 +8,16 @@ import { availableParallelism } from "node:os";
 import { Option, type Command } from "commander";
 import { compact, groupBy, intersection, sumBy, uniq, uniqBy } from "es-toolkit";
 
-import { serializeQuorateDocument } from "../../../traces/format/write.ts";
-import type { SweepReport, SweepCell } from "../../../traces/format/sweep.ts";
-import { formatChance, formatEstimate } from "../../../traces/render/estimate.ts";
-import { formatCountWithNoun, wrapText } from "../../../traces/util/format.ts";
-import { resolveVariant } from "../../plan/options/setup.ts";
-import { createThreadPoolExecutor, type JobOutcome } from "../sweep/executor.ts";
-import { readSweepPlan } from "../sweep/plan.ts";
-import { createRedisQueueExecutor, runRedisQueueWorker } from "../sweep/queue.ts";
-import { getQuorateSourceHash, openResultCache } from "../sweep/store.ts";
-import { loadUserFile, UsageError } from "../../usage/usage-error.ts";
+import { serializeQuorateDocument } from "#traces/format/write.ts";
+import type { SweepReport, SweepCell } from "#checker/cli/sweep/schema.ts";
+import { formatChance, formatEstimate } from "#checker/reports/estimate.ts";
+import { formatCountWithNoun, wrapText } from "#traces/util/format.ts";
+import { resolveVariant } from "#checker/plan/options/setup.ts";
+import { createThreadPoolExecutor, type JobOutcome } from "#checker/cli/sweep/executor.ts";
+import { readSweepPlan } from "#checker/cli/sweep/plan.ts";
+import { createRedisQueueExecutor, runRedisQueueWorker } from "#checker/cli/sweep/queue.ts";
+import { getQuorateSourceHash, openResultCache } from "#checker/cli/sweep/store.ts";
+import { loadUserFile, UsageError } from "#traces/util/usage-error.ts";
 import {
   addQuietOption,
   createFormatOption,
@@ -26,20 +26,25 @@ import {
   minServerElectionTick,
   type CommandContext,
 } from "./options.ts";
-import { nameBriefly } from "../output/bounds.ts";
-import { createInterruptSignal, createProgressReporter } from "../output/supervisor.ts";
-import { formatCsvTable, formatSplitTable, type Cell, type TextTable } from "../output/table.ts";
-import { exitCodes, decideVerdict } from "../../plan/verdict.ts";
-import { summarizeCheck, type ScopedResult } from "../output/summary.ts";
-import { describeRow } from "../output/check-report.ts";
+import { nameBriefly } from "#checker/cli/output/bounds.ts";
+import { createInterruptSignal, createProgressReporter } from "#checker/cli/output/supervisor.ts";
+import {
+  formatCsvTable,
+  formatSplitTable,
+  type Cell,
+  type TextTable,
+} from "#checker/cli/output/table.ts";
+import { exitCodes, decideVerdict } from "#checker/plan/verdict.ts";
+import { summarizeCheck, type ScopedResult } from "#checker/cli/output/summary.ts";
+import { describeRow } from "#checker/cli/output/check-report.ts";
 import {
   toVerdictCell,
   describeResult,
   formatAssumptions,
   listQualifications,
   notePowerLosses,
-} from "../output/result-text.ts";
-import { summarySeparator } from "../../../traces/format/reports.ts";
+} from "#checker/cli/output/result-text.ts";
+import { summarySeparator } from "#checker/reports/check.ts";
 
 interface SweepCommandOptions {
   readonly jobs?: number;

@@ -2,20 +2,20 @@
 
 import { basename, join } from "node:path";
 
-import type { LogValidationReport } from "../../../traces/format/reports.ts";
-import type { LinearizabilityResult } from "../../../traces/format/linearizability.ts";
+import type { LogValidationReport } from "#checker/reports/validation.ts";
+import type { LinearizabilityResult } from "#checker/reports/linearizability.ts";
 import {
   hashForFileName,
   sanitizeFileName,
   serializeQuorateDocument,
   saveReportFiles,
-} from "../../../traces/format/write.ts";
+} from "#traces/format/write.ts";
 import {
   isSkippedFile,
   readClientHistory,
   type ClassifiedFile,
-} from "../../apps/jepsen/client-files.ts";
-import type { ClientHistory, HistoryReadingOptions } from "../../apps/jepsen/client-history.ts";
+} from "#checker/jepsen/client-files.ts";
+import type { ClientHistory, HistoryReadingOptions } from "#checker/jepsen/client-history.ts";
 import {
   abbreviate,
   describeViolation,
@@ -25,16 +25,16 @@ import {
   involvedColumns,
   listHistoryNotes,
   maxShownViolations,
-} from "../../apps/jepsen/render/linearizability.ts";
-import { formatCountWithNoun, formatList, wrapText } from "../../../traces/util/format.ts";
-import { groupToMap } from "../../../traces/util/group.ts";
-import type { Result } from "../../../traces/util/result.ts";
-import { defaultMaxSeconds } from "../../plan/default-limits.ts";
-import { checkLinearizability } from "../../apps/jepsen/linearizability.ts";
-import { UsageError } from "../../usage/usage-error.ts";
-import { formatTerminalTable } from "../output/table.ts";
-import { formatReportNote } from "../output/validation-report.ts";
-import { setPartialReport, startCommandClock } from "../output/supervisor.ts";
+} from "#checker/jepsen/render/linearizability.ts";
+import { formatCountWithNoun, formatList, wrapText } from "#traces/util/format.ts";
+import { groupToMap } from "#traces/util/group.ts";
+import type { Result } from "#traces/util/result.ts";
+import { defaultMaxSeconds } from "#checker/plan/default-limits.ts";
+import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { formatTerminalTable } from "#checker/cli/output/table.ts";
+import { formatReportNote } from "#checker/cli/output/validation-report.ts";
+import { setPartialReport, startCommandClock } from "#checker/cli/output/supervisor.ts";
 
 interface HistoryOptions extends HistoryReadingOptions {
   readonly format: "text" | "json";
@@ -128,7 +128,7 @@ async function saveTimeline(
   result: LinearizabilityResult,
   directory: string,
 ): Promise<Result<string>> {
-  const { renderClientHistoryPage } = await import("../../apps/jepsen/render/page.tsx");
+  const { renderClientHistoryPage } = await import("#checker/jepsen/render/page.tsx");
   const name = `${sanitizeFileName(basename(history.file))}.${hashForFileName(history)}.html`;
   const page = await renderClientHistoryPage(history, result);
   const saved = saveReportFiles(directory, new Map([[name, page]]));

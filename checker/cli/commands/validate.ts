@@ -2,10 +2,10 @@
 
 import { Option, type Command } from "commander";
 
-import { dataTypeNames } from "../../../traces/format/linearizability.ts";
-import { serializeQuorateDocument } from "../../../traces/format/write.ts";
-import { defaultMaxSeconds } from "../../plan/default-limits.ts";
-import { UsageError, unwrapOrThrowUsageError } from "../../usage/usage-error.ts";
+import { dataTypeNames } from "#checker/reports/linearizability.ts";
+import { serializeQuorateDocument } from "#traces/format/write.ts";
+import { defaultMaxSeconds } from "#checker/plan/default-limits.ts";
+import { UsageError, unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
 import {
   addLogOptions,
   createFormatOption,
@@ -14,8 +14,12 @@ import {
   addQuietOption,
   type CommandContext,
 } from "./options.ts";
-import { formatValidationReport } from "../output/validation-report.ts";
-import { reportReading, setPartialReport, startCommandClock } from "../output/supervisor.ts";
+import { formatValidationReport } from "#checker/cli/output/validation-report.ts";
+import {
+  reportReading,
+  setPartialReport,
+  startCommandClock,
+} from "#checker/cli/output/supervisor.ts";
 
 export interface ValidateLogsCommandOptions {
   readonly variant: string;
@@ -78,14 +82,14 @@ export async function runValidateLogsCommand(
   givenFlags: readonly string[] = [],
 ): Promise<number> {
   const startSearches = startCommandClock(options);
-  const { classifyFiles } = await import("../../apps/jepsen/client-files.ts");
-  const { parseMemberAlias } = await import("../../apps/incident/parse/members.ts");
-  const { notText } = await import("../../apps/files/lines.ts");
-  const { noEtcdLine } = await import("../../apps/incident/parse/read-logs.ts");
-  const { readHistoryFromFiles } = await import("../../apps/incident/parse/read-files.ts");
+  const { classifyFiles } = await import("#checker/jepsen/client-files.ts");
+  const { parseMemberAlias } = await import("#traces/logs/parse/members.ts");
+  const { notText } = await import("#traces/logs/files/lines.ts");
+  const { noEtcdLine } = await import("#traces/logs/parse/read-logs.ts");
+  const { readHistoryFromFiles } = await import("#traces/logs/parse/read-files.ts");
   const { hasLinesToValidate, validateLogsAgainstVariants } =
-    await import("../../apps/incident/conformance/select-variant.ts");
-  const { listRepairNotes } = await import("../../apps/incident/diagnosis/repairs.ts");
+    await import("#checker/incident/conformance/select-variant.ts");
+  const { listRepairNotes } = await import("#checker/incident/diagnosis/repairs.ts");
   const { listSkipNotes, validateClientHistories } = await import("./validate-histories.ts");
   const files = unwrapOrThrowUsageError(await classifyFiles(paths));
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));

@@ -2,9 +2,9 @@
 
 import { stripVTControlCharacters } from "node:util";
 
-import type { CheckReport } from "../../../traces/format/reports.ts";
+import type { CheckReport } from "#checker/reports/check.ts";
 import { formatScopeBounds } from "./bounds.ts";
-import { listObstacles, isInconclusiveVerdict } from "../../plan/verdict.ts";
+import { listObstacles, isInconclusiveVerdict } from "#checker/plan/verdict.ts";
 import { summarizeCheck, type ScopedResult } from "./summary.ts";
 import { formatCheckReport } from "./check-report.ts";
 import { describeResult } from "./result-text.ts";

@@ -1,6 +1,6 @@
 /** A valid file of each kind that a user writes. It is printed after an error in such a file. */
 
-import type { UserFileKind } from "../../usage/usage-error.ts";
+import type { UserFileKind } from "#traces/util/usage-error.ts";
 
 export const minimalFiles: Readonly<Record<UserFileKind, string>> = {
   "JSON variant": `

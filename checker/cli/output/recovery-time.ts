@@ -2,13 +2,9 @@
 
 import { range, sumBy } from "es-toolkit";
 
-import type { RecoveryTimeEstimate } from "../../../traces/format/reports.ts";
-import {
-  formatChance,
-  formatEstimate,
-  formatEstimatedTime,
-} from "../../../traces/render/estimate.ts";
-import { wrapText } from "../../../traces/util/format.ts";
+import type { RecoveryTimeEstimate } from "#checker/reports/check.ts";
+import { formatChance, formatEstimate, formatEstimatedTime } from "#checker/reports/estimate.ts";
+import { wrapText } from "#traces/util/format.ts";
 
 /** Summarizes an estimate for a table: by the chance of its duration, if it has one. */
 export const summarizeRecoveryTime = ({ atLeast: [tail], meanMs }: RecoveryTimeEstimate): string =>

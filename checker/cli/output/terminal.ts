@@ -1,6 +1,6 @@
 /** Provides terminal colors and the escaping of control characters. */
 
-import { toUnicodeEscape } from "../../../traces/util/format.ts";
+import { toUnicodeEscape } from "#traces/util/format.ts";
 import { isatty } from "node:tty";
 
 import pc from "picocolors";

@@ -1,11 +1,7 @@
 /** Formats the text report of `quorate validate` on etcd's logs. */
 
-import type { LogValidationReport } from "../../../traces/format/reports.ts";
-import {
-  formatList,
-  formatWithThousandsSeparators,
-  wrapText,
-} from "../../../traces/util/format.ts";
+import type { LogValidationReport } from "#checker/reports/validation.ts";
+import { formatList, formatWithThousandsSeparators, wrapText } from "#traces/util/format.ts";
 
 /** Formats a sentence as a wrapped paragraph that starts with "Note:". */
 export const formatReportNote = (note: string): string =>

@@ -1,13 +1,13 @@
 /** Defines how the jobs of a sweep are run, and runs them on this machine. See also queue.ts. */
 
-import type { CheckReport } from "../../../traces/format/reports.ts";
-import { buildCheckReport } from "../../plan/results.ts";
-import { UsageError } from "../../usage/usage-error.ts";
-import { check } from "../../plan/check.ts";
-import { getDefaultMaxSeconds, startLimits } from "../../plan/default-limits.ts";
-import { restoreTask, type CheckJob } from "../../plan/threads/job.ts";
+import type { CheckReport } from "#checker/reports/check.ts";
+import { buildCheckReport } from "#checker/plan/results.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { check } from "#checker/plan/check.ts";
+import { getDefaultMaxSeconds, startLimits } from "#checker/plan/default-limits.ts";
+import { restoreTask, type CheckJob } from "#checker/plan/threads/job.ts";
 import type { SweepJob } from "./plan.ts";
-import { WorkerPool } from "../../plan/threads/worker-pool.ts";
+import { WorkerPool } from "#checker/plan/threads/worker-pool.ts";
 
 /** The report of a job, or the reason why it failed. */
 export interface JobOutcome {

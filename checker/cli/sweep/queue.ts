@@ -11,11 +11,11 @@ import { hostname } from "node:os";
 import type * as BullMQ from "bullmq";
 import { uniq } from "es-toolkit";
 
-import { UsageError } from "../../usage/usage-error.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 import type { SweepJob } from "./plan.ts";
 import { isCacheableJobResult, parseJobResult } from "./store.ts";
 import { runSweepJob, type JobExecutor, type JobOutcome } from "./executor.ts";
-import { WorkerPool } from "../../plan/threads/worker-pool.ts";
+import { WorkerPool } from "#checker/plan/threads/worker-pool.ts";
 
 interface QueueOptions {
   /** The Redis URL, such as redis://:PASSWORD@HOST:PORT/DB. */

@@ -4,11 +4,11 @@
  * of the task too, so that the same task can be put to another variant.
  */
 
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import { defaultSearchConfig } from "../../../model/cluster/config.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
-import { isJsonEqual } from "../../../traces/util/json-diff.ts";
-import type { Finding } from "../finding.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { defaultSearchConfig } from "#model/cluster/config.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { isJsonEqual } from "#traces/util/json-diff.ts";
+import type { Finding } from "#checker/methods/finding.ts";
 import { readSetup } from "./concrete-steps.ts";
 
 const listSettings = ({ scenario, searchConfig: { network, bounds } }: ModelSetup) => ({

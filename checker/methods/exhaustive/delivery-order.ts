@@ -10,17 +10,17 @@
  * network are preserved, but a condition that holds only within an exchange may come or go.
  */
 
-import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
-import { featureGroups, listUncoveredFeatures } from "../../../model/cluster/features.ts";
-import type { Member } from "../../../model/cluster/member.ts";
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import { memoizeByObject } from "../../../model/memoize.ts";
-import { lastIndex } from "../../../model/raft/log.ts";
-import { isResponseType, messageTraits, type Message } from "../../../model/raft/message.ts";
-import type { NodeState } from "../../../model/raft/node.ts";
-import type { StepSelection } from "../../../model/system/transition-system.ts";
-import { findFirstLogConflict } from "../../properties/invariants.ts";
+import type { ClusterEnvironment } from "#model/cluster/environment.ts";
+import { featureGroups, listUncoveredFeatures } from "#model/cluster/features.ts";
+import type { Member } from "#model/cluster/member.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import { lastIndex } from "#model/raft/log.ts";
+import { isResponseType, messageTraits, type Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import type { StepSelection } from "#model/system/transition-system.ts";
+import { findFirstLogConflict } from "#checker/properties/invariants.ts";
 
 const coveredFeatures = [
   ...featureGroups.memberFaults,

@@ -7,11 +7,11 @@
 
 import { sortBy, uniqBy } from "es-toolkit";
 
-import type { ClusterAction } from "../../../model/cluster/actions.ts";
-import type { ClusterEnvironment, SharedEffect } from "../../../model/cluster/environment.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import { computeMaxElectionTimeout } from "../../../model/raft/election.ts";
-import { lastIndex } from "../../../model/raft/log.ts";
+import type { ClusterAction } from "#model/cluster/actions.ts";
+import type { ClusterEnvironment, SharedEffect } from "#model/cluster/environment.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { computeMaxElectionTimeout } from "#model/raft/election.ts";
+import { lastIndex } from "#model/raft/log.ts";
 
 /**
  * The timeouts to try, as ticks above the shortest one: first for the member with the shortest log,

@@ -6,20 +6,20 @@
 
 import { isEqual } from "es-toolkit";
 
-import { createSharedEffect } from "../../../model/cluster/member-transition.ts";
-import type { ClusterEnvironment, SharedEffect } from "../../../model/cluster/environment.ts";
-import type { Member } from "../../../model/cluster/member.ts";
-import type { Scenario } from "../../../model/cluster/scenarios.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import { createNumbering, memoizeByObject } from "../../../model/memoize.ts";
-import { lastIndex, lastTerm } from "../../../model/raft/log.ts";
-import type { NodeState } from "../../../model/raft/node.ts";
-import { castsVote, History, type ObservedStep } from "../../properties/history.ts";
-import * as invariants from "../../properties/invariants.ts";
-import { findMissingEntry, type ClusterInvariant } from "../../properties/invariants.ts";
+import { createSharedEffect } from "#model/cluster/member-transition.ts";
+import type { ClusterEnvironment, SharedEffect } from "#model/cluster/environment.ts";
+import type { Member } from "#model/cluster/member.ts";
+import type { Scenario } from "#model/cluster/scenarios.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { createNumbering, memoizeByObject } from "#model/memoize.ts";
+import { lastIndex, lastTerm } from "#model/raft/log.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { castsVote, History, type ObservedStep } from "#checker/properties/history.ts";
+import * as invariants from "#checker/properties/invariants.ts";
+import { findMissingEntry, type ClusterInvariant } from "#checker/properties/invariants.ts";
 import type { ClusterSearchResult } from "./incompleteness.ts";
 import * as rules from "./step-rules.ts";
-import { formatBreach } from "../../properties/breach.ts";
+import { formatBreach } from "#checker/properties/breach.ts";
 
 /**
  * Returns a cluster that tests every step against the rules of step-rules.ts, and a function that

@@ -1,8 +1,8 @@
 /** Describes the ways in which a search of a cluster can miss executions. */
 
-import type { ClusterEnvironment } from "../../../model/cluster/environment.ts";
-import type { Member } from "../../../model/cluster/member.ts";
-import type { SearchResult } from "../../explore/explore.ts";
+import type { ClusterEnvironment } from "#model/cluster/environment.ts";
+import type { Member } from "#model/cluster/member.ts";
+import type { SearchResult } from "#checker/explore/explore.ts";
 
 /** The result of exploring the state space of a Raft cluster. */
 export type ClusterSearchResult = SearchResult<Member, ClusterEnvironment>;

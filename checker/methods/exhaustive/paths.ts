@@ -1,6 +1,6 @@
 /** Finds shortest paths and short lassos (paths that end in a cycle) in the state graph. */
 
-import type { StateGraph } from "../../explore/graph.ts";
+import type { StateGraph } from "#checker/explore/graph.ts";
 
 /**
  * A path in a state graph. An edge is identified by its index in `graph.targets`, so that parallel

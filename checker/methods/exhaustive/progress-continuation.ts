@@ -7,16 +7,16 @@
 
 import { withFixedTimeouts } from "./fixed-timeouts.ts";
 import { findStateOnFairCycle, flagStatesWithLeader } from "./progress-analysis.ts";
-import type { Limits } from "../../explore/limits.ts";
-import type { ProgressProperty } from "../../properties/progress-properties.ts";
+import type { Limits } from "#checker/explore/limits.ts";
+import type { ProgressProperty } from "#checker/properties/progress-properties.ts";
 import {
   exploreStateGraph,
   findInitialStateIndex,
   type FinishedSearch,
 } from "./finished-search.ts";
-import { findLassos } from "./lasso-search.ts";
+import { findLassos } from "./progress-trace.ts";
 import { concretizePathTo } from "./progress-path.ts";
-import type { Finding } from "../finding.ts";
+import type { Finding } from "#checker/methods/finding.ts";
 
 /**
  * @param firstState - The lowest number of a state to continue from.

@@ -9,8 +9,8 @@ import {
   defaultMaxCampaignsWithoutNormalization,
   type SearchConfigOverrides,
   type SearchConfig,
-} from "../../../model/cluster/config.ts";
-import type { ClusterInvariant } from "../../properties/invariants.ts";
+} from "#model/cluster/config.ts";
+import type { ClusterInvariant } from "#checker/properties/invariants.ts";
 
 /** Enables the reductions that are sound for invariants of the same kind as `invariant`. */
 export function withInvariantReductions(

@@ -1,6 +1,6 @@
 /** Computes strongly connected components without recursion, using 16 bytes of memory per state. */
 
-import type { StateGraph } from "../../explore/graph.ts";
+import type { StateGraph } from "#checker/explore/graph.ts";
 
 /** Selects the part of a graph that an analysis covers. */
 export interface SubgraphFilter {

@@ -1,10 +1,10 @@
 /** Detects the cases in which time or a timer stops in the model, although it would go on in a real cluster. */
 
-import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
-import { memoizeByObject } from "../../../model/memoize.ts";
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import { memoizeByObject } from "#model/memoize.ts";
 import { hasCycle } from "./scc.ts";
 import type { FinishedSearch } from "./finished-search.ts";
-import type { Reason } from "../reasons.ts";
+import type { Reason } from "#checker/methods/reasons.ts";
 
 /** Lists the reasons why a complete graph without a counterexample does not establish progress. */
 export const explainStoppedTime = memoizeByObject(({ explored }: FinishedSearch): Reason[] =>

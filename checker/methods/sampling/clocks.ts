@@ -4,14 +4,14 @@
  * model with those bounds (trace.ts), so a mistake here cannot cause a false alarm.
  */
 
-import { getMaxMessageDelayTicks, type SearchConfig } from "../../../model/cluster/config.ts";
-import { clocksAfter } from "../../../model/cluster/environment.ts";
-import type { InFlightMessage } from "../../../model/cluster/member.ts";
-import type { NodeId } from "../../../model/raft/ids.ts";
-import type { Message } from "../../../model/raft/message.ts";
-import type { NodeState } from "../../../model/raft/node.ts";
-import { countDeferredRestartTicks } from "../../../model/raft/restart.ts";
-import type { RaftRules } from "../../../model/raft/rules.ts";
+import { getMaxMessageDelayTicks, type SearchConfig } from "#model/cluster/config.ts";
+import { clocksAfter } from "#model/cluster/environment.ts";
+import type { InFlightMessage } from "#model/cluster/member.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { countDeferredRestartTicks } from "#model/raft/restart.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
 
 /** A step that the passing of time brings about. */
 export type TimedStep = { readonly member: NodeId; readonly draw: number } & (

@@ -8,7 +8,7 @@
 
 import { clamp, mean, sumBy } from "es-toolkit";
 
-import type { Estimate, RecoveryTimeEstimate } from "../../../traces/format/reports.ts";
+import type { Estimate, RecoveryTimeEstimate } from "#checker/reports/check.ts";
 
 /** The end of one run. The weights of a batch add up to 1. */
 export interface Sample {

@@ -2,12 +2,12 @@
 
 import { uniq } from "es-toolkit";
 
-import type { ModelOptions } from "../../../traces/format/options.ts";
-import { toFlagName } from "../../usage/flags.ts";
-import { formatList } from "../../../traces/util/format.ts";
-import { groupToMap } from "../../../traces/util/group.ts";
-import { isEverydayFault } from "../everyday-faults.ts";
-import type { Plan, PlannedTask } from "../planned-task.ts";
+import type { ModelOptions } from "./schema.ts";
+import { toFlagName } from "./flags.ts";
+import { formatList } from "#traces/util/format.ts";
+import { groupToMap } from "#traces/util/group.ts";
+import { isEverydayFault } from "#checker/plan/everyday-faults.ts";
+import type { Plan, PlannedTask } from "#checker/plan/planned-task.ts";
 import { listExcludedBudgets, networkBudgets, timingOptions } from "./request.ts";
 
 /** These hold everywhere, or say themselves which searches they concern. */

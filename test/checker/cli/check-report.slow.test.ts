@@ -7,9 +7,9 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { exportTrace, parseTrace, replay } from "../../../checker/api.ts";
-import { safetyProperties } from "../../../checker/properties/properties.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { exportTrace, parseTrace, replay } from "#checker/api.ts";
+import { safetyProperties } from "#checker/properties/properties.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 
 test("worker threads produce the same report as the main thread", async () => {

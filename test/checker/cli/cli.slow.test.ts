@@ -6,10 +6,11 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { parseQuorateDocument } from "../../../traces/format/read.ts";
+import { parseDocument } from "#traces/format/read.ts";
 import { runQuorate } from "./in-process.ts";
 import { spawnQuorate } from "./sweep/processes.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { checkReportSchema } from "#checker/reports/check.ts";
 
 test("a JSON report matches its schema and is deterministic apart from its timings", async () => {
   const args = [
@@ -27,7 +28,7 @@ test("a JSON report matches its schema and is deterministic apart from its timin
   const [first, second] = [await runQuorate(...args), spawnQuorate(args)];
   assert.equal(first.code, 0);
   assert.equal(await second.ended, 0);
-  const report = parseQuorateDocument("quorate-report", first.out);
+  const report = parseDocument(checkReportSchema, first.out);
   assert.ok(report.ok, report.ok ? "" : report.error);
   const withoutRun = (text: string): unknown => ({
     ...(JSON.parse(text) as object),
@@ -56,8 +57,8 @@ test("reports worst cases and saves lassos as traces", async (context) => {
   ];
   const base = ["check", "--network", "sync", "--format", "json", "--quiet", "--out", out];
   const verdictsOf = async (variant: string): Promise<unknown> => {
-    const report = parseQuorateDocument(
-      "quorate-report",
+    const report = parseDocument(
+      checkReportSchema,
       (await runQuorate(...base, variant, ...properties)).out,
     );
     assert.ok(report.ok, report.ok ? "" : report.error);

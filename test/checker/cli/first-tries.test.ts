@@ -5,15 +5,15 @@ import { join } from "node:path";
 
 import { expect, test, type TestContext } from "vitest";
 
-import { check } from "../../../checker/api.ts";
-import { readSweepPlan } from "../../../checker/cli/sweep/plan.ts";
-import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { resolveVariant } from "../../../checker/plan/options/setup.ts";
-import { variantSuffixes } from "../../../checker/plan/options/suffixes.ts";
-import { assertTraceUsesVariantModule } from "../../../checker/replay/verify.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
-import type { VariantFile } from "../../../traces/format/input-files.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { check } from "#checker/api.ts";
+import { readSweepPlan } from "#checker/cli/sweep/plan.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { resolveVariant } from "#checker/plan/options/setup.ts";
+import { variantSuffixes } from "#checker/plan/options/suffixes.ts";
+import { assertTraceUsesVariantModule } from "#checker/replay/verify.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import type { VariantFile } from "#traces/format/input-files.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 
 const small = "--election-tick 3 --property ElectionRounds:9 --quiet";

@@ -6,8 +6,8 @@ import { gunzipSync } from "node:zlib";
 
 import { test } from "vitest";
 
-import { parseTrace, replay } from "../../../checker/api.ts";
-import type { RecordedLogFile } from "../../tools/incidents/recording.ts";
+import { parseTrace, replay } from "#checker/api.ts";
+import type { RecordedLogFile } from "#test/tools/incidents/recording.ts";
 import { runQuorate } from "./in-process.ts";
 import { corpus, parseReport, runIncident } from "./incident-logs.support.ts";
 

@@ -5,11 +5,12 @@ import { join } from "node:path";
 
 import type { TestContext } from "vitest";
 
-import { unwrapOrThrowUsageError } from "../../../checker/usage/usage-error.ts";
-import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import { readIncidentCorpus, type RecordedLogFile } from "../../tools/incidents/recording.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
+import { parseDocument } from "#traces/format/read.ts";
+import { readIncidentCorpus, type RecordedLogFile } from "#test/tools/incidents/recording.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
+import { incidentReportSchema } from "#checker/reports/incident.ts";
 
 export const corpus = readIncidentCorpus();
 
@@ -25,4 +26,4 @@ export function runIncident(
 }
 
 export const parseReport = (text: string) =>
-  unwrapOrThrowUsageError(parseQuorateDocument("quorate-incident", text));
+  unwrapOrThrowUsageError(parseDocument(incidentReportSchema, text));

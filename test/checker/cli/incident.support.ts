@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 
-import { repositoryRoot } from "../../support/repository.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
 
 export const examples = join(repositoryRoot, "traces/examples");
 export const exampleFiles = ["incident.trace.json", "livelock.trace.json", "prevote.trace.json"];

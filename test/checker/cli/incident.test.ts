@@ -6,19 +6,17 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { replay } from "../../../checker/api.ts";
-import { unwrapOrThrowUsageError } from "../../../checker/usage/usage-error.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
-import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import { repositoryRoot } from "../../support/repository.ts";
-import { readLogHistoryOrThrow } from "../apps/incident/helpers.ts";
-import { assertTraceMatchesLogs } from "../apps/incident/reproduction/matching.ts";
+import { replay } from "#checker/api.ts";
+import { unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { parseTraceDocument } from "#traces/format/read.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
+import { assertTraceMatchesLogs } from "#test/checker/incident/reproduction/matching.ts";
 import { examples, exampleFiles } from "./incident.support.ts";
 
 const readExample = (file: string): Trace =>
-  unwrapOrThrowUsageError(
-    parseQuorateDocument("quorate-trace", readFileSync(join(examples, file), "utf8")),
-  );
+  unwrapOrThrowUsageError(parseTraceDocument(readFileSync(join(examples, file), "utf8")));
 
 test("the trace of etcd#9464 reproduces every Raft log line after the reboot", async () => {
   const log = join(repositoryRoot, "traces/examples/incident.txt");

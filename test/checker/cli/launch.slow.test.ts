@@ -16,8 +16,8 @@ import { join } from "node:path";
 
 import { test, type TestContext } from "vitest";
 
-import { repositoryRoot } from "../../support/repository.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 
 function copySources(context: TestContext): string {
   const root = createTempDirectory(context);

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { runQuorate } from "./in-process.ts";
-import { slowTest } from "../../support/suite.ts";
+import { slowTest } from "#test/support/suite.ts";
 
 async function suggest(options: string): Promise<string | undefined> {
   const { code, out } = await runQuorate("check", "etcd-3.5", ...options.split(" "));

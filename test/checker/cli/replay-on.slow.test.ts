@@ -8,11 +8,12 @@ import { gunzipSync } from "node:zlib";
 
 import { afterAll, test } from "vitest";
 
-import { resolveVariant } from "../../../checker/plan/options/setup.ts";
-import { readTraceFile } from "../../../checker/cli/commands/replay.ts";
-import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import { check } from "../../support/api.ts";
+import { resolveVariant } from "#checker/plan/options/setup.ts";
+import { readTraceFile } from "#checker/cli/commands/replay.ts";
+import { parseDocument } from "#traces/format/read.ts";
+import { check } from "#test/support/api.ts";
 import { runQuorate } from "./in-process.ts";
+import { checkReportSchema } from "#checker/reports/check.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
 afterAll(() => rmSync(directory, { recursive: true }));
@@ -203,7 +204,7 @@ test("a folder of traces is a regression test, with a report and new counterexam
   );
 
   const json = await runQuorate("replay", folder, "--on", mutant, "--json", "--out", out);
-  const report = parseQuorateDocument("quorate-report", json.out);
+  const report = parseDocument(checkReportSchema, json.out);
   assert.ok(report.ok && report.value.verdict === "fail" && json.code === 1);
   const { trace } = report.value.results.find(({ property }) => property === "ElectionSafety")!;
   assert.equal((await runQuorate("replay", join(out, trace!))).code, 0);

@@ -5,9 +5,9 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import type { Trace } from "../../../traces/format/documents.ts";
-import { repositoryRoot } from "../../support/repository.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 
 async function expectRemoved(subject: string, ...args: string[]): Promise<void> {

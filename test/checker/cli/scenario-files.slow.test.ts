@@ -6,11 +6,11 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { exportTrace, replay, type ScenarioFile, type UserProperty } from "../../../checker/api.ts";
-import { resolveModelOptions, resolveScenario } from "../../../checker/plan/options/setup.ts";
-import { check } from "../../support/api.ts";
-import { repositoryRoot } from "../../support/repository.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { exportTrace, replay, type ScenarioFile, type UserProperty } from "#checker/api.ts";
+import { resolveModelOptions, resolveScenario } from "#checker/plan/options/setup.ts";
+import { check } from "#test/support/api.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 
 type Members = NonNullable<ScenarioFile["cluster"]>;

@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 
-import { createStatusLine } from "../../../checker/cli/output/status-line.ts";
+import { createStatusLine } from "#checker/cli/output/status-line.ts";
 
 test("in a pipe, progress appears only after half a minute without output", () => {
   const clock = vi.spyOn(performance, "now").mockReturnValue(0);

@@ -6,10 +6,10 @@ import { join } from "node:path";
 
 import { test, type TestContext } from "vitest";
 
-import { parseTrace, replay } from "../../../checker/api.ts";
-import type { CheckReport } from "../../../traces/format/reports.ts";
-import type { SweepReport } from "../../../traces/format/sweep.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { parseTrace, replay } from "#checker/api.ts";
+import type { CheckReport } from "#checker/reports/check.ts";
+import type { SweepReport } from "#checker/cli/sweep/schema.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { spawnQuorate } from "./sweep/processes.ts";
 import { createPlan } from "./sweep/sweep.support.ts";
 

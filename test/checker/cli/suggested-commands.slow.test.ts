@@ -5,8 +5,8 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { getTestSeed } from "../../support/seeded.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 
 const cases = "test/checker/variants/cases";

@@ -6,14 +6,14 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { readTraceFile } from "../../../checker/cli/commands/replay.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { readTraceFile } from "#checker/cli/commands/replay.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
-import { TraceFileSaver } from "../../../checker/cli/output/trace-files.ts";
-import { check } from "../../../checker/plan/check.ts";
-import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { Limits } from "../../../checker/explore/limits.ts";
-import { eventuallyStableLeader } from "../../../checker/properties/progress-properties.ts";
+import { TraceFileSaver } from "#checker/cli/output/trace-files.ts";
+import { check } from "#checker/plan/check.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { eventuallyStableLeader } from "#checker/properties/progress-properties.ts";
 
 test("a check deletes no counterexample, and overwrites none of another question", async (context) => {
   const [sources, directory] = [createTempDirectory(context), createTempDirectory(context)];

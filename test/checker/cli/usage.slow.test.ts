@@ -8,14 +8,14 @@ import { join } from "node:path";
 import { omit } from "es-toolkit";
 import { test } from "vitest";
 
-import type { ScenarioFile, UserProperty } from "../../../checker/api.ts";
-import { buildModel } from "../../../checker/plan/options/setup.ts";
-import { scenarioNames } from "../../../model/cluster/scenarios.ts";
-import { createInitialState } from "../../../model/cluster/initial-state.ts";
-import { createCluster } from "../../../model/reductions/compose.ts";
-import { check } from "../../support/api.ts";
-import { repositoryRoot } from "../../support/repository.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import type { ScenarioFile, UserProperty } from "#checker/api.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
+import { scenarioNames } from "#model/cluster/scenarios.ts";
+import { createInitialState } from "#model/cluster/initial-state.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { check } from "#test/support/api.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 
 test.for(scenarioNames)("the printed file of %s has the same model and results", async (name) => {

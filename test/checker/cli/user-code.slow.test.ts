@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { writeModule } from "../variants/modules.support.ts";
+import { writeModule } from "#test/checker/variants/modules.support.ts";
 import { spawnQuorate } from "./sweep/processes.ts";
 
 async function check(module: string) {

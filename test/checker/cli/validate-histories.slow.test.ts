@@ -7,15 +7,16 @@ import { gzipSync } from "node:zlib";
 
 import { test } from "vitest";
 
-import { exportTrace, parseTrace } from "../../../checker/api.ts";
-import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import { check, validateHistories } from "../../support/api.ts";
-import { repositoryRoot } from "../../support/repository.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { exportTrace, parseTrace } from "#checker/api.ts";
+import { parseDocument } from "#traces/format/read.ts";
+import { check, validateHistories } from "#test/support/api.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
-import { formatClientHistory } from "../../support/client-history.ts";
+import { formatClientHistory } from "#test/support/client-history.ts";
+import { linearizabilityReportSchema } from "#checker/reports/linearizability.ts";
 
-const samples = join(repositoryRoot, "test/checker/apps/jepsen/clients");
+const samples = join(repositoryRoot, "test/checker/jepsen/clients");
 const [good, stale] = [join(samples, "linearizable.edn"), join(samples, "stale-read.edn")];
 
 test("exits with 0, 1, 2 or 3, and explains a violation", async () => {
@@ -73,7 +74,7 @@ test("explains a violation of each data type, and options override how pairs are
 
 test("--json and the API report the same on a directory", async () => {
   const { out } = await runQuorate("validate", samples, "--json");
-  const report = parseQuorateDocument("quorate-linearizability", out);
+  const report = parseDocument(linearizabilityReportSchema, out);
   assert.ok(report.ok);
   assert.deepEqual(report.value.histories, (await validateHistories([samples])).histories);
   assert.deepEqual(

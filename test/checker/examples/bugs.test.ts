@@ -6,10 +6,10 @@ import { fileURLToPath } from "node:url";
 
 import { test } from "vitest";
 
-import { decideVerdict } from "../../../checker/plan/verdict.ts";
-import type { CheckReport } from "../../../traces/format/reports.ts";
-import { selectBySuite } from "../../support/suite.ts";
-import { runQuorate } from "../cli/in-process.ts";
+import { decideVerdict } from "#checker/plan/verdict.ts";
+import type { CheckReport } from "#checker/reports/check.ts";
+import { selectBySuite } from "#test/support/suite.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 
 const repositoryRoot = new URL("../../../", import.meta.url);
 const directory = new URL("checker/examples/bugs/", repositoryRoot);

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { runPlainSearch } from "../../../checker/explore/plain-search.ts";
+import { runPlainSearch } from "#checker/explore/plain-search.ts";
 import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
 import {
   parseElectionBenchmarkBounds,

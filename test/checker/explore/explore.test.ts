@@ -7,8 +7,8 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import type { InvariantProperty } from "../../../model/system/transition-system.ts";
-import { selectBySuite } from "../../support/suite.ts";
+import type { InvariantProperty } from "#model/system/transition-system.ts";
+import { selectBySuite } from "#test/support/suite.ts";
 import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
 import {
   createCountersSystem,

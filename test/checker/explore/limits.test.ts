@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { silentProgressReporter } from "../../../checker/explore/progress-reporter.ts";
+import { silentProgressReporter } from "#checker/explore/progress-reporter.ts";
 import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { createCountersSystem } from "./toys/closed-form-systems.ts";
 

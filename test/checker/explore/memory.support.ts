@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 
-import type { SearchResult } from "../../../checker/explore/explore.ts";
+import type { SearchResult } from "#checker/explore/explore.ts";
 import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { createCountersSystem } from "./toys/closed-form-systems.ts";
 

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { PairCache } from "../../../checker/explore/caches.ts";
-import { ensureCapacity } from "../../../checker/explore/memory.ts";
+import { PairCache } from "#checker/explore/caches.ts";
+import { ensureCapacity } from "#checker/explore/memory.ts";
 import { exploreWithTestDefaults } from "./search-helpers.ts";
 import { assertPartialGraph, counters, exploreUntil } from "./memory.support.ts";
 

@@ -8,17 +8,17 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test, type TestContext } from "vitest";
 
-import type { SearchResult } from "../../../checker/explore/explore.ts";
-import { canonicalizeState } from "../../../model/system/successors.ts";
-import type { InvariantProperty, GlobalState } from "../../../model/system/transition-system.ts";
-import { createSeededFastCheckOptions } from "../../support/seeded.ts";
-import { selectBySuite, slowTest } from "../../support/suite.ts";
+import type { SearchResult } from "#checker/explore/explore.ts";
+import { canonicalizeState } from "#model/system/successors.ts";
+import type { InvariantProperty, GlobalState } from "#model/system/transition-system.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { selectBySuite, slowTest } from "#test/support/suite.ts";
 import {
   globalStateKey,
   runPlainSearch,
   computeReducedSuccessors,
   type PlainSearchResult,
-} from "../../../checker/explore/plain-search.ts";
+} from "#checker/explore/plain-search.ts";
 import { pickSearchCounts, listOutgoingEdges, exploreWithTestDefaults } from "./search-helpers.ts";
 import {
   createSystemFromTables,

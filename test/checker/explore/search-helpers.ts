@@ -4,19 +4,19 @@ import {
   exploreStateSpace,
   type StateSpaceSearchOptions,
   type SearchResult,
-} from "../../../checker/explore/explore.ts";
-import type { StateGraph } from "../../../checker/explore/graph.ts";
-import { Limits, type LimitsOptions } from "../../../checker/explore/limits.ts";
-import type { StateObserver, TransitionSystem } from "../../../model/system/transition-system.ts";
-import { generateRandomWalk } from "../../support/random-walks.ts";
-import type { ClusterAction } from "../../../model/cluster/actions.ts";
-import type { RecordableClusterModel } from "../../../traces/format/record.ts";
+} from "#checker/explore/explore.ts";
+import type { StateGraph } from "#checker/explore/graph.ts";
+import { Limits, type LimitsOptions } from "#checker/explore/limits.ts";
+import type { StateObserver, TransitionSystem } from "#model/system/transition-system.ts";
+import { generateRandomWalk } from "#test/support/random-walks.ts";
+import type { ClusterAction } from "#model/cluster/actions.ts";
+import type { RecordableClusterModel } from "#traces/format/record.ts";
 import {
   analyzeProgressProperties,
   type ProgressFinding,
-} from "../../../checker/methods/exhaustive/progress-analysis.ts";
-import { progressProperties } from "../../../checker/properties/progress-properties.ts";
-import type { ClusterSearchResult } from "../../../checker/methods/exhaustive/incompleteness.ts";
+} from "#checker/methods/exhaustive/progress-analysis.ts";
+import { progressProperties } from "#checker/properties/progress-properties.ts";
+import type { ClusterSearchResult } from "#checker/methods/exhaustive/incompleteness.ts";
 
 /**
  * Explores a system. By default, the search is exhaustive, has no limits, uses a clock that never

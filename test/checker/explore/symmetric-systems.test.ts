@@ -8,11 +8,11 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test, type TestContext } from "vitest";
 
-import { canonicalizeState, applyRelabeling } from "../../../model/system/successors.ts";
-import type { InvariantProperty } from "../../../model/system/transition-system.ts";
-import { createSeededFastCheckOptions } from "../../support/seeded.ts";
-import { selectBySuite } from "../../support/suite.ts";
-import { runPlainSearch, globalStateKey } from "../../../checker/explore/plain-search.ts";
+import { canonicalizeState, applyRelabeling } from "#model/system/successors.ts";
+import type { InvariantProperty } from "#model/system/transition-system.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { selectBySuite } from "#test/support/suite.ts";
+import { runPlainSearch, globalStateKey } from "#checker/explore/plain-search.ts";
 import { exploreWithTestDefaults, pickSearchCounts } from "./search-helpers.ts";
 import {
   createSymmetricSystem,

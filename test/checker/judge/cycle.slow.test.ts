@@ -5,20 +5,20 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { repeatForever } from "../../../checker/judge/cycle.ts";
-import { createConcreteCluster } from "../../../checker/judge/concrete-cluster.ts";
-import { confirmFinding } from "../../../checker/methods/confirm.ts";
-import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
-import { buildModel } from "../../../checker/plan/options/setup.ts";
-import { isSuspected } from "../../../checker/methods/finding.ts";
-import { eventuallyStableLeader } from "../../../checker/properties/progress-properties.ts";
-import { verifyTrace } from "../../../checker/replay/verify.ts";
-import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
-import { startPath } from "../../../model/cluster/path.ts";
-import { createCluster } from "../../../model/reductions/compose.ts";
-import type { ModelOptions } from "../../../traces/format/options.ts";
-import { recordTrace } from "../../../traces/format/record.ts";
-import { check } from "../../support/api.ts";
+import { repeatForever } from "#checker/judge/cycle.ts";
+import { createConcreteCluster } from "#checker/judge/concrete-cluster.ts";
+import { confirmFinding } from "#checker/methods/confirm.ts";
+import { createUnreducedStateMachine } from "#checker/methods/exhaustive/concretize.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
+import { isSuspected } from "#checker/methods/finding.ts";
+import { eventuallyStableLeader } from "#checker/properties/progress-properties.ts";
+import { verifyTrace } from "#checker/replay/verify.ts";
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import { startPath } from "#model/cluster/path.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import { recordTrace } from "#traces/format/record.ts";
+import { check } from "#test/support/api.ts";
 
 const findCase = (name: string): string => join(import.meta.dirname, "cases", name);
 

@@ -4,10 +4,10 @@ import assert from "node:assert/strict";
 
 import { expect, test, vi } from "vitest";
 
-import { repeatForever } from "../../../checker/judge/cycle.ts";
-import * as concrete from "../../../checker/judge/concrete-cluster.ts";
-import { startPath } from "../../../model/cluster/path.ts";
-import { buildFixtureSetup, buildInFlightMessage, buildMessage } from "../../support/builders.ts";
+import { repeatForever } from "#checker/judge/cycle.ts";
+import * as concrete from "#checker/judge/concrete-cluster.ts";
+import { startPath } from "#model/cluster/path.ts";
+import { buildFixtureSetup, buildInFlightMessage, buildMessage } from "#test/support/builders.ts";
 import {
   buildState,
   buildToyModel,
@@ -15,8 +15,8 @@ import {
   type Fields,
   type Move,
   type ToyRules,
-} from "../../support/executions.ts";
-import { specify } from "../../support/specify.ts";
+} from "#test/support/executions.ts";
+import { specify } from "#test/support/specify.ts";
 
 type Node = Parameters<ToyRules>[0];
 

@@ -1,9 +1,9 @@
 /** Specifies the search for a way out, which here is a step in which time passes. */
 
-import { exploreDeadEnd } from "../../../checker/judge/dead-end.ts";
-import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
-import { buildState, buildToyModel, inSequence, type ToyRules } from "../../support/executions.ts";
-import { specify } from "../../support/specify.ts";
+import { exploreDeadEnd } from "#checker/judge/dead-end.ts";
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import { buildState, buildToyModel, inSequence, type ToyRules } from "#test/support/executions.ts";
+import { specify } from "#test/support/specify.ts";
 
 function explore(rules: ToyRules): string {
   const found = exploreDeadEnd(buildToyModel(rules), buildState([{}]), {

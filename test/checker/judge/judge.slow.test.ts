@@ -4,12 +4,12 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { Limits } from "../../../checker/explore/limits.ts";
-import { check } from "../../../checker/plan/check.ts";
-import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
-import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { decideVerdict } from "../../../checker/plan/verdict.ts";
-import { verifyTrace } from "../../../checker/replay/verify.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { check } from "#checker/plan/check.ts";
+import { resolveProperties } from "#checker/plan/options/user-files.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { decideVerdict } from "#checker/plan/verdict.ts";
+import { verifyTrace } from "#checker/replay/verify.ts";
 
 const variant = join(import.meta.dirname, "cases/panics-on-heartbeat.mjs");
 const options = { scenario: "bootstrap", members: 2, electionTick: 3, crashes: 0, restarts: 0 };

@@ -5,22 +5,22 @@
 
 import { expect, test, vi } from "vitest";
 
-import * as cycles from "../../../checker/judge/cycle.ts";
-import * as deadEnds from "../../../checker/judge/dead-end.ts";
-import { findKindMismatch, findOtherViolations, judge } from "../../../checker/judge/judge.ts";
-import * as concrete from "../../../checker/judge/concrete-cluster.ts";
-import type * as rulings from "../../../checker/judge/ruling.ts";
-import { findProperty, type Property } from "../../../checker/properties/properties.ts";
-import { adaptUserProperty, type MemberView } from "../../../checker/properties/user-property.ts";
-import type { FaultBudgets } from "../../../model/cluster/budgets.ts";
-import * as clusters from "../../../model/cluster/cluster.ts";
-import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import type { TraceClaim } from "../../../traces/format/documents.ts";
+import * as cycles from "#checker/judge/cycle.ts";
+import * as deadEnds from "#checker/judge/dead-end.ts";
+import { findKindMismatch, findOtherViolations, judge } from "#checker/judge/judge.ts";
+import * as concrete from "#checker/judge/concrete-cluster.ts";
+import type * as rulings from "#checker/judge/ruling.ts";
+import { findProperty, type Property } from "#checker/properties/properties.ts";
+import { adaptUserProperty, type MemberView } from "#checker/properties/user-property.ts";
+import type { FaultBudgets } from "#model/cluster/budgets.ts";
+import * as clusters from "#model/cluster/cluster.ts";
+import type { SearchConfigOverrides } from "#model/cluster/config.ts";
+import type { TraceClaim } from "#traces/format/documents.ts";
 import {
   buildFixtureSetup,
   buildInFlightMessage,
   buildNodeMembershipFields,
-} from "../../support/builders.ts";
+} from "#test/support/builders.ts";
 import {
   buildPath,
   buildToyModel,
@@ -29,8 +29,8 @@ import {
   type Fields,
   type Move,
   type ToyRules,
-} from "../../support/executions.ts";
-import { specify, type Table } from "../../support/specify.ts";
+} from "#test/support/executions.ts";
+import { specify, type Table } from "#test/support/specify.ts";
 
 interface Case extends Partial<Pick<TraceClaim, "kind" | "goal">> {
   /** Null stands for a user's property whose file was not given. */

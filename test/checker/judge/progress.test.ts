@@ -4,8 +4,8 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { verifyTrace } from "../../../checker/replay/verify.ts";
-import { check } from "../../support/api.ts";
+import { verifyTrace } from "#checker/replay/verify.ts";
+import { check } from "#test/support/api.ts";
 
 const findCase = (name: string): string => join(import.meta.dirname, "cases", name);
 

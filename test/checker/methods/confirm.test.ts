@@ -2,20 +2,20 @@
 
 import { expect, test, vi } from "vitest";
 
-import { createConcreteCluster } from "../../../checker/judge/concrete-cluster.ts";
-import * as judging from "../../../checker/judge/judge.ts";
-import { doubt, refute, type Ruling } from "../../../checker/judge/ruling.ts";
-import { confirmFinding, judgeTrace } from "../../../checker/methods/confirm.ts";
-import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
-import { listReasons, type Finding } from "../../../checker/methods/finding.ts";
-import { logMatchingInvariant, noPanicInvariant } from "../../../checker/properties/invariants.ts";
-import { startPath } from "../../../model/cluster/path.ts";
-import type { Trace, TraceClaim } from "../../../traces/format/documents.ts";
-import { recordTrace } from "../../../traces/format/record.ts";
-import * as replaying from "../../../traces/format/replay.ts";
-import { buildFixtureSetup } from "../../support/builders.ts";
-import { holds, shortfall, unknown, violated } from "../../support/findings.ts";
-import { specify } from "../../support/specify.ts";
+import { createConcreteCluster } from "#checker/judge/concrete-cluster.ts";
+import * as judging from "#checker/judge/judge.ts";
+import { doubt, refute, type Ruling } from "#checker/judge/ruling.ts";
+import { confirmFinding, judgeTrace } from "#checker/methods/confirm.ts";
+import { createUnreducedStateMachine } from "#checker/methods/exhaustive/concretize.ts";
+import { listReasons, type Finding } from "#checker/methods/finding.ts";
+import { logMatchingInvariant, noPanicInvariant } from "#checker/properties/invariants.ts";
+import { startPath } from "#model/cluster/path.ts";
+import type { Trace, TraceClaim } from "#traces/format/documents.ts";
+import { recordTrace } from "#traces/format/record.ts";
+import * as replaying from "#traces/format/replay.ts";
+import { buildFixtureSetup } from "#test/support/builders.ts";
+import { holds, shortfall, unknown, violated } from "#test/support/findings.ts";
+import { specify } from "#test/support/specify.ts";
 
 const setup = buildFixtureSetup();
 const cluster = createConcreteCluster(setup);

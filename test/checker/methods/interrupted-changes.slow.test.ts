@@ -5,20 +5,20 @@ import { fileURLToPath } from "node:url";
 
 import { test } from "vitest";
 
-import { replay } from "../../../checker/api.ts";
-import { check } from "../../../checker/plan/check.ts";
-import { buildModel } from "../../../checker/plan/options/setup.ts";
-import { parseScenarioDocument } from "../../../checker/plan/options/user-files.ts";
-import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { Limits } from "../../../checker/explore/limits.ts";
+import { replay } from "#checker/api.ts";
+import { check } from "#checker/plan/check.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
+import { parseScenarioDocument } from "#checker/plan/options/user-files.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { Limits } from "#checker/explore/limits.ts";
 import {
   hasUninformedVoter,
   listInterruptedChanges,
   toScenario,
-} from "../../../checker/methods/recovery/small-starts.ts";
-import { toScenarioFile } from "../../../traces/format/scenario-file.ts";
-import { checkSetup } from "../../support/model.ts";
-import { testSeed } from "../../support/seeded.ts";
+} from "#checker/methods/recovery/small-starts.ts";
+import { toScenarioFile } from "#traces/format/scenario-file.ts";
+import { checkSetup } from "#test/support/model.ts";
+import { testSeed } from "#test/support/seeded.ts";
 
 test.for(["etcd-3.6", "etcd-3.7", "etcd-3.6+append-time"])(
   "%s recovers from every such start",

@@ -6,19 +6,19 @@ import { join } from "node:path";
 import { uniq } from "es-toolkit";
 import { test } from "vitest";
 
-import { replay } from "../../../checker/api.ts";
-import { Limits } from "../../../checker/explore/limits.ts";
-import { generateStarts, toScenario } from "../../../checker/methods/recovery/small-starts.ts";
-import { check } from "../../../checker/plan/check.ts";
-import { buildModel } from "../../../checker/plan/options/setup.ts";
-import { parseScenarioDocument } from "../../../checker/plan/options/user-files.ts";
-import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
-import { listArbitraryChanges } from "../../../model/cluster/membership-changes.ts";
-import { resolveSetupRules } from "../../../model/cluster/setup.ts";
-import { applyConfChange, membershipOf } from "../../../model/raft/membership.ts";
-import { toScenarioFile } from "../../../traces/format/scenario-file.ts";
-import { testSeed } from "../../support/seeded.ts";
+import { replay } from "#checker/api.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { generateStarts, toScenario } from "#checker/methods/recovery/small-starts.ts";
+import { check } from "#checker/plan/check.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
+import { parseScenarioDocument } from "#checker/plan/options/user-files.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import { listArbitraryChanges } from "#model/cluster/membership-changes.ts";
+import { resolveSetupRules } from "#model/cluster/setup.ts";
+import { applyConfChange, membershipOf } from "#model/raft/membership.ts";
+import { toScenarioFile } from "#traces/format/scenario-file.ts";
+import { testSeed } from "#test/support/seeded.ts";
 
 const setup = buildModel("etcd-3.6+joint", { scenario: "replace-member" });
 

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { testSeed } from "../../support/seeded.ts";
-import { verifyTrace } from "../../../checker/replay/verify.ts";
-import { runCheckAndParseReport } from "../variants/support.ts";
+import { testSeed } from "#test/support/seeded.ts";
+import { verifyTrace } from "#checker/replay/verify.ts";
+import { runCheckAndParseReport } from "#test/checker/variants/support.ts";
 import { checkRecovery } from "./recovery.support.ts";
 
 const stuck = "test/checker/variants/cases/stuck";

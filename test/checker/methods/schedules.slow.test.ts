@@ -2,15 +2,15 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { Limits } from "../../../checker/explore/limits.ts";
-import { generateExecutions } from "../../../checker/methods/sampling/random.ts";
-import { followSchedule } from "../../../checker/methods/sampling/trace.ts";
-import { check } from "../../../checker/plan/check.ts";
-import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { eventuallyRecovers } from "../../../checker/properties/recovery.ts";
-import { stepNodeUnfrozen } from "../../../model/raft/step.ts";
-import { resolveWholeSample } from "../../support/plan.ts";
-import { getTestSeed } from "../../support/seeded.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { generateExecutions } from "#checker/methods/sampling/random.ts";
+import { followSchedule } from "#checker/methods/sampling/trace.ts";
+import { check } from "#checker/plan/check.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { eventuallyRecovers } from "#checker/properties/recovery.ts";
+import { stepNodeUnfrozen } from "#model/raft/step.ts";
+import { resolveWholeSample } from "#test/support/plan.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
 
 // Shrinking would hide a difference, but a limit or an interrupt can end it at any time.
 test.for(["etcd-3.1.4+prevote", "etcd-3.6+joint"])(

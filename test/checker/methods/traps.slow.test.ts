@@ -5,11 +5,11 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { searchWayOut } from "../../../checker/methods/recovery/trap.ts";
-import { resolveModelOptions } from "../../../checker/plan/options/setup.ts";
-import { isGoalOwed, recoveryGoals } from "../../../checker/properties/recovery.ts";
-import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
-import type { ScenarioFile } from "../../../traces/format/input-files.ts";
+import { searchWayOut } from "#checker/methods/recovery/trap.ts";
+import { resolveModelOptions } from "#checker/plan/options/setup.ts";
+import { isGoalOwed, recoveryGoals } from "#checker/properties/recovery.ts";
+import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import type { ScenarioFile } from "#traces/format/input-files.ts";
 
 const enter = { kind: "enterJoint", changes: [{ kind: "addLearner", member: "b" }] } as const;
 

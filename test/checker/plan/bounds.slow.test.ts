@@ -7,13 +7,13 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { Limits } from "../../../checker/explore/limits.ts";
-import { searchInvariants } from "../../../checker/methods/exhaustive/invariant-search.ts";
-import { searchWithModuleSafeguards } from "../../../checker/methods/exhaustive/module-safeguards.ts";
-import { findInvariant } from "../../../checker/properties/properties.ts";
-import { mutantVariants } from "../../../checker/variants/mutants.ts";
-import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { buildModelSetup } from "../../support/model.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { searchInvariants } from "#checker/methods/exhaustive/invariant-search.ts";
+import { searchWithModuleSafeguards } from "#checker/methods/exhaustive/module-safeguards.ts";
+import { findInvariant } from "#checker/properties/properties.ts";
+import { mutantVariants } from "#checker/variants/mutants.ts";
+import type { SearchConfigOverrides } from "#model/cluster/config.ts";
+import { buildModelSetup } from "#test/support/model.ts";
 
 const tightBounds: readonly SearchConfigOverrides[] = [
   { maxCampaigns: 0 },

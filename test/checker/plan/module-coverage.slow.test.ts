@@ -2,12 +2,12 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { describeEvidence, describeVerdict } from "../../../checker/cli/output/result-text.ts";
-import { summarizeCheck } from "../../../checker/cli/output/summary.ts";
-import { Limits } from "../../../checker/explore/limits.ts";
-import { check } from "../../../checker/plan/check.ts";
-import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { scaleSamples } from "../../support/api.ts";
+import { describeEvidence, describeVerdict } from "#checker/cli/output/result-text.ts";
+import { summarizeCheck } from "#checker/cli/output/summary.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { check } from "#checker/plan/check.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { scaleSamples } from "#test/support/api.ts";
 
 /** It acts only if a server has paused, which neither search allows in these options. */
 const variant = join(import.meta.dirname, "../variants/cases/stuck/never-resumes.variant.mjs");

@@ -4,9 +4,9 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import type { VariantModule } from "../../../checker/api.ts";
-import { check } from "../../support/api.ts";
-import { runCheckAndParseReport } from "../variants/support.ts";
+import type { VariantModule } from "#checker/api.ts";
+import { check } from "#test/support/api.ts";
+import { runCheckAndParseReport } from "#test/checker/variants/support.ts";
 
 const neverCommit = join(import.meta.dirname, "cases/verdicts/never-commit.mjs");
 

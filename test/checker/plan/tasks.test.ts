@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
-import type { ModelOptions } from "../../../traces/format/options.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { resolveProperties } from "#checker/plan/options/user-files.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
 
 const listSafetyScopes = (options: ModelOptions, names: readonly string[] = []): string[] =>
   resolvePlan("etcd-3.5", options, resolveProperties(names))

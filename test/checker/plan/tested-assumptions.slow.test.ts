@@ -4,15 +4,15 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
-import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
-import { formatJunitReport } from "../../../checker/cli/output/junit.ts";
-import { Limits } from "../../../checker/explore/limits.ts";
-import { check } from "../../../checker/plan/check.ts";
-import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { buildCheckReport } from "../../../checker/plan/results.ts";
-import type { CheckReport } from "../../../traces/format/reports.ts";
-import { runCheckAndParseReport } from "../variants/support.ts";
+import { formatCheckReport } from "#checker/cli/output/check-report.ts";
+import { formatGithubAnnotations } from "#checker/cli/output/github.ts";
+import { formatJunitReport } from "#checker/cli/output/junit.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { check } from "#checker/plan/check.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { buildCheckReport } from "#checker/plan/results.ts";
+import type { CheckReport } from "#checker/reports/check.ts";
+import { runCheckAndParseReport } from "#test/checker/variants/support.ts";
 
 const findCase = (name: string): string => join(import.meta.dirname, "cases/verdicts", name);
 const formatScreen = (report: CheckReport, isVerbose = false): string =>

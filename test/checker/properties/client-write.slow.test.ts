@@ -2,10 +2,10 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { verifyTrace } from "../../../checker/replay/verify.ts";
-import type { ModelOptions } from "../../../traces/format/options.ts";
-import { check } from "../../support/api.ts";
-import { checkRecovery } from "../methods/recovery.support.ts";
+import { verifyTrace } from "#checker/replay/verify.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import { check } from "#test/support/api.ts";
+import { checkRecovery } from "#test/checker/methods/recovery.support.ts";
 
 const cases = "test/checker/properties/cases";
 const healthy = { scenario: `${cases}/healthy.json` };

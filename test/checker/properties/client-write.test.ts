@@ -13,10 +13,10 @@ import {
   listUnsubmittedWrites,
   mustEndJoint,
   recordWriteStep,
-} from "../../../checker/properties/client-write.ts";
-import { clusterActionKinds, type ClusterAction } from "../../../model/cluster/actions.ts";
-import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
-import { createSharedEffect } from "../../../model/cluster/member-transition.ts";
+} from "#checker/properties/client-write.ts";
+import { clusterActionKinds, type ClusterAction } from "#model/cluster/actions.ts";
+import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import { createSharedEffect } from "#model/cluster/member-transition.ts";
 import {
   buildFixtureSetup,
   buildLeader,
@@ -25,15 +25,15 @@ import {
   buildMessage,
   buildNodeMembershipFields,
   type ScenarioFixtureOverrides,
-} from "../../support/builders.ts";
+} from "#test/support/builders.ts";
 import {
   buildPath,
   buildState,
   buildToyModel,
   type Fields,
   type Move,
-} from "../../support/executions.ts";
-import { specify } from "../../support/specify.ts";
+} from "#test/support/executions.ts";
+import { specify } from "#test/support/specify.ts";
 
 const leader = { role: "leader" } as const;
 

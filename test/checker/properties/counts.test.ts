@@ -5,8 +5,8 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { writeModule } from "../variants/modules.support.ts";
-import { runCheckAndParseReport } from "../variants/support.ts";
+import { writeModule } from "#test/checker/variants/modules.support.ts";
+import { runCheckAndParseReport } from "#test/checker/variants/support.ts";
 
 const inCases = (name: string): string => join(import.meta.dirname, "cases", name);
 

@@ -1,12 +1,9 @@
 /** Specifies when a user's condition stays false on a cycle whose terms are 5, 7, 9 and so on. */
 
-import { repeatCycle } from "../../../checker/properties/growing-cycle.ts";
-import type {
-  MemberView,
-  UserLivenessProperty,
-} from "../../../checker/properties/user-property.ts";
-import { buildPath, buildToyModel } from "../../support/executions.ts";
-import { specify } from "../../support/specify.ts";
+import { repeatCycle } from "#checker/properties/growing-cycle.ts";
+import type { MemberView, UserLivenessProperty } from "#checker/properties/user-property.ts";
+import { buildPath, buildToyModel } from "#test/support/executions.ts";
+import { specify } from "#test/support/specify.ts";
 
 const { states } = buildPath(
   [{ own: { mode: "a", mixed: 0, late: false, emptied: [], filled: false, list: [1] } }],

@@ -8,23 +8,23 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import * as invariants from "../../../checker/properties/invariants.ts";
+import * as invariants from "#checker/properties/invariants.ts";
 import {
   findFirstLogConflict,
   lastEntryIndexOfLog,
   findLogOverlap,
   type ClusterInvariant,
-} from "../../../checker/properties/invariants.ts";
+} from "#checker/properties/invariants.ts";
 import {
   propertyCatalog,
   findInvariant,
   safetyProperties,
-} from "../../../checker/properties/properties.ts";
-import { asLogIndex, asNodeId, asTerm } from "../../../model/raft/ids.ts";
-import type { RaftLog } from "../../../model/raft/node.ts";
-import type { ObservableMemberState } from "../../../model/cluster/member.ts";
-import { createSeededFastCheckOptions } from "../../support/seeded.ts";
-import { toReason } from "../../support/breach.ts";
+} from "#checker/properties/properties.ts";
+import { asLogIndex, asNodeId, asTerm } from "#model/raft/ids.ts";
+import type { RaftLog } from "#model/raft/node.ts";
+import type { ObservableMemberState } from "#model/cluster/member.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { toReason } from "#test/support/breach.ts";
 
 /** Builds a log that is compacted up to index `base` and has one entry for each of `terms`. */
 function buildLog(terms: readonly number[], base = 0, baseTerm = 0): RaftLog {

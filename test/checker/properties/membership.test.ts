@@ -9,10 +9,10 @@ import {
   viewLaterMemberships,
   viewMembership,
   viewMembershipAt,
-} from "../../../checker/properties/membership.ts";
-import type { ConfChange, Membership, RaftLog } from "../../../model/raft/node.ts";
-import { buildMembers, buildNode, type Unbranded } from "../../support/builders.ts";
-import { specify } from "../../support/specify.ts";
+} from "#checker/properties/membership.ts";
+import type { ConfChange, Membership, RaftLog } from "#model/raft/node.ts";
+import { buildMembers, buildNode, type Unbranded } from "#test/support/builders.ts";
+import { specify } from "#test/support/specify.ts";
 
 /** The membership of a snapshot, and the entries from index 1 on. Null is a write. */
 type Log = [Unbranded<Membership>, ...(Unbranded<ConfChange> | null)[]];

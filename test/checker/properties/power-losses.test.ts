@@ -2,18 +2,18 @@
 
 import { expect, test } from "vitest";
 
-import { History } from "../../../checker/properties/history.ts";
-import { safetyProperties } from "../../../checker/properties/properties.ts";
-import { toObservableMemberState } from "../../../model/cluster/member.ts";
-import { toStoredState } from "../../../model/raft/disk.ts";
-import type { Message } from "../../../model/raft/message.ts";
+import { History } from "#checker/properties/history.ts";
+import { safetyProperties } from "#checker/properties/properties.ts";
+import { toObservableMemberState } from "#model/cluster/member.ts";
+import { toStoredState } from "#model/raft/disk.ts";
+import type { Message } from "#model/raft/message.ts";
 import {
   buildLog,
   buildMember,
   buildMessage,
   buildNode,
   type MemberFixtureOverrides,
-} from "../../support/builders.ts";
+} from "#test/support/builders.ts";
 
 /** A member's whole state after a step, as it differs from `start`, and what it sends. */
 type Step = MemberFixtureOverrides & { sent?: Message[] };

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { replay, type UserProperty } from "../../../checker/api.ts";
-import { check, computeCheckExitCode } from "../../support/api.ts";
+import { replay, type UserProperty } from "#checker/api.ts";
+import { check, computeCheckExitCode } from "#test/support/api.ts";
 import {
   defineEventually,
   healthy,
@@ -14,7 +14,7 @@ import {
   afterLeaderCrash,
   fixTimeoutOf,
 } from "./progress-properties.support.ts";
-import { generalScenarioNames } from "../../support/builders.ts";
+import { generalScenarioNames } from "#test/support/builders.ts";
 
 test("a limit does not hold in the deadlock of etcd 3.1's PreVote", async () => {
   const config = { variant: "etcd-3.1.4+prevote", members: 5 };

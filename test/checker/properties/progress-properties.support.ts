@@ -1,7 +1,7 @@
 /** Shared by progress-properties.test.ts and progress-properties.slow.test.ts. */
 
-import type { ModelConfig, UserProperty, VariantModule } from "../../../checker/api.ts";
-import { check } from "../../support/api.ts";
+import type { ModelConfig, UserProperty, VariantModule } from "#checker/api.ts";
+import { check } from "#test/support/api.ts";
 
 export const healthy = {
   scenario: "leader-crash",

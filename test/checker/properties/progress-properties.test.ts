@@ -4,18 +4,13 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import {
-  replay,
-  type ModelConfig,
-  type UserProperty,
-  type VariantModule,
-} from "../../../checker/api.ts";
-import { explainUnfairTimeouts } from "../../../checker/plan/fair-timeouts.ts";
-import { buildModel, resolveVariant } from "../../../checker/plan/options/setup.ts";
-import { loadVariantModuleObject } from "../../../checker/variants/load.ts";
-import type { ScenarioFile } from "../../../traces/format/input-files.ts";
-import { check } from "../../support/api.ts";
-import { selectBySuite, slowTest } from "../../support/suite.ts";
+import { replay, type ModelConfig, type UserProperty, type VariantModule } from "#checker/api.ts";
+import { explainUnfairTimeouts } from "#checker/plan/fair-timeouts.ts";
+import { buildModel, resolveVariant } from "#checker/plan/options/setup.ts";
+import { loadVariantModuleObject } from "#checker/variants/load.ts";
+import type { ScenarioFile } from "#traces/format/input-files.ts";
+import { check } from "#test/support/api.ts";
+import { selectBySuite, slowTest } from "#test/support/suite.ts";
 import {
   defineEventually,
   healthy,

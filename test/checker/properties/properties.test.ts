@@ -21,7 +21,7 @@ import {
   termMonotonicInvariant,
   voteOncePerTermInvariant,
   type ClusterInvariant,
-} from "../../../checker/properties/invariants.ts";
+} from "#checker/properties/invariants.ts";
 import {
   propertyCatalog,
   selectDefaultPropertyNames,
@@ -30,10 +30,10 @@ import {
   livenessGroupPropertyNames,
   safetyProperties,
   findProperty,
-} from "../../../checker/properties/properties.ts";
-import type { ObservableEnvironmentState } from "../../../model/cluster/environment.ts";
-import { toObservableMemberState } from "../../../model/cluster/member.ts";
-import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
+} from "#checker/properties/properties.ts";
+import type { ObservableEnvironmentState } from "#model/cluster/environment.ts";
+import { toObservableMemberState } from "#model/cluster/member.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "#test/support/assertions.ts";
 import {
   buildSearchConfig,
   buildLeader,
@@ -44,8 +44,8 @@ import {
   buildNodeMembershipFields,
   type FixtureOverrides,
   type MemberFixtureOverrides,
-} from "../../support/builders.ts";
-import { toReason } from "../../support/breach.ts";
+} from "#test/support/builders.ts";
+import { toReason } from "#test/support/breach.ts";
 
 const leader = buildLeader();
 const observe = (

@@ -8,12 +8,12 @@ import {
   isGoalOwed,
   mustRecover,
   recoveryGoals,
-} from "../../../checker/properties/recovery.ts";
-import type { Member } from "../../../model/cluster/member.ts";
-import type { RecoveryGoalName } from "../../../traces/format/documents.ts";
-import { buildNodeMembershipFields as withVoters } from "../../support/builders.ts";
-import { buildState, type Fields } from "../../support/executions.ts";
-import { specify, type Table } from "../../support/specify.ts";
+} from "#checker/properties/recovery.ts";
+import type { Member } from "#model/cluster/member.ts";
+import type { RecoveryGoalName } from "#traces/format/documents.ts";
+import { buildNodeMembershipFields as withVoters } from "#test/support/builders.ts";
+import { buildState, type Fields } from "#test/support/executions.ts";
+import { specify, type Table } from "#test/support/specify.ts";
 
 const specifyStates = (
   subject: string,

@@ -2,24 +2,24 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { electionSafetyInvariant } from "../../../checker/properties/invariants.ts";
+import { electionSafetyInvariant } from "#checker/properties/invariants.ts";
 import {
   adaptUserInvariant,
   isUserProperty,
   withFullStateObservation,
   type MemberView,
   type StateView,
-} from "../../../checker/properties/user-property.ts";
-import { UsageError } from "../../../checker/usage/usage-error.ts";
-import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
-import { toObservableMemberState } from "../../../model/cluster/member.ts";
-import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
+} from "#checker/properties/user-property.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import { toObservableMemberState } from "#model/cluster/member.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "#test/support/assertions.ts";
 import {
   buildLeader,
   buildMembers,
   buildInFlightMessage,
   buildFixtureSetup,
-} from "../../support/builders.ts";
+} from "#test/support/builders.ts";
 
 const unreduced = createUnreducedCluster(buildFixtureSetup());
 const cluster = withFullStateObservation(unreduced);

@@ -5,10 +5,10 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import type { Trace } from "../../../traces/format/documents.ts";
-import type { CheckReport } from "../../../traces/format/reports.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
-import { runQuorate } from "../cli/in-process.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import type { CheckReport } from "#checker/reports/check.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 
 const findCase = (name: string): string =>
   /\.(mjs|json)$/.test(name) ? join(import.meta.dirname, "cases", name) : name;

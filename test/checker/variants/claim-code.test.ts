@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { compileModule, evaluateModule } from "../../../checker/variants/compile.ts";
+import { compileModule, evaluateModule } from "#checker/variants/compile.ts";
 import { writeFile } from "./modules.support.ts";
 
 const arrow = `const helper = (x) => x.a && x.b;`;

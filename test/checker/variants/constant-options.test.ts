@@ -5,9 +5,9 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { compileModule, evaluateModule } from "../../../checker/variants/compile.ts";
-import { recordCoverage } from "../../../checker/variants/coverage.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { compileModule, evaluateModule } from "#checker/variants/compile.ts";
+import { recordCoverage } from "#checker/variants/coverage.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 
 const once = "export const variant = build({ on: true, off: false });";
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { runQuorate } from "../cli/in-process.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { checkSmall, writeModule } from "./coverage.support.ts";
 import { resolveExampleVariantPath, runCheckAndParseReport } from "./support.ts";
 

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { check } from "../../support/api.ts";
+import { check } from "#test/support/api.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
 // Several test files in one process share this directory, so it must outlive each of them.

@@ -2,8 +2,8 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { replay } from "../../../checker/api.ts";
-import { check } from "../../support/api.ts";
+import { replay } from "#checker/api.ts";
+import { check } from "#test/support/api.ts";
 
 test("a trace of the exhaustive search marks exactly the steps that differ from the base", async () => {
   const variant = "checker/examples/variants/keep-timer.variant.ts";

@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { runCheckAndParseReport, resolveExampleVariantPath } from "./support.ts";
-import { isSafetyResult } from "../../../checker/plan/verdict.ts";
-import { combineVerdicts } from "../../support/api.ts";
+import { isSafetyResult } from "#checker/plan/verdict.ts";
+import { combineVerdicts } from "#test/support/api.ts";
 
 const oneDown = resolveExampleVariantPath("one-down.json");
 const twoEqual = resolveExampleVariantPath("two-equal.json");

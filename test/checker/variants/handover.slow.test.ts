@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { resolvePlan } from "../../../checker/plan/plan.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
 import { checkTasks } from "./design.support.ts";
 import { writeFile } from "./modules.support.ts";
 

@@ -22,11 +22,11 @@ import {
   truncateLog,
   type VariantNode,
   type VariantStepResult,
-} from "../../../checker/api.ts";
-import { resolveVariant } from "../../../checker/plan/options/setup.ts";
-import { createCluster } from "../../../model/reductions/compose.ts";
-import { check } from "../../support/api.ts";
-import { buildModelSetup } from "../../support/model.ts";
+} from "#checker/api.ts";
+import { resolveVariant } from "#checker/plan/options/setup.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { check } from "#test/support/api.ts";
+import { buildModelSetup } from "#test/support/model.ts";
 import { writeFile, writeModule } from "./modules.support.ts";
 
 const tick = { kind: "tick", fires: false, draws: [7, 7, 7, 7] } as const;

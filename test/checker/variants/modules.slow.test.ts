@@ -4,14 +4,14 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { replay } from "../../../checker/api.ts";
-import { check } from "../../support/api.ts";
+import { replay } from "#checker/api.ts";
+import { check } from "#test/support/api.ts";
 import { runCheckAndParseReport } from "./support.ts";
-import { Limits } from "../../../checker/explore/limits.ts";
-import { WorkerPool } from "../../../checker/plan/threads/worker-pool.ts";
-import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
-import { runQuorate } from "../cli/in-process.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { WorkerPool } from "#checker/plan/threads/worker-pool.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { resolveProperties } from "#checker/plan/options/user-files.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { unchanged, writeLoadDetectingModule, writeModule } from "./modules.support.ts";
 
 test("a worker thread rejects a job whose module has not already been loaded", async (context) => {

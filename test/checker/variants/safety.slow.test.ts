@@ -7,18 +7,18 @@ import { fileURLToPath } from "node:url";
 import { once } from "es-toolkit";
 import { test } from "vitest";
 
-import { replay } from "../../../checker/api.ts";
-import type { Method } from "../../../checker/methods/method.ts";
-import { randomSearch } from "../../../checker/methods/sampling/safety-sample.ts";
-import { termByTermProof } from "../../../checker/methods/proofs/any-network/term-by-term-proof.ts";
-import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
-import { Limits } from "../../../checker/explore/limits.ts";
-import { listReasons } from "../../../checker/methods/finding.ts";
-import type { ModelOptions } from "../../../traces/format/options.ts";
-import { runQuorate } from "../cli/in-process.ts";
+import { replay } from "#checker/api.ts";
+import type { Method } from "#checker/methods/method.ts";
+import { randomSearch } from "#checker/methods/sampling/safety-sample.ts";
+import { termByTermProof } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { resolveProperties } from "#checker/plan/options/user-files.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { listReasons } from "#checker/methods/finding.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { resolveExampleVariantPath } from "./support.ts";
-import { describeReason } from "../../../checker/methods/reasons.ts";
+import { describeReason } from "#checker/methods/reasons.ts";
 
 const resolveCase = (path: string): string =>
   fileURLToPath(new URL(`cases/${path}`, import.meta.url));

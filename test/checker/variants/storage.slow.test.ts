@@ -5,16 +5,16 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { replay } from "../../../checker/api.ts";
-import { Limits } from "../../../checker/explore/limits.ts";
-import { check } from "../../../checker/plan/check.ts";
-import { compare, isDecided, listDisagreements } from "../../reference/compare.support.ts";
-import { scaleSamples } from "../../support/api.ts";
-import { resolveWholeSample } from "../../support/plan.ts";
-import { repositoryRoot } from "../../support/repository.ts";
-import { getTestSeed } from "../../support/seeded.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
-import { runQuorate } from "../cli/in-process.ts";
+import { replay } from "#checker/api.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { check } from "#checker/plan/check.ts";
+import { compare, isDecided, listDisagreements } from "#test/reference/compare.support.ts";
+import { scaleSamples } from "#test/support/api.ts";
+import { resolveWholeSample } from "#test/support/plan.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 
 const cases = join(import.meta.dirname, "cases");
 const listCases = (folder: string) =>

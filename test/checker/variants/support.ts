@@ -1,8 +1,8 @@
 import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
 
-import type { CheckReport, PropertyResult } from "../../../traces/format/reports.ts";
-import { runQuorate } from "../cli/in-process.ts";
+import type { CheckReport, PropertyResult } from "#checker/reports/check.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 
 /** Returns the absolute path of a file in checker/examples/variants. */
 export function resolveExampleVariantPath(name: string): string {

@@ -2,15 +2,15 @@
 
 import { expect, test } from "vitest";
 
-import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
-import { Limits } from "../../../checker/explore/limits.ts";
-import { check } from "../../../checker/plan/check.ts";
-import { loadProperties } from "../../../checker/plan/options/user-files.ts";
-import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { buildCheckReport } from "../../../checker/plan/results.ts";
-import type { ClusterInvariant } from "../../../checker/properties/invariants.ts";
-import { verifyTrace } from "../../../checker/replay/verify.ts";
-import type { ModelOptions } from "../../../traces/format/options.ts";
+import { formatCheckReport } from "#checker/cli/output/check-report.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { check } from "#checker/plan/check.ts";
+import { loadProperties } from "#checker/plan/options/user-files.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { buildCheckReport } from "#checker/plan/results.ts";
+import type { ClusterInvariant } from "#checker/properties/invariants.ts";
+import { verifyTrace } from "#checker/replay/verify.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
 import { writeFile } from "./modules.support.ts";
 
 /** Writes a module whose step runs `body`, and otherwise returns `result`, which is that of its base. */

@@ -2,10 +2,10 @@
 
 import { expect, test } from "vitest";
 
-import { resolveProperties } from "../../../checker/plan/options/user-files.ts";
-import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { findTimingProblem } from "../../../checker/variants/timing.ts";
-import type { ModelOptions } from "../../../traces/format/options.ts";
+import { resolveProperties } from "#checker/plan/options/user-files.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { findTimingProblem } from "#checker/variants/timing.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
 import { edit, examplePath } from "./timing.support.ts";
 
 test.for<[unknown, RegExp]>([

@@ -2,19 +2,19 @@
 
 import { expect, test } from "vitest";
 
-import { replay } from "../../../checker/api.ts";
-import { Limits } from "../../../checker/explore/limits.ts";
-import { generateExecutions } from "../../../checker/methods/sampling/random.ts";
-import { followSchedule } from "../../../checker/methods/sampling/trace.ts";
-import { check as runPlan } from "../../../checker/plan/check.ts";
-import { resolveVariant } from "../../../checker/plan/options/setup.ts";
-import { resolvePlan } from "../../../checker/plan/plan.ts";
-import { planForVariant } from "../../../checker/replay/other-variant.ts";
-import { loadVariantSteps } from "../../../checker/variants/load.ts";
-import { formatCounterexample } from "../../../traces/render/counterexample.ts";
-import { check, scaleSamples } from "../../support/api.ts";
-import { getTestSeed } from "../../support/seeded.ts";
-import { runQuorate } from "../cli/in-process.ts";
+import { replay } from "#checker/api.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { generateExecutions } from "#checker/methods/sampling/random.ts";
+import { followSchedule } from "#checker/methods/sampling/trace.ts";
+import { check as runPlan } from "#checker/plan/check.ts";
+import { resolveVariant } from "#checker/plan/options/setup.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { planForVariant } from "#checker/replay/other-variant.ts";
+import { loadVariantSteps } from "#checker/variants/load.ts";
+import { formatCounterexample } from "#traces/render/counterexample.ts";
+import { check, scaleSamples } from "#test/support/api.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { writeFile } from "./modules.support.ts";
 import { edit, examplePath, findDesign } from "./timing.support.ts";
 

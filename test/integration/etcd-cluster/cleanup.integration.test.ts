@@ -10,8 +10,8 @@ import { fileURLToPath } from "node:url";
 
 import { test } from "vitest";
 
-import { requireProgram } from "../../support/programs.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { requireProgram } from "#test/support/programs.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 
 requireProgram("etcd", "etcd-server");
 

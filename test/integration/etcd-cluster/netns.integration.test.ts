@@ -9,7 +9,7 @@ import { once } from "node:events";
 
 import { test } from "vitest";
 
-import { createNamespaceNetwork, type NamespaceNetwork } from "../../tools/drill/netns.ts";
+import { createNamespaceNetwork, type NamespaceNetwork } from "#test/tools/drill/netns.ts";
 
 const port = 2380;
 

@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { inspectEtcdBinary, type EtcdServerSettings } from "../../tools/drill/cluster.ts";
-import { compareRejoinsWithModel } from "../../tools/drill/compare.ts";
-import { measureRejoins } from "../../tools/drill/rejoin.ts";
-import { attemptStaleRead } from "../../tools/drill/stale-read.ts";
-import { findInstalledEtcd, requireProgram } from "../../support/programs.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { inspectEtcdBinary, type EtcdServerSettings } from "#test/tools/drill/cluster.ts";
+import { compareRejoinsWithModel } from "#test/tools/drill/compare.ts";
+import { measureRejoins } from "#test/tools/drill/rejoin.ts";
+import { attemptStaleRead } from "#test/tools/drill/stale-read.ts";
+import { findInstalledEtcd, requireProgram } from "#test/support/programs.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 
 requireProgram("etcd", "etcd-server");
 

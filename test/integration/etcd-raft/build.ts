@@ -18,7 +18,7 @@ import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { hashSourceTexts } from "../../../checker/variants/compile.ts";
+import { hashSourceTexts } from "#checker/variants/compile.ts";
 
 const modulePath = "go.etcd.io/raft/v3";
 const driverDirectory = fileURLToPath(new URL("driver", import.meta.url));

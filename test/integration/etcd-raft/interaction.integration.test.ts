@@ -15,8 +15,8 @@ import {
   etcd3_5RaftRules,
   etcd3_6RaftRules,
   etcd3_7RaftRules,
-} from "../../../model/cluster/variants.ts";
-import { runInteractionTest } from "../../conformance/interaction.ts";
+} from "#model/cluster/variants.ts";
+import { runInteractionTest } from "#test/conformance/interaction.ts";
 
 const versions = {
   "3.4": etcd3_4RaftRules,

@@ -9,14 +9,14 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { Redis } from "ioredis";
 import { test } from "vitest";
 
-import { runQuorate } from "../../checker/cli/in-process.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 import {
   findFreePort,
   spawnQuorate,
   startRedisServer,
   pollUntil,
-} from "../../checker/cli/sweep/processes.ts";
-import { requireProgram } from "../../support/programs.ts";
+} from "#test/checker/cli/sweep/processes.ts";
+import { requireProgram } from "#test/support/programs.ts";
 
 requireProgram("redis-server", "redis-server");
 

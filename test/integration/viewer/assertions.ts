@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 
 import type { Page } from "playwright-core";
 
-import { runQuorate } from "../../checker/cli/in-process.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 import {
   openHtmlInBrowser,
   pressButton,

@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { afterEach, test } from "vitest";
 
-import { renderTracePage } from "../../../checker/apps/playground/page.ts";
-import { incidentTrace } from "../../checker/apps/playground/traces.ts";
+import { renderTracePage } from "#checker/playground/page.ts";
+import { incidentTrace } from "#test/checker/playground/traces.ts";
 import { assertInView, withPage } from "./assertions.ts";
 import {
   branchAfter,

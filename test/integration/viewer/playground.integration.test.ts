@@ -9,8 +9,8 @@ import { memoize } from "es-toolkit";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, describe, test } from "vitest";
 
-import type { Trace } from "../../../traces/format/documents.ts";
-import { runQuorate } from "../../checker/cli/in-process.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { assertAccessible, assertInView, saveAndReplay, saveFile, withPage } from "./assertions.ts";
 import {
   branchAfter,

@@ -5,10 +5,10 @@ import assert from "node:assert/strict";
 import type { Page } from "playwright-core";
 import { afterAll, test } from "vitest";
 
-import type { UserProperty } from "../../../checker/api.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
-import { renderTracePage } from "../../../checker/apps/playground/page.ts";
-import { findViolation } from "../../traces/render/counterexamples.ts";
+import type { UserProperty } from "#checker/api.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { renderTracePage } from "#checker/playground/page.ts";
+import { findViolation } from "#test/traces/render/counterexamples.ts";
 import { assertAccessible, withPage } from "./assertions.ts";
 import { closeBrowser } from "./browser.ts";
 

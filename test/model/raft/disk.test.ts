@@ -2,20 +2,20 @@
 
 import { expect, test, vi } from "vitest";
 
-import { awaitsDisk, listRestartStates, stallDisk } from "../../../model/cluster/power-loss.ts";
-import * as modules from "../../../model/cluster/variant-modules.ts";
-import { applyStall, mayLoseWrites, type Storage } from "../../../model/raft/disk.ts";
-import { stepWithoutOutput } from "../../../model/raft/inputs.ts";
-import type { NodeState } from "../../../model/raft/node.ts";
-import type { VersionRules } from "../../../model/raft/rules.ts";
+import { awaitsDisk, listRestartStates, stallDisk } from "#model/cluster/power-loss.ts";
+import * as modules from "#model/cluster/variant-modules.ts";
+import { applyStall, mayLoseWrites, type Storage } from "#model/raft/disk.ts";
+import { stepWithoutOutput } from "#model/raft/inputs.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import type { VersionRules } from "#model/raft/rules.ts";
 import {
   buildLog,
   buildMessage,
   buildNode,
   buildRules,
   type FixtureOverrides,
-} from "../../support/builders.ts";
-import { specify } from "../../support/specify.ts";
+} from "#test/support/builders.ts";
+import { specify } from "#test/support/specify.ts";
 
 type Fields = FixtureOverrides<NodeState>;
 type Fsync = NonNullable<VersionRules["fsync"]>;

@@ -3,21 +3,18 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "../../../model/cluster/variants.ts";
-import {
-  computeMaxElectionTimeout,
-  createTimeoutWithLowerBound,
-} from "../../../model/raft/election.ts";
-import type { NodeInput } from "../../../model/raft/inputs.ts";
-import { messageTypes, type MessageType } from "../../../model/raft/message.ts";
-import type { NodeState, Role } from "../../../model/raft/node.ts";
+import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "#model/cluster/variants.ts";
+import { computeMaxElectionTimeout, createTimeoutWithLowerBound } from "#model/raft/election.ts";
+import type { NodeInput } from "#model/raft/inputs.ts";
+import { messageTypes, type MessageType } from "#model/raft/message.ts";
+import type { NodeState, Role } from "#model/raft/node.ts";
 import {
   optionalRuleDefinitions,
   requiredRuleDefinitions,
   type RaftRules,
-} from "../../../model/raft/rules.ts";
-import { stepNode, stepNodeUnfrozen, stepNodeWithoutApplying } from "../../../model/raft/step.ts";
-import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
+} from "#model/raft/rules.ts";
+import { stepNode, stepNodeUnfrozen, stepNodeWithoutApplying } from "#model/raft/step.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "#test/support/assertions.ts";
 import {
   buildLeader,
   buildLog,
@@ -27,7 +24,7 @@ import {
   buildRules,
   buildNodeMembershipFields,
   type FixtureOverrides,
-} from "../../support/builders.ts";
+} from "#test/support/builders.ts";
 import { applyInputToNode, deliverToNode, tickOnce } from "./inputs.ts";
 
 const expiring = { electionElapsed: 4 };

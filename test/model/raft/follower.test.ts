@@ -3,25 +3,17 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import {
-  etcd3_1_4RaftRules,
-  etcd3_4RaftRules,
-  etcd3_5RaftRules,
-} from "../../../model/cluster/variants.ts";
-import { findConflictByTerm } from "../../../model/raft/log.ts";
-import {
-  compactLog,
-  membershipOf,
-  listUnappliedConfChanges,
-} from "../../../model/raft/membership.ts";
-import { asLogIndex, asTerm } from "../../../model/raft/ids.ts";
-import { assertFieldsEqual } from "../../support/assertions.ts";
+import { etcd3_1_4RaftRules, etcd3_4RaftRules, etcd3_5RaftRules } from "#model/cluster/variants.ts";
+import { findConflictByTerm } from "#model/raft/log.ts";
+import { compactLog, membershipOf, listUnappliedConfChanges } from "#model/raft/membership.ts";
+import { asLogIndex, asTerm } from "#model/raft/ids.ts";
+import { assertFieldsEqual } from "#test/support/assertions.ts";
 import {
   buildLog,
   buildNode,
   buildRules,
   buildNodeMembershipFields,
-} from "../../support/builders.ts";
+} from "#test/support/builders.ts";
 import { applyInputToNode, deliverToNode } from "./inputs.ts";
 
 const appendAfter = (index: number, logTerm: number, term: number, last: number) => ({

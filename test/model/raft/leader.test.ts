@@ -3,19 +3,19 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "../../../model/cluster/variants.ts";
-import { canProposeConfChange } from "../../../model/raft/leader.ts";
-import type { Message } from "../../../model/raft/message.ts";
-import { asLogIndex, asNodeId } from "../../../model/raft/ids.ts";
-import type { NodeState, PeerProgress } from "../../../model/raft/node.ts";
+import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "#model/cluster/variants.ts";
+import { canProposeConfChange } from "#model/raft/leader.ts";
+import type { Message } from "#model/raft/message.ts";
+import { asLogIndex, asNodeId } from "#model/raft/ids.ts";
+import type { NodeState, PeerProgress } from "#model/raft/node.ts";
 import {
   becomeProbe,
   canBumpCommit,
   stillNeedsPendingSnapshot,
-} from "../../../model/raft/peer-progress.ts";
-import type { RaftRules } from "../../../model/raft/rules.ts";
-import { createSnapshotStatusMessage } from "../../../model/raft/step.ts";
-import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
+} from "#model/raft/peer-progress.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import { createSnapshotStatusMessage } from "#model/raft/step.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "#test/support/assertions.ts";
 import {
   buildLeader,
   buildLog,
@@ -24,7 +24,7 @@ import {
   buildRules,
   buildNodeMembershipFields,
   type FixtureOverrides,
-} from "../../support/builders.ts";
+} from "#test/support/builders.ts";
 import { applyInputToNode, deliverToNode, tickOnce } from "./inputs.ts";
 
 const leader = buildLeader();

@@ -4,14 +4,14 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { buildModelSetup } from "../../support/model.ts";
-import type { Member } from "../../../model/cluster/member.ts";
-import { resolveSetupRules } from "../../../model/cluster/setup.ts";
-import { createMessage } from "../../../model/raft/message.ts";
-import { lastIndex } from "../../../model/raft/log.ts";
-import { incrementIndex } from "../../../model/raft/ids.ts";
-import { stepNode } from "../../../model/raft/step.ts";
-import { createCluster } from "../../../model/reductions/compose.ts";
+import { buildModelSetup } from "#test/support/model.ts";
+import type { Member } from "#model/cluster/member.ts";
+import { resolveSetupRules } from "#model/cluster/setup.ts";
+import { createMessage } from "#model/raft/message.ts";
+import { lastIndex } from "#model/raft/log.ts";
+import { incrementIndex } from "#model/raft/ids.ts";
+import { stepNode } from "#model/raft/step.ts";
+import { createCluster } from "#model/reductions/compose.ts";
 
 const setup = buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: {} });
 const [{ node }] = createCluster(setup).initial[0].localStates as readonly [Member, ...Member[]];

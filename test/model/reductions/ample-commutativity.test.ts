@@ -9,16 +9,16 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import { computeSuccessors } from "../../../model/system/successors.ts";
-import type { ClusterAction } from "../../../model/cluster/actions.ts";
-import { clusterStateKey } from "../../../model/cluster/cluster.ts";
-import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import { createCluster } from "../../../model/reductions/compose.ts";
-import { arbitraryModelSetup } from "../../support/random-config.ts";
-import { createSeededFastCheckOptions } from "../../support/seeded.ts";
-import { selectBySuite } from "../../support/suite.ts";
+import { computeSuccessors } from "#model/system/successors.ts";
+import type { ClusterAction } from "#model/cluster/actions.ts";
+import { clusterStateKey } from "#model/cluster/cluster.ts";
+import { overrideSearchConfig } from "#model/cluster/config.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { arbitraryModelSetup } from "#test/support/random-config.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { selectBySuite } from "#test/support/suite.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
 

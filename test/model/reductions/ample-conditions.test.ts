@@ -8,21 +8,21 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { computeSuccessors } from "../../../model/system/successors.ts";
-import type { ClusterAction } from "../../../model/cluster/actions.ts";
-import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
-import { clusterStateKey } from "../../../model/cluster/cluster.ts";
-import type { Member } from "../../../model/cluster/member.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import { noNode, noTerm, asTerm } from "../../../model/raft/ids.ts";
-import type { RaftStepResult } from "../../../model/raft/inputs.ts";
-import { createMessage, type Message, type MessageType } from "../../../model/raft/message.ts";
-import type { NodeState } from "../../../model/raft/node.ts";
-import { createCluster } from "../../../model/reductions/compose.ts";
-import { isAmpleDelivery, type AmpleConditions } from "../../../model/reductions/partial-order.ts";
-import { buildModelSetup } from "../../support/model.ts";
-import { assertForRandomSetups } from "../../support/random-config.ts";
-import { selectBySuite } from "../../support/suite.ts";
+import { computeSuccessors } from "#model/system/successors.ts";
+import type { ClusterAction } from "#model/cluster/actions.ts";
+import { zeroFaultBudgets } from "#model/cluster/budgets.ts";
+import { clusterStateKey } from "#model/cluster/cluster.ts";
+import type { Member } from "#model/cluster/member.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { noNode, noTerm, asTerm } from "#model/raft/ids.ts";
+import type { RaftStepResult } from "#model/raft/inputs.ts";
+import { createMessage, type Message, type MessageType } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { isAmpleDelivery, type AmpleConditions } from "#model/reductions/partial-order.ts";
+import { buildModelSetup } from "#test/support/model.ts";
+import { assertForRandomSetups } from "#test/support/random-config.ts";
+import { selectBySuite } from "#test/support/suite.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
 

@@ -8,20 +8,20 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import { canonicalizeState, computeSuccessors } from "../../../model/system/successors.ts";
-import { clusterStateKey } from "../../../model/cluster/cluster.ts";
-import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import { enqueueMessage } from "../../../model/cluster/member.ts";
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import { asLogIndex, asNodeId } from "../../../model/raft/ids.ts";
-import { createMessage, type Message } from "../../../model/raft/message.ts";
-import type { NodeState } from "../../../model/raft/node.ts";
-import { createCluster } from "../../../model/reductions/compose.ts";
-import { buildModelSetup } from "../../support/model.ts";
-import { arbitraryModelSetup } from "../../support/random-config.ts";
-import { createSeededFastCheckOptions } from "../../support/seeded.ts";
-import { selectBySuite } from "../../support/suite.ts";
+import { canonicalizeState, computeSuccessors } from "#model/system/successors.ts";
+import { clusterStateKey } from "#model/cluster/cluster.ts";
+import { overrideSearchConfig } from "#model/cluster/config.ts";
+import { enqueueMessage } from "#model/cluster/member.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { asLogIndex, asNodeId } from "#model/raft/ids.ts";
+import { createMessage, type Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { buildModelSetup } from "#test/support/model.ts";
+import { arbitraryModelSetup } from "#test/support/random-config.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { selectBySuite } from "#test/support/suite.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
 

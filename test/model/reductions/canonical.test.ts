@@ -3,14 +3,11 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { createInitialEnvironment } from "../../../model/cluster/environment.ts";
-import { zeroFaultBudgets } from "../../../model/cluster/budgets.ts";
-import {
-  createCanonicalizer,
-  type CanonicalizerOptions,
-} from "../../../model/reductions/canonical.ts";
-import { assertFieldsEqual } from "../../support/assertions.ts";
+import type { SearchConfigOverrides } from "#model/cluster/config.ts";
+import { createInitialEnvironment } from "#model/cluster/environment.ts";
+import { zeroFaultBudgets } from "#model/cluster/budgets.ts";
+import { createCanonicalizer, type CanonicalizerOptions } from "#model/reductions/canonical.ts";
+import { assertFieldsEqual } from "#test/support/assertions.ts";
 import {
   buildSearchConfig,
   buildLeader,
@@ -20,7 +17,7 @@ import {
   buildPeerProgress,
   buildInFlightMessage,
   type MemberFixtureOverrides,
-} from "../../support/builders.ts";
+} from "#test/support/builders.ts";
 
 /**
  * The fixed length that the canonicalizer gives to every large gap between two log indexes. The

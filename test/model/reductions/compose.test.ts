@@ -8,14 +8,14 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { stepWithoutOutput, type RaftStepResult } from "../../../model/raft/inputs.ts";
-import type { Message } from "../../../model/raft/message.ts";
-import { createCluster } from "../../../model/reductions/compose.ts";
-import { createDeadMessageFilter } from "../../../model/reductions/dead-messages.ts";
-import { isAmpleDelivery } from "../../../model/reductions/partial-order.ts";
-import { selectReductions } from "../../../model/reductions/registry.ts";
-import { assertAcceptsAndRejects } from "../../support/assertions.ts";
+import type { SearchConfigOverrides } from "#model/cluster/config.ts";
+import { stepWithoutOutput, type RaftStepResult } from "#model/raft/inputs.ts";
+import type { Message } from "#model/raft/message.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { createDeadMessageFilter } from "#model/reductions/dead-messages.ts";
+import { isAmpleDelivery } from "#model/reductions/partial-order.ts";
+import { selectReductions } from "#model/reductions/registry.ts";
+import { assertAcceptsAndRejects } from "#test/support/assertions.ts";
 import {
   buildSearchConfig,
   buildLeader,
@@ -28,7 +28,7 @@ import {
   buildFixtureSetup,
   type MemberFixtureOverrides,
   type ScenarioFixtureOverrides,
-} from "../../support/builders.ts";
+} from "#test/support/builders.ts";
 
 const buildCluster = (...args: Parameters<typeof buildFixtureSetup>) =>
   createCluster(buildFixtureSetup(...args));

@@ -4,17 +4,17 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { resolveModelOptions } from "../../../checker/plan/options/setup.ts";
-import { withoutStateSpaceReductions } from "../../../checker/methods/exhaustive/reductions.ts";
-import { viewMembershipAt } from "../../../checker/properties/membership.ts";
-import type { ObservableMemberState } from "../../../model/cluster/member.ts";
-import { overrideSearchConfig } from "../../../model/cluster/config.ts";
-import type { ModelSetup } from "../../../model/cluster/setup.ts";
-import { createCluster } from "../../../model/reductions/compose.ts";
-import { selectReductions } from "../../../model/reductions/registry.ts";
-import { memoizeByObject } from "../../../model/memoize.ts";
-import type { ScenarioFile } from "../../../traces/format/input-files.ts";
-import { exploreWithTestDefaults } from "../../checker/explore/search-helpers.ts";
+import { resolveModelOptions } from "#checker/plan/options/setup.ts";
+import { withoutStateSpaceReductions } from "#checker/methods/exhaustive/reductions.ts";
+import { viewMembershipAt } from "#checker/properties/membership.ts";
+import type { ObservableMemberState } from "#model/cluster/member.ts";
+import { overrideSearchConfig } from "#model/cluster/config.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { selectReductions } from "#model/reductions/registry.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import type { ScenarioFile } from "#traces/format/input-files.ts";
+import { exploreWithTestDefaults } from "#test/checker/explore/search-helpers.ts";
 
 /** Describes what every reduction must preserve of a member, whatever its terms and indexes. */
 const summarize = memoizeByObject(({ up, role, log, commit }: ObservableMemberState): string =>

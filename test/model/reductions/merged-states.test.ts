@@ -5,13 +5,13 @@
 
 import { expect, test } from "vitest";
 
-import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import type { WriteHistory } from "../../../model/cluster/environment.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import type { VersionRules } from "../../../model/raft/rules.ts";
-import { withWriteRenumbered } from "../../../model/reductions/canonical.ts";
-import { createCluster } from "../../../model/reductions/compose.ts";
-import { listCanonicalForms } from "../../../model/system/successors.ts";
+import type { SearchConfigOverrides } from "#model/cluster/config.ts";
+import type { WriteHistory } from "#model/cluster/environment.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import type { VersionRules } from "#model/raft/rules.ts";
+import { withWriteRenumbered } from "#model/reductions/canonical.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { listCanonicalForms } from "#model/system/successors.ts";
 import {
   buildFixtureSetup,
   buildInFlightMessage,
@@ -20,8 +20,8 @@ import {
   buildMembers,
   buildPeerProgress,
   type MemberFixtureOverrides,
-} from "../../support/builders.ts";
-import { specify } from "../../support/specify.ts";
+} from "#test/support/builders.ts";
+import { specify } from "#test/support/specify.ts";
 
 const progress = { abstraction: "progress" } as const;
 const safety = { abstraction: "safety" } as const;

@@ -4,25 +4,25 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { verifyTrace } from "../../../checker/replay/verify.ts";
-import { Limits } from "../../../checker/explore/limits.ts";
-import { createUnreducedStateMachine } from "../../../checker/methods/exhaustive/concretize.ts";
+import { verifyTrace } from "#checker/replay/verify.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { createUnreducedStateMachine } from "#checker/methods/exhaustive/concretize.ts";
 import {
   propagateFlagsToPredecessors,
   flagStatesWithEdge,
   findSccsCached,
-} from "../../../checker/methods/exhaustive/scc.ts";
-import { safetyProperties } from "../../../checker/properties/properties.ts";
-import { mutantVariants } from "../../../checker/variants/mutants.ts";
-import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { edgeLabelFlags } from "../../../model/cluster/edge-labels.ts";
-import type { Member } from "../../../model/cluster/member.ts";
-import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "../../../model/raft/log.ts";
-import { createCluster } from "../../../model/reductions/compose.ts";
-import { recordsAction } from "../../../traces/format/record.ts";
-import { exploreWithTestDefaults } from "../../checker/explore/search-helpers.ts";
-import { buildModelSetup, checkSetup } from "../../support/model.ts";
-import { createMutantStep } from "../../support/mutants.ts";
+} from "#checker/methods/exhaustive/scc.ts";
+import { safetyProperties } from "#checker/properties/properties.ts";
+import { mutantVariants } from "#checker/variants/mutants.ts";
+import type { SearchConfigOverrides } from "#model/cluster/config.ts";
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import type { Member } from "#model/cluster/member.ts";
+import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "#model/raft/log.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { recordsAction } from "#traces/format/record.ts";
+import { exploreWithTestDefaults } from "#test/checker/explore/search-helpers.ts";
+import { buildModelSetup, checkSetup } from "#test/support/model.ts";
+import { createMutantStep } from "#test/support/mutants.ts";
 import { buildSetup, createStabilityDetector } from "./progress-reductions.support.ts";
 
 test("no campaign or step-down is reachable from a state detected as stable, even on networks with delay", async () => {

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { assertMatchesGolden } from "../../traces/golden.ts";
+import type { SearchConfigOverrides } from "#model/cluster/config.ts";
+import { assertMatchesGolden } from "#test/traces/golden.ts";
 import { measureReductionSavings, reductionBenchmarks } from "./reduction-savings.ts";
 import { analyze, buildOptions } from "./reductions.support.ts";
 

@@ -1,12 +1,12 @@
 /** Shared by reductions.test.ts and reductions.slow.test.ts. */
 
-import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import { createCluster } from "../../../model/reductions/compose.ts";
+import type { SearchConfigOverrides } from "#model/cluster/config.ts";
+import { createCluster } from "#model/reductions/compose.ts";
 import {
   analyzeProgressVerdicts,
   exploreWithTestDefaults,
-} from "../../checker/explore/search-helpers.ts";
-import { buildModelSetup, type ModelSetupOptions } from "../../support/model.ts";
+} from "#test/checker/explore/search-helpers.ts";
+import { buildModelSetup, type ModelSetupOptions } from "#test/support/model.ts";
 
 export const buildOptions = (
   electionTick: number,

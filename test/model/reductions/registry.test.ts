@@ -6,28 +6,28 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import type { InitialMemberSpec } from "../../../model/cluster/scenarios.ts";
-import { etcdVariants } from "../../../model/cluster/variants.ts";
-import { budgetDefinitions } from "../../../model/cluster/budgets.ts";
-import type { RaftRules } from "../../../model/raft/rules.ts";
+import type { SearchConfigOverrides } from "#model/cluster/config.ts";
+import type { InitialMemberSpec } from "#model/cluster/scenarios.ts";
+import { etcdVariants } from "#model/cluster/variants.ts";
+import { budgetDefinitions } from "#model/cluster/budgets.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
 import {
   isReductionApplicable,
   mayTermsDiverge,
   type SoundnessArgumentName,
-} from "../../../model/reductions/applicability.ts";
+} from "#model/reductions/applicability.ts";
 import {
   reductionRegistry,
   reductionSwitches,
   selectReductions,
   type ReductionName,
-} from "../../../model/reductions/registry.ts";
-import { assertAcceptsAndRejects } from "../../support/assertions.ts";
+} from "#model/reductions/registry.ts";
+import { assertAcceptsAndRejects } from "#test/support/assertions.ts";
 import {
   buildFixtureSetup,
   buildScenario,
   type ScenarioFixtureOverrides,
-} from "../../support/builders.ts";
+} from "#test/support/builders.ts";
 
 const allArguments: SoundnessArgumentName[] = [
   "renumbering",

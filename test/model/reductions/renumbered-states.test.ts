@@ -8,19 +8,19 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { canonicalizeState } from "../../../model/system/successors.ts";
-import { buildModelSetup } from "../../support/model.ts";
-import { clusterStateKey } from "../../../model/cluster/cluster.ts";
-import type { ClusterTransitionSystem } from "../../../model/cluster/system.ts";
-import { asLogIndex, noTerm, asTerm } from "../../../model/raft/ids.ts";
-import { enqueueMessage } from "../../../model/cluster/member.ts";
-import { createMessage } from "../../../model/raft/message.ts";
+import { canonicalizeState } from "#model/system/successors.ts";
+import { buildModelSetup } from "#test/support/model.ts";
+import { clusterStateKey } from "#model/cluster/cluster.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { asLogIndex, noTerm, asTerm } from "#model/raft/ids.ts";
+import { enqueueMessage } from "#model/cluster/member.ts";
+import { createMessage } from "#model/raft/message.ts";
 import {
   computeTermIndexRenumbering,
   serializeTermIndexSignature,
-} from "../../../model/reductions/renumbering.ts";
-import { createCluster } from "../../../model/reductions/compose.ts";
-import type { NodeState } from "../../../model/raft/node.ts";
+} from "#model/reductions/renumbering.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import type { NodeState } from "#model/raft/node.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
 

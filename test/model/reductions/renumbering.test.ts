@@ -13,8 +13,8 @@ import {
   emptyTermIndexSignature,
   serializeTermIndexSignature,
   type TermIndexSignature,
-} from "../../../model/reductions/renumbering.ts";
-import { assertFieldsEqual, assertAcceptsAndRejects } from "../../support/assertions.ts";
+} from "#model/reductions/renumbering.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "#test/support/assertions.ts";
 import {
   buildLeader,
   buildLog,
@@ -22,7 +22,7 @@ import {
   buildNode,
   buildInFlightMessage,
   type MemberFixtureOverrides,
-} from "../../support/builders.ts";
+} from "#test/support/builders.ts";
 
 /**
  * The fixed distance that renumbering puts between two successive indexes that were not adjacent

@@ -3,12 +3,12 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import type { SearchConfigOverrides } from "../../../model/cluster/config.ts";
-import type { InFlightMessage } from "../../../model/cluster/member.ts";
-import type { Message } from "../../../model/raft/message.ts";
-import type { RaftRules } from "../../../model/raft/rules.ts";
-import { createStableLeaderReduction } from "../../../model/reductions/stable-leader.ts";
-import { assertAcceptsAndRejects } from "../../support/assertions.ts";
+import type { SearchConfigOverrides } from "#model/cluster/config.ts";
+import type { InFlightMessage } from "#model/cluster/member.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import { createStableLeaderReduction } from "#model/reductions/stable-leader.ts";
+import { assertAcceptsAndRejects } from "#test/support/assertions.ts";
 import {
   buildSearchConfig,
   buildLeader,
@@ -19,7 +19,7 @@ import {
   buildInFlightMessage,
   type FixtureOverrides,
   type MemberFixtureOverrides,
-} from "../../support/builders.ts";
+} from "#test/support/builders.ts";
 
 const createReduction = (
   config: SearchConfigOverrides = {},

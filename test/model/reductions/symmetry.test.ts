@@ -11,9 +11,9 @@ import {
   findSortingPermutation,
   listSymmetryPermutations,
   type MemberSortKey,
-} from "../../../model/reductions/symmetry.ts";
-import { createMemberRelabeler } from "../../../model/reductions/relabel.ts";
-import { assertFieldsEqual } from "../../support/assertions.ts";
+} from "#model/reductions/symmetry.ts";
+import { createMemberRelabeler } from "#model/reductions/relabel.ts";
+import { assertFieldsEqual } from "#test/support/assertions.ts";
 import {
   buildSearchConfig,
   buildLog,
@@ -23,7 +23,7 @@ import {
   buildInFlightMessage,
   type MemberFixtureOverrides,
   type ScenarioFixtureOverrides,
-} from "../../support/builders.ts";
+} from "#test/support/builders.ts";
 
 test("members are interchangeable unless the scenario distinguishes them", () => {
   const classify = (fields: ScenarioFixtureOverrides) =>

@@ -13,9 +13,9 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { ParsedRaftLine } from "../../../traces/format/raft-lines.ts";
-import { extractLogMessages } from "../../../checker/apps/incident/parse/extract-message.ts";
-import { parseLogLineMetadata } from "../../../checker/apps/incident/parse/origin.ts";
+import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
+import { extractLogMessages } from "#traces/logs/parse/extract-message.ts";
+import { parseLogLineMetadata } from "#traces/logs/parse/origin.ts";
 import {
   createSelfCleaningDirectory,
   spawnServerWithWatchdog,

@@ -6,8 +6,8 @@ import { readFileSync } from "node:fs";
 import { mean } from "es-toolkit";
 import { test } from "vitest";
 
-import { simulateRecovery } from "../../checker/methods/simulation/simulate.support.ts";
-import { buildModelSetup } from "../../support/model.ts";
+import { simulateRecovery } from "#test/checker/methods/simulation/simulate.support.ts";
+import { buildModelSetup } from "#test/support/model.ts";
 import { expandHistogram } from "./compare.support.ts";
 import { localLatency, predictRecoveryTicks, type RecordedTimes } from "./compare.ts";
 import { runKsTest } from "./ks-test.ts";

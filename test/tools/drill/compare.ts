@@ -4,11 +4,11 @@ import { join } from "node:path";
 
 import { countBy, mean, sumBy } from "es-toolkit";
 
-import { simulateRecovery } from "../../checker/methods/simulation/simulate.support.ts";
-import { buildModelSetup } from "../../support/model.ts";
-import { selectVariantForEtcdVersion } from "../../../checker/apps/incident/history/versions.ts";
-import type { LogValidationReport } from "../../../traces/format/reports.ts";
-import { runQuorate } from "../../checker/cli/in-process.ts";
+import { simulateRecovery } from "#test/checker/methods/simulation/simulate.support.ts";
+import { buildModelSetup } from "#test/support/model.ts";
+import { selectVariantForEtcdVersion } from "#traces/logs/history/versions.ts";
+import type { LogValidationReport } from "#checker/reports/validation.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { memberNames, type EtcdServerSettings } from "./cluster.ts";
 import { runKsTest, type TickDistribution } from "./ks-test.ts";
 import type { RejoinBatch, RejoinRun } from "./rejoin.ts";

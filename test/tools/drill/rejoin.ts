@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import type { ParsedRaftLine } from "../../../traces/format/raft-lines.ts";
+import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import {
   EtcdCluster,
   memberNames,

@@ -7,8 +7,8 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { validateHistories } from "../../../checker/api.ts";
-import { loggingMemberIdOf } from "../../../traces/format/raft-lines.ts";
+import { validateHistories } from "#checker/api.ts";
+import { loggingMemberIdOf } from "#traces/format/raft-lines.ts";
 import {
   EtcdCluster,
   memberNames,

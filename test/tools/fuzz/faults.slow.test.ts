@@ -6,9 +6,9 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import { spawnQuorate, pollUntil } from "../../checker/cli/sweep/processes.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { parseTraceDocument } from "#traces/format/read.ts";
+import { spawnQuorate, pollUntil } from "#test/checker/cli/sweep/processes.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { bash, type ProcessResult } from "./faults.support.ts";
 
 /**
@@ -46,10 +46,7 @@ function assertValidTraces(out: string): void {
   const names = listJsonFiles(out);
   assert.notEqual(names.length, 0);
   for (const name of names) {
-    assert.ok(
-      parseQuorateDocument("quorate-trace", readFileSync(join(out, name), "utf8")).ok,
-      name,
-    );
+    assert.ok(parseTraceDocument(readFileSync(join(out, name), "utf8")).ok, name);
   }
 }
 

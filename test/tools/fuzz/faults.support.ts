@@ -2,8 +2,8 @@
 
 import { spawnSync } from "node:child_process";
 
-import { bundledCliCommand } from "../../checker/cli/sweep/processes.ts";
-import { repositoryRoot } from "../../support/repository.ts";
+import { bundledCliCommand } from "#test/checker/cli/sweep/processes.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
 
 /** Shared by faults.test.ts and faults.slow.test.ts. */
 

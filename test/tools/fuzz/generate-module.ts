@@ -2,9 +2,9 @@
 
 import { uniq } from "es-toolkit";
 
-import { rarely, sometimes, type Dice } from "../../../checker/methods/dice.ts";
-import type { Graph } from "../../reference/graph.ts";
-import type { Cluster, Step } from "../../reference/model.ts";
+import { rarely, sometimes, type Dice } from "#checker/methods/dice.ts";
+import type { Graph } from "#test/reference/graph.ts";
+import type { Cluster, Step } from "#test/reference/model.ts";
 
 const changeSent = (fields: string): string =>
   `{ ...result, sent: result.sent.map((message) => ({ ...message, ${fields} })) }`;

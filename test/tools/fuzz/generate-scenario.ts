@@ -2,8 +2,8 @@
 
 import { difference, range } from "es-toolkit";
 
-import type { ModelOptions } from "../../../checker/api.ts";
-import { rarely, sometimes, usually, type Dice } from "../../../checker/methods/dice.ts";
+import type { ModelOptions } from "#checker/api.ts";
+import { rarely, sometimes, usually, type Dice } from "#checker/methods/dice.ts";
 
 interface Entry {
   readonly term: number;

@@ -14,7 +14,7 @@ import { parseArgs } from "node:util";
 
 import { range } from "es-toolkit";
 
-import { isDecided } from "../../reference/compare.support.ts";
+import { isDecided } from "#test/reference/compare.support.ts";
 import { createFuzzRootDirectory, runFuzzCase, type FuzzFailure } from "./run.ts";
 import { runVerdictCase } from "./verdicts.ts";
 

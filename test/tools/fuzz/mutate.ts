@@ -1,6 +1,6 @@
 /** Applies random mutations to valid inputs. */
 
-import type { SeededRandom } from "../../support/random-walks.ts";
+import type { SeededRandom } from "#test/support/random-walks.ts";
 
 export const pickRandomElement = <Value>(random: SeededRandom, values: readonly Value[]): Value => {
   const value = values[random.below(values.length)];

@@ -1,7 +1,7 @@
 /** Checks the conditions that a command's output must satisfy for any input. */
 
-import { escapeControlCharacters } from "../../../checker/cli/output/terminal.ts";
-import { UsageError } from "../../../checker/usage/usage-error.ts";
+import { escapeControlCharacters } from "#checker/cli/output/terminal.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 import { htmlInjectionPayload } from "./mutate.ts";
 
 /** The outcome of a command that ran in this process. */

@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { createSeededRandom, type SeededRandom } from "../../support/random-walks.ts";
+import { createSeededRandom, type SeededRandom } from "#test/support/random-walks.ts";
 import { fuzzTargets, type FuzzTargetName } from "./targets.ts";
 
 export interface FuzzFailure {

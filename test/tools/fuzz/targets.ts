@@ -8,21 +8,21 @@ import { gzipSync } from "node:zlib";
 
 import fc from "fast-check";
 
-import { runIncidentCommand } from "../../../checker/cli/commands/incident.ts";
-import { traceExporters, verifyAndExportTrace } from "../../../checker/apps/export-trace.ts";
-import { runReplayCommand, readTraceFile } from "../../../checker/cli/commands/replay.ts";
-import { runValidateLogsCommand } from "../../../checker/cli/commands/validate.ts";
-import { escapeControlCharacters } from "../../../checker/cli/output/terminal.ts";
-import { readScenarioFile, readVariantFile } from "../../../checker/plan/options/user-files.ts";
-import type { SeededRandom } from "../../support/random-walks.ts";
-import { readSweepPlan } from "../../../checker/cli/sweep/plan.ts";
-import { formatGithubAnnotations } from "../../../checker/cli/output/github.ts";
-import { formatJunitReport } from "../../../checker/cli/output/junit.ts";
-import type { CheckReport } from "../../../traces/format/reports.ts";
+import { runIncidentCommand } from "#checker/cli/commands/incident.ts";
+import { traceExporters, verifyAndExportTrace } from "#checker/playground/export-trace.ts";
+import { runReplayCommand, readTraceFile } from "#checker/cli/commands/replay.ts";
+import { runValidateLogsCommand } from "#checker/cli/commands/validate.ts";
+import { escapeControlCharacters } from "#checker/cli/output/terminal.ts";
+import { readScenarioFile, readVariantFile } from "#checker/plan/options/user-files.ts";
+import type { SeededRandom } from "#test/support/random-walks.ts";
+import { readSweepPlan } from "#checker/cli/sweep/plan.ts";
+import { formatGithubAnnotations } from "#checker/cli/output/github.ts";
+import { formatJunitReport } from "#checker/cli/output/junit.ts";
+import type { CheckReport } from "#checker/reports/check.ts";
 import { findCliOutcomeProblem, captureCommandOutcome } from "./oracle.ts";
 import { mutateBytes, mutateJson, pickRandomElement, injectionStrings } from "./mutate.ts";
 import * as seeds from "./seeds.ts";
-import { formatCheckReport } from "../../../checker/cli/output/check-report.ts";
+import { formatCheckReport } from "#checker/cli/output/check-report.ts";
 
 /**
  * Writes an input to `directory` and runs a command on it. Returns a description of the failure, or

@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { isDecided, type Comparison } from "../../reference/compare.support.ts";
-import { getTestSeed } from "../../support/seeded.ts";
-import { createTempDirectory } from "../../support/temp-directory.ts";
+import { isDecided, type Comparison } from "#test/reference/compare.support.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runVerdictCase } from "./verdicts.ts";
 
 test("check agrees with the reference on generated modules and scenarios", async (context) => {

@@ -3,17 +3,17 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { Dice, rarely, usually } from "../../../checker/methods/dice.ts";
-import { resolveModelOptions } from "../../../checker/plan/options/setup.ts";
+import { Dice, rarely, usually } from "#checker/methods/dice.ts";
+import { resolveModelOptions } from "#checker/plan/options/setup.ts";
 import {
   compare,
   listDisagreements,
   unlessRejected,
   type Comparison,
   type Pair,
-} from "../../reference/compare.support.ts";
-import { explore } from "../../reference/graph.ts";
-import { createModel } from "../../reference/model.ts";
+} from "#test/reference/compare.support.ts";
+import { explore } from "#test/reference/graph.ts";
+import { createModel } from "#test/reference/model.ts";
 import { generateModule } from "./generate-module.ts";
 import { generateScenario } from "./generate-scenario.ts";
 import type { FuzzFailure } from "./run.ts";

@@ -11,13 +11,13 @@ import { join } from "node:path";
 import { text as readText } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { createNamespaceNetwork, type NamespaceNetwork } from "../drill/netns.ts";
+import { createNamespaceNetwork, type NamespaceNetwork } from "#test/tools/drill/netns.ts";
 import {
   createSelfCleaningDirectory,
   spawnServerWithWatchdog,
   type ServerProcess,
-} from "../drill/processes.ts";
-import { findInstalledEtcd } from "../../support/programs.ts";
+} from "#test/tools/drill/processes.ts";
+import { findInstalledEtcd } from "#test/support/programs.ts";
 import type { RecordedLogFile } from "./recording.ts";
 import type { FaultInjectionSchedule } from "./schedule.ts";
 

@@ -3,10 +3,10 @@
  * certain about an excerpt, but must not report anything false.
  */
 
-import { collectLogFindings } from "../../../checker/apps/incident/diagnosis/findings.ts";
-import { analyzeLogHistory } from "../../../checker/apps/incident/diagnosis/analysis.ts";
-import { readHistoryFromFiles } from "../../../checker/apps/incident/parse/read-files.ts";
-import type { LogFindings } from "../../../traces/format/incident.ts";
+import { collectLogFindings } from "#checker/incident/diagnosis/findings.ts";
+import { analyzeLogHistory } from "#checker/incident/diagnosis/analysis.ts";
+import { readHistoryFromFiles } from "#traces/logs/parse/read-files.ts";
+import type { LogFindings } from "#traces/logs/findings.ts";
 import type { TransformedIncidentLogs } from "./collections.ts";
 import {
   listMeasuredOutages,

@@ -23,7 +23,7 @@ import {
   createSelfCleaningDirectory,
   spawnServerWithWatchdog,
   type ServerProcess,
-} from "../drill/processes.ts";
+} from "#test/tools/drill/processes.ts";
 import { pollUntilReady } from "./cluster.ts";
 
 const [output = "", command = "", restorer = "", ...selected] = process.argv.slice(2);

@@ -15,7 +15,7 @@ import {
   createSelfCleaningDirectory,
   spawnServerWithWatchdog,
   type ServerProcess,
-} from "../drill/processes.ts";
+} from "#test/tools/drill/processes.ts";
 import { pollUntilReady } from "./cluster.ts";
 
 assert.deepEqual(networkInterfaces(), {}, "run this under `unshare -rnm`");

@@ -103,7 +103,7 @@ export function readIncidentRecording(directory: string): IncidentRecording {
 }
 
 const corpusFile = new URL(
-  "../../checker/apps/incident/diagnosis/samples/incidents.json.br",
+  "../../checker/incident/diagnosis/samples/incidents.json.br",
   import.meta.url,
 );
 

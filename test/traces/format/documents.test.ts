@@ -7,13 +7,15 @@ import { gunzipSync } from "node:zlib";
 import fc from "fast-check";
 import { test, type TestContext } from "vitest";
 
-import { replay } from "../../../checker/api.ts";
-import { etcdVariants } from "../../../model/cluster/variants.ts";
-import type { RecoveryTimeEstimate, CheckReport } from "../../../traces/format/reports.ts";
-import type { VariantFile } from "../../../traces/format/input-files.ts";
-import { parseQuorateDocument, type QuorateDocument } from "../../../traces/format/read.ts";
-import { serializeQuorateDocument } from "../../../traces/format/write.ts";
-import { createSeededFastCheckOptions } from "../../support/seeded.ts";
+import { replay } from "#checker/api.ts";
+import { etcdVariants } from "#model/cluster/variants.ts";
+import type { RecoveryTimeEstimate, CheckReport } from "#checker/reports/check.ts";
+import type { VariantFile } from "#traces/format/input-files.ts";
+import { parseTraceDocument } from "#traces/format/read.ts";
+import type { QuorateDocument } from "#traces/format/write.ts";
+import { serializeQuorateDocument } from "#traces/format/write.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { parseByFormat } from "./schemas.ts";
 
 const count = fc.maxSafeNat();
 /** Generates names. It excludes "__proto__", which the parser rejects as a key. */
@@ -95,7 +97,7 @@ const ruleOverrides = fc
     fc.subarray(Object.entries(rules)).map((entries) => Object.fromEntries(entries)),
   );
 
-const variantFile: fc.Arbitrary<VariantFile> = fc.record({
+const variantFile: fc.Arbitrary<VariantFile & QuorateDocument> = fc.record({
   format: fc.constant("quorate-variant" as const),
   version: fc.constant(2 as const),
   name,
@@ -107,7 +109,7 @@ const variantFile: fc.Arbitrary<VariantFile> = fc.record({
 function assertRoundTrip(context: TestContext, arbitrary: fc.Arbitrary<QuorateDocument>): void {
   const roundTrips = fc.property(arbitrary, (document) => {
     const value: unknown = JSON.parse(JSON.stringify(document));
-    assert.deepEqual(parseQuorateDocument(document.format, serializeQuorateDocument(document)), {
+    assert.deepEqual(parseByFormat(document.format, serializeQuorateDocument(document)), {
       ok: true,
       value,
     });
@@ -122,7 +124,7 @@ test("randomly generated documents are unchanged after serializing and parsing",
 test("a trace that an earlier release wrote in version 3 replays, with message IDs", () => {
   const text = gunzipSync(readFileSync(new URL("version-3.trace.json.gz", import.meta.url)));
   const parse = (bug: string) =>
-    parseQuorateDocument("quorate-trace", String(text).replace('"bug": null', `"bug": ${bug}`));
+    parseTraceDocument(String(text).replace('"bug": null', `"bug": ${bug}`));
   const parsed = parse("null");
   assert.ok(parsed.ok);
   assert.equal(parsed.value.version, 4);

@@ -1,15 +1,17 @@
-/** Tests how parseQuorateDocument handles malformed and malicious JSON input. */
+/** Tests how the reader handles malformed and malicious JSON input. */
 
 import assert from "node:assert/strict";
 
 import fc from "fast-check";
 import { test } from "vitest";
 
-import type { Result } from "../../../traces/util/result.ts";
-import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import { serializeQuorateDocument } from "../../../traces/format/write.ts";
+import type { Result } from "#traces/util/result.ts";
+import { parseDocument, parseTraceDocument } from "#traces/format/read.ts";
+import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
-import { createSeededFastCheckOptions } from "../../support/seeded.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { variantFileSchema } from "#traces/format/input-files.ts";
+import { parseByFormat } from "./schemas.ts";
 
 const formats = [
   "quorate-trace",
@@ -32,12 +34,12 @@ function errorOf(parsed: Result<unknown>): string {
 }
 
 const errorOfVariant = (changes: object): string =>
-  errorOf(parseQuorateDocument("quorate-variant", JSON.stringify({ ...variant, ...changes })));
+  errorOf(parseDocument(variantFileSchema, JSON.stringify({ ...variant, ...changes })));
 
 test("parses a valid variant file", () => {
   const rules = { preVote: true };
-  const parsed = parseQuorateDocument(
-    "quorate-variant",
+  const parsed = parseDocument(
+    variantFileSchema,
     JSON.stringify({ ...variant, description: "…", rules }),
   );
   assert.deepEqual(parsed, { ok: true, value: { ...variant, description: "…", rules } });
@@ -73,7 +75,7 @@ test("an error in a step includes the step's index", () => {
     ...toyLassoTrace,
     steps: [{ ...toyLassoTrace.steps[0], action: {} }],
   };
-  const error = errorOf(parseQuorateDocument("quorate-trace", JSON.stringify(broken)));
+  const error = errorOf(parseTraceDocument(JSON.stringify(broken)));
   assert.equal(error, 'steps[0].action: missing required field "kind".');
 });
 
@@ -81,36 +83,31 @@ test("reports truncated or empty input as invalid JSON", () => {
   const text = serializeQuorateDocument(toyLassoTrace);
   for (const length of [1, 20, 500, text.length - 3]) {
     assert.match(
-      errorOf(parseQuorateDocument("quorate-trace", text.slice(0, length))),
+      errorOf(parseTraceDocument(text.slice(0, length))),
       /^invalid JSON( at position \d+)?: [a-z]/,
     );
   }
+  assert.equal(errorOf(parseTraceDocument(" \n")), "invalid JSON: the input is empty.");
   assert.equal(
-    errorOf(parseQuorateDocument("quorate-trace", " \n")),
-    "invalid JSON: the input is empty.",
-  );
-  assert.equal(
-    errorOf(parseQuorateDocument("quorate-trace", "{ x")),
+    errorOf(parseTraceDocument("{ x")),
     "invalid JSON at position 2: expected property name or '}'.",
   );
 });
 
 test("ignores a leading byte order mark", () => {
-  assert.ok(
-    parseQuorateDocument("quorate-trace", `\ufeff${serializeQuorateDocument(toyLassoTrace)}`).ok,
-  );
+  assert.ok(parseTraceDocument(`\ufeff${serializeQuorateDocument(toyLassoTrace)}`).ok);
 });
 
 test("rejects a key named __proto__ at any depth", () => {
   const text = serializeQuorateDocument(toyLassoTrace);
   const first = text.replace("{", '{"__proto__": {"format": "quorate-trace"},');
   assert.match(
-    errorOf(parseQuorateDocument("quorate-trace", first)),
+    errorOf(parseTraceDocument(first)),
     /^top level: the key "__proto__" is not allowed/,
   );
   const nested = text.replace('"changes":{', '"changes":{"__proto__": {"x": 1},');
   assert.match(
-    errorOf(parseQuorateDocument("quorate-trace", nested)),
+    errorOf(parseTraceDocument(nested)),
     /^steps\[0\]\.changes: the key "__proto__" is not allowed/,
   );
   const name = errorOfVariant({ rules: JSON.parse('{"constructor": 1}') as object });
@@ -121,20 +118,18 @@ test("rejects a key named __proto__ at any depth", () => {
 test("returns an error instead of throwing for invalid numbers and deeply nested input", () => {
   const text = serializeQuorateDocument(toyLassoTrace);
   for (const number of ["1e999", "-1", "1.5", "9007199254740993", "null", '"7"', "[]"]) {
-    const error = errorOf(
-      parseQuorateDocument("quorate-trace", text.replace(/"tickMs": 300/, `"tickMs": ${number}`)),
-    );
+    const error = errorOf(parseTraceDocument(text.replace(/"tickMs": 300/, `"tickMs": ${number}`)));
     assert.match(error, /^scenarioSettings\.tickMs: expected an integer from .+, got .+/);
   }
   const deep = '{"a":'.repeat(50_000) + "1" + "}".repeat(50_000);
-  for (const format of formats) errorOf(parseQuorateDocument(format, deep));
+  for (const format of formats) errorOf(parseByFormat(format, deep));
 });
 
 test("returns a one-line error for arbitrary input", (context) => {
   const anyText = fc.oneof(fc.string(), fc.json());
   fc.assert(
     fc.property(anyText, fc.constantFrom(...formats), (text, format) => {
-      const error = errorOf(parseQuorateDocument(format, text));
+      const error = errorOf(parseByFormat(format, text));
       assert.match(error, /^[^\n]+: [^\n]+[.?]$/);
     }),
     createSeededFastCheckOptions(context, 100),

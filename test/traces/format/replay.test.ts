@@ -8,12 +8,12 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import type { Trace } from "../../../traces/format/documents.ts";
-import { parseQuorateDocument } from "../../../traces/format/read.ts";
-import { replayTraceSteps } from "../../../traces/format/replay.ts";
-import { serializeQuorateDocument } from "../../../traces/format/write.ts";
-import { createSeededFastCheckOptions } from "../../support/seeded.ts";
-import { selectBySuite } from "../../support/suite.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { parseTraceDocument } from "#traces/format/read.ts";
+import { replayTraceSteps } from "#traces/format/replay.ts";
+import { serializeQuorateDocument } from "#traces/format/write.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { selectBySuite } from "#test/support/suite.ts";
 import { toyMachine } from "./toy-machine.ts";
 import {
   recordToyLasso,
@@ -30,7 +30,7 @@ const toJson = (trace: Trace): Json => JSON.parse(serializeQuorateDocument(trace
 
 /** Returns the error from parsing or replaying a trace, or null if both succeed. */
 function findReplayError(text: string): string | null {
-  const parsed = parseQuorateDocument("quorate-trace", text);
+  const parsed = parseTraceDocument(text);
   if (!parsed.ok) return parsed.error;
   const replayed = replayTraceSteps(parsed.value, toyMachine);
   return replayed.ok ? null : replayed.error;
@@ -78,7 +78,7 @@ const isRecomputed = ([first, position]: Path): boolean =>
   (first === "steps" && Number(position ?? 0) < toyLassoTrace.claim.cycle!.start);
 
 test("parses and replays a recorded lasso", () => {
-  const parsed = parseQuorateDocument("quorate-trace", serializeQuorateDocument(toyLassoTrace));
+  const parsed = parseTraceDocument(serializeQuorateDocument(toyLassoTrace));
   assert.ok(parsed.ok, JSON.stringify(parsed));
   const replayed = replayTraceSteps(parsed.value, toyMachine);
   assert.ok(replayed.ok, JSON.stringify(replayed));

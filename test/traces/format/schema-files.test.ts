@@ -8,9 +8,9 @@ import { pathToFileURL } from "node:url";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import { test } from "vitest";
 
-import { schemasByFormat } from "../../../traces/format/read.ts";
-import { serializeQuorateDocument } from "../../../traces/format/write.ts";
-import { repositoryRoot } from "../../support/repository.ts";
+import { schemasByFormat } from "./schemas.ts";
+import { serializeQuorateDocument } from "#traces/format/write.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
 
 const directory = join(repositoryRoot, "traces", "schema");

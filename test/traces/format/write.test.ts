@@ -13,9 +13,9 @@ import {
   sanitizeFileName,
   formatTraceFileName,
   writeFilesAtomic,
-} from "../../../traces/format/write.ts";
+} from "#traces/format/write.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
-import { createSeededFastCheckOptions } from "../../support/seeded.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 
 function withTempDirectory(run: (directory: string) => void): void {
   const directory = mkdtempSync(join(tmpdir(), "quorate-write-"));

@@ -4,13 +4,13 @@ import { readFileSync } from "node:fs";
 import { omit } from "es-toolkit";
 import { test } from "vitest";
 
-import { readTraceFile, runReplayCommand } from "../../../checker/cli/commands/replay.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
-import { formatCounterexample } from "../../../traces/render/counterexample.ts";
-import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
-import { renderTracePage } from "../../../checker/apps/playground/page.ts";
-import { summarizeStepRanges } from "../../../traces/render/summarize.ts";
-import { formatLog, formatValue } from "../../../traces/render/values.ts";
+import { readTraceFile, runReplayCommand } from "#checker/cli/commands/replay.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { formatCounterexample } from "#traces/render/counterexample.ts";
+import { buildTraceTimeline } from "#traces/render/from-trace.ts";
+import { renderTracePage } from "#checker/playground/page.ts";
+import { summarizeStepRanges } from "#traces/render/summarize.ts";
+import { formatLog, formatValue } from "#traces/render/values.ts";
 
 const path = "traces/examples/livelock.trace.json";
 const livelock = readTraceFile(path);

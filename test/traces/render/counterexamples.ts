@@ -2,10 +2,10 @@
 
 import { join } from "node:path";
 
-import type { UserProperty } from "../../../checker/api.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
-import type { ModelOptions } from "../../../traces/format/options.ts";
-import { check } from "../../support/api.ts";
+import type { UserProperty } from "#checker/api.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import { check } from "#test/support/api.ts";
 
 const findCase = (name: string): string =>
   /\.(mjs|json)$/.test(name)

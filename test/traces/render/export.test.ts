@@ -4,11 +4,11 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { formatTraceAsLogLines } from "../../../traces/render/text-export.ts";
-import { summarizeStepRanges } from "../../../traces/render/summarize.ts";
-import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
-import { assertMatchesGolden } from "../golden.ts";
-import { toyLassoTrace, walkToyMachine, recordToyWalk } from "../format/toy-traces.ts";
+import { formatTraceAsLogLines } from "#traces/render/text-export.ts";
+import { summarizeStepRanges } from "#traces/render/summarize.ts";
+import { buildTraceTimeline } from "#traces/render/from-trace.ts";
+import { assertMatchesGolden } from "#test/traces/golden.ts";
+import { toyLassoTrace, walkToyMachine, recordToyWalk } from "#test/traces/format/toy-traces.ts";
 
 test("prefixes each exported log line with its tick and member", () => {
   const log = formatTraceAsLogLines(toyLassoTrace);

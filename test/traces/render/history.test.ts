@@ -8,17 +8,17 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { analyzeLogHistory } from "../../../checker/apps/incident/diagnosis/analysis.ts";
-import type { LogHistory } from "../../../checker/apps/incident/history/history.ts";
-import { readHistoryFromFiles } from "../../../checker/apps/incident/parse/read-files.ts";
-import { buildLogTimeline } from "../../../checker/apps/incident/render/from-logs.ts";
+import { analyzeLogHistory } from "#checker/incident/diagnosis/analysis.ts";
+import type { LogHistory } from "#traces/logs/history/history.ts";
+import { readHistoryFromFiles } from "#traces/logs/parse/read-files.ts";
+import { buildLogTimeline } from "#checker/incident/render/from-logs.ts";
 import {
   classifyAnswer,
   type TimelineEventKind,
   type ExecutionTimeline,
-} from "../../../traces/render/timeline.ts";
-import { parsePageData, serializePageData } from "../../../traces/render/html/page-data.ts";
-import { createTimeScale, formatStepTime } from "../../../traces/render/html/time-scale.ts";
+} from "#traces/render/timeline.ts";
+import { parsePageData, serializePageData } from "#traces/render/html/page-data.ts";
+import { createTimeScale, formatStepTime } from "#traces/render/html/time-scale.ts";
 import { buildIncidentPageData, loadIncidentHistory } from "./incident.ts";
 
 const toTimeline = (history: LogHistory): ExecutionTimeline =>

@@ -3,13 +3,13 @@
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import type { LogHistory } from "../../../checker/apps/incident/history/history.ts";
-import { collectLogFindings } from "../../../checker/apps/incident/diagnosis/findings.ts";
-import { analyzeLogHistory } from "../../../checker/apps/incident/diagnosis/analysis.ts";
-import { buildLogPageData } from "../../../checker/apps/incident/diagnosis/log-page.ts";
-import type { LogPageData } from "../../../traces/render/html/page-data.ts";
-import { renderInteractivePage } from "../../../traces/render/html/page.tsx";
-import { readLogHistoryOrThrow } from "../../checker/apps/incident/helpers.ts";
+import type { LogHistory } from "#traces/logs/history/history.ts";
+import { collectLogFindings } from "#checker/incident/diagnosis/findings.ts";
+import { analyzeLogHistory } from "#checker/incident/diagnosis/analysis.ts";
+import { buildLogPageData } from "#checker/incident/diagnosis/log-page.ts";
+import type { LogPageData } from "#traces/render/html/page-data.ts";
+import { renderInteractivePage } from "#traces/render/html/page.tsx";
+import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
 
 const sampleIncidentLogPath = join(
   dirname(fileURLToPath(import.meta.url)),

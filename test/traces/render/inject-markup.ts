@@ -2,7 +2,7 @@
  * Injects HTML markup and control characters into a trace, for testing that reports escape them.
  */
 
-import type { Trace } from "../../../traces/format/documents.ts";
+import type { Trace } from "#traces/format/documents.ts";
 
 /** A string that runs a script if a page includes it without escaping. */
 export const scriptInjectionPayload = "</script><script>window.wasRun = 1</script>";

@@ -5,14 +5,14 @@ import { readFileSync } from "node:fs";
 
 import { test } from "vitest";
 
-import type { Trace } from "../../../traces/format/documents.ts";
-import type { PartialMemberState } from "../../../traces/format/election-events.ts";
-import { formatCounterexample } from "../../../traces/render/counterexample.ts";
-import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
-import { presentTrace } from "../../../traces/render/html/page-data.ts";
-import { findSides } from "../../../traces/render/partition.ts";
-import { readTimers } from "../../../traces/render/timers.ts";
-import { incidentTrace } from "../../checker/apps/playground/traces.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import type { PartialMemberState } from "#traces/format/election-events.ts";
+import { formatCounterexample } from "#traces/render/counterexample.ts";
+import { buildTraceTimeline } from "#traces/render/from-trace.ts";
+import { presentTrace } from "#traces/render/html/page-data.ts";
+import { findSides } from "#traces/render/partition.ts";
+import { readTimers } from "#traces/render/timers.ts";
+import { incidentTrace } from "#test/checker/playground/traces.ts";
 
 /** Reads the timers of the follower mn-0 in a changed start of the incident. */
 function readStart(fields: object, settings: Partial<Trace> = {}) {

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { renderTracePage } from "../../../checker/apps/playground/page.ts";
-import { toyLassoTrace } from "../format/toy-traces.ts";
+import { renderTracePage } from "#checker/playground/page.ts";
+import { toyLassoTrace } from "#test/traces/format/toy-traces.ts";
 
 /** Matches the source expressions that cannot refer to a remote location. */
 const localSource = /^(?:'none'|'unsafe-inline'|'sha256-[A-Za-z0-9+/]{43}='|data:)$/;

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 
-import type { TraceStep } from "../../../traces/format/documents.ts";
-import { describeReadStep } from "../../../traces/render/reads.ts";
+import type { TraceStep } from "#traces/format/documents.ts";
+import { describeReadStep } from "#traces/render/reads.ts";
 
 test.for([
   ["1.1", true, "gets b's ack for read A"],

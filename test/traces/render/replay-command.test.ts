@@ -6,10 +6,10 @@ import { h } from "preact";
 import { renderToString } from "preact-render-to-string";
 import { test } from "vitest";
 
-import type { Trace } from "../../../traces/format/documents.ts";
-import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
-import { TraceSummaryPanel } from "../../../traces/render/html/step-panel.tsx";
-import { figure8Trace } from "../../checker/apps/playground/traces.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { buildTraceTimeline } from "#traces/render/from-trace.ts";
+import { TraceSummaryPanel } from "#traces/render/html/step-panel.tsx";
+import { figure8Trace } from "#test/checker/playground/traces.ts";
 
 function readCommand(trace: Trace): string | undefined {
   const props = { trace, timeline: buildTraceTimeline(trace), jsonPath: "a.json" };

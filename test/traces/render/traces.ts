@@ -1,7 +1,7 @@
 /** Provides traces for the viewer's tests. */
 
-import type { Trace } from "../../../traces/format/documents.ts";
-import { check } from "../../support/api.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { check } from "#test/support/api.ts";
 
 /** Returns a trace that violates a property in the default scenario, on a synchronous network. */
 export async function findCounterexample(variant: string, property: string): Promise<Trace> {

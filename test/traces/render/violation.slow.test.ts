@@ -2,19 +2,19 @@
 
 import { expect, test } from "vitest";
 
-import { findViolations } from "../../../checker/judge/invariants.ts";
-import { Dice } from "../../../checker/methods/dice.ts";
-import { safetyProperties } from "../../../checker/properties/properties.ts";
-import { mutantVariants } from "../../../checker/variants/mutants.ts";
-import { createUnreducedCluster } from "../../../model/cluster/cluster.ts";
-import { startPath } from "../../../model/cluster/path.ts";
-import type { Trace } from "../../../traces/format/documents.ts";
-import { recordTrace } from "../../../traces/format/record.ts";
-import { buildTraceTimeline } from "../../../traces/render/from-trace.ts";
-import { explainViolation } from "../../../traces/render/violation.ts";
-import { buildModelSetup } from "../../support/model.ts";
+import { findViolations } from "#checker/judge/invariants.ts";
+import { Dice } from "#checker/methods/dice.ts";
+import { safetyProperties } from "#checker/properties/properties.ts";
+import { mutantVariants } from "#checker/variants/mutants.ts";
+import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import { startPath } from "#model/cluster/path.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { recordTrace } from "#traces/format/record.ts";
+import { buildTraceTimeline } from "#traces/render/from-trace.ts";
+import { explainViolation } from "#traces/render/violation.ts";
+import { buildModelSetup } from "#test/support/model.ts";
 import { findViolation } from "./counterexamples.ts";
-import { findParties } from "../../../checker/apps/playground/page.ts";
+import { findParties } from "#checker/playground/page.ts";
 
 const listParties = (trace: Trace, violation = findParties(trace)) =>
   explainViolation(trace, buildTraceTimeline(trace), violation).parties;

@@ -1,10 +1,10 @@
 /** Words the values in which a step differs from what the base of its variant does. */
 
-import type { TraceStep } from "../../format/documents.ts";
-import { groupToMap } from "../../util/group.ts";
-import { nameMessageType } from "../narration.ts";
+import type { TraceStep } from "#traces/format/documents.ts";
+import { groupToMap } from "#traces/util/group.ts";
+import { nameMessageType } from "#traces/render/narration.ts";
 import { Prose } from "./page-helpers.tsx";
-import { spellOutValue } from "../values.ts";
+import { spellOutValue } from "#traces/render/values.ts";
 
 /** The words for those fields of a member whose names are not plain. */
 const fieldWords: Readonly<Record<string, string>> = {

@@ -3,9 +3,9 @@
 import { clamp } from "es-toolkit";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
-import { findCandidate } from "../narration.ts";
-import { isNotable } from "../summarize.ts";
-import type { ExecutionTimeline, TimelineStep } from "../timeline.ts";
+import { findCandidate } from "#traces/render/narration.ts";
+import { isNotable } from "#traces/render/summarize.ts";
+import type { ExecutionTimeline, TimelineStep } from "#traces/render/timeline.ts";
 import { formatStepUrlHash, readStepFromUrl } from "./page-helpers.tsx";
 
 /** How long a step stays on the screen: long enough to see a timer move, or to follow an event. */

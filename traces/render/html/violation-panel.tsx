@@ -2,12 +2,12 @@
 
 import { intersection } from "es-toolkit";
 
-import { formatList } from "../../util/format.ts";
-import { groupToMap } from "../../util/group.ts";
-import { computeMembership } from "../step-events.ts";
-import type { MemberStatesByName } from "../timeline.ts";
-import { formatVoters } from "../values.ts";
-import type { ExplainedViolation, DatedParty } from "../violation.ts";
+import { formatList } from "#traces/util/format.ts";
+import { groupToMap } from "#traces/util/group.ts";
+import { computeMembership } from "#traces/render/step-events.ts";
+import type { MemberStatesByName } from "#traces/render/timeline.ts";
+import { formatVoters } from "#traces/render/values.ts";
+import type { ExplainedViolation, DatedParty } from "#traces/render/violation.ts";
 import { EventIcon } from "./icons.tsx";
 import { Prose, formatStepUrlHash } from "./page-helpers.tsx";
 

@@ -1,16 +1,11 @@
 /** Checks the facts of README.md about heartbeats and timers, which the searches do not model. */
 
-import { computeMaxElectionTimeout } from "../../../../model/raft/election.ts";
-import { asTerm, incrementIndex } from "../../../../model/raft/ids.ts";
-import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
-import {
-  announcesLeader,
-  messageTraits,
-  messageTypes,
-  type Message,
-} from "../../../../model/raft/message.ts";
-import type { NodeState } from "../../../../model/raft/node.ts";
-import { quorumSize } from "../../../../model/raft/quorum.ts";
+import { computeMaxElectionTimeout } from "#model/raft/election.ts";
+import { asTerm, incrementIndex } from "#model/raft/ids.ts";
+import { lastIndex, lastTerm } from "#model/raft/log.ts";
+import { announcesLeader, messageTraits, messageTypes, type Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { quorumSize } from "#model/raft/quorum.ts";
 import {
   createTaughtNode,
   deliver,

@@ -6,13 +6,13 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { WorkerPool } from "../../../../checker/plan/threads/worker-pool.ts";
-import { runSweepJob } from "../../../../checker/cli/sweep/executor.ts";
-import { openResultCache } from "../../../../checker/cli/sweep/store.ts";
-import { parseQuorateDocument } from "../../../../traces/format/read.ts";
-import type { SweepReport } from "../../../../traces/format/sweep.ts";
-import { createTempDirectory } from "../../../support/temp-directory.ts";
-import { runQuorate } from "../in-process.ts";
+import { WorkerPool } from "#checker/plan/threads/worker-pool.ts";
+import { runSweepJob } from "#checker/cli/sweep/executor.ts";
+import { openResultCache } from "#checker/cli/sweep/store.ts";
+import { parseDocument } from "#traces/format/read.ts";
+import { type SweepReport, sweepReportSchema } from "#checker/cli/sweep/schema.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { createFinishedJob, createPlan } from "./sweep.support.ts";
 
 test("a sweep returns the same results as the equivalent commands, and runs only uncached jobs", async (context) => {
@@ -44,7 +44,7 @@ test("a sweep returns the same results as the equivalent commands, and runs only
       "1",
     );
     assert.equal(code, 3, `the searches should hit the state limit: ${err}`);
-    const read = parseQuorateDocument("quorate-sweep", out);
+    const read = parseDocument(sweepReportSchema, out);
     assert.ok(read.ok, read.ok ? "" : read.error);
     return read.value;
   };

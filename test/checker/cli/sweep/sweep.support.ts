@@ -1,10 +1,10 @@
 /** Shared by sweep.test.ts and sweep.slow.test.ts. */
 
-import { expandSweepPlan } from "../../../../checker/cli/sweep/plan.ts";
-import type { SweepPlan } from "../../../../traces/format/sweep.ts";
-import { check } from "../../../support/api.ts";
-import { repositoryRoot } from "../../../support/repository.ts";
-import { buildCheckReport } from "../../../../checker/plan/results.ts";
+import { expandSweepPlan } from "#checker/cli/sweep/plan.ts";
+import type { SweepPlan } from "#checker/cli/sweep/schema.ts";
+import { check } from "#test/support/api.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { buildCheckReport } from "#checker/plan/results.ts";
 
 export const createPlan = (
   overrides: Partial<SweepPlan> & Pick<SweepPlan, "matrix">,

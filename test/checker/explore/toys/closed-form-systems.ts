@@ -4,7 +4,7 @@ import type {
   Transition,
   StateObserver,
   TransitionSystem,
-} from "../../../../model/system/transition-system.ts";
+} from "#model/system/transition-system.ts";
 
 type ToySystem<LocalState> = TransitionSystem<LocalState, number> &
   StateObserver<LocalState, number, LocalState, number>;

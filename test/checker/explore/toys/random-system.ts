@@ -14,7 +14,7 @@ import type {
   Arrival,
   StateObserver,
   TransitionSystem,
-} from "../../../../model/system/transition-system.ts";
+} from "#model/system/transition-system.ts";
 
 interface LocalState {
   readonly location: number;

@@ -3,7 +3,7 @@
  * TLC, Rumur and Spin all report these sizes.
  */
 
-import type { StateSpaceSize } from "../search-helpers.ts";
+import type { StateSpaceSize } from "#test/checker/explore/search-helpers.ts";
 import type { ElectionBenchmarkBounds } from "./rejoin-t.ts";
 
 /**

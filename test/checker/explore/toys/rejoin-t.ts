@@ -9,7 +9,7 @@ import type {
   Transition,
   StateObserver,
   TransitionSystem,
-} from "../../../../model/system/transition-system.ts";
+} from "#model/system/transition-system.ts";
 
 export interface ElectionBenchmarkBounds {
   readonly electionTick: number;

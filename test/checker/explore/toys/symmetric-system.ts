@@ -15,7 +15,7 @@ import type {
   StateObserver,
   Transition,
   TransitionSystem,
-} from "../../../../model/system/transition-system.ts";
+} from "#model/system/transition-system.ts";
 
 interface LocalState {
   readonly self: number;

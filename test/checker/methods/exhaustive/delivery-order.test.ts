@@ -4,16 +4,19 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { buildModel } from "../../../../checker/plan/options/setup.ts";
-import { orderDeliveries } from "../../../../checker/methods/exhaustive/delivery-order.ts";
-import { withoutPartialOrder } from "../../../../checker/methods/exhaustive/reductions.ts";
-import { safetyProperties } from "../../../../checker/properties/properties.ts";
-import { ensureVariantModuleLoaded } from "../../../../checker/variants/load.ts";
-import { clusterStateKey } from "../../../../model/cluster/cluster.ts";
-import { createCluster } from "../../../../model/reductions/compose.ts";
-import type { ModelOptions } from "../../../../traces/format/options.ts";
-import { selectBySuite } from "../../../support/suite.ts";
-import { analyzeProgressVerdicts, exploreWithTestDefaults } from "../../explore/search-helpers.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
+import { orderDeliveries } from "#checker/methods/exhaustive/delivery-order.ts";
+import { withoutPartialOrder } from "#checker/methods/exhaustive/reductions.ts";
+import { safetyProperties } from "#checker/properties/properties.ts";
+import { ensureVariantModuleLoaded } from "#checker/variants/load.ts";
+import { clusterStateKey } from "#model/cluster/cluster.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import { selectBySuite } from "#test/support/suite.ts";
+import {
+  analyzeProgressVerdicts,
+  exploreWithTestDefaults,
+} from "#test/checker/explore/search-helpers.ts";
 
 const oneCampaign = { electionTick: 3, maxCampaigns: 1 };
 

@@ -4,12 +4,12 @@
  * shares no code with the steps under test.
  */
 
-import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
-import type { RaftStepResult, InputWithoutTimeoutDraws } from "../../../../model/raft/inputs.ts";
-import type { Message } from "../../../../model/raft/message.ts";
-import type { NodeState } from "../../../../model/raft/node.ts";
-import type { RaftRules } from "../../../../model/raft/rules.ts";
-import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import type { RaftStepResult, InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import { stepNodeUnfrozen } from "#model/raft/step.ts";
 
 /** Returns the next election timeout, in [electionTick, 2 * electionTick). */
 export type DrawTimeout = () => number;

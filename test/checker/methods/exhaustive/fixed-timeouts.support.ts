@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 
-import { replay, type ModelConfig } from "../../../../checker/api.ts";
-import { check } from "../../../support/api.ts";
+import { replay, type ModelConfig } from "#checker/api.ts";
+import { check } from "#test/support/api.ts";
 
 export async function assertReplayableLasso(
   config: ModelConfig,

@@ -4,20 +4,17 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { buildModel } from "../../../../checker/plan/options/setup.ts";
-import {
-  flagStatesWhere,
-  toGoalKey,
-} from "../../../../checker/methods/exhaustive/progress-analysis.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
+import { flagStatesWhere, toGoalKey } from "#checker/methods/exhaustive/progress-analysis.ts";
 import {
   hasLeaderWithQuorum,
   isLeaderFollowedByAll,
   isLogCommittedOnAll,
   isLogReplicatedToAll,
-} from "../../../../checker/properties/invariants.ts";
-import { createCluster } from "../../../../model/reductions/compose.ts";
-import type { ModelOptions } from "../../../../traces/format/options.ts";
-import { exploreWithTestDefaults } from "../../explore/search-helpers.ts";
+} from "#checker/properties/invariants.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import { exploreWithTestDefaults } from "#test/checker/explore/search-helpers.ts";
 
 const goals = [
   hasLeaderWithQuorum,

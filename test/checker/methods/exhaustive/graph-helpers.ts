@@ -5,8 +5,8 @@ import assert from "node:assert/strict";
 import { range, sum } from "es-toolkit";
 import fc from "fast-check";
 
-import type { Lasso, GraphPath } from "../../../../checker/methods/exhaustive/paths.ts";
-import type { StateGraph } from "../../../../checker/explore/graph.ts";
+import type { Lasso, GraphPath } from "#checker/methods/exhaustive/paths.ts";
+import type { StateGraph } from "#checker/explore/graph.ts";
 
 export type LabeledEdge = readonly [source: number, target: number, labels: number];
 

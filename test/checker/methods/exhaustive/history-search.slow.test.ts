@@ -5,18 +5,18 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { replay } from "../../../../checker/api.ts";
-import { Limits } from "../../../../checker/explore/limits.ts";
-import { invariantSearch } from "../../../../checker/methods/exhaustive/invariant-search.ts";
-import type { Method } from "../../../../checker/methods/method.ts";
-import { termByTermProof } from "../../../../checker/methods/proofs/any-network/term-by-term-proof.ts";
-import { untimedProof } from "../../../../checker/methods/proofs/untimed/untimed-proof.ts";
-import { randomSearch } from "../../../../checker/methods/sampling/safety-sample.ts";
-import { resolveProperties } from "../../../../checker/plan/options/user-files.ts";
-import { resolvePlan } from "../../../../checker/plan/plan.ts";
-import type { ModelOptions } from "../../../../traces/format/options.ts";
-import { tryProof } from "../../../support/proofs.ts";
-import { writeModule } from "../../variants/modules.support.ts";
+import { replay } from "#checker/api.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { invariantSearch } from "#checker/methods/exhaustive/invariant-search.ts";
+import type { Method } from "#checker/methods/method.ts";
+import { termByTermProof } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";
+import { untimedProof } from "#checker/methods/proofs/untimed/untimed-proof.ts";
+import { randomSearch } from "#checker/methods/sampling/safety-sample.ts";
+import { resolveProperties } from "#checker/plan/options/user-files.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import { tryProof } from "#test/support/proofs.ts";
+import { writeModule } from "#test/checker/variants/modules.support.ts";
 
 const inCases = (name: string): string => join(import.meta.dirname, "../../properties/cases", name);
 const volatileCommit = inCases("../../variants/cases/safe/volatile-commit.variant.mjs");

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { check } from "../../../support/api.ts";
+import { check } from "#test/support/api.ts";
 
 test("reports progress properties as unknown when an incomplete search finds no violation", async () => {
   const properties = [

@@ -11,21 +11,21 @@ import {
   StepGraph,
   type LinkedState,
   type SimulatedStep,
-} from "../../../../checker/methods/simulation/steps.ts";
+} from "#checker/methods/simulation/steps.ts";
 import {
   defaultSearchConfig,
   overrideSearchConfig,
   type SearchConfigOverrides,
   type SearchConfig,
-} from "../../../../model/cluster/config.ts";
-import { nodeStateKey } from "../../../../model/cluster/member.ts";
-import type { ClusterTransitionSystem } from "../../../../model/cluster/system.ts";
-import { noIndex } from "../../../../model/raft/ids.ts";
-import type { Message } from "../../../../model/raft/message.ts";
-import type { NodeState } from "../../../../model/raft/node.ts";
-import { createCluster } from "../../../../model/reductions/compose.ts";
-import { buildModelSetup } from "../../../support/model.ts";
-import { selectBySuite } from "../../../support/suite.ts";
+} from "#model/cluster/config.ts";
+import { nodeStateKey } from "#model/cluster/member.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { noIndex } from "#model/raft/ids.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { buildModelSetup } from "#test/support/model.ts";
+import { selectBySuite } from "#test/support/suite.ts";
 import {
   tickAllWithUpfrontTimeouts,
   startUpfrontTimeoutCluster,

@@ -9,17 +9,17 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import type { StateGraph } from "../../../../checker/explore/graph.ts";
+import type { StateGraph } from "#checker/explore/graph.ts";
 import {
   checkAlwaysEventually,
   checkAlwaysReachable,
   checkEventuallyAlways,
   findStableStates,
   type AlwaysEventuallyResult,
-} from "../../../../checker/methods/exhaustive/liveness.ts";
-import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
-import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
-import { selectBySuite } from "../../../support/suite.ts";
+} from "#checker/methods/exhaustive/liveness.ts";
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { selectBySuite } from "#test/support/suite.ts";
 import {
   assertValidLasso,
   computeShortestDistance,

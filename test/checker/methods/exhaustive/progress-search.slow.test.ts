@@ -4,12 +4,12 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { replay } from "../../../../checker/api.ts";
-import { Limits } from "../../../../checker/explore/limits.ts";
-import { searchProgress } from "../../../../checker/methods/exhaustive/progress-search.ts";
-import { findProgressProperty } from "../../../../checker/properties/properties.ts";
-import { check } from "../../../support/api.ts";
-import { buildModelSetup } from "../../../support/model.ts";
+import { replay } from "#checker/api.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { searchProgress } from "#checker/methods/exhaustive/progress-search.ts";
+import { findProgressProperty } from "#checker/properties/properties.ts";
+import { check } from "#test/support/api.ts";
+import { buildModelSetup } from "#test/support/model.ts";
 
 test("the liveness search stops at the first lasso", async () => {
   const { findings, searches } = await searchProgress(

@@ -7,17 +7,17 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { replay } from "../../../../checker/api.ts";
-import { Limits } from "../../../../checker/explore/limits.ts";
-import { silentProgressReporter } from "../../../../checker/explore/progress-reporter.ts";
-import { exploreStateGraph } from "../../../../checker/methods/exhaustive/finished-search.ts";
-import { continueWithFixedTimeouts } from "../../../../checker/methods/exhaustive/progress-continuation.ts";
-import { searchProgress } from "../../../../checker/methods/exhaustive/progress-search.ts";
-import { findProgressProperty } from "../../../../checker/properties/properties.ts";
-import { createCluster } from "../../../../model/reductions/compose.ts";
-import { check } from "../../../support/api.ts";
-import { buildModelSetup } from "../../../support/model.ts";
-import { slowTest } from "../../../support/suite.ts";
+import { replay } from "#checker/api.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { silentProgressReporter } from "#checker/explore/progress-reporter.ts";
+import { exploreStateGraph } from "#checker/methods/exhaustive/finished-search.ts";
+import { continueWithFixedTimeouts } from "#checker/methods/exhaustive/progress-continuation.ts";
+import { searchProgress } from "#checker/methods/exhaustive/progress-search.ts";
+import { findProgressProperty } from "#checker/properties/properties.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { check } from "#test/support/api.ts";
+import { buildModelSetup } from "#test/support/model.ts";
+import { slowTest } from "#test/support/suite.ts";
 
 slowTest("the cycle of a counterexample shows the leader being lost", async () => {
   const { traces } = await check(

@@ -7,30 +7,30 @@ import { expect, test } from "vitest";
 import {
   checkAlwaysEventually,
   checkAlwaysReachable,
-} from "../../../../checker/methods/exhaustive/liveness.ts";
+} from "#checker/methods/exhaustive/liveness.ts";
 import {
   emptyGraphPath,
   findShortestPath,
   findShortLasso,
-} from "../../../../checker/methods/exhaustive/paths.ts";
+} from "#checker/methods/exhaustive/paths.ts";
 import {
   analyzeGoal,
   analyzeProgressProperties,
   findStateAvoiding,
-} from "../../../../checker/methods/exhaustive/progress-analysis.ts";
-import type { ClusterSearchResult } from "../../../../checker/methods/exhaustive/incompleteness.ts";
+} from "#checker/methods/exhaustive/progress-analysis.ts";
+import type { ClusterSearchResult } from "#checker/methods/exhaustive/incompleteness.ts";
 import {
   findSccs,
   findSccsCached,
   hasCycle,
   propagateFlagsToPredecessors,
-} from "../../../../checker/methods/exhaustive/scc.ts";
-import { findWorstCasePath } from "../../../../checker/methods/exhaustive/worst-case.ts";
-import { findProgressProperty } from "../../../../checker/properties/properties.ts";
-import { createInitialEnvironment } from "../../../../model/cluster/environment.ts";
-import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
-import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
-import { assertFieldsEqual, assertAcceptsAndRejects } from "../../../support/assertions.ts";
+} from "#checker/methods/exhaustive/scc.ts";
+import { findWorstCasePath } from "#checker/methods/exhaustive/worst-case.ts";
+import { findProgressProperty } from "#checker/properties/properties.ts";
+import { createInitialEnvironment } from "#model/cluster/environment.ts";
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import { zeroFaultBudgets } from "#model/cluster/budgets.ts";
+import { assertFieldsEqual, assertAcceptsAndRejects } from "#test/support/assertions.ts";
 import {
   buildSearchConfig,
   buildInFlightMessage,
@@ -38,11 +38,11 @@ import {
   buildMembers,
   buildMemberBrokenLinkFields,
   type MemberFixtureOverrides,
-} from "../../../support/builders.ts";
-import { specify } from "../../../support/specify.ts";
+} from "#test/support/builders.ts";
+import { specify } from "#test/support/specify.ts";
 import { buildGraphFromEdges, isGraphFullyExplored, type LabeledEdge } from "./graph-helpers.ts";
-import { deriveGraphVerdict } from "../../explore/search-helpers.ts";
-import { describeReason } from "../../../../checker/methods/reasons.ts";
+import { deriveGraphVerdict } from "#test/checker/explore/search-helpers.ts";
+import { describeReason } from "#checker/methods/reasons.ts";
 
 const { campaign, stepDown, election, fault, time, timeout, chance, collision } = edgeLabelFlags;
 

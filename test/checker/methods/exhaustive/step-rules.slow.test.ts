@@ -6,15 +6,15 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { Limits } from "../../../../checker/explore/limits.ts";
-import { StepRuleMonitor } from "../../../../checker/methods/exhaustive/step-rules.ts";
-import { RandomSearch } from "../../../../checker/methods/sampling/random-search.ts";
-import { ScheduleRunner } from "../../../../checker/methods/sampling/runner.ts";
-import type { Nemesis } from "../../../../checker/methods/sampling/random.ts";
-import { safetyProperties } from "../../../../checker/properties/properties.ts";
-import { loadVariantSteps } from "../../../../checker/variants/load.ts";
-import { resolveWholeSample } from "../../../support/plan.ts";
-import { getTestSeed } from "../../../support/seeded.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { StepRuleMonitor } from "#checker/methods/exhaustive/step-rules.ts";
+import { RandomSearch } from "#checker/methods/sampling/random-search.ts";
+import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
+import type { Nemesis } from "#checker/methods/sampling/random.ts";
+import { safetyProperties } from "#checker/properties/properties.ts";
+import { loadVariantSteps } from "#checker/variants/load.ts";
+import { resolveWholeSample } from "#test/support/plan.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
 
 const unsafe = join(import.meta.dirname, "../../variants/cases/unsafe");
 const withHistory = safetyProperties.filter(({ history }) => history !== undefined);

@@ -5,12 +5,12 @@
 
 import { expect, test, vi } from "vitest";
 
-import * as rules from "../../../../checker/methods/exhaustive/step-rules.ts";
-import { electionSafetyInvariant } from "../../../../checker/properties/invariants.ts";
-import { safetyProperties } from "../../../../checker/properties/properties.ts";
-import { asNodeId } from "../../../../model/raft/ids.ts";
-import type { Message } from "../../../../model/raft/message.ts";
-import type { NodeState } from "../../../../model/raft/node.ts";
+import * as rules from "#checker/methods/exhaustive/step-rules.ts";
+import { electionSafetyInvariant } from "#checker/properties/invariants.ts";
+import { safetyProperties } from "#checker/properties/properties.ts";
+import { asNodeId } from "#model/raft/ids.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
 import {
   buildLog,
   buildMemberSpecs,
@@ -21,8 +21,8 @@ import {
   buildScenario,
   type FixtureOverrides,
   type ScenarioFixtureOverrides,
-} from "../../../support/builders.ts";
-import { specify, type Table } from "../../../support/specify.ts";
+} from "#test/support/builders.ts";
+import { specify, type Table } from "#test/support/specify.ts";
 
 type NodeFields = FixtureOverrides<NodeState>;
 

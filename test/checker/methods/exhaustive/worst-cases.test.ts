@@ -8,28 +8,28 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import type { StateGraph } from "../../../../checker/explore/graph.ts";
+import type { StateGraph } from "#checker/explore/graph.ts";
 import {
   BfsPathFinder,
   findShortestPath,
   findEdgeSource,
   type EdgeVisitor,
-} from "../../../../checker/methods/exhaustive/paths.ts";
+} from "#checker/methods/exhaustive/paths.ts";
 import {
   findSccs,
   type SccDecomposition,
   type SubgraphFilter,
-} from "../../../../checker/methods/exhaustive/scc.ts";
+} from "#checker/methods/exhaustive/scc.ts";
 import {
   countEdgesWithLabel,
   findWorstCasePath,
   type WorstCasePath,
   type WorstCaseOptions,
-} from "../../../../checker/methods/exhaustive/worst-case.ts";
-import { edgeLabelFlags } from "../../../../model/cluster/edge-labels.ts";
-import { assertFieldsEqual } from "../../../support/assertions.ts";
-import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
-import { selectBySuite } from "../../../support/suite.ts";
+} from "#checker/methods/exhaustive/worst-case.ts";
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import { assertFieldsEqual } from "#test/support/assertions.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { selectBySuite } from "#test/support/suite.ts";
 import {
   assertValidPath,
   buildLinearGraph,

@@ -4,14 +4,14 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { eraseLogAndFlowControl } from "../../../../checker/methods/proofs/absent-member/timing-automaton.ts";
-import type { ModelOptions } from "../../../../checker/api.ts";
-import { nodeStateKey, type Member } from "../../../../model/cluster/member.ts";
-import { memoizeByObject } from "../../../../model/memoize.ts";
-import { lastIndex } from "../../../../model/raft/log.ts";
-import { createCluster } from "../../../../model/reductions/compose.ts";
-import { check } from "../../../support/api.ts";
-import { exploreWithTestDefaults } from "../../explore/search-helpers.ts";
+import { eraseLogAndFlowControl } from "#checker/methods/proofs/absent-member/timing-automaton.ts";
+import type { ModelOptions } from "#checker/api.ts";
+import { nodeStateKey, type Member } from "#model/cluster/member.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import { lastIndex } from "#model/raft/log.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { check } from "#test/support/api.ts";
+import { exploreWithTestDefaults } from "#test/checker/explore/search-helpers.ts";
 import { partition, verify } from "./absent-member.support.ts";
 
 test("the proof agrees with the exact search for safe and unsafe election timeouts", async () => {

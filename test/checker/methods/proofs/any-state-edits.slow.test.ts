@@ -7,20 +7,20 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { buildModel } from "../../../../checker/plan/options/setup.ts";
-import { Limits } from "../../../../checker/explore/limits.ts";
-import { exploreStateGraph } from "../../../../checker/methods/exhaustive/finished-search.ts";
-import { analyzeProgressProperties } from "../../../../checker/methods/exhaustive/progress-analysis.ts";
-import { proveFromAnyState } from "../../../../checker/methods/proofs/any-state/prove.ts";
-import { findProofFailure } from "../../../support/proofs.ts";
-import { eventuallyStableLeader } from "../../../../checker/properties/progress-properties.ts";
-import { resolveSetupRules, type ModelSetup } from "../../../../model/cluster/setup.ts";
-import { stepWithoutOutput, type RaftStepResult } from "../../../../model/raft/inputs.ts";
-import type { NodeState } from "../../../../model/raft/node.ts";
-import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
-import { createCluster } from "../../../../model/reductions/compose.ts";
-import type { ModelOptions } from "../../../../traces/format/options.ts";
-import { describeReason } from "../../../../checker/methods/reasons.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { exploreStateGraph } from "#checker/methods/exhaustive/finished-search.ts";
+import { analyzeProgressProperties } from "#checker/methods/exhaustive/progress-analysis.ts";
+import { proveFromAnyState } from "#checker/methods/proofs/any-state/prove.ts";
+import { findProofFailure } from "#test/support/proofs.ts";
+import { eventuallyStableLeader } from "#checker/properties/progress-properties.ts";
+import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
+import { stepWithoutOutput, type RaftStepResult } from "#model/raft/inputs.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { stepNodeUnfrozen } from "#model/raft/step.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import { describeReason } from "#checker/methods/reasons.ts";
 
 type Step = typeof stepNodeUnfrozen;
 

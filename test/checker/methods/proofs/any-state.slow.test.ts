@@ -4,20 +4,20 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { buildModel } from "../../../../checker/plan/options/setup.ts";
-import { Limits } from "../../../../checker/explore/limits.ts";
-import { progressSearch } from "../../../../checker/methods/exhaustive/progress-search.ts";
-import { eventuallyStableLeader } from "../../../../checker/properties/progress-properties.ts";
-import { noNode } from "../../../../model/raft/ids.ts";
-import type { RaftStepResult } from "../../../../model/raft/inputs.ts";
-import { lastIndex, lastTerm } from "../../../../model/raft/log.ts";
-import type { Message } from "../../../../model/raft/message.ts";
-import type { NodeState } from "../../../../model/raft/node.ts";
-import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
-import type { ModelOptions } from "../../../../traces/format/options.ts";
-import { isAnyStateProofApplicable } from "../../../support/proofs.ts";
-import { createSeededFastCheckOptions } from "../../../support/seeded.ts";
-import { runQuorate } from "../../cli/in-process.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { progressSearch } from "#checker/methods/exhaustive/progress-search.ts";
+import { eventuallyStableLeader } from "#checker/properties/progress-properties.ts";
+import { noNode } from "#model/raft/ids.ts";
+import type { RaftStepResult } from "#model/raft/inputs.ts";
+import { lastIndex, lastTerm } from "#model/raft/log.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { stepNodeUnfrozen } from "#model/raft/step.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import { isAnyStateProofApplicable } from "#test/support/proofs.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { auditRandomExecutions } from "./any-state-audit.ts";
 import { findFailure } from "./any-state.support.ts";
 

@@ -1,14 +1,14 @@
 /** Shared by async-safety.test.ts and async-safety.slow.test.ts. */
 
-import { resolvePlan } from "../../../../checker/plan/plan.ts";
-import { Limits } from "../../../../checker/explore/limits.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { Limits } from "#checker/explore/limits.ts";
 import {
   checkAsyncSafety,
   type AsyncSafetyRequest,
   type AsyncSafetyOutcome,
-} from "../../../../checker/methods/proofs/any-network/async-safety.ts";
-import { safetyProperties } from "../../../../checker/properties/properties.ts";
-import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
+} from "#checker/methods/proofs/any-network/async-safety.ts";
+import { safetyProperties } from "#checker/properties/properties.ts";
+import { stepNodeUnfrozen } from "#model/raft/step.ts";
 
 export const createAsyncNetworkSetup = (variant: Parameters<typeof resolvePlan>[0]) =>
   resolvePlan(variant, {})[0]!.setup;

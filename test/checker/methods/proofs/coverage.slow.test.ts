@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import type { ModelSetupOptions } from "../../../support/model.ts";
+import type { ModelSetupOptions } from "#test/support/model.ts";
 import { computeCoverage, isCovered, searchExactly } from "./coverage.support.ts";
 
 /**

@@ -2,20 +2,20 @@
 
 import assert from "node:assert/strict";
 
-import { AbstractProtocol } from "../../../../checker/methods/proofs/any-network/abstract-protocol.ts";
-import { MemberReachableStatesCache } from "../../../../checker/methods/proofs/any-network/local-closure.ts";
+import { AbstractProtocol } from "#checker/methods/proofs/any-network/abstract-protocol.ts";
+import { MemberReachableStatesCache } from "#checker/methods/proofs/any-network/local-closure.ts";
 import {
   createLogTermRanker,
   currentTermPlaceholder,
   logEntriesKey,
-} from "../../../../checker/methods/proofs/any-network/term-model.ts";
-import { TermByTermSearch } from "../../../../checker/methods/proofs/any-network/term-search.ts";
-import { buildModelSetup, type ModelSetupOptions } from "../../../support/model.ts";
-import { zeroFaultBudgets } from "../../../../model/cluster/budgets.ts";
-import type { NodeState } from "../../../../model/raft/node.ts";
-import { stepNodeUnfrozen } from "../../../../model/raft/step.ts";
-import { createCluster } from "../../../../model/reductions/compose.ts";
-import { exploreWithTestDefaults } from "../../explore/search-helpers.ts";
+} from "#checker/methods/proofs/any-network/term-model.ts";
+import { TermByTermSearch } from "#checker/methods/proofs/any-network/term-search.ts";
+import { buildModelSetup, type ModelSetupOptions } from "#test/support/model.ts";
+import { zeroFaultBudgets } from "#model/cluster/budgets.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { stepNodeUnfrozen } from "#model/raft/step.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { exploreWithTestDefaults } from "#test/checker/explore/search-helpers.ts";
 
 /**
  * The abstract states, keyed by a description of the members' Raft logs. For each member, an

@@ -5,17 +5,17 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import { resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
-import { untimedFeatures } from "../../../../checker/methods/proofs/untimed/model.ts";
-import { listUncoveredFeatures } from "../../../../model/cluster/features.ts";
-import type { ModelSetup } from "../../../../model/cluster/setup.ts";
-import type { ModelOptions } from "../../../../traces/format/options.ts";
-import { checkSetup } from "../../../support/model.ts";
+import { resolveModelOptions } from "#checker/plan/options/setup.ts";
+import { untimedFeatures } from "#checker/methods/proofs/untimed/model.ts";
+import { listUncoveredFeatures } from "#model/cluster/features.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import { checkSetup } from "#test/support/model.ts";
 import {
   arbitraryModelConfig,
   runComparisonOnGeneratedInputs,
   tryResolveModel,
-} from "../../../support/random-config.ts";
+} from "#test/support/random-config.ts";
 import {
   ask,
   compareWithExactSearch,

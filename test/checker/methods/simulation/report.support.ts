@@ -1,6 +1,6 @@
 /** Shared by report.test.ts and report.slow.test.ts. */
 
-import { runQuorate } from "../../cli/in-process.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 
 export const checkRecovery = (options: string) =>
   runQuorate(

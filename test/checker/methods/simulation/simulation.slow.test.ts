@@ -3,7 +3,7 @@
 import { range } from "es-toolkit";
 import { test } from "vitest";
 
-import { buildModel } from "../../../../checker/plan/options/setup.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
 import { simulateRecovery } from "./simulate.support.ts";
 import { assertCovers, createLeaderless } from "./simulation.support.ts";
 

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 
 import { range } from "es-toolkit";
 
-import type { Estimate } from "../../../../traces/format/reports.ts";
-import type { ScenarioFile } from "../../../../traces/format/input-files.ts";
+import type { Estimate } from "#checker/reports/check.ts";
+import type { ScenarioFile } from "#traces/format/input-files.ts";
 
 /** Allows twice the 95 % interval, which a correct estimate exceeds for one seed in a thousand. */
 export function assertCovers(

@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { parseTrace, replay } from "../../../../checker/api.ts";
-import { check } from "../../../support/api.ts";
+import { parseTrace, replay } from "#checker/api.ts";
+import { check } from "#test/support/api.ts";
 import { syncRejoin, rejoinCopy } from "./user-files.support.ts";
 
 test("a scenario file that copies the built-in rejoin scenario gives the same state count and results", async () => {

@@ -1,6 +1,6 @@
 /** Shared by user-files.test.ts and user-files.slow.test.ts. */
 
-import type { ScenarioFile } from "../../../../checker/api.ts";
+import type { ScenarioFile } from "#checker/api.ts";
 
 export const syncRejoin = {
   variant: "etcd-3.4+prevote",

@@ -2,7 +2,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { runQuorate } from "../../cli/in-process.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
 
 for (const variant of ["etcd-3.4", "mutant:minority-quorum"]) {
   test(`the report about ${variant} is the same on one thread and on three`, async () => {

@@ -6,7 +6,7 @@ import { getEnvironmentData, setEnvironmentData, Worker } from "node:worker_thre
 
 import { test } from "vitest";
 
-import { resolveWorkerUrl } from "../../../../checker/plan/threads/worker-entry.ts";
+import { resolveWorkerUrl } from "#checker/plan/threads/worker-entry.ts";
 
 test("a worker with a missing entry point fails with an error that names the file", async (context) => {
   const bundle = getEnvironmentData("quorate bundle");

@@ -5,8 +5,8 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { verifyTrace } from "../../../../checker/replay/verify.ts";
-import { check } from "../../../support/api.ts";
+import { verifyTrace } from "#checker/replay/verify.ts";
+import { check } from "#test/support/api.ts";
 
 const scenario = join(import.meta.dirname, "cases/swap-auto.json");
 const properties = ["EventuallyCommitted"];

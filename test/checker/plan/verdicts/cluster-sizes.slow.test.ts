@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { check } from "../../../support/api.ts";
+import { check } from "#test/support/api.ts";
 import { compareWithUnreduced } from "./cluster-sizes.support.ts";
 
 test("reductions change no verdict for two members with faults, or for four", async () => {

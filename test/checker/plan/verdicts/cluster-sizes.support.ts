@@ -2,7 +2,7 @@
 
 import assert from "node:assert/strict";
 
-import type { RandomModelConfig } from "../../../support/random-config.ts";
+import type { RandomModelConfig } from "#test/support/random-config.ts";
 import { createReducedVsUnreducedOracle, oraclePropertyGroups } from "./oracles.ts";
 
 export async function compareWithUnreduced(

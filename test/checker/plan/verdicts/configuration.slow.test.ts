@@ -4,8 +4,8 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
-import { check } from "../../../support/api.ts";
+import { resolveModelOptions } from "#checker/plan/options/setup.ts";
+import { check } from "#test/support/api.ts";
 import { scenarioFile, verdicts } from "./configuration.support.ts";
 
 test("one member that is not yet upgraded can cause a stale read (etcd#20418)", async () => {

@@ -1,7 +1,7 @@
 /** Shared by configuration.test.ts and configuration.slow.test.ts. */
 
-import type { CheckOptions, ModelConfig, ScenarioFile } from "../../../../checker/api.ts";
-import { check } from "../../../support/api.ts";
+import type { CheckOptions, ModelConfig, ScenarioFile } from "#checker/api.ts";
+import { check } from "#test/support/api.ts";
 
 export const scenarioFile = (fields: Partial<ScenarioFile>): ScenarioFile => ({
   format: "quorate-scenario",

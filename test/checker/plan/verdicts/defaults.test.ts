@@ -7,14 +7,14 @@ import { isEqual, mapValues, once } from "es-toolkit";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 
-import { buildModel, resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
-import { defaultMemberIdentities } from "../../../../model/cluster/scenarios.ts";
-import type { ScenarioFile, ScenarioFileMember } from "../../../../traces/format/input-files.ts";
-import { UsageError } from "../../../../checker/usage/usage-error.ts";
-import { check } from "../../../support/api.ts";
-import { describeTraceBounds, listExcesses } from "../../../support/fault-counts.ts";
-import { getTestSeed } from "../../../support/seeded.ts";
-import { selectBySuite } from "../../../support/suite.ts";
+import { buildModel, resolveModelOptions } from "#checker/plan/options/setup.ts";
+import { defaultMemberIdentities } from "#model/cluster/scenarios.ts";
+import type { ScenarioFile, ScenarioFileMember } from "#traces/format/input-files.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { check } from "#test/support/api.ts";
+import { describeTraceBounds, listExcesses } from "#test/support/fault-counts.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
+import { selectBySuite } from "#test/support/suite.ts";
 import { anySmallModel, type SmallModel } from "./laws.support.ts";
 
 /** The default of each field, as checker/docs/scenarios.md gives it, or undefined if none can be written. */

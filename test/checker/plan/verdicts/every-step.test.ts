@@ -4,18 +4,18 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import type { ModelOptions, VariantModule } from "../../../../checker/api.ts";
-import { Limits } from "../../../../checker/explore/limits.ts";
-import { isSuspected, listReasons } from "../../../../checker/methods/finding.ts";
-import { termByTermProof } from "../../../../checker/methods/proofs/any-network/term-by-term-proof.ts";
-import { check as checkPlan } from "../../../../checker/plan/check.ts";
-import { resolveProperties } from "../../../../checker/plan/options/user-files.ts";
-import { resolvePlan } from "../../../../checker/plan/plan.ts";
-import { loadVariantModuleObject } from "../../../../checker/variants/load.ts";
-import { resolveVariant } from "../../../../checker/plan/options/setup.ts";
-import { check, scaleSamples } from "../../../support/api.ts";
-import { slowTest } from "../../../support/suite.ts";
-import { writeFile } from "../../variants/modules.support.ts";
+import type { ModelOptions, VariantModule } from "#checker/api.ts";
+import { Limits } from "#checker/explore/limits.ts";
+import { isSuspected, listReasons } from "#checker/methods/finding.ts";
+import { termByTermProof } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";
+import { check as checkPlan } from "#checker/plan/check.ts";
+import { resolveProperties } from "#checker/plan/options/user-files.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { loadVariantModuleObject } from "#checker/variants/load.ts";
+import { resolveVariant } from "#checker/plan/options/setup.ts";
+import { check, scaleSamples } from "#test/support/api.ts";
+import { slowTest } from "#test/support/suite.ts";
+import { writeFile } from "#test/checker/variants/modules.support.ts";
 
 const findCase = (name: string): string => join(import.meta.dirname, "../cases/every-step", name);
 

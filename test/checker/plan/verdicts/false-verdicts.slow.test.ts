@@ -5,7 +5,7 @@ import { test } from "vitest";
 import {
   arbitraryModelConfig,
   runComparisonOnGeneratedInputs,
-} from "../../../support/random-config.ts";
+} from "#test/support/random-config.ts";
 import {
   oraclePropertyGroups,
   createOddsOracle,

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { check } from "../../../support/api.ts";
+import { check } from "#test/support/api.ts";
 
 test("supports an election timeout of thousands of ticks", async () => {
   const config = {

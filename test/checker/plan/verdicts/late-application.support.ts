@@ -1,4 +1,4 @@
-import type { ScenarioFile, ScenarioFileMember } from "../../../../traces/format/input-files.ts";
+import type { ScenarioFile, ScenarioFileMember } from "#traces/format/input-files.ts";
 
 type Overrides = Partial<ScenarioFileMember>;
 

@@ -5,15 +5,15 @@ import { join } from "node:path";
 
 import fc from "fast-check";
 
-import type { ModelOptions } from "../../../../checker/api.ts";
-import { Dice } from "../../../../checker/methods/dice.ts";
-import { buildModel } from "../../../../checker/plan/options/setup.ts";
-import { createUnreducedCluster } from "../../../../model/cluster/cluster.ts";
-import type { InputWithoutTimeoutDraws } from "../../../../model/raft/inputs.ts";
-import type { Message } from "../../../../model/raft/message.ts";
-import type { ScenarioFile } from "../../../../traces/format/input-files.ts";
-import { repositoryRoot } from "../../../support/repository.ts";
-import { generateScenario } from "../../../tools/fuzz/generate-scenario.ts";
+import type { ModelOptions } from "#checker/api.ts";
+import { Dice } from "#checker/methods/dice.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
+import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import type { InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { ScenarioFile } from "#traces/format/input-files.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { generateScenario } from "#test/tools/fuzz/generate-scenario.ts";
 
 export interface SmallModel extends ModelOptions {
   readonly variant: string;

@@ -2,8 +2,8 @@
 
 import assert from "node:assert/strict";
 
-import { replay, type ModelConfig, type ScenarioFile } from "../../../../checker/api.ts";
-import { check } from "../../../support/api.ts";
+import { replay, type ModelConfig, type ScenarioFile } from "#checker/api.ts";
+import { check } from "#test/support/api.ts";
 
 /**
  * A healthy cluster of the members mn-0, mn-1 and sn-2 (the leader), with short timeouts and no

@@ -5,9 +5,9 @@ import { join } from "node:path";
 
 import { test } from "vitest";
 
-import { resolveModelOptions } from "../../../../checker/plan/options/setup.ts";
-import { createUnreducedCluster } from "../../../../model/cluster/cluster.ts";
-import { check } from "../../../support/api.ts";
+import { resolveModelOptions } from "#checker/plan/options/setup.ts";
+import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import { check } from "#test/support/api.ts";
 
 test.for([
   ["etcd-3.6+joint", "voters-out-of-order", "EventuallyStableLeader"],

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { check } from "../../../../checker/api.ts";
+import { check } from "#checker/api.ts";
 import { findCase, createScenario } from "./operations.support.ts";
 
 test("a removed leader that keeps running drops every write (etcd-io/raft#83)", async () => {

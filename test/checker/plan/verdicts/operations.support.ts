@@ -2,7 +2,7 @@
 
 import { fileURLToPath } from "node:url";
 
-import type { ScenarioFile } from "../../../../checker/api.ts";
+import type { ScenarioFile } from "#checker/api.ts";
 
 export const findCase = (name: string): string =>
   fileURLToPath(new URL(`../../variants/cases/${name}.variant.mjs`, import.meta.url));

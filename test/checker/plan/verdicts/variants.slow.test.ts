@@ -2,13 +2,13 @@
 
 import { test } from "vitest";
 
-import { isSafetyResult } from "../../../../checker/plan/verdict.ts";
-import { etcdVariants } from "../../../../model/cluster/variants.ts";
-import { buildModel } from "../../../../checker/plan/options/setup.ts";
-import { formatEstimate } from "../../../../traces/render/estimate.ts";
-import { simulateRecovery } from "../../methods/simulation/simulate.support.ts";
-import { check, combineVerdicts } from "../../../support/api.ts";
-import { assertMatchesGolden } from "../../../traces/golden.ts";
+import { isSafetyResult } from "#checker/plan/verdict.ts";
+import { etcdVariants } from "#model/cluster/variants.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
+import { formatEstimate } from "#checker/reports/estimate.ts";
+import { simulateRecovery } from "#test/checker/methods/simulation/simulate.support.ts";
+import { check, combineVerdicts } from "#test/support/api.ts";
+import { assertMatchesGolden } from "#test/traces/golden.ts";
 
 const properties = [
   "EventuallyStableLeader",

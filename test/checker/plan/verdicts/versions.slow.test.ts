@@ -4,9 +4,9 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { check } from "../../../support/api.ts";
-import { buildModelSetup } from "../../../support/model.ts";
-import { simulateRecovery } from "../../methods/simulation/simulate.support.ts";
+import { check } from "#test/support/api.ts";
+import { buildModelSetup } from "#test/support/model.ts";
+import { simulateRecovery } from "#test/checker/methods/simulation/simulate.support.ts";
 
 const versions = ["etcd-3.4+prevote", "etcd-3.5", "etcd-3.6"];
 const properties = [

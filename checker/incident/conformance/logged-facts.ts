@@ -1,0 +1,121 @@
+/**
+ * Extracts what log lines prove about terms, votes, leaders and Raft logs. Each fact follows from a
+ * single line, so it stays true however many other lines are missing.
+ */
+
+import { isLeaderMessageType } from "#traces/format/election-events.ts";
+import type { MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
+import { toComparableVersion } from "#traces/logs/history/versions.ts";
+
+/** A line, and the member that wrote it. */
+export interface LoggedLine {
+  readonly member: MemberHistory;
+  readonly line: RaftLogLine;
+}
+
+/** A fact about the member with the ID `subject`, which need not be the one that wrote the line. */
+export interface TermFact extends LoggedLine {
+  readonly subject: string;
+  readonly term: number;
+}
+
+export interface VoteFact extends TermFact {
+  readonly candidate: string;
+}
+
+/** The subject's Raft log ended in this entry at some time in `term`. */
+export interface LogEndFact extends TermFact {
+  readonly logTerm: number;
+  readonly index: number;
+}
+
+/** The subject knew in `term` that `index` was committed. Its last entry was from `logTerm`. */
+export interface CommitFact extends LogEndFact {
+  /** Whether the committed entry is that last entry. */
+  readonly isLast: boolean;
+}
+
+export interface LoggedFacts {
+  /** The subject was the leader of the term. */
+  readonly leaders: TermFact[];
+  /** The subject voted. A candidate votes for itself, so campaigns are included. */
+  readonly votes: VoteFact[];
+  /** The subject asked for votes in the term, with this last entry. */
+  readonly requests: LogEndFact[];
+  readonly logEnds: LogEndFact[];
+  readonly commits: CommitFact[];
+}
+
+/** Collects the facts of the given lines, in their order. */
+export function collectLoggedFacts(lines: readonly LoggedLine[]): LoggedFacts {
+  const facts: LoggedFacts = { leaders: [], votes: [], requests: [], logEnds: [], commits: [] };
+  for (const source of lines) addFacts(facts, source);
+  return facts;
+}
+
+function addFacts(facts: LoggedFacts, source: LoggedLine): void {
+  const { parsed } = source.line;
+  const addVote = (subject: string, candidate: string, term: number): void =>
+    void facts.votes.push({ ...source, subject, candidate, term });
+  const addLeader = (subject: string, term: number): void => {
+    facts.leaders.push({ ...source, subject, term });
+    addVote(subject, subject, term);
+  };
+  switch (parsed.kind) {
+    case "becameCandidate":
+      return addVote(parsed.fields.node, parsed.fields.node, parsed.fields.term);
+    case "becameLeader":
+      return addLeader(parsed.fields.node, parsed.fields.term);
+    case "electedLeader":
+    case "changedLeader": {
+      const { node, lead, term } = parsed.fields;
+      // Before etcd 3.3, a member takes the sender of almost any higher term for the leader.
+      const version = toComparableVersion(source.member.version) ?? 0;
+      if (lead === node || version >= 303) addLeader(lead, term);
+      return;
+    }
+    case "higherTerm":
+    case "lowerTerm": {
+      const { type, from, messageTerm } = parsed.fields;
+      if (isLeaderMessageType(type)) addLeader(from, messageTerm);
+      if (type === "MsgVote") addVote(from, from, messageTerm);
+      return;
+    }
+    case "receivedVote": {
+      const { type, from, node, term } = parsed.fields;
+      if (type === "MsgVoteResp") addVote(from, node, term);
+      return;
+    }
+    case "sentVoteRequest": {
+      const { type, node, term, logTerm, index } = parsed.fields;
+      const end = { ...source, subject: node, term, logTerm, index };
+      facts.logEnds.push(end);
+      if (type === "MsgVote") facts.requests.push(end);
+      return;
+    }
+    case "castVote":
+    case "rejectedVote":
+    case "leaseNotExpired": {
+      const { type, node, from, term, vote, logTerm, index } = parsed.fields;
+      facts.logEnds.push({ ...source, subject: node, term, logTerm, index });
+      if (vote !== "0") addVote(node, vote, term);
+      // The other lines do not show the term of the request.
+      if (type !== "MsgVote" || parsed.kind === "leaseNotExpired") return;
+      const { messageLogTerm, messageIndex } = parsed.fields;
+      const end = { ...source, subject: from, term, logTerm: messageLogTerm, index: messageIndex };
+      facts.requests.push(end);
+      facts.logEnds.push(end);
+      addVote(from, from, term);
+      if (parsed.kind === "castVote") addVote(node, from, term);
+      return;
+    }
+    case "newRaft": {
+      const { node, term, commit, lastTerm, lastIndex } = parsed.fields;
+      const end = { ...source, subject: node, term, logTerm: lastTerm, index: lastIndex };
+      facts.logEnds.push(end);
+      if (commit > 0) facts.commits.push({ ...end, index: commit, isLast: commit === lastIndex });
+      return;
+    }
+    default:
+  }
+}

@@ -1,0 +1,75 @@
+/** Quotes log lines as evidence, and describes a member's downtime. */
+
+import type { CitedLogLine } from "#traces/logs/findings.ts";
+import { formatLogTimeOfDay, sanitizeToSingleLine, type LogAnalysis } from "./analysis.ts";
+import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
+import { shortenMessage } from "#traces/logs/parse/server-warnings.ts";
+import { isFailedAttempt, type MemberDowntime, type ProcessExitKind } from "./lifecycle.ts";
+
+export const replaceIdsWithNames = (text: string, { nameOf }: LogAnalysis): string =>
+  text.replaceAll(/\b[0-9a-f]{8,16}\b/g, nameOf);
+
+export function citeLine({ member, line }: HistoryEvent, analysis: LogAnalysis): CitedLogLine {
+  // The text of a structured line lacks the fatal error, which is in a separate field.
+  const text =
+    line.source === "server" && line.event.kind === "panic" ? line.event.message : line.text;
+  return {
+    message: sanitizeToSingleLine(replaceIdsWithNames(shortenMessage(text), analysis)),
+    member: member.name,
+    ...line.location,
+  };
+}
+
+/** The predicate of a sentence about a member that exits in the given way. */
+export const exitPhrases: Readonly<Record<ProcessExitKind, string>> = {
+  stopped: "was stopped",
+  crashed: "exited with a fatal error",
+  reportedByHost: "exited",
+  rebooted: "went down with its host",
+  removed: "was removed from the cluster",
+  unlogged: "went down",
+};
+
+/** Formats a time as " at 10:00:00", or as "" if the logs have no timestamps. */
+export function formatAtTime(timeMs: number, analysis: LogAnalysis, preposition = "at"): string {
+  const time = formatLogTimeOfDay(analysis, timeMs);
+  return time === null ? "" : ` ${preposition} ${time}`;
+}
+
+/** Formats when a member went down. An exit without a timestamp only follows the line before it. */
+export function formatExitTime({ exitLine, startMs }: MemberDowntime, analysis: LogAnalysis) {
+  const preposition = exitLine?.ms === null && exitLine.timeMs === startMs ? "after" : "at";
+  return formatAtTime(startMs, analysis, isFailedAttempt(exitLine) ? "by" : preposition);
+}
+
+/**
+ * Describes an exit and any restart. A fatal error, or the host's report of the exit, is quoted.
+ *
+ * @param showsExitTime - Whether to state the time of the exit, if the logs show it.
+ * @param quoted - The errors that were quoted before, and are not repeated. This one is added.
+ */
+export function describeDowntime(
+  downtime: MemberDowntime,
+  showsExitTime: boolean,
+  analysis: LogAnalysis,
+  quoted = new Set<string>(),
+): { message: string; quotesError?: boolean } {
+  const { member, exit, startMs, earliestStartMs, endMs, exitLine, restartLine } = downtime;
+  let text = `${analysis.nameOf(member)} ${exitPhrases[exit]}`;
+  if (showsExitTime && (earliestStartMs === startMs || isFailedAttempt(exitLine)))
+    text += formatExitTime(downtime, analysis);
+  else if (isFailedAttempt(exitLine)) text += " by then";
+  const hasError = exitLine !== null && (exit === "crashed" || exit === "reportedByHost");
+  const error = hasError ? citeLine(exitLine, analysis).message : null;
+  const quotesError = error !== null && !quoted.has(error);
+  if (quotesError) {
+    text += ` ("${error}")`;
+    quoted.add(error);
+  }
+  if (restartLine !== null)
+    text += `. It restarted${restartLine.ms === null ? "" : formatAtTime(endMs, analysis)}`;
+  return { message: `${text}.`, ...(quotesError && { quotesError }) };
+}
+
+export const listDowntimeLines = ({ exitLine, restartLine }: MemberDowntime): HistoryEvent[] =>
+  [exitLine, restartLine].filter((line) => line !== null);

@@ -1,0 +1,149 @@
+/**
+ * Takes the state at the start of an outage from the trace that matches it, and writes it as a
+ * scenario in which no further fault occurs.
+ *
+ * A scenario cannot hold everything that a trace's state does. Messages in flight are dropped,
+ * election timers start anew, and a candidate becomes a follower that has voted for itself. A member
+ * that is paused or cut off is down, because the others cannot tell the difference.
+ */
+
+import type { InitialMemberSpec } from "#model/cluster/scenarios.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import type { ScenarioFile, ScenarioFileMember } from "#traces/format/input-files.ts";
+import type { LoggedOutage } from "#traces/logs/findings.ts";
+import type { TraceMemberState } from "#traces/format/model-schema.ts";
+import { readScenario } from "#traces/format/record.ts";
+import type { LogAnalysis } from "./analysis.ts";
+import { sliceByTime } from "#traces/logs/history/intervals.ts";
+import { findMinority, leavesNoQuorum } from "./contact.ts";
+import type { LeaderOutage } from "./leadership.ts";
+import { findDisconnectedMembers } from "./lifecycle.ts";
+import { findAdvancedCampaign } from "./rejoin.ts";
+import { buildTraceTimeline } from "#traces/render/from-trace.ts";
+
+/** @param period - The outage on the time axis of `analysis`. */
+export function createOutageScenario(
+  trace: Trace,
+  outage: LoggedOutage,
+  period: LeaderOutage,
+  analysis: LogAnalysis,
+): ScenarioFile {
+  const { tickMs, electionTick, cluster = [], voters } = readScenario(trace);
+  const isTransfer = outage.cause.kind === "transfer";
+  // If the tick advance caused the campaign that deposed the leader, the outage began with the restart.
+  const early = findAdvancedCampaign(outage.cause, period, analysis)?.campaign.timeMs ?? Infinity;
+  const startMs = Math.min(period.startMs, early);
+  const first = findFirstStep(trace, isTransfer, { ...period, startMs }, analysis);
+  const states = buildTraceTimeline(trace).steps[first]!.before as ReadonlyMap<
+    string,
+    TraceMemberState
+  >;
+  const down = listMembersDown(states, outage, period, analysis);
+  const members = cluster.filter((_, i) => voters?.some((voter) => voter === i + 1) ?? true);
+  const ifMember = (name: string | null): string | null =>
+    members.some((member) => member.name === name) ? name : null;
+
+  const describeMember = (initial: InitialMemberSpec): ScenarioFileMember => {
+    const { name, id } = initial;
+    const state = states.get(name)!;
+    const { term, commit, role } = state;
+    const log = endLogAt(initial.log, state);
+    const persistent = {
+      name,
+      ...(id !== undefined && { id }),
+      term,
+      vote: ifMember(state.vote),
+      commit,
+      log,
+    };
+    if (down.has(name)) return { ...persistent, condition: "down" };
+    if (role === "leader") return { ...persistent, role };
+    const latest = trace.steps
+      .slice(0, first)
+      .findLast(
+        ({ member, action, log }) =>
+          member === name && (log.length > 0 || action.kind === "restart"),
+      );
+    const hasJustRestarted =
+      latest === undefined ? initial.condition === "restarted" : latest.action.kind === "restart";
+    if (hasJustRestarted || !state.up) return { ...persistent, condition: "restarted" };
+    return { ...persistent, lead: ifMember(state.lead) };
+  };
+  return {
+    format: "quorate-scenario",
+    version: 2,
+    name: "outage",
+    description: `The state at the start of the outage${outage.time === null ? "" : ` at ${outage.time}`}.`,
+    extends: "rejoin",
+    tickMs,
+    electionTick,
+    ...(isTransfer && { budgets: { transfers: 1 } }),
+    cluster: members.map(describeMember),
+  };
+}
+
+/** Returns the index of the step that requests the transfer, or prints the outage's first line. */
+function findFirstStep(
+  { steps, history }: Trace,
+  isTransfer: boolean,
+  { startMs, endMs }: LeaderOutage,
+  { order }: LogAnalysis,
+): number {
+  const locations = new Set(
+    sliceByTime(order.all, startMs, endMs).map(
+      ({ line: { location } }) => `${location.file}:${location.line}`,
+    ),
+  );
+  const first =
+    history!.lines.find(({ file, line }) => locations.has(`${file}:${line}`))?.step ?? 0;
+  const transfer = steps.slice(0, first).findLastIndex(({ action }) => action.kind === "transfer");
+  return isTransfer && transfer !== -1 ? transfer : first;
+}
+
+/**
+ * Returns the names of the members that take no part at the start of the outage. A trace may place
+ * a fault later than it happened, so the logs are consulted as well.
+ */
+function listMembersDown(
+  states: ReadonlyMap<string, TraceMemberState>,
+  { cause }: LoggedOutage,
+  period: LeaderOutage,
+  analysis: LogAnalysis,
+): ReadonlySet<string> {
+  const { downtimes, electionMs, maxTimeoutMs, failoverMs, history, nameOf } = analysis;
+  const { startMs } = period;
+  // Members that fail together are not noticed at the same instant. One that fails before the first
+  // election can be held takes no part in it.
+  const onsetMs = period.endMs > startMs + maxTimeoutMs ? startMs + electionMs : startMs;
+  const ids = [
+    ...downtimes
+      .filter(({ exitMs, endMs }) => [startMs, onsetMs].some((ms) => exitMs <= ms && ms < endMs))
+      .map(({ member }) => member),
+    ...findDisconnectedMembers(onsetMs, analysis).keys(),
+  ];
+  const down = new Set(ids.map(nameOf));
+  // If the logs explain why there was no quorum, the trace's partitions and pauses are not needed.
+  const isExplained = cause.kind === "quorumDown" || leavesNoQuorum(ids, analysis, startMs);
+  // They are only assumptions, which a member refutes by taking part in the first elections.
+  const elections = { startMs, endMs: Math.min(period.endMs, startMs + failoverMs) };
+  const heard = [...history.members, ...history.absent]
+    .filter(({ id }) => findMinority(id, elections, analysis).length === 0)
+    .map(({ id }) => nameOf(id));
+  for (const [name, { up, isolated, paused }] of states)
+    if (!up || (!isExplained && (isolated || paused != null) && !heard.includes(name)))
+      down.add(name);
+  for (const name of cause.members) {
+    if (cause.kind === "transfer" || cause.kind === "higherTerm") down.delete(name);
+    else if (cause.kind !== "leaderLostQuorum" || !isExplained) down.add(name);
+  }
+  return down;
+}
+
+/** Extends or truncates a log so that its last entry has the given term and index. */
+function endLogAt(
+  log: InitialMemberSpec["log"],
+  { logTerm, index }: TraceMemberState,
+): ScenarioFileMember["log"] {
+  const runs = log.filter(({ term, last }) => term < logTerm && last < index);
+  return index === 0 ? [] : [...runs, { term: logTerm, last: index }];
+}

@@ -1,0 +1,200 @@
+/** Lists the changes that an operator can make to a cluster: when each applies, and what it needs. */
+
+import { compact } from "es-toolkit";
+
+import { latestKnownPatchVersions } from "#model/cluster/releases.ts";
+import type { ScenarioFile } from "#traces/format/input-files.ts";
+import type { OutageCause } from "#traces/logs/findings.ts";
+import type { RemedyId } from "#checker/reports/incident.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import { resolveVariant } from "#checker/plan/options/setup.ts";
+import { defaultElectionMs, defaultTickMs } from "#traces/logs/history/timers.ts";
+
+/** What an operator can change. */
+export interface ServerSettings {
+  /** A variant without the suffixes of the next two settings, such as "etcd-3.1.12". */
+  readonly release: string;
+  readonly preVote: boolean;
+  readonly tickAdvance: boolean;
+  readonly hasDefaultTimers?: true;
+}
+
+/** What decides whether a remedy applies to an outage. */
+export interface Situation {
+  readonly settings: ServerSettings;
+  /** The version that the logs state, such as "3.1.4". */
+  readonly version: string | null;
+  readonly scenario: ScenarioFile;
+  readonly cause: OutageCause["kind"];
+  /** False if PreVote is on, or the first election succeeded. Only the wait for it can then be cut. */
+  readonly mayBeDisrupted: boolean;
+}
+
+interface RemedyDefinition {
+  readonly appliesTo: (situation: Situation) => boolean;
+  readonly change: (situation: Situation) => Partial<ServerSettings>;
+  /** @param release - The version after the change, or null if that is the cluster's own. */
+  readonly label: (release: string | null, situation: Situation) => string;
+  /** A clause on what the change makes worse, outside the model. */
+  readonly risk?: string;
+}
+
+const noTickAdvanceFlag = "--initial-election-tick-advance=false";
+
+/** The first patch releases with that flag. From 3.4 on, all have it. Source: etcd's changelogs. */
+const firstPatchWithFlag: Partial<Record<string, number>> = { "3.1": 14, "3.2": 19, "3.3": 4 };
+
+const definitions: Readonly<Record<RemedyId, RemedyDefinition>> = {
+  none: {
+    appliesTo: () => true,
+    change: () => ({}),
+    label: (_, { version }) => `Nothing changed${version === null ? "" : ` (${version})`}`,
+  },
+  timers: {
+    // With shorter timers, more stalls would depose the leader.
+    appliesTo: ({ scenario: { tickMs, electionTick }, cause }) =>
+      tickMs! * electionTick! > defaultElectionMs && cause !== "leaderStalled",
+    change: () => ({ hasDefaultTimers: true }),
+    label: () => `Default timers (${defaultElectionMs / defaultTickMs} × ${defaultTickMs} ms)`,
+    risk: "a slow disk or network then deposes a healthy leader sooner",
+  },
+  // Of all that patch releases have changed, only the tick advance affects elections.
+  patch: {
+    appliesTo: (situation) =>
+      advancesTimer(situation) &&
+      situation.version !== null &&
+      rulesOf(findLatestPatch(situation.version)).restartTicks !==
+        rulesOf(situation.settings.release).restartTicks,
+    change: ({ version }) => ({ release: findLatestPatch(version!) }),
+    label: (release) => `Patch release ${release}`,
+  },
+  "no-tick-advance": {
+    appliesTo: (situation) =>
+      advancesTimer(situation) && (situation.version !== null || !predates34(situation)),
+    change: ({ version }) => ({
+      tickAdvance: false,
+      ...(version !== null && lacksFlag(version) && { release: findLatestPatch(version) }),
+    }),
+    label: (release) => `No tick advance: ${release ? `${release} with ` : ""}${noTickAdvanceFlag}`,
+  },
+  upgrade: {
+    appliesTo: (situation) => situation.mayBeDisrupted && predates34(situation),
+    change: () => ({ release: "etcd-3.4" }),
+    label: (release) => `Upgrade to ${release}`,
+  },
+  prevote: {
+    appliesTo: ({ mayBeDisrupted }) => mayBeDisrupted,
+    change: enablePreVote,
+    label: (release) => `PreVote: ${release ? `${release} with ` : ""}--pre-vote`,
+  },
+  prevention: {
+    // Nothing prevents an outage if one of two members is away.
+    appliesTo: ({ mayBeDisrupted, cause, scenario }) =>
+      mayBeDisrupted && cause === "higherTerm" && scenario.cluster!.length > 2,
+    change: enablePreVote,
+    label: () => "PreVote before the fault",
+  },
+};
+
+const rulesOf = (variant: string) => resolveVariant(variant).rules;
+
+const predates34 = ({ settings }: Situation) => rulesOf(settings.release).wording === "3.1";
+
+/** No server before 3.4 can enable PreVote, and that of the 3.1 library can deadlock (etcd#9586). */
+function enablePreVote(situation: Situation): Partial<ServerSettings> {
+  return { preVote: true, ...(predates34(situation) && { release: "etcd-3.4" }) };
+}
+
+const advancesTimer = ({ mayBeDisrupted, settings, scenario }: Situation): boolean =>
+  mayBeDisrupted && settings.tickAdvance && listRestarted(scenario).length > 0;
+
+/** Names the members that have just restarted when a scenario begins. */
+export const listRestarted = ({ cluster = [] }: ScenarioFile): string[] =>
+  cluster.filter(({ condition }) => condition === "restarted").map(({ name }) => name);
+
+function parseVersion(version: string) {
+  const [major, minor, patch] = version.split(".");
+  return { minor: `${major}.${minor}`, patch: Number(patch) };
+}
+
+function findLatestPatch(version: string): string {
+  const { minor } = parseVersion(version);
+  return `etcd-${minor}.${latestKnownPatchVersions[minor]}`;
+}
+
+function lacksFlag(version: string): boolean {
+  const { minor, patch } = parseVersion(version);
+  return patch < (firstPatchWithFlag[minor] ?? 0);
+}
+
+/**
+ * Returns the settings of a cluster, with its own release if the model knows that.
+ *
+ * @param variant - The variant that matches the logs. It stands for many patch releases.
+ * @param logged - What the logs state. Before 3.4, `variant` does not reflect the tick advance.
+ */
+export function readServerSettings(
+  variant: string,
+  logged: { readonly version: string | null; readonly skipsTickAdvance: boolean },
+): Pick<Situation, "settings" | "version"> {
+  const { preVote, restartTicks, wording } = rulesOf(variant);
+  const { minor, patch } = parseVersion(logged.version ?? "");
+  const isKnown =
+    patch <= (latestKnownPatchVersions[minor] ?? -1) &&
+    rulesOf(`etcd-${logged.version}`).wording === wording;
+  const release = isKnown
+    ? `etcd-${logged.version}`
+    : variant.replaceAll(/\+(prevote|no-prevote|no-tick-advance)/g, "");
+  const tickAdvance = restartTicks !== "none" && !logged.skipsTickAdvance;
+  return { settings: { release, preVote, tickAdvance }, version: isKnown ? logged.version : null };
+}
+
+/** A change to a cluster, and the model of the cluster after it. */
+export interface Remedy {
+  readonly id: RemedyId;
+  readonly label: string;
+  /** The release and the flags that differ from the cluster's own. */
+  readonly needs: readonly string[];
+  readonly risk?: string | undefined;
+  readonly variant: string;
+  readonly options: ModelOptions;
+}
+
+/** Lists the remedies that apply. The first changes nothing. */
+export function listRemedies(situation: Situation): Remedy[] {
+  const { settings: before, scenario } = situation;
+  const applicable = Object.entries(definitions).filter(([, each]) => each.appliesTo(situation));
+  return applicable.map(([id, { change, label, risk }]) => {
+    const after = { ...before, ...change(situation) };
+    const release = after.release === before.release ? null : after.release.replace("etcd-", "");
+    const needs = compact([
+      release && `etcd ${release}`,
+      after.preVote !== before.preVote && "--pre-vote",
+      after.tickAdvance !== before.tickAdvance && noTickAdvanceFlag,
+      after.hasDefaultTimers && `--heartbeat-interval=${defaultTickMs}`,
+      after.hasDefaultTimers && `--election-timeout=${defaultElectionMs}`,
+    ]);
+    const timers = { heartbeatInterval: defaultTickMs, electionTimeout: defaultElectionMs };
+    const options =
+      id === "prevention"
+        ? startBeforeFault(scenario)
+        : { scenario, ...(after.hasDefaultTimers && timers) };
+    const variant = nameVariant(after);
+    return { id: id as RemedyId, label: label(release, situation), needs, risk, variant, options };
+  });
+}
+
+function nameVariant({ release, preVote, tickAdvance }: ServerSettings): string {
+  const suffix = preVote ? "+prevote" : "+no-prevote";
+  const name = release + (preVote === rulesOf(release).preVote ? "" : suffix);
+  return tickAdvance || rulesOf(release).restartTicks === "none" ? name : `${name}+no-tick-advance`;
+}
+
+/**
+ * Returns the options for a healthy cluster in which one member is cut off, may reboot, and returns.
+ * A write that it misses and delayed messages are affordable only with three members.
+ */
+function startBeforeFault({ cluster, electionTick }: ScenarioFile): ModelOptions {
+  const conditions = cluster!.length >= 5 ? { members: 5 } : { delay: 1, proposals: 1 };
+  return { scenario: "partition", ...conditions, electionTick: electionTick! };
+}

@@ -1,0 +1,142 @@
+/** Tells client histories from other files by their content, and reads them. */
+
+import { statSync } from "node:fs";
+import { basename, dirname } from "node:path";
+import { Readable } from "node:stream";
+
+import { err, type Result } from "#traces/util/result.ts";
+import { selectEventParser } from "./client-events.ts";
+import {
+  parseClientHistory,
+  type ClientHistory,
+  type HistoryReadingOptions,
+} from "./client-history.ts";
+import { decompress, type FileChunks } from "#traces/logs/files/lines.ts";
+import {
+  describeUnreadablePath,
+  nameOfSource,
+  openSource,
+  type LogSource,
+  type StreamedLogFile,
+} from "#traces/logs/files/sources.ts";
+import { describeSystemError } from "#traces/util/format.ts";
+
+export interface ClassifiedFile extends StreamedLogFile {
+  readonly isHistory: boolean;
+  /** False if the file was found in a directory. */
+  readonly isNamed: boolean;
+  /** True if Jepsen saved this history under a more exact notation in the same directory. */
+  readonly isCopy?: boolean;
+  /** What the file seems to be, if etcd's tests wrote it in a format that is not supported. */
+  readonly otherFormat: string | undefined;
+}
+
+const otherFormats = [
+  [/"ClientId":\s*\d+,\s*"Input"/, "a report of etcd's robustness tests"],
+  [/"tag":\s*"trace",\s*"event"/, "a trace for TLA+ validation"],
+] as const;
+
+/** How much of a file is searched for an event. jepsen.log begins with the setup of the test. */
+const headBytes = 1 << 20;
+const maxHistoryBytes = 256 << 20;
+
+/** Lists the files of each source, without consuming them. The path "-" is standard input. */
+export async function classifyFiles(
+  sources: readonly LogSource[],
+): Promise<Result<ClassifiedFile[]>> {
+  const files: ClassifiedFile[] = [];
+  for (const source of sources) {
+    const sourceName = nameOfSource(source);
+    try {
+      for (const { name, chunks: stream } of openSource(source)) {
+        const isRereadable =
+          typeof source === "string" && source !== "-" && statSync(name).isFile();
+        const [head, chunks] = isRereadable ? [stream, stream] : await bufferHead(stream);
+        const text = await decodeHead(head);
+        const isHistory = selectEventParser(text) !== null;
+        const otherFormat = otherFormats.find(([pattern]) => pattern.test(text))?.[1];
+        files.push({ name, chunks, isHistory, otherFormat, isNamed: name === sourceName });
+      }
+    } catch (error) {
+      const { path = sourceName } = error as NodeJS.ErrnoException;
+      return err(describeUnreadablePath(path, error));
+    }
+  }
+  return { ok: true, value: files.map((file) => ({ ...file, isCopy: isCopy(file, files) })) };
+}
+
+/** The files in which Jepsen saves the one history of a run, the most exact first. */
+const historyNames = ["history.edn", "history.json", "history.txt", "jepsen.log"];
+
+function isCopy(file: ClassifiedFile, all: readonly ClassifiedFile[]): boolean {
+  const rank = ({ name, isHistory }: ClassifiedFile) =>
+    isHistory ? historyNames.indexOf(basename(name, ".gz")) : -1;
+  if (file.isNamed || rank(file) <= 0) return false;
+  const siblings = all.filter(({ name }) => dirname(name) === dirname(file.name));
+  return siblings.some((other) => rank(other) >= 0 && rank(other) < rank(file));
+}
+
+/** Returns the beginning and the whole of a stream that can be read only once, such as a pipe. */
+async function bufferHead(stream: FileChunks): Promise<[head: FileChunks, whole: FileChunks]> {
+  const rest = Readable.from(stream).iterator() as AsyncIterableIterator<Uint8Array | string>;
+  const head: (Uint8Array | string)[] = [];
+  for (let bytes = 0; bytes < headBytes; bytes += head.at(-1)!.length) {
+    const next = await rest.next();
+    if (next.done === true) break;
+    head.push(next.value);
+  }
+  async function* replay(): AsyncGenerator<Uint8Array | string> {
+    yield* head;
+    yield* rest;
+  }
+  return [head, replay()];
+}
+
+/** Decodes the first bytes of a file. Errors in its content are left for whoever reads all of it. */
+async function decodeHead(chunks: FileChunks): Promise<string> {
+  const parts: Uint8Array[] = [];
+  await collectBytes(chunks, headBytes, parts).catch((error: NodeJS.ErrnoException) => {
+    if (error.syscall === "open") throw error;
+  });
+  return new TextDecoder().decode(Buffer.concat(parts).subarray(0, headBytes));
+}
+
+/** Appends a file's decompressed content to `parts`. Returns false if it exceeds `maxBytes`. */
+async function collectBytes(
+  chunks: FileChunks,
+  maxBytes: number,
+  parts: Uint8Array[],
+): Promise<boolean> {
+  let bytes = 0;
+  for await (const part of decompress(chunks)) {
+    parts.push(part);
+    bytes += part.length;
+    if (bytes > maxBytes) return false;
+  }
+  return true;
+}
+
+/** Tests whether a file merely lies in the same directory as the histories, or repeats one. */
+export const isSkippedFile = ({ isHistory, isNamed, isCopy }: ClassifiedFile): boolean =>
+  isCopy === true || (!isHistory && !isNamed);
+
+/** Reads and parses a plain or gzip-compressed history. */
+export async function readClientHistory(
+  file: ClassifiedFile,
+  options: HistoryReadingOptions,
+): Promise<Result<ClientHistory>> {
+  const { name, chunks, isHistory } = file;
+  if (!isHistory) return err(`${name}: expected a Jepsen history in EDN, JSON or text.`);
+  const parts: Uint8Array[] = [];
+  try {
+    if (!(await collectBytes(chunks, maxHistoryBytes, parts)))
+      return err(`${name}: expected at most ${maxHistoryBytes >> 20} MiB. Split it by key.`);
+  } catch (error) {
+    return err(`${name}: cannot be read (${describeSystemError(error)}).`);
+  }
+  return parseClientHistory(
+    name,
+    new TextDecoder().decode(Buffer.concat(parts.splice(0))),
+    options,
+  );
+}

@@ -1,0 +1,83 @@
+/** Converts a verified trace to other formats. */
+
+import type { ClusterState } from "#model/cluster/system.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { serializeQuorateDocument } from "#traces/format/write.ts";
+import { formatUnknownNameError } from "#traces/util/suggest.ts";
+import { verifyTrace } from "#checker/replay/verify.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { findModuleScript } from "#checker/variants/load.ts";
+import { rejectRetiredName } from "#checker/variants/retired.ts";
+
+interface ExportOptions {
+  /** Where the result will be saved, if that is known. */
+  readonly directory?: string | undefined;
+  /** Whether the user has named the trace's module for this export, so a page may hold its code. */
+  readonly isModuleNamed?: boolean;
+  /** Receives a sentence if only the steps of the trace could be verified. */
+  readonly onUnverified?: (text: string) => void;
+}
+
+export interface TraceExporter {
+  readonly name: string;
+  readonly description: string;
+  readonly write: (
+    trace: Trace,
+    states: readonly ClusterState[],
+    options: ExportOptions,
+  ) => Promise<string> | string;
+}
+
+/** The output formats. Each loads its renderer on demand. */
+export const traceExporters: readonly TraceExporter[] = [
+  {
+    name: "log",
+    description: "etcd's log lines",
+    write: async (trace) =>
+      (await import("#traces/render/text-export.ts")).formatTraceAsLogLines(trace),
+  },
+  {
+    name: "html",
+    description: "a self-contained, interactive HTML report",
+    write: async (trace, _states, { isModuleNamed }) => {
+      const pages = await import("./page.ts");
+      const script = isModuleNamed ? findModuleScript(trace.rules.module) : null;
+      return pages.renderTracePage(trace, {}, script);
+    },
+  },
+  {
+    name: "itf",
+    description: "the Informal Trace Format of Apalache and Quint",
+    write: async (trace, states) =>
+      (await import("#traces/render/itf.ts")).formatTraceAsItf(trace, states),
+  },
+  {
+    name: "json",
+    description: "the trace in JSON",
+    write: (trace, _states, { directory }) => serializeQuorateDocument(trace, directory),
+  },
+];
+
+/**
+ * Verifies a trace and converts it to one of the formats in {@link traceExporters}.
+ *
+ * @throws UsageError if the format is unknown or the trace does not replay.
+ */
+export async function verifyAndExportTrace(
+  trace: Trace,
+  format: string,
+  where = "the trace",
+  options: ExportOptions = {},
+): Promise<string> {
+  rejectRetiredName("format", format);
+  const exporter = traceExporters.find(({ name }) => name === format);
+  if (exporter === undefined)
+    throw new UsageError(formatUnknownNameError("format", format, traceExporters));
+  const found = verifyTrace(trace);
+  if (!found.ok) throw new UsageError(`${where}: ${found.error}`);
+  // The wording in the file is not verified, so it must not be shown as a result.
+  const { unverified, variant, path } = found;
+  const reason = `${unverified ? `not verified, because ${unverified}: ` : ""}${found.reason}`;
+  if (unverified) options.onUnverified?.(`the claim was not verified, because ${unverified}.`);
+  return await exporter.write({ ...trace, reason, variant }, path.states, options);
+}

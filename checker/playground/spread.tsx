@@ -1,0 +1,144 @@
+/** Runs on from a branch many times, with and without PreVote, and compares the recovery times. */
+
+import { delay, differenceBy, range, sortBy } from "es-toolkit";
+import { useLayoutEffect, useState } from "preact/hooks";
+
+import { Prose } from "#traces/render/html/page-helpers.tsx";
+import { formatDuration } from "#traces/util/format.ts";
+import { extendBranch, getTip, listViolations, type Branch } from "./branch.ts";
+import { describeFailure } from "./controls.tsx";
+import { choosePreVoteMove, moveAtEnd, type Position } from "./moves.ts";
+import { followedTimeouts, horizonTimeouts, quorumTimeouts, runUntilStable } from "./runs.ts";
+
+const runCount = 100;
+
+interface Run {
+  readonly seed: number;
+  readonly recoveryMs: number;
+  /** An invariant that the run violates, and the branch did not. */
+  readonly violated: string | undefined;
+}
+
+interface SpreadProps {
+  readonly start: Position;
+  /** Shows the run with this seed. */
+  readonly onPick: (start: Position, seed: number) => void;
+  /** It is given if the reader asked for the comparison, which then also shows its longest run. */
+  readonly onClose: (() => void) | null;
+}
+
+/** Returns the runs, fastest first. It pauses between them, so that the page stays responsive. */
+async function sampleRuns(branch: Branch): Promise<Run[]> {
+  const known = listViolations(branch);
+  const runs: Run[] = [];
+  for (let seed = 0; seed < runCount; seed += 1) {
+    if (seed % 4 === 0) await delay(0);
+    const { steps, recoveryMs } = runUntilStable(branch, seed);
+    const found = listViolations(extendBranch(branch, steps));
+    const [violation] = differenceBy(found, known, ({ claim }) => claim.property);
+    runs.push({ seed, recoveryMs, violated: violation?.claim.property });
+  }
+  return sortBy(runs, ["recoveryMs"]);
+}
+
+const formatTime = (ms: number): string =>
+  (ms === 0 ? "0 s" : formatDuration(ms)).replace(" ", "\u00a0");
+
+const listTimes = (runs: readonly Run[]): number[] =>
+  runs.map(({ recoveryMs }) => recoveryMs).filter(Number.isFinite);
+
+function describeRuns(runs: readonly Run[]): string {
+  const times = listTimes(runs);
+  const ranks = {
+    median: runCount / 2,
+    "9 in 10 within": 0.9 * runCount,
+    longest: runCount,
+  };
+  const quantiles = Object.entries(ranks)
+    .filter(([, rank]) => rank <= times.length)
+    .map(([name, rank]) => `${name} ${formatTime(times[rank - 1]!)}`);
+  const spread = times[runCount - 1] === 0 ? "a leader is stable at once" : quantiles.join(", ");
+  const unsafe = runs.filter(({ violated }) => violated !== undefined);
+  return [
+    times.length > 0 && `${spread}. `,
+    times.length < runCount &&
+      `${runCount - times.length} of ${runCount} runs end without a stable leader. `,
+    unsafe.length > 0 && `An invariant is violated in ${unsafe.length} of ${runCount} runs. `,
+  ]
+    .filter(Boolean)
+    .join("");
+}
+
+/** Returns a run that violates an invariant, or else the longest, unless none takes any time. */
+const findExample = (runs: readonly Run[]): Run | undefined =>
+  runs.find(({ violated }) => violated) ?? runs.findLast(({ recoveryMs }) => recoveryMs > 0);
+
+export function Spread({ start, onPick, onClose }: SpreadProps) {
+  const [samples, setSamples] = useState<readonly { from: Position; runs: Run[] }[]>([]);
+  const [status, setStatus] = useState("");
+  useLayoutEffect(() => {
+    let isShown = true;
+    async function sample(): Promise<void> {
+      setSamples([]);
+      setStatus("Running…");
+      const own = { from: start, runs: await sampleRuns(start.branch) };
+      const from = moveAtEnd(start, ...choosePreVoteMove(start.branch));
+      const other = { from, runs: await sampleRuns(from.branch) };
+      if (!isShown) return;
+      setSamples([own, other]);
+      const [example, otherExample] = [own, other].map(({ runs }) => findExample(runs));
+      setStatus((example ?? otherExample) ? "" : "Crash the leader first, to compare elections.");
+      if (onClose === null) return;
+      if (example) onPick(start, example.seed);
+      // On a phone, the panel is below the diagram.
+      document.querySelector(".spread")!.scrollIntoView({ block: "nearest" });
+    }
+    sample().catch((error: unknown) => setStatus(describeFailure(error)));
+    return () => void (isShown = false);
+  }, [start]);
+  const longest = Math.max(...samples.flatMap(({ runs }) => listTimes(runs)));
+  return (
+    <section class="spread" aria-label="Comparison" aria-live="polite">
+      <p
+        title={`A leader is stable once all in its reach have followed it for ${followedTimeouts} election timeouts, or it has kept a quorum for ${quorumTimeouts}.`}
+      >
+        {`Time to a stable leader in a sample of ${runCount} random runs each, with instant messages and no new fault, for up to ${horizonTimeouts} election timeouts. ${status}`}
+        {onClose && <button onClick={onClose}>Close</button>}
+      </p>
+      {samples.map(({ from, runs }, i) => {
+        const { seed, violated = "the longest" } = findExample(runs) ?? {};
+        return (
+          <div key={i}>
+            <b>
+              <Prose text={`${getTip(from.branch).setup.variant.name}: `} />
+            </b>
+            {describeRuns(runs)}
+            {seed !== undefined && (
+              <button onClick={() => onPick(from, seed)}>{`Show ${violated}`}</button>
+            )}
+            {longest > 0 && <Histogram times={listTimes(runs)} longest={longest} />}
+          </div>
+        );
+      })}
+    </section>
+  );
+}
+
+function Histogram({ times, longest }: { readonly times: number[]; readonly longest: number }) {
+  const bins = 20;
+  const findBin = (ms: number): number => Math.min(bins - 1, Math.floor((bins * ms) / longest));
+  const counts = range(bins).map((bin) => times.filter((ms) => findBin(ms) === bin).length);
+  return (
+    <div class="histogram" aria-hidden="true">
+      <span>0 s</span>
+      {counts.map((count, bin) => (
+        <i
+          key={bin}
+          title={`${count} of ${runCount}`}
+          style={{ height: `${(100 * count) / Math.max(...counts)}%` }}
+        />
+      ))}
+      <span>{formatTime(longest)}</span>
+    </div>
+  );
+}

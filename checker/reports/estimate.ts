@@ -1,0 +1,39 @@
+/** Formats estimates with only their significant digits. */
+
+import type { Estimate } from "./check.ts";
+import { formatWithThousandsSeparators } from "#traces/util/format.ts";
+
+/**
+ * Formats an estimate in multiples of `unit`. Its standard error is at most 1 in the last digit.
+ * It has up to `maxDigits` digits, and is given as a range if not even the first is significant.
+ */
+export function formatEstimate({ value, low, high }: Estimate, unit = 1, maxDigits = 3): string {
+  if (high === 0) return "0";
+  const firstPlace = Math.floor(Math.log10((value || high) / unit));
+  const error = Math.max(high - value, value - low) / 2 / unit;
+  const place = Math.max(Math.ceil(Math.log10(error)), firstPlace + 1 - maxDigits);
+  const format = (number: number, at: number, round = Math.round): string =>
+    (round(number / unit / 10 ** at) * 10 ** at).toFixed(Math.max(0, -at));
+  if (place <= firstPlace) return format(value, place);
+  return `${format(low, firstPlace, Math.floor)} to ${format(high, firstPlace, Math.ceil)}`;
+}
+
+/** Formats an estimate of milliseconds, such as "3.6 s". */
+export const formatEstimatedTime = (ms: Estimate | null, maxDigits?: number): string =>
+  ms === null ? "unknown" : `${formatEstimate(ms, 1000, maxDigits)} s`;
+
+/**
+ * Formats a chance as "1.4 %", or as "1 in 6,000" if it is below 1 %. If it is not known within a
+ * factor of 1.5, as when the event was never seen, only its upper bound is given.
+ */
+export function formatChance(chance: Estimate): string {
+  const { value, low, high } = chance;
+  const formatOdds = (probability: number, round: (number: number) => number): string => {
+    const unit = 10 ** Math.floor(Math.log10(1 / probability));
+    return `1 in ${formatWithThousandsSeparators(round(1 / probability / unit) * unit)}`;
+  };
+  if (high > 1.5 * value || value > 1.5 * low)
+    return `< ${high < 0.01 ? formatOdds(high, Math.floor) : `${Math.ceil(100 * high)} %`}`;
+  if (value > 0.99) return `> ${Math.floor(100 * low)} %`;
+  return value < 0.01 ? formatOdds(value, Math.round) : `${formatEstimate(chance, 0.01, 2)} %`;
+}

@@ -1,0 +1,114 @@
+/** Defines the schema of the document that `quorate incident --json` prints. */
+
+import Type from "typebox";
+
+import {
+  createDocumentSchema,
+  strictObject,
+  stringEnum,
+  type InferReadonly,
+} from "#traces/format/shared-types.ts";
+import {
+  countOrNull,
+  findingsFields,
+  outageFields,
+  statementFields,
+  text,
+  textOrNull,
+} from "#traces/logs/findings.ts";
+
+/** A cell of a table. `status` is absent for a measurement, as opposed to a verdict. */
+const cell = strictObject({ text, status: Type.Optional(stringEnum("pass", "fail", "unknown")) });
+export type ResultCell = InferReadonly<typeof cell>;
+
+/** What one variant of the model does. */
+const checkedFields = {
+  id: text,
+  label: text,
+  variant: text,
+  stableLeader: cell,
+  /** The worst case in election rounds. */
+  rounds: cell,
+  /** If files were written, the command that verifies the row, and the path of its counterexample. */
+  command: Type.Optional(text),
+  trace: Type.Optional(text),
+};
+export type CheckedRow = InferReadonly<ReturnType<typeof strictObject<typeof checkedFields>>>;
+
+/** A change that an operator can make. Only "prevention" starts before the fault, and has no times. */
+const remedyRow = strictObject({
+  ...checkedFields,
+  id: stringEnum("none", "timers", "patch", "no-tick-advance", "upgrade", "prevote", "prevention"),
+  /** The release and the flags that differ from the cluster's own. */
+  needs: Type.Array(text),
+  /** A clause on what the change makes worse. The model has not checked it. */
+  risk: Type.Optional(text),
+  /** What was shown, if the row has bounds of its own. */
+  details: Type.Optional(text),
+  /** The simulated time to a stable leader: its mean, and its 99th percentile. */
+  mean: Type.Optional(cell),
+  p99: Type.Optional(cell),
+});
+export type RemedyRow = InferReadonly<typeof remedyRow>;
+export type RemedyId = RemedyRow["id"];
+
+/** Events that can repeat without end. `until` is the time of day of their last line. */
+const loop = strictObject({ ...statementFields, until: textOrNull });
+export type LoggedLoop = InferReadonly<typeof loop>;
+
+/** Why an outage was long. `findings` state what the `experiments` show, each of which omits some rules. */
+const why = strictObject({
+  summary: text,
+  loops: Type.Array(loop),
+  findings: Type.Array(text),
+  experiments: Type.Array(strictObject(checkedFields)),
+});
+export type LivelockExplanation = InferReadonly<typeof why>;
+
+/** The results of checking the model from the state at the start of an outage. */
+const improvement = strictObject({
+  /** Whether PreVote would have helped. With "doesNotPrevent", it may still shorten the outage. */
+  preVote: stringEnum("helps", "doesNotPrevent", "doesNotHelp", "alreadyOn", "unknown"),
+  conclusion: text,
+  /** The command that verifies that PreVote prevents the outage, if the conclusion says so and there are no rows. */
+  command: Type.Optional(text),
+  /** The cluster as it was. */
+  variant: text,
+  /** It is absent unless that variant can livelock, and the logs show a rule that may be why. */
+  why: Type.Optional(why),
+  /** The remedies that apply. The next two fields are absent if there is none. */
+  rows: Type.Array(remedyRow),
+  /** What else was checked: safety, and the fix under harder conditions. */
+  verified: Type.Optional(text),
+  /** Where the rows start, and what their results rest on. */
+  scope: Type.Optional(text),
+  bounds: text,
+  /** Why results are unknown. It is absent if none is. */
+  undecided: Type.Optional(text),
+});
+export type IncidentImprovement = InferReadonly<typeof improvement>;
+
+export const incidentReportSchema = createDocumentSchema(
+  "quorate-incident",
+  "The outages that quorate incident found in logs, their causes, and what would have helped.",
+  {
+    title: text,
+    ...findingsFields,
+    /** `trace` is the path of the trace that matches the outage, or null if none was written. */
+    outages: Type.Array(strictObject({ ...outageFields, trace: textOrNull })),
+    /** The index of the outage that the fields below describe, or null if there is no outage. */
+    analyzed: countOrNull,
+    /** How the trace matches the logs, or what is missing. */
+    reproduction: textOrNull,
+    /** It is absent if no trace confirms the state at the start of the outage. */
+    improvement: Type.Optional(improvement),
+    /** Without a trace, whether PreVote addresses this kind of cause. The model has not checked it. */
+    uncheckedAdvice: Type.Optional(text),
+    /** The path of that state as a scenario file, or null if none was written. */
+    scenario: textOrNull,
+    /** The path of the HTML report, or null if none was written. */
+    html: textOrNull,
+  },
+  3,
+);
+export type IncidentReport = InferReadonly<typeof incidentReportSchema>;

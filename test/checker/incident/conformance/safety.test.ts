@@ -1,0 +1,153 @@
+/**
+ * Tests the verdicts of `validate` on altered logs, which must name an invariant, and on legal logs
+ * that are incomplete, which must never be called impossible.
+ */
+
+import assert from "node:assert/strict";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+import { test } from "vitest";
+
+import { Limits } from "#checker/explore/limits.ts";
+import { findInvariantViolationsInLogs } from "#checker/incident/conformance/log-invariants.ts";
+import { validateLogsAgainstVariants } from "#checker/incident/conformance/select-variant.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
+import { legal, readLog } from "./safety.support.ts";
+
+const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
+
+test("accepts the unaltered log", async () => {
+  const report = await validateLogsAgainstVariants(
+    await readLog(legal),
+    { variant: "auto" },
+    new Limits(),
+  );
+  assert.deepEqual([report.verdict, report.violations, report.lines.raft], ["conforming", [], 26]);
+});
+
+for (const [description, from, to, invariant, lines] of [
+  [
+    "a leader that lacks a committed entry",
+    /index: 30/g,
+    "index: 19",
+    "LeaderCompleteness",
+    [15, 19, 26],
+  ],
+  [
+    "a counted vote that was rejected",
+    /cast MsgVote for a1/,
+    "rejected MsgVote from a1",
+    "ReceivedWasSent",
+    [8, 9],
+  ],
+  [
+    "a counted vote from a member that learned of the term later",
+    /from b2 at term 2/,
+    "from c3 at term 2",
+    "ReceivedWasSent",
+    [12, 9],
+  ],
+  [
+    "a counted rejection that was a vote",
+    /Resp from c3/,
+    "Resp rejection from c3",
+    "ReceivedWasSent",
+    [23, 24],
+  ],
+  [
+    "a request that differs from the one sent",
+    /(for b2 .*)30/,
+    "$131",
+    "ReceivedWasSent",
+    [19, 23],
+  ],
+  ["a counted vote that went to another member", /for b2/, "for a1", "VoteOncePerTerm", [23, 24]],
+  ["a term that goes back", /(b2 became candidate at term) 3/, "$1 9", "TermMonotonic", [17, 18]],
+  ["appends from a second leader", /(MsgApp .* from) a1/, "$1 b2", "ElectionSafety", [11, 12]],
+  [
+    "an entry that its leader cannot have created",
+    /commit: 20, applied: 0, lastindex: 20/,
+    "commit: 2, applied: 0, lastindex: 2",
+    "LogMatching",
+    [4, 15],
+  ],
+] as const) {
+  test(`reports ${invariant} for ${description}`, async () => {
+    const { violations } = findInvariantViolationsInLogs(await readLog(legal.replace(from, to)));
+    const found = violations.find(({ check }) => check === invariant);
+    assert.deepEqual(
+      found?.evidence.map(({ line }) => line),
+      lines,
+    );
+  });
+}
+
+test("notes a counted vote for which the voter has no line", async () => {
+  const history = await readLog(legal.replace(/^b2 .*cast MsgVote.*\n/m, ""));
+  const report = await validateLogsAgainstVariants(history, { variant: "auto" }, new Limits());
+  assert.match(
+    report.notes?.join() ?? "",
+    /no line shows that 1 received vote was sent.*raft\.log:8/,
+  );
+});
+
+test("accepts a user of the library that has PreVote but not CheckQuorum", async () => {
+  const history = await readLog(`
+b2 became pre-candidate at term 3
+a1 became leader at term 3
+a1 [logterm: 3, index: 6, vote: a1] cast MsgPreVote for b2 [logterm: 3, index: 6] at term 3`);
+  const report = await validateLogsAgainstVariants(history, { variant: "auto" }, new Limits());
+  assert.equal(report.verdict, "conforming");
+  assert.match(report.variant, /\+no-check-quorum$/);
+});
+
+test("calls a mismatch unsupported if the logs use joint consensus", async () => {
+  const joint = `${legal}
+b2 switched to configuration voters=(161 178)&&(161 178 195)
+b2 became candidate at term 3`;
+  const report = await validateLogsAgainstVariants(
+    await readLog(joint),
+    { variant: "auto" },
+    new Limits(),
+  );
+  assert.equal(report.verdict, "unsupported");
+  assert.match(report.notes?.[0] ?? "", /raft\.log:27 shows joint consensus/);
+});
+
+test.for(["auto", "etcd-3.6+joint"])(
+  "with the variant %s, an election in joint consensus is unsupported, and lacks no line",
+  async (variant) => {
+    const log = pathOf("joint-election.log");
+    const { code, out } = await runQuorate("validate", log, "--variant", variant);
+    assert.equal(code, 3);
+    assert.match(out, /joint-election\.log:4\s+shows\s+joint\s+consensus/);
+    assert.doesNotMatch(out, /logs conform|missing/);
+  },
+);
+
+test("validate prints a violated invariant with its lines, and exits with 1", async (context) => {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  context.onTestFinished(() => rmSync(directory, { recursive: true }));
+  const altered = legal.replace("cast MsgVote for a1", "rejected MsgVote from a1");
+  writeFileSync(join(directory, "a.log"), altered.trim().replaceAll(/^/gm, "INFO "));
+  const { code, out } = await runQuorate("validate", directory);
+  assert.equal(code, 1);
+  assert.match(
+    out,
+    /^The logs violate ReceivedWasSent\.\n\n.*a1 counts a vote of b2[^]*a\.log:\d+\n.*rejected/,
+  );
+});
+
+for (const [file, expected] of [
+  ["rawnode.log", /^The logs conform to etcd-3\.6: [^]*RawNode/],
+  ["grepped.log", /^The logs conform to \S+ if \d+ lines are missing[^]*filtered/],
+] as const) {
+  test(`validate accepts ${file} and says what it lacks`, async () => {
+    const { code, out } = await runQuorate("validate", pathOf(`partial/${file}`));
+    assert.match(out, expected);
+    assert.equal(code, 0);
+  });
+}

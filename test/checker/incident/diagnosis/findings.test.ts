@@ -1,0 +1,179 @@
+/**
+ * Tests what the logs show without the model, mostly on examples/incident.txt. That file contains the
+ * logs of the incident reported in etcd#9464, from an etcd 3.1.4 cluster whose members are named
+ * mn-0, mn-1 and sn-2.
+ */
+
+import assert from "node:assert/strict";
+import { dirname, join } from "node:path";
+import { fileURLToPath } from "node:url";
+
+import { test } from "vitest";
+
+import type { LogFindings } from "#traces/logs/findings.ts";
+import { collectLogFindings, findDefaultOutage } from "#checker/incident/diagnosis/findings.ts";
+import { analyzeLogHistory } from "#checker/incident/diagnosis/analysis.ts";
+import { filterElectionEventsByKind } from "#traces/logs/history/observations.ts";
+import { estimateTimers, resolveTimers } from "#traces/logs/history/timers.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
+import { readHistoryFromTexts } from "#test/traces/logs/parse/fixtures.ts";
+
+const incident = join(
+  dirname(fileURLToPath(import.meta.url)),
+  "../../../../traces/examples/incident.txt",
+);
+
+const explainPath = async (path: string): Promise<LogFindings> =>
+  collectLogFindings(analyzeLogHistory(await readLogHistoryOrThrow(path)));
+
+const explainFiles = async (files: Readonly<Record<string, string>>): Promise<LogFindings> =>
+  collectLogFindings(analyzeLogHistory(await readHistoryFromTexts(files)));
+
+const a = "a1b2c3d4e5f60718";
+const b = "b1b2c3d4e5f60718";
+const c = "c1b2c3d4e5f6071";
+const formatCapnslog = (lines: readonly (readonly [seconds: number, text: string])[]): string =>
+  lines
+    .map(
+      ([seconds, text]) =>
+        `2026-03-13 05:51:${seconds.toFixed(6).padStart(9, "0")} I | raft: ${text}\n`,
+    )
+    .join("");
+
+test("reports the leader, the outage and the restart in the logs of etcd#9464", async () => {
+  const { leader, end, outages, downtimes } = await explainPath(incident);
+  assert.deepEqual([leader, end.term], ["mn-0", 159]);
+  assert.deepEqual(
+    outages.map(({ previousLeader, durationMs }) => [
+      previousLeader,
+      Math.round(durationMs / 1000),
+    ]),
+    [["sn-2", 13]],
+  );
+  assert.deepEqual(
+    downtimes.map(({ member, exit, ongoing }) => [member, exit, ongoing]),
+    [["mn-1", "stopped", false]],
+  );
+});
+
+test("finds every leadership change and campaign in the logs of etcd#9464", async () => {
+  const { electionEvents, formatNames } = analyzeLogHistory(await readLogHistoryOrThrow(incident));
+  const list = (kind: "campaign" | "elected" | "deposed" | "falseLead") =>
+    filterElectionEventsByKind(kind, electionEvents).map(
+      ({ member, term }) => `${formatNames([member])} ${term}`,
+    );
+  assert.equal(list("campaign").length, 10);
+  assert.deepEqual(list("elected"), ["mn-0 152", "sn-2 153", "mn-0 159"]);
+  assert.deepEqual(list("deposed"), ["sn-2 151", "mn-0 152", "sn-2 153"]);
+  assert.deepEqual(list("falseLead"), ["sn-2 152", "mn-0 153", "sn-2 154"]);
+  assert.equal(filterElectionEventsByKind("ignoredInLease", electionEvents).length, 6);
+});
+
+test("estimates the timers that the logs of etcd#9464 do not state", async () => {
+  assert.deepEqual(estimateTimers(analyzeLogHistory(await readLogHistoryOrThrow(incident))), {
+    electionTick: 5,
+    heartbeatMs: 300,
+  });
+});
+
+test("every statement about an outage cites lines, with names in place of IDs", async () => {
+  const { cause, events } = (await explainPath(incident)).outages[0]!;
+  for (const { message, evidence } of [cause, ...events]) assert.ok(evidence.length > 0, message);
+  const { line, message } = events.at(-1)!.evidence[0]!;
+  assert.deepEqual([line, message], [298, "mn-0 became leader at term 159"]);
+});
+
+test("does not report a killed leader as the current leader", async () => {
+  const { end, downtimes } = await explainPath(join(repositoryRoot, "checker/examples/two-killed"));
+  assert.equal(end.state, "none");
+  assert.deepEqual(
+    downtimes.map(({ member, exit }) => `${member} ${exit}`),
+    ["a unlogged", "b unlogged"],
+  );
+});
+
+test("reports each safety invariant that the logs violate", async () => {
+  const twoLeaders = await explainFiles({
+    "a.log": `${a} became leader at term 3\n`,
+    "b.log": `${b} became leader at term 3\n`,
+  });
+  assert.deepEqual(
+    twoLeaders.violations.map(({ invariant }) => invariant),
+    ["ElectionSafety"],
+  );
+  const vote = (from: string): string =>
+    `${a} [logterm: 2, index: 9, vote: 0] cast MsgVote for ${from} [logterm: 2, index: 9] at term 3\n`;
+  const votes = await explainFiles({ "a.log": vote(b) + vote(c) });
+  assert.deepEqual(
+    votes.violations.map(({ invariant }) => invariant),
+    ["VoteOncePerTerm"],
+  );
+  const decreasing = await explainFiles({
+    "a.log": `${a} became follower at term 5\n${a} became follower at term 4\n`,
+  });
+  assert.deepEqual(
+    decreasing.violations.map(({ invariant }) => invariant),
+    ["TermMonotonic"],
+  );
+});
+
+test("orders events causally despite clock skew, and reports the skew", async () => {
+  const early = [
+    [1, `${a} became candidate at term 3`],
+    [1, `${a} [logterm: 2, index: 9] sent MsgVote request to ${b} at term 3`],
+    [1.1, `${a} received MsgVoteResp from ${b} at term 3`],
+    [1.1, `${a} became leader at term 3`],
+  ] as const;
+  const late = [
+    [41, `${b} [term: 2] received a MsgVote message with higher term from ${a} [term: 3]`],
+    [41, `${b} became follower at term 3`],
+    [
+      41,
+      `${b} [logterm: 2, index: 9, vote: 0] cast MsgVote for ${a} [logterm: 2, index: 9] at term 3`,
+    ],
+    [41.2, `raft.node: ${b} elected leader ${a} at term 3`],
+  ] as const;
+  const { notes, leader, end } = await explainFiles({
+    "a.log": formatCapnslog(early),
+    "b.log": formatCapnslog(late),
+  });
+  assert.match(notes.join(), /clock of \w+ is about 40 s/);
+  assert.deepEqual([leader, end.term], [a, 3]);
+});
+
+test("names the member whose log is missing", async () => {
+  const { end, notes } = await explainFiles({
+    "b.log": formatCapnslog([[1, `raft.node: ${b} lost leader ${a} at term 3`]]),
+  });
+  assert.equal(end.state, "unknown");
+  assert.deepEqual(notes, [`No log was given for ${a}.`]);
+});
+
+test("prefers a member's long outage to a leadership transfer", async () => {
+  const findings = await explainFiles({
+    "b.log": formatCapnslog([
+      [1, `raft.node: ${b} elected leader ${a} at term 2`],
+      [
+        5,
+        `${b} [term 2] received MsgTimeoutNow from ${a} and starts an election to get leadership.`,
+      ],
+      [5.001, `${b} became candidate at term 3`],
+      [5.002, `${b} became leader at term 3`],
+      [20, `${b} stepped down to follower since quorum is not active`],
+      [20.001, `${b} became follower at term 3`],
+      [29, `raft.node: ${b} elected leader ${c} at term 4`],
+    ]),
+  });
+  assert.equal(findings.outages[0]!.cause.kind, "transfer");
+  assert.equal(findDefaultOutage(findings)!.cause.kind, "leaderLostQuorum");
+});
+
+test("does not present a timer from an option as an estimate", async () => {
+  const logs = analyzeLogHistory(await readLogHistoryOrThrow(incident));
+  assert.equal(resolveTimers(logs, {}).source, "estimated from the logs");
+  assert.equal(
+    resolveTimers(logs, { heartbeatInterval: 250 }).source,
+    "partly estimated from the logs",
+  );
+});

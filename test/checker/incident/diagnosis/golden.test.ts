@@ -1,0 +1,54 @@
+/**
+ * Runs the cases in golden.txt. A case has a `# title`, one or more `==> file <==` sections, a
+ * `----` line and the expected statements. Run with `UPDATE=1` to rewrite the expected
+ * output, and review the diff before you commit it.
+ */
+
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+
+import { test } from "vitest";
+
+import { collectLogFindings } from "#checker/incident/diagnosis/findings.ts";
+import { analyzeLogHistory } from "#checker/incident/diagnosis/analysis.ts";
+import { readHistoryFromFiles } from "#traces/logs/parse/read-files.ts";
+
+const file = new URL("golden.txt", import.meta.url);
+
+const cases = readFileSync(file, "utf8")
+  .split(/^# /m)
+  .slice(1)
+  .map((text) => {
+    const [given = "", expected = ""] = text.split(/^----\n/m);
+    const [title = "", ...logs] = given.split(/^==> (.*) <==\n/m);
+    return { title: title.trim(), given, expected: expected.trim(), logs };
+  });
+
+/** @param logs - File names, each followed by the file's content. */
+async function listStatements(logs: readonly string[]): Promise<string> {
+  const read = await readHistoryFromFiles(
+    logs.flatMap((name, i) => (i % 2 === 0 ? [{ name, text: logs[i + 1]! }] : [])),
+  );
+  if (!read.ok) return read.error;
+  const { end, outages, downtimes, violations, notes } = collectLogFindings(
+    analyzeLogHistory(read.value),
+  );
+  const courses = outages.flatMap((outage) => [
+    outage,
+    ...[outage.cause, ...outage.events].map(({ message }) => ({ message: `  ${message}` })),
+  ]);
+  const statements = [end, ...courses, ...downtimes, ...violations];
+  return [...statements.map(({ message }) => message), ...notes].join("\n");
+}
+
+if (process.env["UPDATE"] === "1") {
+  test("rewrites the expected statements", async () => {
+    const texts = [];
+    for (const { given, logs } of cases)
+      texts.push(`# ${given}----\n${await listStatements(logs)}\n`);
+    writeFileSync(file, texts.join("\n"));
+  });
+} else {
+  for (const { title, expected, logs } of cases)
+    test(title, async () => assert.equal(await listStatements(logs), expected));
+}

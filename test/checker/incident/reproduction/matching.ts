@@ -1,0 +1,61 @@
+/** Checks a trace against logs, independently of the search that found it. */
+
+import assert from "node:assert/strict";
+import { basename } from "node:path";
+
+import { replay } from "#checker/api.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { parseTraceDocument } from "#traces/format/read.ts";
+import type { LogHistory } from "#traces/logs/history/history.ts";
+
+/**
+ * Asserts that a trace replays, that its members tick at regular intervals, and that it prints each
+ * log line listed in `trace.history` at the time of that line's timestamp.
+ */
+export function assertTraceMatchesLogs(trace: Trace, history: LogHistory): void {
+  const parsed = parseTraceDocument(JSON.stringify(trace));
+  assert.ok(parsed.ok, parsed.ok ? "" : JSON.stringify(parsed));
+  const replayed = replay(trace);
+  assert.ok(replayed.ok, replayed.ok ? "" : JSON.stringify(replayed));
+  assert.ok(trace.history !== undefined);
+  const { lines, clockStartMs, toleranceMs } = trace.history;
+  const stepTimesMs = trace.steps.map(({ timeMs }) => timeMs!);
+  assert.deepEqual(
+    stepTimesMs,
+    stepTimesMs.toSorted((a, b) => a - b),
+  );
+
+  for (const { step, file, line } of lines) {
+    const { member, log } = trace.steps[step]!;
+    const logged = history.members
+      .find(({ name }) => name === member)
+      ?.raft.find(
+        ({ location: place }) => basename(place.file) === basename(file) && place.line === line,
+      );
+    assert.ok(
+      logged?.timestamp != null && log.includes(logged.text.trim()),
+      `${file}:${line} is not printed by the trace`,
+    );
+    const lateMs = clockStartMs[member]! + stepTimesMs[step]! - Math.floor(logged.timestamp.ms);
+    assert.ok(
+      lateMs >= -toleranceMs && lateMs < logged.timestamp.resolutionMs,
+      `${file}:${line} is ${lateMs} ms late`,
+    );
+  }
+  // The phase of a member's ticks changes when it restarts or resumes.
+  const runs = new Map(trace.members.map(({ name }) => [name, [[] as number[]]]));
+  for (const [i, { member, action }] of trace.steps.entries()) {
+    const own = runs.get(member)!;
+    if (action.kind === "restart" || action.kind === "resume") own.push([]);
+    if (action.kind === "tick") own.at(-1)!.push(stepTimesMs[i]!);
+  }
+  for (const [name, times] of [...runs].flatMap(([name, own]) =>
+    own.map((run) => [name, run] as const),
+  )) {
+    const phases = times.map((ms, tick) => ms - tick * trace.scenarioSettings.tickMs);
+    assert.ok(
+      Math.max(...phases) - Math.min(...phases) <= toleranceMs,
+      `${name} does not tick at regular intervals`,
+    );
+  }
+}

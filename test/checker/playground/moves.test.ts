@@ -1,0 +1,48 @@
+/** Tests the moves of "What if" on the incident, without a browser. */
+
+import assert from "node:assert/strict";
+
+import { test } from "vitest";
+
+import { verifyTrace } from "#checker/replay/verify.ts";
+import { getTip, openBranch } from "#checker/playground/branch.ts";
+import { followLink, formatLink } from "#checker/playground/moves.ts";
+import { presentBranch, saveBranch } from "#checker/playground/record.ts";
+import { buildTraceTimeline } from "#traces/render/from-trace.ts";
+import { incidentTrace } from "./traces.ts";
+
+const start = { branch: openBranch(incidentTrace), moves: [] };
+const play = (...moves: string[]) => followLink(start, [formatLink(start), ...moves].join("_"));
+
+test("the chosen member times out next, or the move says why it does not", async () => {
+  const { branch } = play("14.timeout.1");
+  assert.equal(getTip(branch).state.localStates[0]!.node.role, "candidate");
+  assert.ok(verifyTrace(await saveBranch(branch), null).ok);
+  const end = incidentTrace.steps.length;
+  assert.throws(() => play(`${end}.timeout.1`), /mn-0 does not time out: it is the leader/);
+});
+
+test("a switch is marked, leaves the earlier steps as they were, and cannot be saved", async () => {
+  const { branch } = play("14.release.etcd-3.6", "14.run.1");
+  const { steps, markers } = presentBranch(branch).timeline;
+  assert.deepEqual(steps.slice(0, 14), buildTraceTimeline(incidentTrace).steps.slice(0, 14));
+  assert.ok(steps.slice(1).every(({ timeMs }, i) => timeMs! >= steps[i]!.timeMs!));
+  assert.ok(steps.some(({ events }) => events.some(({ kind }) => kind === "preCampaign")));
+  assert.equal(markers!.at(-1)!.text, "All members now run etcd-3.6");
+  await assert.rejects(saveBranch(branch), /one variant/);
+});
+
+test("a bad link, and a trace without clocks, are refused with a reason", () => {
+  for (const move of [
+    "1.constructor.",
+    "999.deliver.",
+    "1.step.length",
+    "1.timeout.9",
+    "1.release.x",
+    "",
+  ])
+    assert.throws(() => play(move), { name: "UsageError" });
+  assert.throws(() => followLink(start, "0123_1.deliver."), /another trace/);
+  const network = { ...incidentTrace.network, timers: "free" } as const;
+  assert.throws(() => openBranch({ ...incidentTrace, network }), /counted no ticks/);
+});

@@ -1,0 +1,28 @@
+/** Lists every format of document, for the tests that apply to all of them. */
+
+import { traceSchema } from "#traces/format/documents.ts";
+import { parseDocument, parseTraceDocument, type DocumentSchema } from "#traces/format/read.ts";
+import type { Result } from "#traces/util/result.ts";
+import { checkReportSchema } from "#checker/reports/check.ts";
+import { variantFileSchema, scenarioFileSchema } from "#traces/format/input-files.ts";
+import { sweepPlanSchema, sweepReportSchema } from "#checker/cli/sweep/schema.ts";
+import { logValidationReportSchema } from "#checker/reports/validation.ts";
+import { linearizabilityReportSchema } from "#checker/reports/linearizability.ts";
+import { incidentReportSchema } from "#checker/reports/incident.ts";
+
+export const schemasByFormat: Record<string, DocumentSchema> = {
+  "quorate-trace": traceSchema,
+  "quorate-report": checkReportSchema,
+  "quorate-variant": variantFileSchema,
+  "quorate-scenario": scenarioFileSchema,
+  "quorate-sweep-plan": sweepPlanSchema,
+  "quorate-sweep": sweepReportSchema,
+  "quorate-validation": logValidationReportSchema,
+  "quorate-linearizability": linearizabilityReportSchema,
+  "quorate-incident": incidentReportSchema,
+};
+
+export const parseByFormat = (format: string, text: string): Result<unknown> =>
+  format === "quorate-trace"
+    ? parseTraceDocument(text)
+    : parseDocument(schemasByFormat[format]!, text);

@@ -1,0 +1,164 @@
+/**
+ * Detects clock offsets from events that two members log at nearly the same time, such as a vote
+ * request and its rejection.
+ *
+ * A single pair of such lines can be misleading, because a paused or restarted member learns of
+ * events late. An offset is therefore accepted only if several separate events support it and far
+ * fewer events suggest that the clocks are in sync. An event that can happen only once has the
+ * weight of several ordinary events.
+ */
+
+import { maxBy, median } from "es-toolkit";
+
+import { groupToMap } from "#traces/util/group.ts";
+import type { LogTimestamp } from "./history.ts";
+
+/** A log line that describes an event that other members also log. */
+export interface ClockAlignmentEvent {
+  readonly member: string;
+  /**
+   * Identifies the event. Lines of different members that have the same key may describe the same
+   * event.
+   */
+  readonly key: string;
+  readonly timestamp: LogTimestamp;
+  /** True if the event happens only once, so that one pair of lines establishes an offset. */
+  readonly isUnique: boolean;
+}
+
+/**
+ * The maximum expected difference between the times at which two members log the same event, not
+ * counting timestamp resolution.
+ */
+export const sharedEventToleranceMs = 600;
+
+/**
+ * The maximum number of lines per member and key that are paired with the lines of other members.
+ * Only the last lines are used, which limits the work for a long log.
+ */
+const maxLinesPerKey = 20;
+
+/**
+ * A member's clock offset, as estimated from one pair of lines. `ownMs` is the timestamp of that
+ * member's line.
+ */
+interface OffsetSample {
+  readonly offsetMs: number;
+  readonly ownMs: number;
+  readonly toleranceMs: number;
+  readonly isUnique: boolean;
+}
+
+/**
+ * Returns the milliseconds to add to each member's timestamps to align them with the clocks of the
+ * majority. Members whose offset cannot be determined are omitted.
+ */
+export function estimateOffsetsFromAlignmentEvents(
+  events: readonly ClockAlignmentEvent[],
+): Map<string, number> {
+  const logs = new Map(
+    [...groupToMap(events, ({ member }) => member)].map(([member, memberEvents]) => [
+      member,
+      groupToMap(memberEvents, ({ key, timestamp }) => `${timestamp.basis} ${key}`),
+    ]),
+  );
+  const first = maxBy([...logs], ([, byKey]) => byKey.size)?.[0];
+  if (first === undefined) return new Map();
+  const offsets = new Map([[first, 0]]);
+  const samples = new Map([...logs.keys()].map((member) => [member, [] as OffsetSample[]]));
+  // Align one member at a time against all those already aligned, starting with the member whose
+  // offset has the most support.
+  for (let latest = first; ;) {
+    samples.delete(latest);
+    for (const [member, memberSamples] of samples)
+      for (const sample of pairEvents(logs.get(member)!, logs.get(latest)!, offsets.get(latest)!))
+        memberSamples.push(sample);
+    const majorityMs = findMajorityOffsetMs(offsets);
+    const estimates = [...samples].flatMap(([member, memberSamples]) => {
+      const estimate = estimateOffset(memberSamples, majorityMs);
+      return estimate === null ? [] : [{ member, ...estimate }];
+    });
+    const best = maxBy(estimates, ({ support }) => support);
+    if (best === undefined)
+      return new Map([...offsets].map(([member, ms]) => [member, ms - majorityMs]));
+    offsets.set(best.member, best.offsetMs);
+    latest = best.member;
+  }
+}
+
+const findMajorityOffsetMs = (offsets: ReadonlyMap<string, number>): number =>
+  [...offsets.values()].sort((a, b) => a - b)[Math.floor(offsets.size / 2)]!;
+
+type EventsByKey = ReadonlyMap<string, readonly ClockAlignmentEvent[]>;
+
+function* pairEvents(
+  own: EventsByKey,
+  aligned: EventsByKey,
+  alignedOffsetMs: number,
+): Generator<OffsetSample> {
+  const middleMs = ({ ms, resolutionMs }: LogTimestamp): number => ms + resolutionMs / 2;
+  for (const [key, events] of own) {
+    for (const a of events.slice(-maxLinesPerKey)) {
+      for (const b of aligned.get(key)?.slice(-maxLinesPerKey) ?? []) {
+        yield {
+          offsetMs: middleMs(b.timestamp) + alignedOffsetMs - middleMs(a.timestamp),
+          ownMs: a.timestamp.ms,
+          toleranceMs:
+            sharedEventToleranceMs + (a.timestamp.resolutionMs + b.timestamp.resolutionMs) / 2,
+          isUnique: a.isUnique && b.isUnique,
+        };
+      }
+    }
+  }
+}
+
+/**
+ * The extra support given to a unique event, so that it outweighs two events that match by chance.
+ */
+const uniqueEventBonus = 4;
+
+/**
+ * Returns the support for an offset: the number of separate events among its samples, plus a bonus
+ * if any of them is unique.
+ */
+function measureSupport(samples: readonly OffsetSample[]): number {
+  let support = samples.some(({ isUnique }) => isUnique) ? uniqueEventBonus : 0;
+  let previousMs = -Infinity;
+  for (const { ownMs, toleranceMs } of samples.toSorted((a, b) => a.ownMs - b.ownMs)) {
+    if (ownMs - previousMs <= toleranceMs) continue;
+    support += 1;
+    previousMs = ownMs;
+  }
+  return support;
+}
+
+/**
+ * The maximum number of samples that are tried as the offset. Samples of unique events are
+ * preferred, followed by the latest samples.
+ */
+const maxCandidateOffsets = 200;
+
+/**
+ * Returns the best supported offset, preferring `defaultMs`, or null if no offset has enough
+ * support.
+ */
+function estimateOffset(
+  samples: readonly OffsetSample[],
+  defaultMs: number,
+): { offsetMs: number; support: number } | null {
+  const selectNear = (ms: number): OffsetSample[] =>
+    samples.filter(({ offsetMs, toleranceMs }) => Math.abs(offsetMs - ms) <= toleranceMs);
+  const defaultSupport = measureSupport(selectNear(defaultMs));
+  const candidates = samples
+    .toSorted((a, b) => Number(a.isUnique) - Number(b.isUnique) || a.ownMs - b.ownMs)
+    .slice(-maxCandidateOffsets)
+    .map(({ offsetMs }) => selectNear(offsetMs));
+  const best = maxBy(candidates, measureSupport) ?? [];
+  const support = measureSupport(best);
+  if (support >= 2 && support > 2 * defaultSupport) {
+    const offsetMs = median(best.map((sample) => sample.offsetMs));
+    if (Math.abs(offsetMs - defaultMs) > 2 * sharedEventToleranceMs) return { offsetMs, support };
+    return { offsetMs: defaultMs, support };
+  }
+  return defaultSupport > 0 ? { offsetMs: defaultMs, support: defaultSupport } : null;
+}

@@ -1,0 +1,152 @@
+/**
+ * Collects and indexes the facts that the logs state directly. Downtimes, leaders and outages are
+ * inferred from these observations.
+ */
+
+import { uniqBy } from "es-toolkit";
+
+import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
+import { groupToMap } from "#traces/util/group.ts";
+import {
+  computeCausalOrder,
+  type CausallyOrderedEvents,
+  type HistoryEvent,
+  type ServerHistoryEvent,
+} from "./causal-order.ts";
+import type { LogHistory, MemberHistory, RaftLogLine, ServerLogEvent } from "./history.ts";
+import { compareByStartTime } from "./intervals.ts";
+import { findLineages, type Lineages } from "./lineages.ts";
+import {
+  MemberLogSummary,
+  type LoggedLeaderClaim,
+  type MemberLeaderlessInterval,
+  type RaftLineInterpretations,
+  type LoggedElectionEvent,
+} from "./member-summary.ts";
+import { createVoterLookup } from "./membership.ts";
+import { inferElectionMs } from "./timers.ts";
+import type { ElectionEvent } from "#traces/format/election-events.ts";
+import { hasCutRaftLines, measureCoverage, type LogCoverage } from "./coverage.ts";
+
+export interface LogObservations extends Lineages {
+  readonly history: LogHistory;
+  /** The election timeout in milliseconds. It is a guess if no log states it. */
+  readonly electionMs: number;
+  /** Returns the IDs of the voters at a time, or null if no log lists them. */
+  readonly listVoters: (timeMs: number) => readonly string[] | null;
+  /** Tests whether every member that votes at the given time has a log. */
+  readonly hasAllLogs: (timeMs: number) => boolean;
+  readonly coverage: LogCoverage;
+  readonly order: CausallyOrderedEvents;
+  /** The time of the last line in any log, in milliseconds. */
+  readonly lastMs: number;
+  /** The summary of each member that has a log, keyed by member ID. */
+  readonly summaries: ReadonlyMap<string, MemberLogSummary>;
+  readonly interpretations: RaftLineInterpretations;
+  /**
+   * The election events of all members, sorted by time. The two lists below also cover all
+   * members and are sorted by time.
+   */
+  readonly electionEvents: readonly LoggedElectionEvent[];
+  readonly leaderless: readonly MemberLeaderlessInterval[];
+  readonly claims: readonly LoggedLeaderClaim[];
+  readonly serverEvents: <Kind extends ServerLogEvent["kind"]>(
+    kind: Kind,
+  ) => readonly ServerHistoryEvent<Kind>[];
+  readonly raftEvents: <Kind extends ParsedRaftLine["kind"]>(
+    kind: Kind,
+  ) => readonly RaftEventOfKind<Kind>[];
+}
+
+type RaftEventOfKind<Kind> = HistoryEvent & {
+  readonly line: RaftLogLine & { readonly parsed: { readonly kind: Kind } };
+};
+
+/** Orders the lines of all members, summarizes each member's log, and indexes the results. */
+export function collectLogObservations(
+  history: LogHistory,
+  electionMs = inferElectionMs(history),
+): LogObservations {
+  const order = computeCausalOrder(history);
+  const index = groupToMap(order.all, ({ line }) =>
+    line.source === "raft" ? `raft ${line.parsed.kind}` : line.event.kind,
+  );
+  const serverEvents = ((kind) => index.get(kind) ?? []) as LogObservations["serverEvents"];
+  const raftEvents = ((kind) => index.get(`raft ${kind}`) ?? []) as LogObservations["raftEvents"];
+  const wonTerms = new Set(
+    raftEvents("becameLeader").map(({ member, line }) => `${line.parsed.fields.term} ${member.id}`),
+  );
+  const interpretations: RaftLineInterpretations = new Map();
+  // A pager or a filter may keep only part of the lines that list the voters, which a leader is among.
+  const listLoggedVoters = createVoterLookup(history.members, order);
+  const lacksVoter =
+    serverEvents("started").length + serverEvents("removed").length === 0 &&
+    raftEvents("electedLeader").some(
+      ({ line, timeMs }) => listLoggedVoters(timeMs)?.includes(line.parsed.fields.lead) === false,
+    );
+  const known = [...history.members, ...history.absent].map(({ id }) => id);
+  const listVoters =
+    lacksVoter || history.sources.some(hasCutRaftLines)
+      ? () => (known.length > 2 ? known : null)
+      : listLoggedVoters;
+  const lastMs = order.all.at(-1)?.timeMs ?? 0;
+  const summaries = history.members.map((member) =>
+    new MemberLogSummary(member, {
+      members: history.members,
+      wonTerms,
+      interpretations,
+      electionMs,
+      lastMs,
+      hasCutLines: history.sources.some(({ cutLines }) => cutLines > 1),
+    }).summarize(order.byMember.get(member.id) ?? []),
+  );
+
+  return {
+    history,
+    ...findLineages(history, order),
+    listVoters,
+    hasAllLogs: (timeMs) =>
+      listVoters(timeMs)?.every((id) => order.byMember.has(id)) ??
+      (history.absent.length === 0 && summaries.length >= (history.clusterSize ?? 0)),
+    coverage: measureCoverage(history, summaries, electionMs),
+    order,
+    interpretations,
+    serverEvents,
+    raftEvents,
+    electionMs,
+    lastMs,
+    summaries: new Map(summaries.map((summary) => [summary.member.id, summary])),
+    // If the winner's log is missing, each follower's log shows the same election.
+    electionEvents: uniqBy(
+      summaries.flatMap(({ electionEvents }) => electionEvents).sort((a, b) => a.timeMs - b.timeMs),
+      (event) => (event.kind === "elected" ? `${event.member} ${event.term}` : event),
+    ),
+    leaderless: summaries.flatMap(({ leaderless }) => leaderless).sort(compareByStartTime),
+    claims: summaries
+      .flatMap(({ claims }) => claims)
+      .sort((a, b) => a.event.timeMs - b.event.timeMs),
+  };
+}
+
+export const filterElectionEventsByKind = <Kind extends ElectionEvent["kind"]>(
+  kind: Kind,
+  events: readonly LoggedElectionEvent[],
+) =>
+  events.filter(
+    (event): event is LoggedElectionEvent & { readonly kind: Kind } => event.kind === kind,
+  );
+
+export const isTransferEvent = (event: LoggedElectionEvent): boolean =>
+  event.kind === "transferRequested" || (event.kind === "campaign" && event.by === "transfer");
+
+/** Tests whether the member's log begins with its first startup, when it had no Raft state yet. */
+export function beginsWithFirstStart({ raft, server }: MemberHistory): boolean {
+  const start = raft.find(
+    ({ parsed, process }) => process === raft[0]?.process && parsed.kind === "newRaft",
+  )?.parsed;
+  if (start?.kind === "newRaft" && start.fields.term === 0 && start.fields.lastIndex === 0)
+    return true;
+  return server.some(
+    ({ event, process }) => process === 0 && event.kind === "started" && event.mode === "new",
+  );
+}
