@@ -15,6 +15,7 @@ import { recordCoverage } from "#checker/variants/coverage.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { compare, isDecided, listDisagreements, type Comparison } from "./compare.support.ts";
 import { createPair, listModules, scenarios, selectScenarios } from "./pairs.support.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 const effort = Number(process.env["QUORATE_EFFORT"] ?? 1);
 
@@ -84,13 +85,18 @@ test.for([
   ["acknowledges-without-storing", "scenarios/entries-behind", "EventuallyCommitted", "violated"],
   ["forgets-own-vote", "scenarios/removal", "ElectionRounds:0", "violated"],
   // The write is deleted only after its commit.
-  ["deletes-committed-write", "cases/follower-removed", "EventuallyCommitted", "holds"],
+  [
+    "deletes-committed-write",
+    "../corpus/scenarios/follower-removed",
+    "EventuallyCommitted",
+    "holds",
+  ],
   // Only a write that comes before the cluster repeats itself is lost.
   ["deletes-committed-write", "scenarios/older-entry", "EventuallyCommitted", "violated"],
 ] as const)(
   "both checkers agree on %s in %s, where %s: %s",
   async ([module, file, name, verdict]) => {
-    const variant = join(import.meta.dirname, "cases", `${module}.mjs`);
+    const variant = findCase(`${module}.mjs`);
     const scenario = join(import.meta.dirname, `${file}.json`);
     const comparisons = await compare({ variant, scenario }, 400);
     assert.deepEqual(listDisagreements(comparisons), []);

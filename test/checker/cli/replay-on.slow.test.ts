@@ -14,11 +14,11 @@ import { parseDocument } from "#traces/format/read.ts";
 import { check } from "#test/support/api.ts";
 import { runQuorate } from "./in-process.ts";
 import { checkReportSchema } from "#checker/reports/check.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
 afterAll(() => rmSync(directory, { recursive: true }));
 const bugs = "checker/examples/bugs";
-const cases = "test/checker/replay/cases";
 const incident = "traces/examples/incident.trace.json";
 
 function save(name: string, content: unknown): string {
@@ -48,16 +48,16 @@ test.for(["incident", "livelock"])("an upgrade alone does not cure the %s", asyn
 test.for([
   // The broken module's timeouts are not random, but those of etcd are.
   [
-    "test/checker/variants/cases/everyday/fixed-timeout.variant.mjs",
+    findCase("fixed-timeout.variant.mjs"),
     { scenario: "checker/examples/variants/two-equal.json", delay: 1 },
     "EventuallyStableLeader",
     "etcd-3.6",
   ],
   [
-    `${cases}/always.mjs`,
-    { scenario: `${cases}/fav-down.json` },
+    findCase("always.mjs"),
+    { scenario: findCase("fav-down.json") },
     "EventuallyCommitted",
-    `${cases}/once.mjs`,
+    findCase("once.mjs"),
   ],
   ["etcd-3.4+prevote", { scenario: "rejoin", electionTick: 3 }, "TimeToStableLeader:2", null],
 ] as const)(
@@ -71,26 +71,26 @@ test.for([
 );
 
 test("a module's own state does not hide a counterexample of its base", async () => {
-  const trace = gunzipSync(readFileSync(`${cases}/stale-read.trace.json.gz`)).toString();
+  const trace = gunzipSync(readFileSync(findCase("stale-read.trace.json.gz"))).toString();
   const path = save("stale-read.json", trace);
   const { code, out } = await runQuorate(
     "replay",
     path,
     "--on",
-    `${cases}/stale-read-plus-flag.mjs`,
+    findCase("stale-read-plus-flag.mjs"),
   );
   assert.equal(code, 1, out);
 });
 
 test("a trap remains although a follower can still learn of an older commit", async () => {
-  const variant = "test/checker/variants/cases/stuck/cockroach-12323.variant.mjs";
+  const variant = findCase("cockroach-12323.variant.mjs");
   const { traces } = await check({ variant }, { properties: ["EventuallyRecovers"] });
   const path = save("quiet.json", traces["EventuallyRecovers"]);
-  assert.equal((await runQuorate("replay", path, "--on", `${cases}/still-quiet.mjs`)).code, 1);
+  assert.equal((await runQuorate("replay", path, "--on", findCase("still-quiet.mjs"))).code, 1);
 });
 
 test("a module that the trace's scenario cannot host is undecided", async () => {
-  const variant = "test/checker/variants/cases/safe/restate-2657.variant.mjs";
+  const variant = findCase("restate-2657.variant.mjs");
   const finite = await check({ variant: "etcd-3.4" }, { properties: ["StepDowns:0"] });
   for (const path of [incident, save("unsupported.json", finite.traces["StepDowns:0"])])
     assert.match(
@@ -245,7 +245,7 @@ test.for([
   // No time passes in this cycle.
   [
     "ElectionRounds",
-    { variant: "test/checker/variants/cases/step-up.variant.mjs", electionTick: 3 },
+    { variant: findCase("step-up.variant.mjs"), electionTick: 3 },
     "etcd-3.4+prevote",
   ],
   ["EventuallyRecovers", { variant: `${bugs}/etcd-10355.json` }, "etcd-3.4+prevote"],
@@ -259,7 +259,7 @@ test.for([
 });
 
 test("a step differs even if only the target of a transfer does", async () => {
-  const variant = "test/checker/variants/cases/stuck/transfer-never-ends.variant.mjs";
+  const variant = findCase("transfer-never-ends.variant.mjs");
   const { traces } = await check({ variant }, { properties: ["EventuallyRecovers"] });
   const path = save("transfer.json", traces["EventuallyRecovers"]);
   const mended = save(
@@ -346,7 +346,7 @@ test.for([
       },
     };`,
   );
-  const scenario = "test/checker/plan/verdicts/cases/voters-out-of-order.json";
+  const scenario = findCase("voters-out-of-order.json");
   const trace = (await check({ variant, scenario }, { properties: ["NoPanic"] })).traces[
     "NoPanic"
   ]!;

@@ -8,20 +8,19 @@ import { expect, test } from "vitest";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
-
-const cases = "test/checker/variants/cases";
+import { findCase } from "#test/support/corpus.ts";
 
 /** Runs the command with which an output ends. */
 const follow = (out: string) => runQuorate(...out.trimEnd().split(" -- ").at(-1)!.split(" "));
 
 test("a trap lists the message whose loss it needs", async (context) => {
   const args = ["--property", "EventuallyRecovers", "--seed", `${getTestSeed(context)}`];
-  const { out } = await runQuorate("check", `${cases}/stuck/cockroach-12323.variant.mjs`, ...args);
+  const { out } = await runQuorate("check", findCase("cockroach-12323.variant.mjs"), ...args);
   expect(out).toMatch(/never delivered: [^]*MsgTimeoutNow \([^]*faults stop/);
 });
 
 test("a step that spoils a module's own state is shown", async (context) => {
-  const variant = `${cases}/rare/openraft-1802.variant.mjs`;
+  const variant = findCase("openraft-1802.variant.mjs");
   const { out } = await runQuorate(
     "check",
     variant,
@@ -35,18 +34,15 @@ test("a step that spoils a module's own state is shown", async (context) => {
 
 test("a check that ends at a livelock suggests one that finds the loss of data", async () => {
   // The second module adds a rare loss of data to the first, which an early sample may find by luck.
-  const livelock = `${cases}/everyday/fixed-timeout.variant.mjs`;
+  const livelock = findCase("fixed-timeout.variant.mjs");
   const { out } = await runQuorate("check", livelock);
   expect(out).toMatch(/^FAIL .* livelock[^]*--skip EventuallyStableLeader/);
-  const next = await follow(out.replaceAll(livelock, `${cases}/plan/livelock-and-loss.mjs`));
+  const next = await follow(out.replaceAll(livelock, findCase("livelock-and-loss.mjs")));
   expect(next.out).toMatch(/Safety \(\d+ invariants\) +violated/);
 });
 
 test("the commands after a replay or an unfinished search find the bug", async (context) => {
-  const [out, broken] = [
-    createTempDirectory(context),
-    `${cases}/default-check/forget-vote.variant.ts`,
-  ];
+  const [out, broken] = [createTempDirectory(context), findCase("forget-vote.variant.ts")];
   const narrow = ["--scenario", "bootstrap", "--delay", "0", "--property", "ElectionSafety"];
   await runQuorate("check", "mutant:minority-quorum", ...narrow, "--out", out);
   const trace = join(
@@ -65,6 +61,6 @@ test.for([
   ["piggyback", "MsgPreVoteResp.logTerm"],
 ])("the report on %s names the field that holds a term or an index", async ([name, field]) => {
   const args = ["--property", "ElectionRounds", "--election-tick", "3"];
-  const { out } = await runQuorate("check", `${cases}/plan/${name}.mjs`, ...args);
+  const { out } = await runQuorate("check", findCase(`${name}.mjs`), ...args);
   expect(out.replaceAll(/\s+/g, " ")).toContain(`the module's ${field} holds`);
 });

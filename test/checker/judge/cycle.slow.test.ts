@@ -1,7 +1,6 @@
 /** Tests which cycles the judge takes to be endless, and what a search does after a rejection. */
 
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
@@ -19,8 +18,7 @@ import { createCluster } from "#model/reductions/compose.ts";
 import type { ModelOptions } from "#checker/plan/options/schema.ts";
 import { recordTrace } from "#traces/format/record.ts";
 import { check } from "#test/support/api.ts";
-
-const findCase = (name: string): string => join(import.meta.dirname, "cases", name);
+import { findCase } from "#test/support/corpus.ts";
 
 /** Reads a scenario in which one number is replaced. */
 const readScenario = (name: string, old: string, value: number) =>

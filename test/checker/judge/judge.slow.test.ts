@@ -1,7 +1,5 @@
 /** Tests that every invariant is judged on every trace. */
 
-import { join } from "node:path";
-
 import { expect, test } from "vitest";
 
 import { Limits } from "#checker/explore/limits.ts";
@@ -10,8 +8,9 @@ import { resolveProperties } from "#checker/plan/options/user-files.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { decideVerdict } from "#checker/plan/verdict.ts";
 import { verifyTrace } from "#checker/replay/verify.ts";
+import { findCase } from "#test/support/corpus.ts";
 
-const variant = join(import.meta.dirname, "cases/panics-on-heartbeat.mjs");
+const variant = findCase("panics-on-heartbeat.mjs");
 const options = { scenario: "bootstrap", members: 2, electionTick: 3, crashes: 0, restarts: 0 };
 const plan = (name: string) => resolvePlan(variant, options, resolveProperties([name]));
 

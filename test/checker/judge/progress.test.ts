@@ -1,13 +1,10 @@
 /** Tests that slow progress and the bounds of a model are not taken for violations. */
 
-import { join } from "node:path";
-
 import { expect, test } from "vitest";
 
 import { verifyTrace } from "#checker/replay/verify.ts";
 import { check } from "#test/support/api.ts";
-
-const findCase = (name: string): string => join(import.meta.dirname, "cases", name);
+import { findCase } from "#test/support/corpus.ts";
 
 async function checkCase(variant: string, scenario: string, ...properties: string[]) {
   const found = await check({ variant, scenario: findCase(scenario) }, { properties });

@@ -19,6 +19,7 @@ import {
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
 import { checkSetup } from "#test/support/model.ts";
 import { testSeed } from "#test/support/seeded.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 test.for(["etcd-3.6", "etcd-3.7", "etcd-3.6+append-time"])(
   "%s recovers from every such start",
@@ -66,8 +67,7 @@ test.for([
 ] as const)(
   `the generated starts find the livelock of %s (seed ${testSeed})`,
   async ([name, start]) => {
-    const path = new URL(`../variants/cases/livelock/${name}.variant.mjs`, import.meta.url);
-    const plan = resolvePlan(fileURLToPath(path), { seed: testSeed });
+    const plan = resolvePlan(findCase(name), { seed: testSeed });
     const { traces } = await check(
       plan.filter(({ id }) => id === "generated-starts"),
       new Limits(),

@@ -1,7 +1,6 @@
 /** Tests that the guided moves and the generated starts make joint changes of every mix. */
 
 import assert from "node:assert/strict";
-import { join } from "node:path";
 
 import { uniq } from "es-toolkit";
 import { test } from "vitest";
@@ -19,6 +18,7 @@ import { resolveSetupRules } from "#model/cluster/setup.ts";
 import { applyConfChange, membershipOf } from "#model/raft/membership.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
 import { testSeed } from "#test/support/seeded.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 const setup = buildModel("etcd-3.6+joint", { scenario: "replace-member" });
 
@@ -50,7 +50,7 @@ test("the joint starts mix all kinds of change, and can be saved", () => {
 });
 
 test(`the generated starts find that joint consensus never ends (seed ${testSeed})`, async () => {
-  const path = join(import.meta.dirname, "../variants/cases/stuck/never-leaves.variant.mjs");
+  const path = findCase("never-leaves.variant.mjs");
   const plan = resolvePlan(path, { seed: testSeed }).filter(({ id }) => id === "generated-starts");
   const trace = (await check(plan, new Limits())).traces["EventuallyCommitted"]!;
   assert.match(trace.reason, /joint consensus never ends by itself/);

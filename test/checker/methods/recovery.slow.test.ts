@@ -8,25 +8,25 @@ import { testSeed } from "#test/support/seeded.ts";
 import { verifyTrace } from "#checker/replay/verify.ts";
 import { runCheckAndParseReport } from "#test/checker/variants/support.ts";
 import { checkRecovery } from "./recovery.support.ts";
+import { findCase } from "#test/support/corpus.ts";
 
-const stuck = "test/checker/variants/cases/stuck";
 const unreachableGoals = {
-  [`${stuck}/learner-ignores-votes.variant.mjs`]: "elect",
-  [`${stuck}/no-commit-after-change.variant.mjs`]: "catchUp",
-  [`${stuck}/redislabs-49.variant.mjs`]: "catchUp",
-  [`${stuck}/refuses-demotion.variant.mjs`]: "catchUp",
-  [`${stuck}/sole-voter-keeps-answer.variant.mjs`]: "followerRead",
-  [`${stuck}/ovs-1250116.variant.mjs`]: "follow",
-  [`${stuck}/no-resume.variant.mjs`]: "catchUp",
-  [`${stuck}/scylladb-10379.variant.mjs`]: "follow",
-  [`${stuck}/one-read.variant.mjs`]: "read",
-  [`${stuck}/dragonboat-223.variant.mjs`]: "transfer",
-  [`${stuck}/patient.variant.ts`]: "elect",
-  [`${stuck}/snapshot-keeps-members.variant.mjs`]: "apply",
-  [`${stuck}/promotes-when-elected.variant.mjs`]: "elect",
-  [`${stuck}/stale-change-flag.variant.mjs`]: "change",
-  [`${stuck}/sticky-forever.variant.mjs`]: "elect",
-  [`${stuck}/transfer-never-ends.variant.mjs`]: "commit",
+  [findCase("learner-ignores-votes.variant.mjs")]: "elect",
+  [findCase("no-commit-after-change.variant.mjs")]: "catchUp",
+  [findCase("redislabs-49.variant.mjs")]: "catchUp",
+  [findCase("refuses-demotion.variant.mjs")]: "catchUp",
+  [findCase("sole-voter-keeps-answer.variant.mjs")]: "followerRead",
+  [findCase("ovs-1250116.variant.mjs")]: "follow",
+  [findCase("no-resume.variant.mjs")]: "catchUp",
+  [findCase("scylladb-10379.variant.mjs")]: "follow",
+  [findCase("one-read.variant.mjs")]: "read",
+  [findCase("dragonboat-223.variant.mjs")]: "transfer",
+  [findCase("patient.variant.ts")]: "elect",
+  [findCase("snapshot-keeps-members.variant.mjs")]: "apply",
+  [findCase("promotes-when-elected.variant.mjs")]: "elect",
+  [findCase("stale-change-flag.variant.mjs")]: "change",
+  [findCase("sticky-forever.variant.mjs")]: "elect",
+  [findCase("transfer-never-ends.variant.mjs")]: "commit",
   "checker/examples/bugs/etcd-8243.json": "elect",
   "checker/examples/bugs/etcd-8501.json": "elect",
   "checker/examples/bugs/etcd-10355.json": "elect",
@@ -47,7 +47,7 @@ test.for([
   ["never-applies", /can never (apply|elect)/],
   ["never-leaves", /can never leave joint consensus by itself/],
 ] as const)(`%s has a trap, which replays with seed ${testSeed}`, async ([name, reason]) => {
-  const { trace } = await checkRecovery(`${stuck}/${name}.variant.mjs`);
+  const { trace } = await checkRecovery(findCase(`${name}.variant.mjs`));
   assert.match(trace!.reason, reason);
   assert.ok(verifyTrace(trace!, null).ok);
 });

@@ -1,7 +1,6 @@
 /** Tests the goals of recovery from given states, in which a module is trapped and its base is not. */
 
 import assert from "node:assert/strict";
-import { join } from "node:path";
 
 import { test } from "vitest";
 
@@ -10,6 +9,7 @@ import { resolveModelOptions } from "#checker/plan/options/setup.ts";
 import { isGoalOwed, recoveryGoals } from "#checker/properties/recovery.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 const enter = { kind: "enterJoint", changes: [{ kind: "addLearner", member: "b" }] } as const;
 
@@ -30,7 +30,7 @@ function describePair(commit: number, applied?: number): ScenarioFile {
 
 /** Lists the goals that a variant owes and cannot reach. */
 function listTraps(variant: string, scenario: ScenarioFile): string[] {
-  const path = join(import.meta.dirname, `../variants/cases/stuck/${variant}.variant.mjs`);
+  const path = findCase(`${variant}.variant.mjs`);
   const own = resolveModelOptions(variant.startsWith("etcd") ? variant : path, {});
   const setup = { ...resolveModelOptions("etcd-3.6+joint", { scenario }), variant: own.variant };
   const [{ localStates }] = createUnreducedCluster(setup).initial;

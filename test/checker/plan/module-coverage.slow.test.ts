@@ -1,5 +1,3 @@
-import { join } from "node:path";
-
 import { expect, test } from "vitest";
 
 import { describeEvidence, describeVerdict } from "#checker/cli/output/result-text.ts";
@@ -8,9 +6,10 @@ import { Limits } from "#checker/explore/limits.ts";
 import { check } from "#checker/plan/check.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { scaleSamples } from "#test/support/api.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 /** It acts only if a server has paused, which neither search allows in these options. */
-const variant = join(import.meta.dirname, "../variants/cases/stuck/never-resumes.variant.mjs");
+const variant = findCase("never-resumes.variant.mjs");
 
 test.for([
   ["recovery", "the change never runs in the sample"],

@@ -1,14 +1,13 @@
 /** Tests that `--skip` hides only the skipped property, and that a default check ends at a violation. */
 
-import { join } from "node:path";
-
 import { expect, test } from "vitest";
 
 import type { VariantModule } from "#checker/api.ts";
 import { check } from "#test/support/api.ts";
 import { runCheckAndParseReport } from "#test/checker/variants/support.ts";
+import { findCase } from "#test/support/corpus.ts";
 
-const neverCommit = join(import.meta.dirname, "cases/verdicts/never-commit.mjs");
+const neverCommit = findCase("never-commit.mjs");
 
 test("to skip a livelock is also to skip the rounds and the write that it holds up", async () => {
   const options = "--scenario rejoin --no-out --skip EventuallyStableLeader --election-tick 3";

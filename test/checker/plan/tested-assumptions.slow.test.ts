@@ -1,7 +1,5 @@
 /** Tests that a verdict says so if it rests on an assumption about a module that was only tested. */
 
-import { join } from "node:path";
-
 import { expect, test } from "vitest";
 
 import { formatCheckReport } from "#checker/cli/output/check-report.ts";
@@ -13,14 +11,14 @@ import { resolvePlan } from "#checker/plan/plan.ts";
 import { buildCheckReport } from "#checker/plan/results.ts";
 import type { CheckReport } from "#checker/reports/check.ts";
 import { runCheckAndParseReport } from "#test/checker/variants/support.ts";
+import { findCase } from "#test/support/corpus.ts";
 
-const findCase = (name: string): string => join(import.meta.dirname, "cases/verdicts", name);
 const formatScreen = (report: CheckReport, isVerbose = false): string =>
   formatCheckReport(report, () => undefined, isVerbose).join("\n");
 const footnote = /\* if the module only compares terms and indexes; tested on [1-9][\d,]* steps/;
 const inRejoin = "--scenario rejoin --election-tick 3 --property ElectionSafety";
 
-test.for(["rotating.mjs", "long-timeout.mjs"])("the proof for %s is marked", async (name) => {
+test.for(["rotating.mjs", "longer-timeout.mjs"])("the proof for %s is marked", async (name) => {
   const options = "--network async --property safety --max-entries 1";
   const screen = formatScreen((await runCheckAndParseReport(findCase(name), options)).report);
   expect(screen).toMatch(/invariants\) +holds\* +on any network/);

@@ -6,16 +6,16 @@ import { verifyTrace } from "#checker/replay/verify.ts";
 import type { ModelOptions } from "#checker/plan/options/schema.ts";
 import { check } from "#test/support/api.ts";
 import { checkRecovery } from "#test/checker/methods/recovery.support.ts";
+import { findCase } from "#test/support/corpus.ts";
 
-const cases = "test/checker/properties/cases";
-const healthy = { scenario: `${cases}/healthy.json` };
+const healthy = { scenario: findCase("healthy-pair.json") };
 
 async function checkWrite(
   variant: string,
   options: ModelOptions,
   property = "EventuallyCommitted",
 ) {
-  const name = variant.startsWith("etcd") ? variant : `${cases}/${variant}`;
+  const name = variant.startsWith("etcd") ? variant : findCase(variant);
   const { results, traces } = await check(
     { variant: name, ...options },
     { properties: [property] },
@@ -41,13 +41,13 @@ test.for([
   ["resign-after-write.mjs", healthy],
   ["hands-over-on-write.mjs", healthy],
   ["hands-over-on-write.mjs", { ...healthy, preVote: false }],
-  ["flex-cq.ts", { scenario: `${cases}/two-left.json` }],
+  ["flex-cq.ts", { scenario: findCase("two-left.json") }],
 ] as const)("the write of %s is committed, with %o", async ([variant, options]) => {
   assert.equal((await checkWrite(variant, options)).verdict, "holds");
 });
 
 test("a violation without a write does not speak of one", async () => {
-  const { reason } = await checkWrite("etcd-3.6", { scenario: `${cases}/old-entry.json` });
+  const { reason } = await checkWrite("etcd-3.6", { scenario: findCase("old-entry.json") });
   assert.match(reason!, /^an entry in a stable leader's log/);
 });
 
@@ -55,12 +55,12 @@ test("a lost majority is put down to the panics that caused it, or else to the p
   const property = "EventuallyStableLeader";
   const panics = await checkWrite("panic-on-write.mjs", { ...healthy, proposals: 1 }, property);
   assert.match(panics.reason!, /after a panic of b/);
-  const two = await checkWrite("flex-cq.ts", { scenario: `${cases}/two-left.json` }, property);
+  const two = await checkWrite("flex-cq.ts", { scenario: findCase("two-left.json") }, property);
   assert.match(two.reason!, /the majority that this property asks for/);
 });
 
 test("the empty entry of a new leader is no way out for the goal of a write", async () => {
-  const { trace } = await checkRecovery(`${cases}/discards-write.mjs`, 0.2);
+  const { trace } = await checkRecovery(findCase("discards-write.mjs"), 0.2);
   assert.equal(trace?.claim.goal, "commit");
   assert.ok(verifyTrace(trace).ok);
 });

@@ -1,29 +1,27 @@
 /** Rounds and step-downs are counted from states and messages, whatever a module logs. */
 
 import assert from "node:assert/strict";
-import { join } from "node:path";
 
 import { test } from "vitest";
 
 import { writeModule } from "#test/checker/variants/modules.support.ts";
 import { runCheckAndParseReport } from "#test/checker/variants/support.ts";
-
-const inCases = (name: string): string => join(import.meta.dirname, "cases", name);
+import { findCase } from "#test/support/corpus.ts";
 
 async function decide(variant: string, scenario: string, property: string): Promise<string> {
   const options = `--property ${property} --scenario`;
-  const { result } = await runCheckAndParseReport(variant, options, inCases(scenario));
+  const { result } = await runCheckAndParseReport(variant, options, findCase(scenario));
   return result(property).verdict;
 }
 
 test("a round counts if its winner resigns in the same step", async () => {
-  const variant = inCases("resign-once.mjs");
+  const variant = findCase("resign-once.mjs");
   assert.equal(await decide(variant, "sole-voter.json", "ElectionRounds:1"), "violated");
   assert.equal(await decide(variant, "sole-voter.json", "ElectionRounds:2"), "holds");
 });
 
 test("a failed quorum check is no step-down, even if it is not logged", async () => {
-  const verdict = await decide(inCases("silent.mjs"), "leader-cut-off.json", "StepDowns:0");
+  const verdict = await decide(findCase("silent.mjs"), "leader-cut-off.json", "StepDowns:0");
   assert.equal(verdict, "holds");
 });
 

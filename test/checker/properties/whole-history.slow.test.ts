@@ -9,9 +9,7 @@ import type { Trace } from "#traces/format/documents.ts";
 import type { CheckReport } from "#checker/reports/check.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
-
-const findCase = (name: string): string =>
-  /\.(mjs|json)$/.test(name) ? join(import.meta.dirname, "cases", name) : name;
+import { findCase } from "#test/support/corpus.ts";
 
 const run = (line: string, ...more: string[]) =>
   runQuorate(...line.split(" ").map(findCase), ...more);
@@ -22,12 +20,12 @@ test.each([
   ["keeps-vote.mjs --scenario ahead.json", "ElectionRounds:1", "holds"],
   ["first-write.mjs --scenario led-three.json --proposals 1", "EventuallyCommitted", "violated"],
   [
-    "noop-each-tick.mjs --scenario healthy.json --max-states 1000",
+    "noop-each-tick.mjs --scenario healthy-pair.json --max-states 1000",
     "EventuallyCommitted",
     "unknown",
   ],
   [
-    "noop-drops-writes.mjs --scenario healthy.json --max-states 1000",
+    "noop-drops-writes.mjs --scenario healthy-pair.json --max-states 1000",
     "EventuallyCommitted",
     "unknown",
   ],
@@ -46,14 +44,14 @@ test("a write that fails is found although the livelock of the base is skipped",
 
 test("the first line of a pass names an invariant that its trace violates", async () => {
   const { out } = await run(
-    "check late-bug.mjs --scenario ../../judge/cases/terms-behind.json --property TimeToStableLeader",
+    "check late-bug.mjs --scenario terms-behind.json --property TimeToStableLeader",
   );
   expect(out).toMatch(/^PASS [^.]*but violates\s+VoteOncePerTerm\./);
 });
 
 test("an invariant that is violated behind a gap of terms is violated", async () => {
   const { out } = await run(
-    "check late-bug.mjs --scenario ../../judge/cases/terms-behind.json --property VoteOncePerTerm",
+    "check late-bug.mjs --scenario terms-behind.json --property VoteOncePerTerm",
   );
   expect(out).toMatch(/^FAIL {2}late-bug violates VoteOncePerTerm/);
 });

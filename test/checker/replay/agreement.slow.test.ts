@@ -20,16 +20,16 @@ import { check } from "#test/support/api.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 const find = (path: string): string => join(repositoryRoot, path);
-const findCase = (name: string): string => find(`test/checker/replay/cases/${name}`);
 const survivor = find("checker/examples/variants/one-down.json");
 
 const anyVariant = fc.constantFrom(
   ...["etcd-3.1.4", "etcd-3.1.4+prevote", "etcd-3.4", "etcd-3.6", "raft-basic"],
   ...["mutant:minority-quorum", "mutant:pre-vote-changes-term"],
   find("checker/examples/variants/witness.variant.ts"),
-  find("test/checker/variants/cases/everyday/fixed-timeout.variant.mjs"),
+  findCase("fixed-timeout.variant.mjs"),
   findCase("always.mjs"),
 );
 

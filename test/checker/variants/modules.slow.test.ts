@@ -13,6 +13,7 @@ import { resolvePlan } from "#checker/plan/plan.ts";
 import { resolveProperties } from "#checker/plan/options/user-files.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { unchanged, writeLoadDetectingModule, writeModule } from "./modules.support.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 test("a worker thread rejects a job whose module has not already been loaded", async (context) => {
   // The absent-member proof runs first here, and builds its cluster without loading the module.
@@ -116,7 +117,7 @@ test("the scenario reads checks a module, and finds a stale read that depends on
 });
 
 test("a violation that needs a module's hidden state is reported as impurity", async () => {
-  const file = "test/checker/variants/cases/hidden-counter.variant.mjs";
+  const file = findCase("hidden-counter.variant.mjs");
   const { code, err } = await runQuorate("check", file, "--quick", "--quiet");
   assert.match(err, /step\(\) is impure.*node\.vote/);
   assert.equal(code, 2);

@@ -1,8 +1,6 @@
-/** Checks safety on any network for the safe and unsafe modules in `cases/` and the examples. */
+/** Checks safety on any network for the safe and unsafe modules in the corpus and the examples. */
 
 import assert from "node:assert/strict";
-import { readdirSync } from "node:fs";
-import { fileURLToPath } from "node:url";
 
 import { once } from "es-toolkit";
 import { test } from "vitest";
@@ -19,10 +17,9 @@ import type { ModelOptions } from "#checker/plan/options/schema.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { resolveExampleVariantPath } from "./support.ts";
 import { describeReason } from "#checker/methods/reasons.ts";
+import { findCase, listCases } from "#test/support/corpus.ts";
 
-const resolveCase = (path: string): string =>
-  fileURLToPath(new URL(`cases/${path}`, import.meta.url));
-const resolveModule = (name: string): string => resolveCase(`${name}.variant.mjs`);
+const resolveModule = (name: string): string => findCase(`${name}.variant.mjs`);
 
 /** Runs a single method, with logs of one entry in the proof. */
 async function runMethod(
@@ -76,13 +73,10 @@ const unsafeModules = {
 
 test("the random search finds a short trace for every unsafe module, and it replays", async () => {
   const listed = Object.values(unsafeModules).flat();
-  assert.deepEqual(
-    listed.map((name) => `${name}.variant.mjs`).sort(),
-    readdirSync(resolveCase("unsafe")).sort(),
-  );
+  assert.deepEqual(listed.map((name) => `${name}.variant.mjs`).sort(), listCases("fail/unsafe"));
   for (const [property, names] of Object.entries(unsafeModules)) {
     for (const name of names) {
-      const { findings } = await runMethod(randomSearch, resolveModule(`unsafe/${name}`), property);
+      const { findings } = await runMethod(randomSearch, resolveModule(name), property);
       const trace = findings[0]?.trace ?? assert.fail(`${name}: no violation`);
       assert.ok(replay(trace).ok, name);
       assert.ok(trace.steps.length <= 80, name);
@@ -91,7 +85,7 @@ test("the random search finds a short trace for every unsafe module, and it repl
 });
 
 test("a duplicated vote that is counted twice is unsafe with five members", async () => {
-  const variant = resolveModule("default-check/duplicate-vote");
+  const variant = resolveModule("duplicate-vote");
   const { findings } = await runMethod(randomSearch, variant, "ElectionSafety", { members: 5 });
   assert.equal(replay(findings[0]!.trace!).ok, true);
 });
@@ -99,17 +93,13 @@ test("a duplicated vote that is counted twice is unsafe with five members", asyn
 for (const name of ["gap-three", "long-timeout", "member-three-revotes", "own-desperate"]) {
   test(`the proof alone does not accept ${name}`, async () => {
     // This module never panics, so the proof attempts no counterexample.
-    const { findings } = await runMethod(
-      termByTermProof,
-      resolveModule(`unsafe/${name}`),
-      "NoPanic",
-    );
+    const { findings } = await runMethod(termByTermProof, resolveModule(name), "NoPanic");
     assert.equal(findings[0]!.verdict, "unknown");
   });
 }
 
 test("the proof does not accept a module that changes a step only beyond the bound on logs", async () => {
-  const variant = resolveModule("beyond-bound/older-term-commit");
+  const variant = resolveModule("older-term-commit");
   const { findings } = await runMethod(termByTermProof, variant, "LeaderCompleteness");
   assert.equal(findings[0]!.verdict, "unknown");
   assert.match(
@@ -121,11 +111,9 @@ test("the proof does not accept a module that changes a step only beyond the bou
 const safeModules = {
   "member IDs": resolveExampleVariantPath("priority.variant.ts"),
   "which member campaigns": resolveExampleVariantPath("witness.variant.ts"),
-  "its own state": resolveModule("safe/second-request"),
-  "its timers": resolveModule("safe/staggered"),
-  "rejected votes, and is unsafe only with five members": resolveModule(
-    "default-check/duplicate-vote",
-  ),
+  "its own state": resolveModule("second-request"),
+  "its timers": resolveModule("staggered"),
+  "rejected votes, and is unsafe only with five members": resolveModule("duplicate-vote"),
 };
 
 const proveBaseVariant = once(() => runMethod(termByTermProof, "etcd-3.4", "safety", {}, 0.1));
@@ -149,7 +137,7 @@ const checkAnyNetwork = (name: string, ...options: string[]) =>
 
 test("a module that holds is reported with the seed and the number of tested steps", async () => {
   const { code, out } = await checkAnyNetwork(
-    "safe/lease-skipped",
+    "lease-skipped",
     "--max-entries",
     "1",
     "--seed",
@@ -166,19 +154,19 @@ test("a module that holds is reported with the seed and the number of tested ste
 });
 
 test("an invariant that is vacuous on any network gives exit code 3", async () => {
-  const { code, out } = await checkAnyNetwork("safe/never-commits");
+  const { code, out } = await checkAnyNetwork("never-commits");
   assert.equal(code, 3);
   assert.match(out, /^ +Safety \(\d+ invariants\) +vacuous +on any network, for 2/m);
 });
 
 test("an invariant that only the abstraction exercises is unknown", async () => {
-  const variant = resolveModule("safe/no-pre-votes");
+  const variant = resolveModule("no-pre-votes");
   const { findings } = await runMethod(termByTermProof, variant, "ElectionSafety", {}, 0.1);
   assert.match(listReasons(findings[0]!).map(describeReason).join(), /may be vacuous/);
 });
 
 test("a module is not blamed for an input that the proof made up", async () => {
-  const variant = resolveModule("safe/throws-on-made-up");
+  const variant = resolveModule("throws-on-made-up");
   const { findings } = await runMethod(termByTermProof, variant, "ElectionSafety", {}, 0.1);
   assert.equal(findings[0]!.verdict, "unknown");
 });

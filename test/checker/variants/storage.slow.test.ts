@@ -1,6 +1,6 @@
 /** Tests that the samples find published bugs of storage, and that the reference agrees with the search. */
 
-import { readdirSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { expect, test } from "vitest";
@@ -15,13 +15,11 @@ import { repositoryRoot } from "#test/support/repository.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
+import { findCase, listCases } from "#test/support/corpus.ts";
 
-const cases = join(import.meta.dirname, "cases");
-const listCases = (folder: string) =>
-  readdirSync(join(cases, folder)).map((name) => join(folder, name));
-const locate = (name: string): string => (name.endsWith(".ts") ? join(cases, name) : name);
+const locate = (name: string): string => (name.endsWith(".ts") ? findCase(name) : name);
 
-test.for([...listCases("storage"), "etcd-3.5.4+parallel-fsync"])(
+test.for([...listCases("fail/storage"), "etcd-3.5.4+parallel-fsync"])(
   "a sample finds a violation of %s",
   async (name, context) => {
     const sample = resolveWholeSample(locate(name), { seed: getTestSeed(context) });
@@ -31,7 +29,7 @@ test.for([...listCases("storage"), "etcd-3.5.4+parallel-fsync"])(
   },
 );
 
-test.for([...listCases("storage-safe"), "etcd-3.6+parallel-fsync"])(
+test.for([...listCases("pass/storage"), "etcd-3.6+parallel-fsync"])(
   "a sample finds no violation of %s",
   async (name, context) => {
     const sample = resolveWholeSample(locate(name), { seed: getTestSeed(context) });
@@ -48,12 +46,7 @@ test.for([
   ["etcd-3.5.4+parallel-fsync", "StateMachineSafety", "violated", soleVoter],
   ["etcd-3.6+no-fsync", "CommittedEntriesSurvive", "holds", soleVoter],
   ["etcd-3.6+no-fsync", "NoPanic", "violated", twoVoters],
-  [
-    "storage/vote-before-term.variant.ts",
-    "VoteOncePerTerm",
-    "violated",
-    { ...twoVoters, transfers: 1 },
-  ],
+  ["vote-before-term.variant.ts", "VoteOncePerTerm", "violated", { ...twoVoters, transfers: 1 }],
 ] as const)(
   "the reference agrees on %s, where %s: %s",
   async ([name, property, verdict, options]) => {

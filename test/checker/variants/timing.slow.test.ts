@@ -16,12 +16,13 @@ import { check, scaleSamples } from "#test/support/api.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { writeFile } from "./modules.support.ts";
-import { edit, examplePath, findDesign } from "./timing.support.ts";
+import { edit, examplePath } from "./timing.support.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 const planTimedSample = (variant: string, seed: number) =>
   resolvePlan(variant, { seed }).filter(({ id }) => id === "timed-search");
 
-const onDemand = findDesign("lease-on-demand");
+const onDemand = findCase("lease-on-demand");
 
 const declare = (base: string, timing: string): string =>
   writeFile(`export const variant = { extends: "${base}", timing: ${timing} };`);
@@ -48,7 +49,7 @@ test.for([
   expect([...missing]).toEqual([]);
 });
 
-test.for([examplePath, findDesign("lease-fixed"), findDesign("lease-from-send"), onDemand])(
+test.for([examplePath, findCase("lease-fixed"), findCase("lease-from-send"), onDemand])(
   "the timed sample raises no alarm for %s",
   async (variant, context) => {
     const plan = scaleSamples(planTimedSample(variant, getTestSeed(context)), 0.15);
@@ -62,7 +63,7 @@ const withoutWait = () => edit("{ quiet: rules.electionTick }", "{}");
 test.for<[string, () => string, string]>([
   ["does not wait after a restart", withoutWait, "restart"],
   ["counts from a late answer", () => edit("skew: 1, delay: 0", "skew: 1"), "read"],
-  ["ignores the age of an answer", () => edit(" - age", "", findDesign("lease-from-send")), "read"],
+  ["ignores the age of an answer", () => edit(" - age", "", findCase("lease-from-send")), "read"],
   [
     "a read renews from a late answer",
     () => edit("left, isGranted: true", "left: span, isGranted: true", onDemand),
@@ -75,8 +76,8 @@ test.for<[string, () => string, string]>([
   ],
   ["is one tick too long", () => edit("electionTick - 2", "electionTick - 1"), "lose"],
   ["is shortened by the tick advance", () => edit("+no-tick-advance", ""), "advance"],
-  ["is checked only from time to time", () => findDesign("sofa-jraft-34"), "lose"],
-  ["outlasts a transfer", () => findDesign("tikv-1593"), "transfer"],
+  ["is checked only from time to time", () => findCase("sofa-jraft-34"), "lose"],
+  ["outlasts a transfer", () => findCase("tikv-1593"), "transfer"],
   ["is etcd's", () => declare("etcd-3.6+lease-reads", "{ skew: 1, delay: 0 }"), "read"],
 ])("a lease that %s serves a stale read", async ([, getVariant, kind], context) => {
   const { traces } = await runPlan(
@@ -109,14 +110,14 @@ test("a lease without timing is told about it, and its trace does not count with
   expect(out.replaceAll("\n", " ")).toContain("declare its bounds, as in timing:");
 
   const trace = (await check({ variant, seed })).traces["LinearizableReads"]!;
-  const timed = resolveVariant(findDesign("lease-ok"));
+  const timed = resolveVariant(findCase("lease-ok"));
   expect(() => planForVariant(trace, timed, null)).toThrow(/only with timing.skew 1/);
   const forged = replay({ ...trace, variant: timed.name, rules: timed.rules });
   expect(JSON.stringify(forged)).toContain("only with timing.skew 1");
 });
 
 test("the bounds name the timing, and no advice follows", async () => {
-  const { code, out } = await runQuorate("check", findDesign("sofa-jraft-34"), "--no-out");
+  const { code, out } = await runQuorate("check", findCase("sofa-jraft-34"), "--no-out");
   const text = out.replaceAll(/\s+/g, " ");
   expect(code).toBe(1);
   expect(text).toContain(

@@ -21,6 +21,7 @@ import {
   stopClock,
   waitForText,
 } from "./browser.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 /** Returns the page that `quorate play` writes for arguments that are separated by spaces. */
 const writePage = memoize(async (args: string): Promise<string> => {
@@ -155,7 +156,7 @@ describe("time runs", () => {
   });
 
   test("a module's own messages and notices are played, and its inputs are offered", async () => {
-    const file = "test/checker/variants/cases/designs/quiesce-ok.mjs";
+    const file = findCase("quiesce-ok.mjs");
     await withPage(await writePage(file), { hasMotion: true }, async ({ page }) => {
       await page.clock.runFor(2000);
       await pressButton(page, "gets nodeDown about S3", "S2");

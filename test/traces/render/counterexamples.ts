@@ -1,16 +1,10 @@
 /** Finds small counterexamples to each kind of invariant, for the tests of their pages. */
 
-import { join } from "node:path";
-
 import type { UserProperty } from "#checker/api.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import type { ModelOptions } from "#checker/plan/options/schema.ts";
 import { check } from "#test/support/api.ts";
-
-const findCase = (name: string): string =>
-  /\.(mjs|json)$/.test(name)
-    ? join(import.meta.dirname, "../../checker/properties/cases", name)
-    : name;
+import { findCase } from "#test/support/corpus.ts";
 
 /** `model` is a variant and a scenario. Each is built in, or a case of the properties' tests. */
 export async function findViolation(

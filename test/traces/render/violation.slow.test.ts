@@ -47,7 +47,7 @@ test.for([
     ["0 c leads term 2 by [a,b,c]", "5 a leads term 2 by []"],
   ],
   [
-    "stale-vote.mjs three-equal.json",
+    "counts-stale-vote.mjs three-equal.json",
     "ElectionSafety",
     { network: "async", maxCampaigns: 4 },
     ["8 a leads term 4 by [a]", "13 b leads term 4 by [b,c]"],

@@ -1,7 +1,6 @@
 /** Each method must decide an invariant for histories, or decline. */
 
 import assert from "node:assert/strict";
-import { join } from "node:path";
 
 import { test } from "vitest";
 
@@ -17,9 +16,9 @@ import { resolvePlan } from "#checker/plan/plan.ts";
 import type { ModelOptions } from "#checker/plan/options/schema.ts";
 import { tryProof } from "#test/support/proofs.ts";
 import { writeModule } from "#test/checker/variants/modules.support.ts";
+import { findCase } from "#test/support/corpus.ts";
 
-const inCases = (name: string): string => join(import.meta.dirname, "../../properties/cases", name);
-const volatileCommit = inCases("../../variants/cases/safe/volatile-commit.variant.mjs");
+const volatileCommit = findCase("volatile-commit.variant.mjs");
 
 /** Runs one method, and returns its verdict on each property with the sizes of its searches. */
 async function decide(method: Method, variant: string, names: string, options: ModelOptions = {}) {
@@ -44,16 +43,16 @@ const commitProperties = "StateMachineSafety,LeaderCompleteness,CommittedEntries
 
 /** Modules whose violation no single state or step shows. */
 const brokenModules: [string, string, ModelOptions][] = [
-  ["amnesia.mjs", commitProperties, { scenario: inCases("committed-pair.json") }],
+  ["amnesia.mjs", commitProperties, { scenario: findCase("committed-pair.json") }],
   ["take-over.mjs", "ElectionSafety", leaderCrash],
   ["late-voted-take-over.mjs", "ElectionSafety", leaderCrash],
-  ["rewrite.mjs", "LeaderAppendOnly,LogMatching", { scenario: inCases("led-pair.json") }],
-  ["unrecorded-vote.mjs", "VoteOncePerTerm", { scenario: inCases("three-equal.json"), delay: 1 }],
+  ["rewrite.mjs", "LeaderAppendOnly,LogMatching", { scenario: findCase("led-pair.json") }],
+  ["unrecorded-vote.mjs", "VoteOncePerTerm", { scenario: findCase("three-equal.json"), delay: 1 }],
 ];
 
 for (const [name, properties, options] of brokenModules) {
   test(`the exact search refutes ${name}, and no proof accepts it`, async () => {
-    const variant = inCases(name);
+    const variant = findCase(name);
     assert.equal(
       (await decide(invariantSearch, variant, properties, options)).verdicts,
       "violated",
@@ -72,12 +71,12 @@ test.for([
   ["rewrite.mjs", "LogMatching"],
   ["unrecorded-vote.mjs", "VoteOncePerTerm"],
 ] as const)("a sample refutes %s for %s", async ([name, property]) => {
-  assert.equal((await decide(randomSearch, inCases(name), property)).verdicts, "violated");
+  assert.equal((await decide(randomSearch, findCase(name), property)).verdicts, "violated");
 });
 
 test("a restart may forget the commit index, and no method needs a history to see that", async () => {
   const options = {
-    scenario: inCases("committed-pair.json"),
+    scenario: findCase("committed-pair.json"),
     preVote: true,
     crashes: 1,
     restarts: 1,
@@ -95,7 +94,7 @@ test("a rule that is broken without harm is no violation", async () => {
     writeModule(`if (input.message?.type === "MsgVote" && r.node.vote !== node.id && r.node.term > node.term)
     return set({ vote: 0, lead: input.message.from })`);
   const options = {
-    scenario: inCases("committed-pair.json"),
+    scenario: findCase("committed-pair.json"),
     crashes: 0,
     restarts: 0,
     preVote: true,

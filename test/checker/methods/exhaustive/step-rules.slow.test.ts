@@ -1,8 +1,6 @@
 /** Tests the soundness argument of step-rules.ts on random executions of broken and correct rules. */
 
 import assert from "node:assert/strict";
-import { readdirSync } from "node:fs";
-import { join } from "node:path";
 
 import { test } from "vitest";
 
@@ -15,8 +13,8 @@ import { safetyProperties } from "#checker/properties/properties.ts";
 import { loadVariantSteps } from "#checker/variants/load.ts";
 import { resolveWholeSample } from "#test/support/plan.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
+import { findCase, listCases } from "#test/support/corpus.ts";
 
-const unsafe = join(import.meta.dirname, "../../variants/cases/unsafe");
 const withHistory = safetyProperties.filter(({ history }) => history !== undefined);
 
 /** Yields the executions of a guided sample, each with what the rules say of its steps. */
@@ -43,11 +41,9 @@ function monitorSteps({ runner: { start, step, initial }, execution }: Nemesis):
 
 test("an execution that violates an invariant breaks a rule on which that one rests", (context) => {
   const violated = new Set<string>();
-  const cases = ["amnesia.mjs", "rewrite.mjs"].map((name) =>
-    join("../../../properties/cases", name),
-  );
-  for (const name of [...readdirSync(unsafe), ...cases]) {
-    for (const nemesis of sample(join(unsafe, name), getTestSeed(context), 5000)) {
+  const cases = ["amnesia.mjs", "rewrite.mjs"];
+  for (const name of [...listCases("fail/unsafe"), ...cases]) {
+    for (const nemesis of sample(findCase(name), getTestSeed(context), 5000)) {
       const { violations } = nemesis.execution.past;
       for (const invariant of withHistory.filter(({ history }) => violations.has(history!))) {
         violated.add(invariant.name);
@@ -66,7 +62,7 @@ test("an execution that violates an invariant breaks a rule on which that one re
 });
 
 test("a module that only forgets its commit index obeys the rules while its membership is fixed", (context) => {
-  const file = join(unsafe, "../safe/volatile-commit.variant.mjs");
+  const file = findCase("volatile-commit.variant.mjs");
   const executions = [...sample(file, getTestSeed(context), 10_000)].filter(
     ({ runner }) => runner.start.setup.scenario.voters === undefined,
   );

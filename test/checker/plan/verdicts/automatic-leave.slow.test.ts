@@ -1,18 +1,18 @@
 /** Tests that a scenario's joint consensus must end by itself. */
 
 import assert from "node:assert/strict";
-import { join } from "node:path";
 
 import { test } from "vitest";
 
 import { verifyTrace } from "#checker/replay/verify.ts";
 import { check } from "#test/support/api.ts";
+import { findCase } from "#test/support/corpus.ts";
 
-const scenario = join(import.meta.dirname, "cases/swap-auto.json");
+const scenario = findCase("swap-auto.json");
 const properties = ["EventuallyCommitted"];
 
 test("EventuallyCommitted is violated if joint consensus never ends by itself", async () => {
-  const variant = join(import.meta.dirname, "../../variants/cases/stuck/never-leaves.variant.mjs");
+  const variant = findCase("never-leaves.variant.mjs");
   const trace = (await check({ variant, scenario }, { properties })).traces["EventuallyCommitted"]!;
   assert.match(trace.reason, /joint consensus never ends by itself/);
   const verified = verifyTrace(trace);

@@ -1,7 +1,5 @@
 /** Inputs on which a "holds" once left out steps of the model, or a violation took steps that it excludes. */
 
-import { join } from "node:path";
-
 import { expect, test } from "vitest";
 
 import type { ModelOptions, VariantModule } from "#checker/api.ts";
@@ -16,8 +14,7 @@ import { resolveVariant } from "#checker/plan/options/setup.ts";
 import { check, scaleSamples } from "#test/support/api.ts";
 import { slowTest } from "#test/support/suite.ts";
 import { writeFile } from "#test/checker/variants/modules.support.ts";
-
-const findCase = (name: string): string => join(import.meta.dirname, "../cases/every-step", name);
+import { findCase } from "#test/support/corpus.ts";
 
 async function ask(variant: string, options: ModelOptions, property: string, maxStates?: number) {
   const limit = maxStates === undefined ? {} : { maxStates };

@@ -14,13 +14,12 @@ import type { Message } from "#model/raft/message.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { generateScenario } from "#test/tools/fuzz/generate-scenario.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 export interface SmallModel extends ModelOptions {
   readonly variant: string;
   readonly scenario: ScenarioFile;
 }
-
-export const findCase = (name: string): string => join(import.meta.dirname, "cases", name);
 
 export const readCase = (name: string): ScenarioFile =>
   JSON.parse(readFileSync(findCase(`${name}.json`), "utf8")) as ScenarioFile;
@@ -39,9 +38,9 @@ export const anyRelease = fc.constantFrom(
 );
 
 const anyModule = fc.constantFrom(
-  ...["safe", "stuck", "livelock", "everyday"]
-    .map((name) => `test/checker/variants/cases/${name}`)
-    .concat("checker/examples/variants", "test/checker/plan/verdicts/cases")
+  ...["pass/other", "fail/stuck", "fail/livelock", "fail/everyday", "fail/other"]
+    .map((name) => `test/corpus/${name}`)
+    .concat("checker/examples/variants")
     .map((directory) => join(repositoryRoot, directory))
     .flatMap((directory) => readdirSync(directory).map((name) => join(directory, name)))
     .filter((path) => /^export const variant\b/m.test(readFileSync(path, "utf8"))),
@@ -50,9 +49,7 @@ const anyModule = fc.constantFrom(
 /** These fail to elect or to commit in many small scenarios, which few of the other variants do. */
 const anyFailingModule = fc.constantFrom(
   ...["drops-forwarded.mjs", "waits-for-all.mjs"].map(findCase),
-  ...["acknowledges-without-storing.mjs", "deletes-committed-write.mjs"].map((name) =>
-    join(repositoryRoot, "test/reference/cases", name),
-  ),
+  ...["acknowledges-without-storing.mjs", "deletes-committed-write.mjs"].map(findCase),
 );
 
 /** Two running members, with a fault or a request at most. `check` rejects a few of these models. */

@@ -1,20 +1,20 @@
 /** Tests who may campaign while changes are uncommitted, and that files may list members in any order. */
 
 import assert from "node:assert/strict";
-import { join } from "node:path";
 
 import { test } from "vitest";
 
 import { resolveModelOptions } from "#checker/plan/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { check } from "#test/support/api.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 test.for([
   ["etcd-3.6+joint", "voters-out-of-order", "EventuallyStableLeader"],
   ["etcd-3.6+append-time", "added-then-removed", "NoPanic"],
   ["etcd-3.6+append-time", "forgot-commit", "EventuallyStableLeader"],
 ] as const)("%s in %s: %s holds", async ([variant, name, property]) => {
-  const scenario = join(import.meta.dirname, "cases", `${name}.json`);
+  const scenario = findCase(`${name}.json`);
   const { results } = await check({ variant, scenario }, { properties: [property] });
   assert.equal(results[0]!.verdict, "holds");
 });

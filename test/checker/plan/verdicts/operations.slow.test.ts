@@ -5,14 +5,15 @@ import assert from "node:assert/strict";
 import { test } from "vitest";
 
 import { check } from "#checker/api.ts";
-import { findCase, createScenario } from "./operations.support.ts";
+import { createScenario } from "./operations.support.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 test("a removed leader that keeps running drops every write (etcd-io/raft#83)", async () => {
   const changes = [{ kind: "remove", member: "a" }] as const;
   for (const [variant, removedMembers, verdict, summary] of [
     ["etcd-3.6", "stop", "holds", /a removed member stops/],
     ["etcd-3.6", "keep-running", "violated", /a removed member keeps running/],
-    [findCase("safe/step-down-on-removal"), "keep-running", "holds", /keeps running/],
+    [findCase("step-down-on-removal"), "keep-running", "holds", /keeps running/],
   ] as const) {
     const scenario = createScenario({ changes, removedMembers });
     const report = await check({ variant, scenario }, { properties: ["EventuallyCommitted"] });

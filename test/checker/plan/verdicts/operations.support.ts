@@ -1,11 +1,6 @@
 /** Shared by operations.test.ts and operations.slow.test.ts. */
 
-import { fileURLToPath } from "node:url";
-
 import type { ScenarioFile } from "#checker/api.ts";
-
-export const findCase = (name: string): string =>
-  fileURLToPath(new URL(`../../variants/cases/${name}.variant.mjs`, import.meta.url));
 
 const committed = { term: 5, commit: 10, log: [{ term: 5, last: 10 }] };
 export const createScenario = (fields: Partial<ScenarioFile>): ScenarioFile => ({

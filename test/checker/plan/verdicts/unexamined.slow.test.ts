@@ -23,7 +23,8 @@ import { repositoryRoot } from "#test/support/repository.ts";
 import { checkTasks } from "#test/checker/variants/design.support.ts";
 import { writeFile } from "#test/checker/variants/modules.support.ts";
 import { runCheckAndParseReport } from "#test/checker/variants/support.ts";
-import { findCase, readCase } from "./laws.support.ts";
+import { readCase } from "./laws.support.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 const [stable, committed] = ["EventuallyStableLeader", "EventuallyCommitted"];
 
@@ -181,7 +182,7 @@ test.for([
 
 test("no proof passes a write that is lost only before the cluster has settled", async () => {
   const directory = join(repositoryRoot, "test/reference");
-  const variant = join(directory, "cases/deletes-committed-write.mjs");
+  const variant = findCase("deletes-committed-write.mjs");
   const scenario = join(directory, "scenarios/older-entry.json");
   const [task] = resolvePlan(variant, { scenario }, resolveProperties([committed]));
   expect((await tryProof(untimedProof.run(task!, new Limits())))?.findings ?? []).toEqual([]);

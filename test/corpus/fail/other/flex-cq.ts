@@ -1,5 +1,5 @@
 import type { VariantModule } from "quorate";
-import { flexible } from "./flex-lib.ts";
+import { flexible } from "../../parts/flex-lib.ts";
 const flex = flexible(2, (n) => n - 1);
 // CheckQuorum needs only a replication quorum: the leader and one follower.
 export const variant: VariantModule = {

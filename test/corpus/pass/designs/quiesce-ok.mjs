@@ -1,3 +1,3 @@
 // Expected: PASS.
-import { hibernation } from "./hibernation.mjs";
+import { hibernation } from "../../parts/hibernation.mjs";
 export const variant = hibernation({});

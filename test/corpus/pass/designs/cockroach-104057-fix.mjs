@@ -1,3 +1,3 @@
 // Expected: PASS.
-import { quiescence } from "./quiescence.mjs";
+import { quiescence } from "../../parts/quiescence.mjs";
 export const variant = quiescence({ wakesLeader: true });

@@ -1,3 +1,3 @@
 // Expected: FAIL. The leader of a quiet group dies, and nobody notices.
-import { hibernation } from "./hibernation.mjs";
+import { hibernation } from "../../parts/hibernation.mjs";
 export const variant = hibernation({ hasDetector: false });
