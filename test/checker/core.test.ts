@@ -8,8 +8,8 @@ import { parseTranscript, readDocument } from "#test/documents/markdown.ts";
 
 /** Lists the files of the repository that a source imports, also for their types. */
 const listImports = (path: string, source: string): string[] =>
-  [...source.matchAll(/ from "(\.[^"]+)";$/gm)].map(([, relative]) =>
-    posix.join(posix.dirname(path), relative!),
+  [...source.matchAll(/ from "([.#][^"]+)";$/gm)].map(([, name = ""]) =>
+    name.startsWith("#") ? name.slice(1) : posix.join(posix.dirname(path), name),
   );
 
 test("the tour has at most three imports, which bring in at most 18,000 lines", () => {

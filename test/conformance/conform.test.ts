@@ -29,7 +29,7 @@ function editSample(line: number, from: string, to: string): string {
   return lines.with(line - 1, before.replace(from, to)).join("\n");
 }
 
-// All traces of a file have the same version and settings. recordings.slow.test.ts replays the rest.
+// All traces of a file have the same version and settings. recordings.test.ts replays the rest.
 test("the model agrees with the first trace of each version, with and without PreVote", () => {
   const files = findRecordingFiles(resolveFixture("recordings")).filter((file) =>
     /cq1-pv\d-et5/.test(file),

@@ -61,7 +61,10 @@ test("every file that begins a row of a table exists", () => {
   for (const path of documentPaths) {
     const names = listRowNames(readDocument(path));
     for (const name of names.filter((name) => /\/$|\.(tsx?|mjs|json)$/.test(name)))
-      assert.ok(exists(join(dirname(path), name)), `${path}: ${name}`);
+      assert.ok(
+        exists(/^npx tsx (.*)/.exec(name)?.[1] ?? join(dirname(path), name)),
+        `${path}: ${name}`,
+      );
   }
 });
 

@@ -1,5 +1,5 @@
 /**
- * Regenerates the documents' screenshots in traces/examples. Run `npm run pictures`; it needs
+ * Regenerates the documents' screenshots in traces/examples. Run `npx tsx test/tools/pictures.ts`; it needs
  * Chromium.
  */
 

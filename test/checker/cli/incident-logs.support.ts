@@ -1,5 +1,3 @@
-/** Shared by incident-logs.test.ts and incident-logs.slow.test.ts. */
-
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 

@@ -7,8 +7,9 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
+import { runPlainSearch } from "#checker/explore/plain-search.ts";
 import type { InvariantProperty } from "#model/system/transition-system.ts";
-import { selectBySuite } from "#test/support/suite.ts";
+import { selectBySuite, slowTest } from "#test/support/suite.ts";
 import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";
 import {
   createCountersSystem,
@@ -296,4 +297,12 @@ test("reports each violation once and continues with the other properties", asyn
     [2, 4],
   ]);
   assert.equal(explored.states, 36);
+});
+
+slowTest("the naive search also finds the reference counts of REJOIN-T 2 3 1 1", async () => {
+  const system = createElectionBenchmarkSystem(parseElectionBenchmarkBounds("2 3 1 1"));
+  const naive = runPlainSearch(system);
+  const explored = await exploreWithTestDefaults(system);
+  assert.deepEqual(pickSearchCounts(naive), electionBenchmarkReferenceCounts["2 3 1 1"]);
+  assert.deepEqual(explored.boundHits, naive.refused);
 });

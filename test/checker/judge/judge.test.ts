@@ -5,22 +5,28 @@
 
 import { expect, test, vi } from "vitest";
 
+import { Limits } from "#checker/explore/limits.ts";
+import * as concrete from "#checker/judge/concrete-cluster.ts";
 import * as cycles from "#checker/judge/cycle.ts";
 import * as deadEnds from "#checker/judge/dead-end.ts";
 import { findKindMismatch, findOtherViolations, judge } from "#checker/judge/judge.ts";
-import * as concrete from "#checker/judge/concrete-cluster.ts";
 import type * as rulings from "#checker/judge/ruling.ts";
+import { check } from "#checker/plan/check.ts";
+import { resolveProperties } from "#checker/plan/options/user-files.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { decideVerdict } from "#checker/plan/verdict.ts";
 import { findProperty, type Property } from "#checker/properties/properties.ts";
 import { adaptUserProperty, type MemberView } from "#checker/properties/user-property.ts";
+import { verifyTrace } from "#checker/replay/verify.ts";
 import type { FaultBudgets } from "#model/cluster/budgets.ts";
 import * as clusters from "#model/cluster/cluster.ts";
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
-import type { TraceClaim } from "#traces/format/documents.ts";
 import {
   buildFixtureSetup,
   buildInFlightMessage,
   buildNodeMembershipFields,
 } from "#test/support/builders.ts";
+import { findCase } from "#test/support/corpus.ts";
 import {
   buildPath,
   buildToyModel,
@@ -31,6 +37,8 @@ import {
   type ToyRules,
 } from "#test/support/executions.ts";
 import { specify, type Table } from "#test/support/specify.ts";
+import { slowTest } from "#test/support/suite.ts";
+import type { TraceClaim } from "#traces/format/documents.ts";
 
 interface Case extends Partial<Pick<TraceClaim, "kind" | "goal">> {
   /** Null stands for a user's property whose file was not given. */
@@ -780,4 +788,39 @@ test("each other invariant that an execution violates is listed once, the most h
     ["NoPanic", 1, undefined],
     ["CommitMonotonic", 0, undefined],
   ]);
+});
+
+// Tests that every invariant is judged on every trace.
+
+const variant = findCase("panics-on-heartbeat.mjs");
+const options = { scenario: "bootstrap", members: 2, electionTick: 3, crashes: 0, restarts: 0 };
+const plan = (name: string) => resolvePlan(variant, options, resolveProperties([name]));
+
+slowTest(
+  "an invariant that a livelock violates makes the headline, although no search tested it",
+  async () => {
+    const skipped = { ...plan("NoPanic")[0]!, id: "other", skipped: "quick" } as const;
+    const { results, traces } = await check(
+      [...plan("EventuallyStableLeader"), skipped],
+      new Limits(),
+    );
+    expect(decideVerdict(results).culprit).toMatchObject({
+      property: "NoPanic",
+      verdict: "violated",
+    });
+    expect(verifyTrace(traces["NoPanic"]!)).toMatchObject({
+      ok: true,
+      isViolation: true,
+      others: [],
+    });
+  },
+);
+
+slowTest("an invariant that nobody asked for gets a note, and replay names it", async () => {
+  const { results, traces } = await check(plan("EventuallyStableLeader"), new Limits());
+  expect(results).toHaveLength(1);
+  expect(results[0]!.notes).toContain("the trace of EventuallyStableLeader also violates NoPanic");
+  expect(verifyTrace(traces["EventuallyStableLeader"]!)).toMatchObject({
+    others: [{ claim: { property: "NoPanic" } }],
+  });
 });

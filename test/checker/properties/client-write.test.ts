@@ -1,7 +1,10 @@
 /** Specifies what must become of a write. Member 1 leads term 5, and all have committed the log 444555. */
 
+import assert from "node:assert/strict";
+
 import { expect, test } from "vitest";
 
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
 import {
   anyWrite,
   appendsUnasked,
@@ -14,9 +17,12 @@ import {
   mustEndJoint,
   recordWriteStep,
 } from "#checker/properties/client-write.ts";
+import { verifyTrace } from "#checker/replay/verify.ts";
 import { clusterActionKinds, type ClusterAction } from "#model/cluster/actions.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { createSharedEffect } from "#model/cluster/member-transition.ts";
+import { checkRecovery } from "#test/checker/methods/recovery.support.ts";
+import { check } from "#test/support/api.ts";
 import {
   buildFixtureSetup,
   buildLeader,
@@ -26,6 +32,7 @@ import {
   buildNodeMembershipFields,
   type ScenarioFixtureOverrides,
 } from "#test/support/builders.ts";
+import { findCase } from "#test/support/corpus.ts";
 import {
   buildPath,
   buildState,
@@ -34,6 +41,7 @@ import {
   type Move,
 } from "#test/support/executions.ts";
 import { specify } from "#test/support/specify.ts";
+import { slowTest } from "#test/support/suite.ts";
 
 const leader = { role: "leader" } as const;
 
@@ -282,4 +290,64 @@ specify("joint consensus must end after a write", mustEnd, {
       })),
     },
   },
+});
+
+const healthy = { scenario: findCase("healthy-pair.json") };
+
+async function checkWrite(
+  variant: string,
+  options: ModelOptions,
+  property = "EventuallyCommitted",
+) {
+  const name = variant.startsWith("etcd") ? variant : findCase(variant);
+  const { results, traces } = await check(
+    { variant: name, ...options },
+    { properties: [property] },
+  );
+  return { ...results[0]!, trace: traces[property]! };
+}
+
+slowTest.for([
+  [
+    "resign-on-write.mjs",
+    { scenario: "partition", electionTick: 3, crashes: 0, restarts: 0, partitions: 0, heals: 0 },
+  ],
+  ["panic-on-write.mjs", healthy],
+  ["discards-write.mjs", healthy],
+] as const)("the write of %s is lost, and a replay agrees", async ([variant, options]) => {
+  const { verdict, trace } = await checkWrite(variant, options);
+  assert.equal(verdict, "violated");
+  const verified = verifyTrace(trace);
+  assert.match(verified.ok ? verified.reason : verified.error, /a write is never committed/);
+});
+
+slowTest.for([
+  ["resign-after-write.mjs", healthy],
+  ["hands-over-on-write.mjs", healthy],
+  ["hands-over-on-write.mjs", { ...healthy, preVote: false }],
+  ["flex-cq.ts", { scenario: findCase("two-left.json") }],
+] as const)("the write of %s is committed, with %o", async ([variant, options]) => {
+  assert.equal((await checkWrite(variant, options)).verdict, "holds");
+});
+
+slowTest("a violation without a write does not speak of one", async () => {
+  const { reason } = await checkWrite("etcd-3.6", { scenario: findCase("old-entry.json") });
+  assert.match(reason!, /^an entry in a stable leader's log/);
+});
+
+slowTest(
+  "a lost majority is put down to the panics that caused it, or else to the property",
+  async () => {
+    const property = "EventuallyStableLeader";
+    const panics = await checkWrite("panic-on-write.mjs", { ...healthy, proposals: 1 }, property);
+    assert.match(panics.reason!, /after a panic of b/);
+    const two = await checkWrite("flex-cq.ts", { scenario: findCase("two-left.json") }, property);
+    assert.match(two.reason!, /the majority that this property asks for/);
+  },
+);
+
+slowTest("the empty entry of a new leader is no way out for the goal of a write", async () => {
+  const { trace } = await checkRecovery(findCase("discards-write.mjs"), 0.2);
+  assert.equal(trace?.claim.goal, "commit");
+  assert.ok(verifyTrace(trace).ok);
 });

@@ -1,5 +1,5 @@
 /**
- * `npm run drill`: repeats the incident on clusters of three real etcd servers, and compares each
+ * `npx tsx test/tools/drill/drill.ts`: repeats the incident on clusters of three real etcd servers, and compares each
  * recovery with the model. With 30 runs or more, it also compares the distributions. With
  * `--stale-read`, it follows the counterexample for etcd#20418 instead. It exits with 1 if the
  * servers differ from the model or a read is stale, and with 3 if no run was conclusive.

@@ -1,7 +1,7 @@
 /**
  * Runs fuzz cases in child processes, which are killed if they hang.
  *
- * Usage: `npm run fuzz -- --cases 100000 --seed 7 --jobs 2`. To repeat one case and keep its input,
+ * Usage: `npx tsx test/tools/fuzz/main.ts --cases 100000 --seed 7 --jobs 2`. To repeat one case and keep its input,
  * use `--seed 7 --case 4711`. With `--verdicts`, the cases are generated modules and scenarios, on
  * which `check` must agree with the reference checker.
  */

@@ -1,5 +1,5 @@
 /**
- * Runs server processes in the network namespaces that `npm run drill` uses, collects their logs,
+ * Runs server processes in the network namespaces that `npx tsx test/tools/drill/drill.ts` uses, collects their logs,
  * and sends them HTTP requests.
  */
 

@@ -1,5 +1,3 @@
-/** Shared by sweep.test.ts and sweep.slow.test.ts. */
-
 import { expandSweepPlan } from "#checker/cli/sweep/plan.ts";
 import type { SweepPlan } from "#checker/cli/sweep/schema.ts";
 import { check } from "#test/support/api.ts";

@@ -15,7 +15,40 @@ import { Limits } from "#checker/explore/limits.ts";
 import { findInvariantViolationsInLogs } from "#checker/incident/conformance/log-invariants.ts";
 import { validateLogsAgainstVariants } from "#checker/incident/conformance/select-variant.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
-import { legal, readLog } from "./safety.support.ts";
+import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
+import { slowTest } from "#test/support/suite.ts";
+
+/** The first election of a cluster, a restart of c3, and a second election. */
+const legal = `
+a1 is starting a new election at term 1
+a1 became candidate at term 2
+a1 received MsgVoteResp from a1 at term 2
+a1 [logterm: 1, index: 3] sent MsgVote request to b2 at term 2
+a1 [logterm: 1, index: 3] sent MsgVote request to c3 at term 2
+b2 [term: 1] received a MsgVote message with higher term from a1 [term: 2]
+b2 became follower at term 2
+b2 [logterm: 1, index: 3, vote: 0] cast MsgVote for a1 [logterm: 1, index: 3] at term 2
+a1 received MsgVoteResp from b2 at term 2
+a1 has received 2 MsgVoteResp votes and 0 vote rejections
+a1 became leader at term 2
+c3 [term: 1] received a MsgApp message with higher term from a1 [term: 2]
+c3 became follower at term 2
+c3 became follower at term 2
+newRaft c3 [peers: [], term: 2, commit: 20, applied: 0, lastindex: 20, lastterm: 2]
+b2 is starting a new election at term 2
+b2 became candidate at term 3
+b2 received MsgVoteResp from b2 at term 3
+b2 [logterm: 2, index: 30] sent MsgVote request to a1 at term 3
+b2 [logterm: 2, index: 30] sent MsgVote request to c3 at term 3
+c3 [term: 2] received a MsgVote message with higher term from b2 [term: 3]
+c3 became follower at term 3
+c3 [logterm: 2, index: 20, vote: 0] cast MsgVote for b2 [logterm: 2, index: 30] at term 3
+b2 received MsgVoteResp from c3 at term 3
+b2 has received 2 MsgVoteResp votes and 0 vote rejections
+b2 became leader at term 3`;
+
+const readLog = (text: string) =>
+  readLogHistoryOrThrow({ name: "raft.log", text: text.trim().replaceAll(/^/gm, "INFO ") });
 
 const pathOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 
@@ -151,3 +184,25 @@ for (const [file, expected] of [
     assert.equal(code, 0);
   });
 }
+
+slowTest("finds no violation whichever lines are missing", async () => {
+  const history = await readLog(legal);
+  for (let period = 2; period <= 5; period += 1) {
+    for (let phase = 0; phase < period; phase += 1) {
+      const members = history.members.map((member) => ({
+        ...member,
+        raft: member.raft.filter(({ location }) => location.line % period !== phase),
+      }));
+      const report = await validateLogsAgainstVariants(
+        { ...history, members },
+        { variant: "auto" },
+        new Limits(),
+      );
+      assert.notEqual(
+        report.verdict,
+        "nonconforming",
+        `without every ${period}. line from ${phase}`,
+      );
+    }
+  }
+});

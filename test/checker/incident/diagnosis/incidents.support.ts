@@ -1,5 +1,3 @@
-/** Shared by incidents.test.ts and incidents.slow.test.ts. */
-
 import assert from "node:assert/strict";
 
 import { readIncidentCorpus, type IncidentRecording } from "#test/tools/incidents/recording.ts";

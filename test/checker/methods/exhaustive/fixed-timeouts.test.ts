@@ -1,8 +1,34 @@
 /** Tests the search for lassos with fixed timeouts. */
 
+import assert from "node:assert/strict";
+
 import { test } from "vitest";
 
-import { assertReplayableLasso } from "./fixed-timeouts.support.ts";
+import { replay, type ModelConfig } from "#checker/api.ts";
+import { check } from "#test/support/api.ts";
+import { slowTest } from "#test/support/suite.ts";
+
+async function assertReplayableLasso(
+  config: ModelConfig,
+  method = "fixed-timeouts",
+): Promise<void> {
+  const { results, traces } = await check(config, { properties: ["EventuallyStableLeader"] });
+  assert.deepEqual([results[0]!.verdict, results[0]!.method], ["violated", method]);
+  const trace = traces["EventuallyStableLeader"]!;
+  assert.equal(trace.claim.kind, "lasso");
+  assert.equal(replay(trace).ok, true);
+}
 
 test("finds the deadlock of PreVote in etcd 3.1 with five members (etcd#9586)", () =>
   assertReplayableLasso({ variant: "etcd-3.1.4+prevote", members: 5 }));
+
+slowTest("finds the livelock without PreVote with seven members and etcd's default timers", () =>
+  assertReplayableLasso({ variant: "etcd-3.4", members: 7, electionTick: 10 }),
+);
+
+slowTest("finds a livelock that needs a fault", () =>
+  assertReplayableLasso(
+    { variant: "etcd-3.1.4", scenario: "partition", members: 5 },
+    "fixed-timeouts-faults",
+  ),
+);

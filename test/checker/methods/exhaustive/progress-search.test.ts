@@ -114,3 +114,33 @@ test("the continuation finds a lasso beyond the frontier, unless the deadlock is
     for (const { trace } of findings) assert.ok(trace?.claim.kind === "lasso" && replay(trace).ok);
   }
 });
+
+slowTest("the liveness search stops at the first lasso", async () => {
+  const { findings, searches } = await searchProgress(
+    buildModelSetup("etcd-3.1.4", {
+      electionTick: 8,
+      searchConfig: { delay: "sync", abstraction: "progress" },
+    }),
+    [findProgressProperty("EventuallyStableLeader")!],
+    new Limits(),
+  );
+  assert.deepEqual(
+    searches.map(({ frontier, stopReason }) => [frontier! > 0, stopReason]),
+    [[true, null]],
+  );
+  const { trace } = findings[0]!;
+  assert.equal(trace?.claim.kind, "lasso");
+  assert.ok(replay(trace).ok);
+});
+
+slowTest("a restart that the budget still allows need not happen", async () => {
+  const { results, traces } = await check(
+    { variant: "etcd-3.5", scenario: "leader-crash", electionTick: 3, proposals: 0 },
+    { properties: ["EventuallyStableLeader", "TimeToStableLeader"] },
+  );
+  assert.deepEqual(
+    results.map(({ verdict }) => verdict),
+    ["holds", "holds"],
+  );
+  assert.ok(replay(traces["TimeToStableLeader"]!).ok);
+});

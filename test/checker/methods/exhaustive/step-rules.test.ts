@@ -3,11 +3,19 @@
  * detail of that step. The member is that of builders.ts: number 1 of 3, in term 5, with the log 444555.
  */
 
+import assert from "node:assert/strict";
+
 import { expect, test, vi } from "vitest";
 
+import { Limits } from "#checker/explore/limits.ts";
+import { StepRuleMonitor } from "#checker/methods/exhaustive/step-rules.ts";
 import * as rules from "#checker/methods/exhaustive/step-rules.ts";
+import { RandomSearch } from "#checker/methods/sampling/random-search.ts";
+import type { Nemesis } from "#checker/methods/sampling/random.ts";
+import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { electionSafetyInvariant } from "#checker/properties/invariants.ts";
 import { safetyProperties } from "#checker/properties/properties.ts";
+import { loadVariantSteps } from "#checker/variants/load.ts";
 import { asNodeId } from "#model/raft/ids.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
@@ -22,7 +30,11 @@ import {
   type FixtureOverrides,
   type ScenarioFixtureOverrides,
 } from "#test/support/builders.ts";
+import { findCase, listCases } from "#test/support/corpus.ts";
+import { resolveWholeSample } from "#test/support/plan.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
 import { specify, type Table } from "#test/support/specify.ts";
+import { slowTest } from "#test/support/suite.ts";
 
 type NodeFields = FixtureOverrides<NodeState>;
 
@@ -545,5 +557,69 @@ specify(
       "the scenario names other voters": [{ voters: [1, 3] }],
       "the initial log names other voters": [{}, [buildNodeMembershipFields([1, 3])]],
     },
+  },
+);
+
+// Tests the soundness argument of step-rules.ts on random executions of broken and correct rules.
+
+const withHistory = safetyProperties.filter(({ history }) => history !== undefined);
+
+/** Yields the executions of a guided sample, each with what the rules say of its steps. */
+function* sample(file: string, seed: number, maxSteps: number) {
+  const { setup, scope } = resolveWholeSample(file);
+  const { unchecked, base } = loadVariantSteps(setup.variant);
+  const steps = { checked: unchecked, unchecked, base };
+  const request = { ...scope, seed, setup, steps, properties: withHistory, maxSteps };
+  const search = new RandomSearch(request, new Limits());
+  while (search.steps < maxSteps) yield search.runExecution();
+}
+
+function monitorSteps({ runner: { start, step, initial }, execution }: Nemesis): StepRuleMonitor {
+  const monitor = new StepRuleMonitor(start.setup.scenario, initial.nodes);
+  const watched: typeof step = (before, input, rules) => {
+    const result = step(before, input, rules);
+    const received = input.kind === "deliver" ? input.message : undefined;
+    monitor.check({ before, received, after: result.node, sent: result.sent });
+    return result;
+  };
+  new ScheduleRunner(start, watched, []).run(execution.schedule);
+  return monitor;
+}
+
+slowTest(
+  "an execution that violates an invariant breaks a rule on which that one rests",
+  (context) => {
+    const violated = new Set<string>();
+    const cases = ["amnesia.mjs", "rewrite.mjs"];
+    for (const name of [...listCases("fail/unsafe"), ...cases]) {
+      for (const nemesis of sample(findCase(name), getTestSeed(context), 5000)) {
+        const { violations } = nemesis.execution.past;
+        for (const invariant of withHistory.filter(({ history }) => violations.has(history!))) {
+          violated.add(invariant.name);
+          // The argument for some invariants leaves a single step to the search.
+          const isShownByStep = invariant.checkState === null && invariant.checkTransition !== null;
+          if (isShownByStep && !cases.includes(name)) continue;
+          assert.notEqual(
+            monitorSteps(nemesis).explainDoubt(invariant),
+            null,
+            `${name}: ${invariant.name}`,
+          );
+        }
+      }
+    }
+    assert.ok(violated.size >= 5, [...violated].join());
+  },
+);
+
+slowTest(
+  "a module that only forgets its commit index obeys the rules while its membership is fixed",
+  (context) => {
+    const file = findCase("volatile-commit.variant.mjs");
+    const executions = [...sample(file, getTestSeed(context), 10_000)].filter(
+      ({ runner }) => runner.start.setup.scenario.voters === undefined,
+    );
+    assert.ok(executions.length > 10);
+    for (const monitor of executions.map(monitorSteps))
+      for (const invariant of withHistory) assert.equal(monitor.explainDoubt(invariant), null);
   },
 );
