@@ -7,7 +7,6 @@ import { formatUnknownNameError } from "#traces/util/suggest.ts";
 import { verifyTrace } from "#checker/replay/verify.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { findModuleScript } from "#checker/variants/load.ts";
-import { rejectRetiredName } from "#checker/variants/retired.ts";
 
 interface ExportOptions {
   /** Where the result will be saved, if that is known. */
@@ -69,7 +68,6 @@ export async function verifyAndExportTrace(
   where = "the trace",
   options: ExportOptions = {},
 ): Promise<string> {
-  rejectRetiredName("format", format);
   const exporter = traceExporters.find(({ name }) => name === format);
   if (exporter === undefined)
     throw new UsageError(formatUnknownNameError("format", format, traceExporters));

@@ -26,7 +26,6 @@ import {
   minServerElectionTick,
   type CommandContext,
 } from "./options.ts";
-import { nameBriefly } from "#checker/cli/output/bounds.ts";
 import { createInterruptSignal, createProgressReporter } from "#checker/cli/output/supervisor.ts";
 import {
   formatCsvTable,
@@ -35,7 +34,7 @@ import {
   type TextTable,
 } from "#checker/cli/output/table.ts";
 import { exitCodes, decideVerdict } from "#checker/plan/verdict.ts";
-import { summarizeCheck, type ScopedResult } from "#checker/cli/output/summary.ts";
+import { summarizeCheck, type TaskResult } from "#checker/cli/output/summary.ts";
 import { describeRow } from "#checker/cli/output/check-report.ts";
 import {
   toVerdictCell,
@@ -60,11 +59,11 @@ interface SweepCommandOptions {
 
 export function addSweepCommand(program: Command, context: CommandContext): void {
   addQuietOption(program.command("sweep"))
-    .description("run a matrix of checks, on one machine or several")
-    .argument("[plan]", "JSON file that lists the checks to run")
+    .description("run a matrix of tasks, on one machine or several")
+    .argument("[plan]", "JSON file that lists the tasks to run")
     .option(
       "--jobs <n>",
-      "number of checks to run in parallel on this machine; default: one per core",
+      "number of tasks to run in parallel on this machine; default: one per core",
       createIntegerParser(1),
     )
     .addOption(
@@ -226,12 +225,12 @@ function listVariedParameters({ cells }: SweepReport): (keyof SweepCell["paramet
 
 /** Formats, for each scope, the bounds that its rows share. The others follow from the parameters. */
 function formatSweepBounds({ cells }: SweepReport): string[] {
-  const checks = cells
-    .flatMap(({ result }) => result?.checks ?? [])
+  const tasks = cells
+    .flatMap(({ result }) => result?.tasks ?? [])
     .filter(({ kind }) => kind !== "everydayFault");
   const groups = groupBy(
-    checks,
-    (task) => `${task.kind === "latency" ? "Simulation of" : "Bounds of"} ${nameBriefly(task)}`,
+    tasks,
+    (task) => `${task.kind === "latency" ? "Simulation of" : "Bounds of"} ${task.label}`,
   );
   return Object.entries(groups).flatMap(([title, group]) => {
     const shared = group
@@ -263,7 +262,7 @@ function buildSweepTable(report: SweepReport, isCsv: boolean): TextTable {
 
 /** Returns a column for a row whose timeout is not one with which etcd would run. */
 function listTimeoutCaveats({ parameters, result }: SweepCell): [string, string][] {
-  const scenario = result?.checks[0]?.scenarioSettings;
+  const scenario = result?.tasks[0]?.scenarioSettings;
   if (scenario === undefined || typeof parameters.electionTimeout !== "number") return [];
   const usedMs = scenario.electionTick * scenario.tickMs;
   const caveats = compact([
@@ -288,8 +287,8 @@ function formatStates(cells: readonly SweepCell[]): string {
     (search) => (search.executions === undefined ? search.states : 0),
   );
   const isStopped = results.some(
-    ({ checks, explorations }) =>
-      checks.some(({ complete }) => !complete) &&
+    ({ tasks, explorations }) =>
+      tasks.some(({ complete }) => !complete) &&
       explorations.some(({ stopReason }) => stopReason !== null),
   );
   return isStopped ? `${states} (incomplete)` : String(states);
@@ -317,7 +316,7 @@ function listMeasurements(cells: readonly SweepCell[], isCsv: boolean): [string,
 }
 
 /** Returns the title and text of each column of a result. In CSV, a value without conditions stands alone. */
-function listResultCells(result: ScopedResult, isCsv: boolean): [string, Cell][] {
+function listResultCells(result: TaskResult, isCsv: boolean): [string, Cell][] {
   const { property, verdict, worst, recovery } = result;
   const isPlain =
     listQualifications(result).length === 0 && !result.basis?.missesChange && !result.assumes;

@@ -3,9 +3,9 @@
 import { stripVTControlCharacters } from "node:util";
 
 import type { CheckReport } from "#checker/reports/check.ts";
-import { formatScopeBounds } from "./bounds.ts";
+import { formatTaskBounds } from "./bounds.ts";
 import { listObstacles, isInconclusiveVerdict } from "#checker/plan/verdict.ts";
-import { summarizeCheck, type ScopedResult } from "./summary.ts";
+import { summarizeCheck, type TaskResult } from "./summary.ts";
 import { formatCheckReport } from "./check-report.ts";
 import { describeResult } from "./result-text.ts";
 
@@ -18,12 +18,12 @@ export function formatGithubAnnotations(report: CheckReport): string {
   const obstacles = listObstacles(summarizeCheck(report).results);
   const paragraphs = [
     formatCheckReport(report, () => undefined, false),
-    ...formatScopeBounds(report),
+    ...formatTaskBounds(report),
   ];
   const notice = stripVTControlCharacters(paragraphs.map((lines) => lines.join("\n")).join("\n\n"));
   return [
     ...obstacles.map(formatAnnotation),
-    ...report.checks
+    ...report.tasks
       .flatMap(({ unreached = [] }) => unreached)
       .map(
         ({ file, line }) =>
@@ -33,7 +33,7 @@ export function formatGithubAnnotations(report: CheckReport): string {
   ].join("\n");
 }
 
-function formatAnnotation(result: ScopedResult): string {
+function formatAnnotation(result: TaskResult): string {
   const { variant, scope, property, verdict, reason, trace } = result;
   const lines = [`${property}: ${describeResult(result)}`];
   if (reason !== undefined) lines.push(reason);

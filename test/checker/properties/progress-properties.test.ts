@@ -419,12 +419,12 @@ slowTest("the search without collisions finds the worst cases of the full search
 
 slowTest("a module without random timeouts can split the vote forever", async () => {
   const variant = fixTimeoutOf("follower", "preCandidate", "candidate");
-  const { results, traces, checks } = await check(
+  const { results, traces, tasks } = await check(
     { variant, scenario: afterLeaderCrash, delay: 1 },
     { properties: ["EventuallyStableLeader"] },
   );
   assert.equal(results[0]!.verdict, "violated");
-  assert.match(checks[0]!.assumptions.summary, /collide forever, because they are not random/);
+  assert.match(tasks[0]!.assumptions.summary, /collide forever, because they are not random/);
   assert.ok(replay(traces["EventuallyStableLeader"]!, null, variant).ok);
 });
 
@@ -452,7 +452,7 @@ slowTest(
     );
     const { worst, withCollisions } = fair.results[1]!;
     assert.deepEqual([worst, withCollisions], [1, [3]]);
-    assert.match(fair.checks[0]!.assumptions.fairness!, /--no-fair-timeouts/);
+    assert.match(fair.tasks[0]!.assumptions.fairness!, /--no-fair-timeouts/);
 
     await assert.rejects(check({ ...config, delay: "sync", collisions: 1 }), /no effect/);
 

@@ -244,7 +244,7 @@ async function fuzzReport(random: SeededRandom): Promise<string | null> {
   };
   const report = {
     format: "quorate-report",
-    version: 2,
+    version: 3,
     traceDirectory: text(),
     checks: [],
     explorations: [],

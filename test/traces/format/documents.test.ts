@@ -48,7 +48,7 @@ const recovery: fc.Arbitrary<RecoveryTimeEstimate> = fc.record({
 const result = fc.record(
   {
     variant: name,
-    question: name,
+    taskId: name,
     role: fc.constantFrom("asked", "default", "added"),
     scope: name,
     method,
@@ -62,13 +62,13 @@ const result = fc.record(
     reason: name,
     notes: fc.array(name, { maxLength: 2 }),
   },
-  { requiredKeys: ["variant", "question", "role", "scope", "property", "verdict"] },
+  { requiredKeys: ["variant", "taskId", "role", "scope", "property", "verdict"] },
 );
 
 const exploration = fc.record(
   {
     variant: name,
-    question: name,
+    taskId: name,
     scope: name,
     method,
     states: count,
@@ -79,14 +79,14 @@ const exploration = fc.record(
     frontier: count,
     stopReason: fc.constantFrom("states", "time", null),
   },
-  { requiredKeys: ["variant", "question", "scope", "method", "states", "stopReason"] },
+  { requiredKeys: ["variant", "taskId", "scope", "method", "states", "stopReason"] },
 );
 
 const report: fc.Arbitrary<CheckReport> = fc.record({
   format: fc.constant("quorate-report"),
   version: fc.constant(2),
   verdict: fc.constantFrom("pass", "fail", "unknown"),
-  checks: fc.constant([]),
+  tasks: fc.constant([]),
   results: fc.array(result, { maxLength: 3 }),
   explorations: fc.array(exploration, { maxLength: 3 }),
 });

@@ -69,13 +69,13 @@ for (const reason of ["time", "interrupted"]) {
 }
 
 test("a scope is not complete if only a sample of it was searched", async () => {
-  const { checks, results, explorations } = await check(
+  const { tasks, results, explorations } = await check(
     { variant: "etcd-3.4", electionTick: 3, loss: 1, noReduction: ["symmetry"] },
     { properties: ["EventuallyStableLeader"], maxStates: 300 },
   );
   assert.equal(results[0]?.basis?.kind, "sample");
   assert.ok(explorations.every(({ stopReason }) => stopReason === null));
-  assert.deepEqual([results[0]?.verdict, checks[0]?.complete], ["violated", false]);
+  assert.deepEqual([results[0]?.verdict, tasks[0]?.complete], ["violated", false]);
 });
 
 test("the continuation finds nothing if there is no state to continue from", async () => {

@@ -319,7 +319,7 @@ slowTest.for([{ maxStates: 1 }, { deadlineMs: 0, finalDeadlineMs: 0 }])(
     const plan = uniqBy(resolvePlan(design, { electionTick: 4 }), ({ id }) => id);
     const { results } = await check(scaleSamples(plan, 0.02), new Limits(limit));
     const decided = results.filter(({ verdict }) => verdict === "holds");
-    expect(decided.map(({ question, method }) => `${question} ${method}`)).toEqual([]);
+    expect(decided.map(({ taskId, method }) => `${taskId} ${method}`)).toEqual([]);
   },
 );
 
