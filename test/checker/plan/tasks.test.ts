@@ -10,16 +10,16 @@ import type { ModelOptions } from "#checker/plan/options/schema.ts";
 
 const listSafetyScopes = (options: ModelOptions, names: readonly string[] = []): string[] =>
   resolvePlan("etcd-3.5", options, resolveProperties(names))
-    .filter(({ scope }) => scope.kind !== "sample")
+    .filter(({ scope, skipped }) => scope.kind !== "sample" && !skipped)
     .filter(({ properties }) => properties.some(({ kind }) => kind === "safety"))
     .map(({ scopeName }) => scopeName);
 
-test("with a delay, the scenario's invariants are checked only if the user asks for them", () => {
+test("with a delay, the proof answers for safety, unless the user names a scenario or a fault", () => {
   assert.deepEqual(listSafetyScopes({}), ["any network, 2 entries", "rejoin, sync"]);
-  assert.deepEqual(listSafetyScopes({ delay: 0 }), ["any network, 2 entries"]);
+  assert.deepEqual(listSafetyScopes({ delay: 0 }), ["any network, 2 entries", "rejoin, sync"]);
   assert.deepEqual(listSafetyScopes({ delay: 0 }, ["safety"]), [
     "any network, 2 entries",
-    "rejoin, delay 0",
+    "rejoin, sync",
   ]);
   assert.deepEqual(listSafetyScopes({ delay: 0, scenario: "rejoin" }), ["rejoin, delay 0"]);
   assert.equal(listSafetyScopes({ delay: 0, crashes: 1 }).length, 2);

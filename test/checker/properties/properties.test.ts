@@ -24,7 +24,6 @@ import {
 } from "#checker/properties/invariants.ts";
 import {
   propertyCatalog,
-  selectDefaultPropertyNames,
   findInvariant,
   findProgressProperty,
   livenessGroupPropertyNames,
@@ -35,7 +34,6 @@ import type { ObservableEnvironmentState } from "#model/cluster/environment.ts";
 import { toObservableMemberState } from "#model/cluster/member.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "#test/support/assertions.ts";
 import {
-  buildSearchConfig,
   buildLeader,
   buildLog,
   buildMember,
@@ -110,24 +108,6 @@ test("a property that bounds a counter is violated once the counter exceeds the 
     assert.match(check(1)!, singular);
     assert.match(check(2)!, plural);
   }
-});
-
-test("liveness is checked by default only if delay and skew are bounded", () => {
-  assert.deepEqual(selectDefaultPropertyNames(buildSearchConfig({ delay: 0 }).network), [
-    "safety",
-    "EventuallyStableLeader",
-    "ElectionRounds",
-  ]);
-  assert.deepEqual(selectDefaultPropertyNames(buildSearchConfig({ delay: "sync" }).network), [
-    "safety",
-    "EventuallyStableLeader",
-    "ElectionRounds",
-    "EventuallyCommitted",
-  ]);
-  for (const field of ["delay", "skew"])
-    assert.deepEqual(selectDefaultPropertyNames(buildSearchConfig({ [field]: "async" }).network), [
-      "safety",
-    ]);
 });
 
 test("an invariant's relevant() returns true only for the states that exercise the invariant", () => {

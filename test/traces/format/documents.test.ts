@@ -84,7 +84,7 @@ const exploration = fc.record(
 
 const report: fc.Arbitrary<CheckReport> = fc.record({
   format: fc.constant("quorate-report"),
-  version: fc.constant(2),
+  version: fc.constant(3),
   verdict: fc.constantFrom("pass", "fail", "unknown"),
   tasks: fc.constant([]),
   results: fc.array(result, { maxLength: 3 }),

@@ -15,7 +15,10 @@ test("reports progress properties as unknown when an incomplete search finds no 
     "TimeToStableLeader",
     "TimeToStableLeader:99",
   ];
-  const { results } = await check({ variant: "etcd-3.5" }, { properties, maxStates: 20 });
+  const { results } = await check(
+    { variant: "etcd-3.5", scenario: "rejoin" },
+    { properties, maxStates: 20 },
+  );
   assert.equal(results.length, properties.length);
   for (const { property, verdict, worst } of results)
     assert.deepEqual([verdict, worst], ["unknown", undefined], property);
