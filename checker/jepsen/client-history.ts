@@ -153,6 +153,9 @@ function pairEvents(
   for (const [at, event] of events.entries()) {
     const { line, process, type, f, value } = event;
     const index = pending.get(process);
+    // An :info that completes no operation is only a marker, which Knossos also accepts.
+    // That of an update means that its invocation is missing, without which a read may seem wrong.
+    if (type === "info" && index === undefined && !isNemesis(event) && !isUpdate(f)) continue;
     if (isNemesis(event)) {
       const detail = unquote(formatEdnValue(value ?? "nil"));
       nemesis.push({ at, line, text: detail === "nil" ? f : `${f} ${detail}` });
@@ -196,6 +199,7 @@ const functionsByDataType: Record<DataTypeName, readonly ClientOperation["f"][]>
   kv: ["get", "put", "append"],
 };
 
+const isUpdate = (f: string): boolean => ["write", "cas", "put", "append"].includes(f);
 const isRead = (f: string): boolean => f === "read" || f === "get";
 
 /** Completes the options from the invocations, and notes how it reads any pairs. */

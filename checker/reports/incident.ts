@@ -85,6 +85,8 @@ const improvement = strictObject({
   bounds: text,
   /** Why results are unknown. It is absent if none is. */
   undecided: Type.Optional(text),
+  /** Whether a limit stopped a check, so that a longer search may decide more. */
+  wasStopped: Type.Optional(Type.Boolean()),
 });
 export type IncidentImprovement = InferReadonly<typeof improvement>;
 
@@ -100,7 +102,7 @@ export const incidentReportSchema = createDocumentSchema(
     analyzed: countOrNull,
     /** How the trace matches the logs, or what is missing. */
     reproduction: textOrNull,
-    /** It is absent if no trace confirms the state at the start of the outage. */
+    /** It is absent if neither a trace nor the logs give the state at the start of the outage. */
     improvement: Type.Optional(improvement),
     /** Without a trace, whether PreVote addresses this kind of cause. The model has not checked it. */
     uncheckedAdvice: Type.Optional(text),

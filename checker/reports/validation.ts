@@ -6,7 +6,6 @@ import {
   countSchema,
   createDocumentSchema,
   nameSchema,
-  nullableCountSchema,
   runTimingsSchema,
   singleLineTextSchema,
   strictObject,
@@ -23,11 +22,14 @@ const citedLineSchema = strictObject({
 
 export const logValidationReportSchema = createDocumentSchema(
   "quorate-validation",
-  "The results of quorate validate: whether logs conform to a variant.",
+  "The results of quorate validate: whether logs violate an invariant of Raft.",
   {
-    variant: nameSchema,
-    /** "unsupported" means that the logs use a feature of the library that the model lacks. */
-    verdict: stringEnum("conforming", "nonconforming", "unknown", "unsupported"),
+    /** "consistent" means that the given lines violate none of `invariants`. */
+    verdict: stringEnum("consistent", "violated", "unknown"),
+    /** The invariants that were checked. */
+    invariants: Type.Array(nameSchema),
+    /** The number of Raft's lines on which they were checked. */
+    lines: countSchema,
     /** The invariants of Raft that the logs violate, each with the lines that prove it. */
     violations: Type.Array(
       strictObject({
@@ -36,43 +38,9 @@ export const logValidationReportSchema = createDocumentSchema(
         lines: Type.Array(citedLineSchema),
       }),
     ),
-    /** The election timeout, in ticks. */
-    electionTick: countSchema,
-    /**
-     * The number of log lines in each category. `raft` counts the lines about terms, votes, leaders
-     * and membership, and `matched` counts how many of them conform to the model. `missing` counts
-     * the lines that etcd must have printed but that are absent from the logs. `ignored` counts all
-     * other Raft lines.
-     */
-    lines: strictObject({
-      raft: countSchema,
-      matched: countSchema,
-      missing: countSchema,
-      ignored: countSchema,
-    }),
-    /**
-     * The conforming prefix of each member's server log. `lastLine` is the line number at which the
-     * prefix ends.
-     */
-    longestPrefix: Type.Array(
-      strictObject({
-        member: nameSchema,
-        matchedLines: countSchema,
-        totalLines: countSchema,
-        lastLine: nullableCountSchema,
-      }),
-    ),
-    /** The first log line that the model cannot produce, or null if none was found. */
-    firstImpossibleLine: Type.Union([citedLineSchema, Type.Null()]),
-    nearMisses: Type.Array(
-      strictObject({ action: singleLineTextSchema, guard: singleLineTextSchema }),
-    ),
-    /** The other variants to which the logs conform. */
-    otherConformingVariants: Type.Array(nameSchema),
-    /** The number of candidate steps tried for this variant. */
-    steps: countSchema,
-    notes: Type.Optional(Type.Array(singleLineTextSchema)),
+    notes: Type.Array(singleLineTextSchema),
     run: Type.Optional(runTimingsSchema),
   },
+  3,
 );
 export type LogValidationReport = InferReadonly<typeof logValidationReportSchema>;

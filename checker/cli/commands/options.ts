@@ -108,18 +108,12 @@ function addFlags(command: Command, flag: string, { syntax, help }: FlagDefiniti
 
 /** Adds the options that supply what logs may not state. */
 export const addLogOptions = (command: Command): Command =>
-  command
-    .option(
-      "--member <name=id>",
-      "name of a member that the logs identify only by ID; may be repeated",
-      collectRepeatedOption,
-      [],
-    )
-    .option(
-      "--election-tick <ticks>",
-      "election timeout in ticks, if the logs do not state it",
-      createIntegerParser(2),
-    );
+  command.option(
+    "--member <name=id>",
+    "name of a member that the logs identify only by ID; may be repeated",
+    collectRepeatedOption,
+    [],
+  );
 
 /** etcd's server does not start with a shorter election timeout. */
 export const minServerElectionTick = 5;

@@ -63,7 +63,7 @@ export async function validateClientHistories(
   let fileKind: UsageError["fileKind"];
   const count = (verdict: LinearizabilityResult["verdict"]): number =>
     histories.filter((result) => result.verdict === verdict).length;
-  const hasFailed = () => count("not-linearizable") > 0 || logs?.verdict === "nonconforming";
+  const hasFailed = () => count("not-linearizable") > 0 || logs?.verdict === "violated";
   function formatJson(): string {
     const run = { seconds: (Date.now() - startMs) / 1000 };
     const format = "quorate-linearizability";
@@ -108,7 +108,7 @@ export async function validateClientHistories(
   const more = errors.length > 1 ? ` There were errors in ${errors.length} files.` : "";
   if (errors.length > 0) throw Object.assign(new UsageError(errors[0]! + more), { fileKind });
   if (hasFailed()) return 1;
-  return count("unknown") > 0 || (logs && logs.verdict !== "conforming") ? 3 : 0;
+  return count("unknown") > 0 || logs?.verdict === "unknown" ? 3 : 0;
 }
 
 /** Returns notes that name the files that were not checked. */

@@ -1,4 +1,4 @@
-/** `quorate validate`: checks whether logs conform to a variant, or histories are linearizable. */
+/** `quorate validate`: checks the invariants of logs, and the linearizability of histories. */
 
 import { Option, type Command } from "commander";
 
@@ -22,9 +22,7 @@ import {
 } from "#checker/cli/output/supervisor.ts";
 
 export interface ValidateLogsCommandOptions {
-  readonly variant: string;
   readonly member: readonly string[];
-  readonly electionTick?: number;
   readonly maxSeconds?: number;
   readonly format: "text" | "json";
 }
@@ -34,13 +32,8 @@ export function addValidateLogsCommand(
   { out, setExitCode }: CommandContext,
 ): void {
   addLogOptions(addQuietOption(program.command("validate")))
-    .description("check etcd's logs, or the linearizability of Jepsen histories")
+    .description("check invariants in etcd's logs, or a Jepsen history")
     .argument("<file...>", 'logs, histories or directories, or "-" for standard input')
-    .option(
-      "--variant <name>",
-      "a variant name, a .json file, or auto to use the version in the logs",
-      "auto",
-    )
     .addOption(
       new Option("--data-type <name>", "data type of a history (default: inferred)").choices(
         dataTypeNames,
@@ -65,10 +58,9 @@ export function addValidateLogsCommand(
     });
 }
 
-const logOptions = ["--variant", "--member", "--election-tick"];
 const historyOptions = ["--data-type", "--independent", "--initial-value", "--out", "--max-states"];
 
-const exitCodes = { conforming: 0, nonconforming: 1, unknown: 3, unsupported: 3 } as const;
+const exitCodes = { consistent: 0, violated: 1, unknown: 3 } as const;
 
 /**
  * Checks all logs and histories among the files, and prints the reports.
@@ -87,15 +79,15 @@ export async function runValidateLogsCommand(
   const { notText } = await import("#traces/logs/files/lines.ts");
   const { noEtcdLine } = await import("#traces/logs/parse/read-logs.ts");
   const { readHistoryFromFiles } = await import("#traces/logs/parse/read-files.ts");
-  const { hasLinesToValidate, validateLogsAgainstVariants } =
-    await import("#checker/incident/conformance/select-variant.ts");
+  const { countLinesToValidate, validateLogs } =
+    await import("#checker/incident/invariants/validate.ts");
   const { listRepairNotes } = await import("#checker/incident/diagnosis/repairs.ts");
   const { listSkipNotes, validateClientHistories } = await import("./validate-histories.ts");
   const files = unwrapOrThrowUsageError(await classifyFiles(paths));
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const others = files.filter(({ isHistory }) => !isHistory);
   const read = await readHistoryFromFiles(others, { members, onProgress: reportReading });
-  const logs = read.ok && hasLinesToValidate(read.value) ? read.value.sources : [];
+  const logs = read.ok && countLinesToValidate(read.value) > 0 ? read.value.sources : [];
   const rest = files.filter(({ name }) => !logs.some(({ file }) => file === name));
   const [hasLogs, hasHistories] = [logs.length > 0, others.length < files.length];
   for (const { name, otherFormat, isNamed } of rest)
@@ -108,23 +100,23 @@ export async function runValidateLogsCommand(
       throw new UsageError(
         `${flag} applies to a client history, not to etcd's logs. "quorate incident" finds their traces.`,
       );
-    if (hasHistories && !hasLogs && logOptions.includes(flag))
+    if (hasHistories && !hasLogs && flag === "--member")
       throw new UsageError(`${flag} applies to etcd's logs, not to a client history.`);
   }
   if (hasHistories && !hasLogs) return validateClientHistories(rest, options, out);
 
   const [history, startMs] = [unwrapOrThrowUsageError(read), Date.now()];
-  const limits = startSearches(defaultMaxSeconds);
+  startSearches(defaultMaxSeconds);
   setPartialReport(() => ({ text: "", exitCode: exitCodes.unknown }));
   // Jepsen saves plots, binary files and its own log beside the logs.
   const unreadable = history.unreadable!.filter(
     ({ reason }) => !hasHistories || ![notText, noEtcdLine].includes(reason),
   );
-  const validation = await validateLogsAgainstVariants({ ...history, unreadable }, options, limits);
+  const validation = validateLogs({ ...history, unreadable });
   const skipped = rest.filter(({ name }) => history.otherFiles!.includes(name));
   const notes = [
     ...listRepairNotes(history),
-    ...(validation.notes ?? []),
+    ...validation.notes,
     ...listSkipNotes(hasHistories ? [] : skipped),
   ];
   const report = { ...validation, notes, run: { seconds: (Date.now() - startMs) / 1000 } };

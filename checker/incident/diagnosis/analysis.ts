@@ -1,11 +1,17 @@
 /** Derives the downtimes of members, leader tenures and outages from a history. */
 
-import { once } from "es-toolkit";
+import { memoize, uniq, once } from "es-toolkit";
 
 import { formatList } from "#traces/util/format.ts";
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
-import { findFirstAfterTime, sliceByTime } from "#traces/logs/history/intervals.ts";
+import {
+  compareByStartTime,
+  intervalsOverlap,
+  type TimeInterval,
+  findFirstAfterTime,
+  sliceByTime,
+} from "#traces/logs/history/intervals.ts";
 import {
   findFinalLeader,
   findLeaderOutages,
@@ -16,8 +22,9 @@ import {
 } from "./leadership.ts";
 import { followMainLineage, type FinalGroups } from "./groups.ts";
 import { findMemberDowntimes, type LogEvidence } from "./lifecycle.ts";
-import { collectLogObservations } from "#traces/logs/history/observations.ts";
+import { type LogObservations, collectLogObservations } from "#traces/logs/history/observations.ts";
 import {
+  guessElectionMs,
   resolveTimers,
   type ResolvedTimers,
   type TimerOptions,
@@ -25,6 +32,9 @@ import {
 import { deriveThresholds } from "./thresholds.ts";
 import { formatLocalDate, formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
 import { confineToProvedStart, splitAtGaps } from "./certainty.ts";
+import { findLoggedElectionMs, listProcesses } from "./settings.ts";
+import { processOf } from "#traces/logs/history/settings.ts";
+import { mayMixGroups } from "#checker/incident/invariants/log-invariants.ts";
 
 /**
  * The observations from the logs, together with the downtimes, leaders and outages inferred from them.
@@ -33,8 +43,10 @@ export interface LogAnalysis extends LogEvidence, FinalGroups {
   readonly tenures: readonly LeaderTenure[];
   readonly outages: readonly LeaderOutage[];
   readonly leader: FinalLeaderStatus;
-  /** Returns the likeliest timers. Unlike `electionMs`, they may be estimated from the lease. */
-  readonly getTimers: () => ResolvedTimers;
+  /** Returns the likeliest timers of a period. Unlike `electionMs`, they may be estimated from the lease. */
+  readonly getTimers: (period: TimeInterval) => ResolvedTimers;
+  /** Returns this analysis with the election timeout of an outage, and the thresholds that follow from it. */
+  readonly during: (outage: LeaderOutage) => LogAnalysis;
   readonly nameOf: (id: string) => string;
   /** Formats member IDs as a list of names, such as "a, b and c". */
   readonly formatNames: (ids: readonly string[]) => string;
@@ -43,14 +55,32 @@ export interface LogAnalysis extends LogEvidence, FinalGroups {
 /** Infers the downtimes, leader tenures, outages and final leader of a history. */
 export function analyzeLogHistory(history: LogHistory, timers: TimerOptions = {}): LogAnalysis {
   let logged = collectLogObservations(history);
-  if (timers.heartbeatInterval !== undefined || timers.electionTick !== undefined) {
+  const isStated = timers.heartbeatInterval !== undefined || timers.electionTick !== undefined;
+  if (isStated) {
     // If only one timer is given, the other may have to be estimated from the observations.
     const { tickMs, electionTick } = resolveTimers(logged, timers);
     logged = collectLogObservations(history, tickMs * electionTick);
   }
-  const observations = { ...logged, ...deriveThresholds(logged.electionMs) };
-  const logs = followMainLineage({ ...observations, downtimes: findMemberDowntimes(observations) });
-  const tenures = findLeaderTenures(logs);
+  const interpret = memoize((electionMs: number) => findLeadership({ ...logged, electionMs }));
+  const logs = interpret(logged.electionMs);
+
+  // A restart can change the timers, so each outage is taken from the interpretation with its own.
+  const guessMs = once(() => guessElectionMs(history));
+  const findElectionMs = memoize((outage: LeaderOutage) =>
+    isStated ? logged.electionMs : (findLoggedElectionMs(outage, logged) ?? guessMs()),
+  );
+  const outages = logs.outages.filter((outage) => findElectionMs(outage) === logged.electionMs);
+  const loggedMs = logged
+    .serverEvents("setting")
+    .flatMap((line) => processOf(line).settings.electionMs ?? []);
+  for (const electionMs of uniq([
+    ...logs.outages.map((each) => findElectionMs(each)),
+    ...loggedMs,
+  ])) {
+    if (electionMs === logged.electionMs) continue;
+    const own = interpret(electionMs).outages.filter((each) => findElectionMs(each) === electionMs);
+    outages.push(...own.filter((each) => !outages.some((other) => intervalsOverlap(each, other))));
+  }
   const names = new Map(
     [...history.absent, ...history.members].map(({ id, name }) => [id, name ?? id]),
   );
@@ -63,17 +93,36 @@ export function analyzeLogHistory(history: LogHistory, timers: TimerOptions = {}
     for (const id of ids) if (names.get(id) === id && name !== undefined) names.set(id, name);
   }
   const nameOf = (id: string): string => sanitizeToSingleLine(names.get(id) ?? id);
-  return {
-    ...logs,
-    tenures,
-    outages: findLeaderOutages(logs, tenures)
-      .flatMap((outage) => splitAtGaps(outage, logs))
-      .map((outage) => confineToProvedStart(outage, logs)),
-    leader: findFinalLeader(logs, tenures),
-    getTimers: once(() => resolveTimers(logs, timers)),
+  const complete = memoize((electionMs: number): LogAnalysis => ({
+    ...interpret(electionMs),
+    outages: outages.toSorted(compareByStartTime),
+    ...(mayMixGroups(history) && unknownLeadership),
+    during: (outage) => complete(findElectionMs(outage)),
+    getTimers(period) {
+      const members = listProcesses(period, logged);
+      const electionEvents = sliceByTime(logged.electionEvents, -Infinity, period.endMs);
+      return resolveTimers({ history: { ...history, members }, electionEvents }, timers);
+    },
     nameOf,
     formatNames: (ids) => formatList(ids.map(nameOf)),
-  };
+  }));
+  return complete(logged.electionMs);
+}
+
+const unknownLeadership = {
+  outages: [],
+  leaderless: [],
+  leader: { state: "unknown", member: null, term: null },
+} as const;
+
+function findLeadership(logged: LogObservations) {
+  const observations = { ...logged, ...deriveThresholds(logged.electionMs) };
+  const logs = followMainLineage({ ...observations, downtimes: findMemberDowntimes(observations) });
+  const tenures = findLeaderTenures(logs);
+  const outages = findLeaderOutages(logs, tenures)
+    .flatMap((outage) => splitAtGaps(outage, logs))
+    .map((outage) => confineToProvedStart(outage, logs));
+  return { ...logs, tenures, outages, leader: findFinalLeader(logs, tenures) };
 }
 
 /**

@@ -20,7 +20,13 @@ import {
 } from "#traces/logs/history/intervals.ts";
 import { leavesNoQuorum } from "./contact.ts";
 import type { LeaderOutage, LeaderTenure } from "./leadership.ts";
-import { findClosedConnection, findLogEndMs, listMembers, type LogEvidence } from "./lifecycle.ts";
+import {
+  findStall,
+  findClosedConnection,
+  findLogEndMs,
+  listMembers,
+  type LogEvidence,
+} from "./lifecycle.ts";
 
 type Leadership = LogEvidence & { readonly tenures: readonly LeaderTenure[] };
 
@@ -101,7 +107,9 @@ export function confineToProvedStart(outage: LeaderOutage, logs: LogEvidence): L
   if (!outage.isClusterWide || outage.isBootstrap) return outage;
   if (
     previous !== null &&
-    (showsLeader(previous.leader, startMs, logs) || hasDisconnected(previous.leader, startMs, logs))
+    (showsLeader(previous.leader, startMs, logs) ||
+      hasDisconnected(previous.leader, startMs, logs) ||
+      findStall(previous.leader, startMs, logs) !== undefined)
   )
     return outage;
   const absences = [...logs.leaderless, ...logs.downtimes].filter((any) =>

@@ -10,7 +10,7 @@ import { describeOutageCourse } from "./causes.ts";
 import { citeLine, describeDowntime, listDowntimeLines, replaceIdsWithNames } from "./citations.ts";
 import { findLogEventAtOrAfter, formatLogTimeOfDay, type LogAnalysis } from "./analysis.ts";
 import { containsTime, isIntervalOngoing } from "#traces/logs/history/intervals.ts";
-import { findInvariantViolationsInLogs } from "#checker/incident/conformance/log-invariants.ts";
+import { findInvariantViolationsInLogs } from "#checker/incident/invariants/log-invariants.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import type { MemberDowntime } from "./lifecycle.ts";
 import { listPossibleLogs } from "#traces/logs/history/membership.ts";
@@ -25,7 +25,7 @@ import { describePartialLogs } from "./partial-logs.ts";
 export function collectLogFindings(analysis: LogAnalysis): LogFindings {
   const { history, leader, nameOf } = analysis;
   const outages = listReportedOutages(analysis);
-  const described = outages.map((outage) => describeOutage(outage, analysis));
+  const described = outages.map((outage) => describeOutage(outage, analysis.during(outage)));
   const states = findLastStates(analysis);
   const end = describeEnd(analysis);
   const { violations, doubt } = findInvariantViolationsInLogs(history);
@@ -96,7 +96,7 @@ export const listReportedOutages = (analysis: LogAnalysis): LeaderOutage[] =>
   analysis.outages.filter(
     (outage) =>
       !(outage.isBootstrap && outage.next !== null) &&
-      !isNormalStart(outage, analysis) &&
+      !isNormalStart(outage, analysis.during(outage)) &&
       (outage.isClusterWide || listWitnesses(outage, analysis).length > 0),
   );
 

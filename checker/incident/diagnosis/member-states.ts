@@ -36,7 +36,10 @@ export function findLastStates(logs: LogAnalysis): Map<string, LastMemberState> 
     }
     // If a peer's own log does not show its state, the errors of the connections to it do.
     const link = findLastBrokenLinks(logs).find(
-      ({ peer, error }) => peer === id && error.reason !== "refused",
+      ({ peer, error, timeMs }) =>
+        peer === id &&
+        error.reason !== "refused" &&
+        timeMs >= findLastContactMs(id, Infinity, logs),
     );
     if (link !== undefined && !logs.summaries.has(id)) {
       const message = `unreachable from ${logs.nameOf(link.member)}: ${link.error.clause}`;

@@ -1,25 +1,28 @@
 /**
- * Takes the state at the start of an outage from the trace that matches it, and writes it as a
- * scenario in which no further fault occurs.
+ * Takes the state at the start of an outage from the trace that matches it, or from the logs, and
+ * writes it as a scenario in which no further fault occurs.
  *
  * A scenario cannot hold everything that a trace's state does. Messages in flight are dropped,
  * election timers start anew, and a candidate becomes a follower that has voted for itself. A member
  * that is paused or cut off is down, because the others cannot tell the difference.
  */
 
-import type { InitialMemberSpec } from "#model/cluster/scenarios.ts";
+import type { InitialMemberSpec, Scenario } from "#model/cluster/scenarios.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import type { ScenarioFile, ScenarioFileMember } from "#traces/format/input-files.ts";
 import type { LoggedOutage } from "#traces/logs/findings.ts";
 import type { TraceMemberState } from "#traces/format/model-schema.ts";
 import { readScenario } from "#traces/format/record.ts";
-import type { LogAnalysis } from "./analysis.ts";
+import { findLogEventAtOrAfter, type LogAnalysis } from "./analysis.ts";
 import { sliceByTime } from "#traces/logs/history/intervals.ts";
 import { findMinority, leavesNoQuorum } from "./contact.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { findDisconnectedMembers } from "./lifecycle.ts";
 import { findAdvancedCampaign } from "./rejoin.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
+import { dropEpisodeStart, type LogEpisode } from "#checker/incident/reproduction/episodes.ts";
+import { listLoggedLastEntries } from "#checker/incident/reproduction/initial-state.ts";
+import { deriveScenario, type EpisodeModel } from "#checker/incident/reproduction/reproduce.ts";
 
 /** @param period - The outage on the time axis of `analysis`. */
 export function createOutageScenario(
@@ -28,11 +31,10 @@ export function createOutageScenario(
   period: LeaderOutage,
   analysis: LogAnalysis,
 ): ScenarioFile {
-  const { tickMs, electionTick, cluster = [], voters } = readScenario(trace);
+  const start = readScenario(trace);
+  const { cluster = [], voters } = start;
   const isTransfer = outage.cause.kind === "transfer";
-  // If the tick advance caused the campaign that deposed the leader, the outage began with the restart.
-  const early = findAdvancedCampaign(outage.cause, period, analysis)?.campaign.timeMs ?? Infinity;
-  const startMs = Math.min(period.startMs, early);
+  const startMs = findStartMs(outage, period, analysis);
   const first = findFirstStep(trace, isTransfer, { ...period, startMs }, analysis);
   const states = buildTraceTimeline(trace).steps[first]!.before as ReadonlyMap<
     string,
@@ -69,6 +71,62 @@ export function createOutageScenario(
     if (hasJustRestarted || !state.up) return { ...persistent, condition: "restarted" };
     return { ...persistent, lead: ifMember(state.lead) };
   };
+  return buildScenarioFile(outage, start, members.map(describeMember));
+}
+
+/** If the tick advance caused the campaign that deposed the leader, the outage began with the restart. */
+function findStartMs({ cause }: LoggedOutage, period: LeaderOutage, analysis: LogAnalysis): number {
+  const earlyMs = findAdvancedCampaign(cause, period, analysis)?.campaign.timeMs ?? Infinity;
+  return Math.min(period.startMs, earlyMs);
+}
+
+/**
+ * Returns the state at the start of a rejoin if the logs determine it, and otherwise null. They do if every
+ * member takes part without a restart, and logs the end of its Raft log before a new leader extends it.
+ */
+export function readRejoinScenario(
+  { episode, model }: { readonly episode: LogEpisode; readonly model: EpisodeModel },
+  outage: LoggedOutage,
+  period: LeaderOutage,
+  analysis: LogAnalysis,
+): ScenarioFile | null {
+  const first = findLogEventAtOrAfter(analysis, findStartMs(outage, period, analysis));
+  const rest = dropEpisodeStart(episode, first.position);
+  const ends = listLoggedLastEntries(rest).filter(
+    ({ term }) => term <= (period.previous?.term ?? 0),
+  );
+  const isDetermined = rest.members.every(
+    ({ id, isVoter, lines }) =>
+      isVoter &&
+      analysis.coverage.shows(id, period) &&
+      ends.some(({ owner }) => owner === id) &&
+      lines?.every(({ restart }) => restart === undefined),
+  );
+  if (outage.cause.kind !== "higherTerm" || !isDetermined) return null;
+  const start = deriveScenario(rest, model);
+  const cluster = start.cluster!;
+  const leader = cluster.find(({ role }) => role === "leader");
+  if (leader?.id !== period.previous?.leader || leader?.term !== period.previous?.term) return null;
+  const nameOf = (node: number) => cluster[node - 1]?.name ?? null;
+  const members = cluster.map(
+    ({ name, id, term, vote, lead, commit, log, role, condition }): ScenarioFileMember => {
+      const persistent = { name, id: id!, term, vote: nameOf(vote), commit, log };
+      if (condition !== "up") return { ...persistent, condition };
+      return role === "leader" ? { ...persistent, role } : { ...persistent, lead: nameOf(lead) };
+    },
+  );
+  return buildScenarioFile(outage, start, members);
+}
+
+function buildScenarioFile(
+  outage: LoggedOutage,
+  start: Scenario,
+  cluster: ScenarioFileMember[],
+): ScenarioFile {
+  const { tickMs, electionTick, memberOverrides = {} } = start;
+  const overrides = Object.entries(memberOverrides)
+    .map(([node, rules]) => [start.cluster![Number(node) - 1]!.name, rules] as const)
+    .filter(([name]) => cluster.some((member) => member.name === name));
   return {
     format: "quorate-scenario",
     version: 2,
@@ -77,8 +135,9 @@ export function createOutageScenario(
     extends: "rejoin",
     tickMs,
     electionTick,
-    ...(isTransfer && { budgets: { transfers: 1 } }),
-    cluster: members.map(describeMember),
+    ...(outage.cause.kind === "transfer" && { budgets: { transfers: 1 } }),
+    ...(overrides.length > 0 && { memberOverrides: Object.fromEntries(overrides) }),
+    cluster,
   };
 }
 

@@ -7,6 +7,7 @@ import { filterElectionEventsByKind } from "#traces/logs/history/observations.ts
 import type { LogAnalysis } from "./analysis.ts";
 import { findCutOffMembers } from "./contact.ts";
 import type { LeaderOutage } from "./leadership.ts";
+import { processOf } from "#traces/logs/history/settings.ts";
 
 type Cause = Pick<OutageCause, "kind" | "members">;
 
@@ -31,7 +32,8 @@ export function findAdvancedCampaign(
   const campaigns = sliceByTime(listCampaigns(cause, logs), startMs - electionMs, endMs);
   for (const campaign of campaigns) {
     const { member, line } = campaign.event;
-    if (member.version === null || member.settings.tickAdvance === false) continue;
+    const { version, settings } = processOf(campaign.event);
+    if (version === null || settings.tickAdvance === false) continue;
     const isOfProcess = (other: HistoryEvent | null) =>
       other?.member === member &&
       other.line.process === line.process &&
@@ -40,8 +42,9 @@ export function findAdvancedCampaign(
     const start = raftEvents("becameFollower").find(isOfProcess);
     const [from, to] = [start?.line.timestamp, line.timestamp];
     if (from == null || to === null) continue;
-    const { tickMs, electionTick } = logs.getTimers();
-    if (to.ms - from.ms + to.resolutionMs < (electionTick - 0.5) * tickMs)
+    const { tickMs, electionTick } = logs.getTimers({ startMs, endMs });
+    const timeoutMs = settings.electionMs ?? electionTick * tickMs;
+    if (to.ms - from.ms + to.resolutionMs < timeoutMs - tickMs / 2)
       return { campaign, start: start! };
   }
   return undefined;

@@ -1,6 +1,6 @@
 /** Lists the changes that an operator can make to a cluster: when each applies, and what it needs. */
 
-import { compact } from "es-toolkit";
+import { isEqual, compact } from "es-toolkit";
 
 import { latestKnownPatchVersions } from "#model/cluster/releases.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
@@ -52,8 +52,10 @@ const definitions: Readonly<Record<RemedyId, RemedyDefinition>> = {
   },
   timers: {
     // With shorter timers, more stalls would depose the leader.
-    appliesTo: ({ scenario: { tickMs, electionTick }, cause }) =>
-      tickMs! * electionTick! > defaultElectionMs && cause !== "leaderStalled",
+    appliesTo: ({ scenario: { tickMs, electionTick, memberOverrides = {} }, cause }) =>
+      Object.values(memberOverrides).every((own) => own.electionTick === undefined) &&
+      tickMs! * electionTick! > defaultElectionMs &&
+      cause !== "leaderStalled",
     change: () => ({ hasDefaultTimers: true }),
     label: () => `Default timers (${defaultElectionMs / defaultTickMs} × ${defaultTickMs} ms)`,
     risk: "a slow disk or network then deposes a healthy leader sooner",
@@ -105,8 +107,14 @@ function enablePreVote(situation: Situation): Partial<ServerSettings> {
   return { preVote: true, ...(predates34(situation) && { release: "etcd-3.4" }) };
 }
 
+/** A row changes only the variant, so it would not reach a member that has a rule of its own. */
 const advancesTimer = ({ mayBeDisrupted, settings, scenario }: Situation): boolean =>
-  mayBeDisrupted && settings.tickAdvance && listRestarted(scenario).length > 0;
+  mayBeDisrupted &&
+  settings.tickAdvance &&
+  listRestarted(scenario).length > 0 &&
+  listRestarted(scenario).every(
+    (name) => scenario.memberOverrides?.[name]?.restartTicks === undefined,
+  );
 
 /** Names the members that have just restarted when a scenario begins. */
 export const listRestarted = ({ cluster = [] }: ScenarioFile): string[] =>
@@ -175,13 +183,22 @@ export function listRemedies(situation: Situation): Remedy[] {
       after.hasDefaultTimers && `--election-timeout=${defaultElectionMs}`,
     ]);
     const timers = { heartbeatInterval: defaultTickMs, electionTimeout: defaultElectionMs };
+    const variant = nameVariant(after);
     const options =
       id === "prevention"
         ? startBeforeFault(scenario)
-        : { scenario, ...(after.hasDefaultTimers && timers) };
-    const variant = nameVariant(after);
+        : { scenario: dropIdleOverrides(scenario, variant), ...(after.hasDefaultTimers && timers) };
     return { id: id as RemedyId, label: label(release, situation), needs, risk, variant, options };
   });
+}
+
+/** Omits the overrides if a change has made all members alike, so that the proofs apply. */
+function dropIdleOverrides(scenario: ScenarioFile, variant: string): ScenarioFile {
+  const { memberOverrides = {}, ...uniform } = scenario;
+  const rules = rulesOf(variant);
+  return Object.values(memberOverrides).every((own) => isEqual({ ...rules, ...own }, rules))
+    ? uniform
+    : scenario;
 }
 
 function nameVariant({ release, preVote, tickAdvance }: ServerSettings): string {

@@ -4,19 +4,20 @@
  * episodes cannot be reconstructed, and each episode is reproduced separately.
  */
 
+import { partition } from "es-toolkit";
+
 import { asNodeId } from "#model/raft/ids.ts";
 import type { CausallyOrderedEvents } from "#traces/logs/history/causal-order.ts";
 import type { LogObservations } from "#traces/logs/history/observations.ts";
 import { namesResponder } from "#traces/logs/history/versions.ts";
 import {
-  electionLineKinds,
   getNumericLogField,
   getStringLogField,
   hoistOwnVotes,
   listMembersSeenInLogs,
   type LogLineToReproduce,
   type MemberSeenInLogs,
-} from "#checker/incident/conformance/expected-lines.ts";
+} from "./expected-lines.ts";
 
 /**
  * A member's Raft state as derived from its server log. `vote` and `lead` are hexadecimal member
@@ -64,6 +65,8 @@ export interface EpisodeMember extends MemberSeenInLogs {
 export interface LogEpisode {
   /** All members of the cluster, sorted by name and numbered from 1. */
   readonly members: readonly EpisodeMember[];
+  /** Whether the messages to a member that is down wait for its restart. */
+  readonly queuesWhileDown?: true;
 }
 
 /**
@@ -123,10 +126,8 @@ class EpisodeSplitter {
       .map((member) => ({
         member,
         // Since etcd 3.6, a member acknowledges its own writes late. The model does so at once.
-        lines: (member.lines ?? []).filter(({ kind, fields }) =>
-          kind === "lowerTerm"
-            ? fields["from"] !== member.id
-            : electionLineKinds.has(kind) || kind === "newRaft",
+        lines: (member.lines ?? []).filter(
+          ({ kind, fields }) => kind !== "lowerTerm" || fields["from"] !== member.id,
         ),
         next: 0,
         state: {},
@@ -324,6 +325,39 @@ export function truncateEpisode(episode: LogEpisode, end: number): LogEpisode {
     return { ...member, lines, followedBy: next.restart === undefined ? "lines" : "restart" };
   });
   return { members };
+}
+
+/** Returns the part of an episode that begins at a position in the causal order. */
+export function dropEpisodeStart(episode: LogEpisode, start: number): LogEpisode {
+  const members = episode.members.map((member): EpisodeMember => {
+    const [earlier, lines] = partition(member.lines ?? [], ({ position }) => position < start);
+    const last = earlier.at(-1);
+    if (last === undefined) return member;
+    const stateBefore = earlier.reduce(applyLine, member.stateBefore);
+    return {
+      ...member,
+      lines,
+      stateBefore,
+      restartLines: last.restart ? [last, last.restart] : [],
+    };
+  });
+  return { members };
+}
+
+/**
+ * Lets an episode that begins with a restart begin just before it, or returns null for any other.
+ * etcd delivers the messages that it queued as soon as a peer connects. The reply can then depose a leader
+ * before its next heartbeat, which no execution can match if it starts with an empty network.
+ */
+export function beginBeforeRestart(episode: LogEpisode): LogEpisode | null {
+  const restarted = findMemberRestartedInEpisode(episode);
+  const [first, restart] = restarted?.restartLines ?? [];
+  if (first === undefined || restart === undefined) return null;
+  const lines = [{ ...first, restart, position: -1 }, ...restarted!.lines!];
+  const members = episode.members.map((member) =>
+    member === restarted ? { ...member, lines, restartLines: [] } : member,
+  );
+  return { members, queuesWhileDown: true };
 }
 
 /** The kinds of line that a member prints only in a campaign of its own, after its first line. */

@@ -146,7 +146,9 @@ function orderFirstRound(execution: GuidedExecution, running: readonly number[])
 
 /** Tests whether a member's next tick starts a campaign, whatever its random timeout is. */
 function mustTimeOut({ context }: GuidedExecution, { node }: Member): boolean {
-  const longest = node.timeoutOpen ? 2 * context.cluster.rules.electionTick - 1 : node.timeout;
+  const longest = node.timeoutOpen
+    ? 2 * context.cluster.memberRules[node.id - 1]!.electionTick - 1
+    : node.timeout;
   return node.role !== "leader" && node.electionElapsed + 1 >= longest;
 }
 

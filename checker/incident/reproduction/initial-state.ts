@@ -15,7 +15,7 @@ import {
   getNumericLogField,
   getStringLogField,
   type LogLineToReproduce,
-} from "#checker/incident/conformance/expected-lines.ts";
+} from "./expected-lines.ts";
 import {
   beginsMidElection,
   findMemberRestartedInEpisode,

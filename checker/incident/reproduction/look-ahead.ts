@@ -18,7 +18,7 @@ import {
   type EpisodeLine,
   type LogEpisode,
 } from "./episodes.ts";
-import { getNumericLogField } from "#checker/incident/conformance/expected-lines.ts";
+import { getNumericLogField } from "./expected-lines.ts";
 import { listLoggedLastEntries, type LoggedLastEntry } from "./initial-state.ts";
 import type { EpisodeTimingConstraints, ExecutionTime, LineReference } from "./timing.ts";
 
@@ -55,7 +55,7 @@ const mayHaveTerm = ({ term, line }: LoggedArrival, message: Message): boolean =
 /** The predictions for one episode. Members are given by index. */
 export class LookAhead {
   private readonly members: LogEpisode["members"];
-  private readonly rules: RaftRules;
+  private readonly rules: readonly RaftRules[];
   private readonly timing: EpisodeTimingConstraints;
   /** All logged arrivals, in causal order. */
   private readonly arrivals: readonly LoggedArrival[];
@@ -73,7 +73,7 @@ export class LookAhead {
   /** The members that are known to have campaigned, by term. */
   private readonly candidates = new Map<number, Set<number>>();
 
-  constructor(episode: LogEpisode, rules: RaftRules, timing: EpisodeTimingConstraints) {
+  constructor(episode: LogEpisode, rules: readonly RaftRules[], timing: EpisodeTimingConstraints) {
     const { members } = episode;
     this.members = members;
     this.rules = rules;
@@ -236,7 +236,7 @@ export class LookAhead {
     const line = this.getNextLine(time, i);
     if (line === undefined || line.restart !== undefined)
       return this.members[i]!.lines === null || this.mayHaveExited(time, i);
-    const { electionTick } = this.rules;
+    const { electionTick } = this.rules[node.id - 1]!;
     const limit =
       line.kind === "leaseNotExpired"
         ? electionTick - getNumericLogField(line, "remaining")
@@ -258,7 +258,7 @@ export class LookAhead {
 
   /** Returns how often a member must tick before it can print a line. */
   private countTicksBefore(time: ExecutionTime, line: EpisodeLine, { node }: Member): number {
-    const { electionTick, checkQuorum } = this.rules;
+    const { electionTick, checkQuorum } = this.rules[node.id - 1]!;
     const untilLeaseEnds = electionTick - node.electionElapsed;
     const isLeader = node.role === "leader";
     const hasCampaigned =
@@ -273,7 +273,7 @@ export class LookAhead {
         return Math.max(1, timeout - node.electionElapsed);
       }
       case "quorumNotActive":
-        return untilLeaseEnds + (isQuorumActive(node, this.rules) ? electionTick : 0);
+        return untilLeaseEnds + (isQuorumActive(node, this.rules[node.id - 1]!) ? electionTick : 0);
       case "leaseNotExpired": {
         const ticks = untilLeaseEnds - getNumericLogField(line, "remaining");
         return isLeader && ticks < 0 ? ticks + electionTick : ticks;
@@ -329,7 +329,7 @@ export class LookAhead {
 
   /** Returns how often a member must tick for its campaigns, or until its lease lets it vote. */
   private countTicksToSend({ type, term }: LoggedArrival, campaigns: number, { node }: Member) {
-    const { electionTick } = this.rules;
+    const { electionTick } = this.rules[node.id - 1]!;
     if (node.role === "leader") return 0;
     if (campaigns > 0)
       return Math.max(1, node.timeout - node.electionElapsed) + (campaigns - 1) * electionTick;

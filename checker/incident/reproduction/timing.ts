@@ -8,7 +8,7 @@
  * {@link DifferenceBoundMatrix}. All times are integer milliseconds.
  */
 
-import type { LogLineToReproduce } from "#checker/incident/conformance/expected-lines.ts";
+import type { LogLineToReproduce } from "./expected-lines.ts";
 import type { LogEpisode } from "./episodes.ts";
 import { DifferenceBoundMatrix } from "./clock-zone.ts";
 
@@ -47,7 +47,8 @@ interface TimeoutRange {
 
 export interface TimingAssumptions {
   readonly tickMs: number;
-  readonly electionTick: number;
+  /** The election timeout of each member. */
+  readonly electionTicks: readonly number[];
   /**
    * Whether the clocks are taken to agree unless the logs show otherwise, and the phase of a
    * member's ticks is read from its first timeout. That is usually true, and makes predictions exact.
@@ -75,7 +76,9 @@ export class EpisodeTimingConstraints {
     this.tickMs = assumptions.tickMs;
     this.toleranceMs = computeToleranceMs(this.tickMs);
     const windows = members.map(({ lines }) => (lines ?? []).map((line) => this.readWindow(line)));
-    this.timeouts = members.map(({ lines }, i) => this.narrowTimeouts(lines ?? [], windows[i]!));
+    this.timeouts = members.map(({ lines }, i) =>
+      this.narrowTimeouts(lines ?? [], windows[i]!, assumptions.electionTicks[i]!),
+    );
     this.windows = windows;
   }
 
@@ -184,7 +187,7 @@ export class EpisodeTimingConstraints {
 
   /** Returns the range of the random timeout that may expire in a line, in ticks. */
   boundTimeout({ member, index }: LineReference): TimeoutRange {
-    const { electionTick } = this.assumptions;
+    const electionTick = this.assumptions.electionTicks[member]!;
     return this.timeouts[member]![index] ?? { min: electionTick, max: 2 * electionTick - 1 };
   }
 
@@ -282,9 +285,9 @@ export class EpisodeTimingConstraints {
   private narrowTimeouts(
     lines: readonly LogLineToReproduce[],
     windows: TimeWindow[],
+    electionTick: number,
   ): TimeoutRange[] {
     const { tickMs, toleranceMs } = this;
-    const { electionTick } = this.assumptions;
     const values = Array.from({ length: electionTick }, (_, extra) => electionTick + extra);
     const ranges: TimeoutRange[] = [];
     /** For each value of the random timeout, the window of the next timeout. */
@@ -329,10 +332,15 @@ export class EpisodeTimingConstraints {
     return ranges;
   }
 
-  private readWindow({ line: { timestamp } }: LogLineToReproduce): TimeWindow {
+  private readWindow({
+    line: { timestamp },
+    notBeforeMs = -Infinity,
+  }: LogLineToReproduce): TimeWindow {
     if (timestamp === null) return [-Infinity, Infinity];
     const ms = Math.floor(timestamp.ms);
-    return [ms - this.toleranceMs, ms + Math.ceil(timestamp.resolutionMs) - 1];
+    const latestMs = ms + Math.ceil(timestamp.resolutionMs) - 1;
+    const isNarrowed = this.assumptions.isPunctual && ms < notBeforeMs && notBeforeMs <= latestMs;
+    return [(isNarrowed ? Math.floor(notBeforeMs) : ms) - this.toleranceMs, latestMs];
   }
 }
 

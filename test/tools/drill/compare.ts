@@ -7,11 +7,11 @@ import { countBy, mean, sumBy } from "es-toolkit";
 import { simulateRecovery } from "#test/checker/methods/simulation/simulate.support.ts";
 import { buildModelSetup } from "#test/support/model.ts";
 import { selectVariantForEtcdVersion } from "#traces/logs/history/versions.ts";
-import type { LogValidationReport } from "#checker/reports/validation.ts";
-import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { memberNames, type EtcdServerSettings } from "./cluster.ts";
 import { runKsTest, type TickDistribution } from "./ks-test.ts";
 import type { RejoinBatch, RejoinRun } from "./rejoin.ts";
+import { readLogHistoryOrThrow, reproduceOutage } from "#test/checker/incident/helpers.ts";
+import { validateLogs } from "#checker/incident/invariants/validate.ts";
 
 interface Comparison {
   /** The number of runs that matched the model's scenario on a machine that was not overloaded. */
@@ -50,9 +50,9 @@ export async function compareRejoinsWithModel(
   const runs = batches.flatMap((batch) => batch.runs);
   const comparison = compareRuns(runs, distribution, heartbeatMs);
   comparison.summary.unshift(`Servers: etcd ${binary.version}. Model: ${variant}.`);
-  // A log whose member changes its settings at every restart conforms to no single variant.
-  for (const { logDirectory } of isPreVoteLate ? [] : batches) {
-    const problem = await findLogProblem(logDirectory, variant);
+  // With late PreVote, a member changes its settings between its campaigns and its return.
+  for (const { logDirectory, runs: own } of isPreVoteLate ? [] : batches) {
+    const problem = await findLogProblem(logDirectory, variant, own);
     if (problem !== null) comparison.differences.push(`${logDirectory}: ${problem}`);
   }
   return comparison;
@@ -168,11 +168,21 @@ function isRunPossible(
   );
 }
 
-/** Validates a cluster's logs. Returns null if they identify `variant` and conform to it. */
-async function findLogProblem(logDirectory: string, variant: string): Promise<string | null> {
-  const files = memberNames.map((member) => join(logDirectory, `${member}.log`));
-  const { code, out, err } = await runQuorate("validate", ...files, "--format", "json", "--quiet");
-  if (code !== 0) return `validate exited with ${code}: ${out}${err}`;
-  const inferred = (JSON.parse(out) as LogValidationReport).variant;
-  return inferred === variant ? null : `the logs identify ${inferred}, not ${variant}`;
+/** Returns null if a cluster's logs violate no invariant, and `variant` reproduces their longest outage. */
+async function findLogProblem(
+  logDirectory: string,
+  variant: string,
+  runs: readonly RejoinRun[],
+): Promise<string | null> {
+  const history = await readLogHistoryOrThrow(
+    ...memberNames.map((member) => join(logDirectory, `${member}.log`)),
+  );
+  const report = validateLogs(history);
+  if (report.verdict !== "consistent") return JSON.stringify(report);
+  const reproduction = await reproduceOutage(history);
+  if (reproduction === null) return null;
+  const { trace, message } = reproduction;
+  // A trace must also match the timestamps, which an overloaded machine delays.
+  if (trace === null) return runs.some((run) => run.wasOverloaded) ? null : message;
+  return trace.variant === variant ? null : `the logs identify ${trace.variant}, not ${variant}`;
 }

@@ -172,7 +172,6 @@ async function fuzzIncident(path: string, random: SeededRandom): Promise<string 
 async function fuzzValidate(path: string, random: SeededRandom): Promise<string | null> {
   const format = pickRandomElement(random, ["text", "json"] as const);
   const options = {
-    variant: pickRandomElement(random, ["auto", "etcd-3.1.4"]),
     member: [],
     format,
     quiet: true,

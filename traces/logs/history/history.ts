@@ -36,12 +36,15 @@ export interface MemberHistory {
   readonly id: string;
   /**
    * The exact etcd version, such as "3.1.4", if the log states it. Otherwise, a range such as
-   * "3.1-3.2", or null if the version is unknown.
+   * "3.1-3.2", or null if the version is unknown. Like `settings`, it is the latest that the
+   * lines show: `selectProcess` gives those of another time.
    */
   readonly version: string | null;
   /** The source of `version`: a log line that states it, or the wording of the log lines. */
   readonly versionFrom: "line" | "wording" | null;
   readonly settings: LoggedServerSettings;
+  /** The events in its files that name no writer. They count if its own lines state no value. */
+  readonly sharedEvents?: readonly ServerLogEvent[];
   /** The pods, containers or hosts that its lines name. */
   readonly origins: readonly string[];
   /**
@@ -98,6 +101,8 @@ export interface CommonLogLineFields {
 export interface RaftLogLine extends CommonLogLineFields {
   readonly source: "raft";
   readonly parsed: ParsedRaftLine;
+  /** The release that the line's caller field implies, such as "3.5". */
+  readonly family?: string | null;
   /** Whether the Raft lines just before this one were dropped to bound memory use. */
   readonly followsGap?: boolean | undefined;
 }

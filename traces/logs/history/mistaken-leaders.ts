@@ -6,9 +6,10 @@
 import type { MemberHistory } from "./history.ts";
 import { toComparableVersion } from "./versions.ts";
 import { memoizeByObject } from "#model/memoize.ts";
+import { processOf } from "./settings.ts";
 
-const mayMistakeLeader = ({ version }: MemberHistory): boolean =>
-  (toComparableVersion(version) ?? 0) < 303;
+const mayMistakeLeader = (member: MemberHistory, process: number): boolean =>
+  (toComparableVersion(processOf({ member, line: { process } }).version) ?? 0) < 303;
 
 /** A member that follows a false leader gets no heartbeat, and gives it up within this many timeouts. */
 const maxMistakenTimeouts = 4;
@@ -34,10 +35,10 @@ export function namesDoubtfulSuccessor(
     electionMs,
   }: { readonly members: readonly MemberHistory[]; readonly electionMs: number },
 ): boolean {
-  const { parsed, timestamp } = member.raft[index]!;
+  const { parsed, timestamp, process } = member.raft[index]!;
   if (parsed.kind !== "changedLeader" || parsed.fields.from !== member.id) return false;
   const step = member.raft.slice(Math.max(0, index - 5), index);
-  if (!mayMistakeLeader(member) || step.some((line) => line.parsed.kind === "higherTerm"))
+  if (!mayMistakeLeader(member, process) || step.some((line) => line.parsed.kind === "higherTerm"))
     return false;
   const { lead, term } = parsed.fields;
   if (listElectedLeaders(members).has(`${term} ${lead}`)) return false;
@@ -68,7 +69,7 @@ export function beginsWithDoubtfulLeader(
   { lead, term }: { readonly lead: string; readonly term: number | undefined },
   members: readonly MemberHistory[],
 ): boolean {
-  if (lead === member.id || !mayMistakeLeader(member)) return false;
+  if (lead === member.id || !mayMistakeLeader(member, 0)) return false;
   if (members.some((named) => named.id === lead && campaignsWithoutHavingLed(named))) return true;
   const [vote] = member.raft.flatMap(({ parsed: { fields } }) =>
     "logTerm" in fields ? fields : [],

@@ -8,11 +8,14 @@ import type { LoggedElectionEvent } from "./member-summary.ts";
 /** The longest election timeout that etcd accepts (embed/config.go, `maxElectionMs`). */
 export const maxElectionMs = 50_000;
 
-/** Returns a timer of the first member that logs it at startup. */
+/** Returns a timer of the member that logs the shortest election timeout. */
 const findLoggedTimerMs = (
   members: readonly MemberHistory[],
   name: "heartbeatMs" | "electionMs",
-): number | undefined => members.flatMap(({ settings }) => settings[name] ?? [])[0];
+): number | undefined =>
+  sortBy(members, [({ settings }) => settings.electionMs ?? Infinity]).flatMap(
+    ({ settings }) => settings[name] ?? [],
+  )[0];
 
 /**
  * Returns the numbers of ticks remaining in the leader's lease, as logged by voters when they
@@ -38,7 +41,7 @@ export const defaultElectionMs = defaultElectionTick * defaultTickMs;
  * is not expired" line reports a number of remaining ticks, which never exceeds the timeout, so the
  * result is at least the largest number reported.
  */
-export function inferElectionTick({ members }: Pick<LogHistory, "members">): number {
+function inferElectionTick({ members }: Pick<LogHistory, "members">): number {
   const tickMs = findLoggedTimerMs(members, "heartbeatMs") ?? defaultTickMs;
   const electionMs = findLoggedTimerMs(members, "electionMs") ?? defaultElectionTick * tickMs;
   return listLoggedRemainingLeaseTicks(members).reduce(
@@ -180,9 +183,11 @@ function findUnusualTimers(history: LogHistory, known: Partial<Timers> = {}): Ti
 }
 
 /** Returns the election timeout in milliseconds: the logged one, or else a guess. */
-export function inferElectionMs(history: LogHistory): number {
-  const loggedMs = findLoggedTimerMs(history.members, "electionMs");
-  if (loggedMs !== undefined) return loggedMs;
+export const inferElectionMs = (history: LogHistory): number =>
+  findLoggedTimerMs(history.members, "electionMs") ?? guessElectionMs(history);
+
+/** Returns an election timeout in milliseconds that fits the intervals between campaigns. */
+export function guessElectionMs(history: LogHistory): number {
   const unusual = findUnusualTimers(history);
   return unusual === undefined ? defaultElectionMs : unusual.tickMs * unusual.electionTick;
 }

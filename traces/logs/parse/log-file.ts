@@ -60,6 +60,11 @@ class ParserState {
 const maxPrefixLength = 200;
 const linesBetweenReports = 5000;
 
+const ownFormat = /"format":\s*"quorate-([a-z]+)/;
+const maxHeaderLines = 5;
+export const isOwnTrace = 'it is a trace and not a log; "quorate replay" verifies it';
+export const isOwnDocument = "it is a document of quorate and not a log";
+
 /**
  * Parses files, of which at most `maxRecords` records are kept in all. `readErrors` gives the reason
  * for each file that could not be read to its end.
@@ -77,6 +82,9 @@ export async function parseLogFiles(
     onProgress?.({ file, line: 0 });
     const restorer = new LineRestorer((text, line) => processLine(state, budget, text, line));
     const onLine = (row: string): void => {
+      // Traces and reports quote the lines of logs, but not in their order.
+      const format = state.count.lines < maxHeaderLines && ownFormat.exec(row)?.[1];
+      if (format) throw new Error(format === "trace" ? isOwnTrace : isOwnDocument);
       restorer.add(row);
       const line = ++state.count.lines;
       if (line % linesBetweenReports === 0) onProgress?.({ file, line });

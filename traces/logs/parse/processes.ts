@@ -14,6 +14,7 @@ import type {
 } from "#traces/logs/history/history.ts";
 import type { LogRecord, MemberLogRecords } from "./record.ts";
 import { closingMessage } from "./server-lines.ts";
+import { announcesTerm } from "#traces/logs/history/missing-lines.ts";
 
 type MergedMemberLog = Pick<MemberHistory, "raft" | "server" | "processes">;
 
@@ -200,7 +201,12 @@ export function isLogNewestFirst(records: readonly LogRecord[]): boolean {
   const [backward, forward] = partition(stepsMs, (ms) => ms < 0);
   if (stepsMs.length > 0)
     return backward.length > forward.length && -sum(backward) > 4 * sum(forward);
-  // If all lines have the same timestamp, only the terms show the order.
+  // If no timestamps differ, only the steps and the terms show the order.
+  const lines = records.flatMap(({ parsed }) => parsed ?? []);
+  const hasStep = (all: typeof lines) =>
+    all.some((line, i) => i > 0 && announcesTerm(all[i - 1]!, line));
+  if (hasStep(lines)) return false;
+  if (hasStep(lines.toReversed())) return true;
   return (
     previous !== null &&
     countTermDecreases(records) > 0 &&
@@ -236,7 +242,7 @@ function numberProcesses(records: readonly LogRecord[]): MergedMemberLog {
   const lastByPid = new Map(records.map(({ pid }, order) => [pid, order]));
   let hasRun = false;
   for (const [order, record] of records.entries()) {
-    const { location, timestamp, text, parsed, event, pid, followsGap } = record;
+    const { location, timestamp, text, parsed, event, pid, followsGap, family } = record;
     const current = processes.at(-1);
     // With zap, 3.4 can fail to start before its first stage.
     const isRetry = event?.kind === "started" && event.mode === "began" && current?.end != null;
@@ -263,7 +269,17 @@ function numberProcesses(records: readonly LogRecord[]): MergedMemberLog {
     // The common fields are repeated in both object literals, because objects that are created with
     // spread syntax use more memory.
     if (parsed !== null)
-      raft.push({ source: "raft", location, timestamp, process, order, text, parsed, followsGap });
+      raft.push({
+        source: "raft",
+        location,
+        timestamp,
+        process,
+        order,
+        text,
+        parsed,
+        followsGap,
+        family,
+      });
     else if (event !== null)
       server.push({ source: "server", location, timestamp, process, order, text, event });
   }

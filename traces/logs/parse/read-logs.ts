@@ -16,15 +16,15 @@ import {
   listMentionedIds,
 } from "#traces/logs/history/membership.ts";
 import type { ParsedLogFile } from "./record.ts";
-import { parseLogFiles } from "./log-file.ts";
+import { isOwnDocument, isOwnTrace, parseLogFiles } from "./log-file.ts";
 import { assignMemberNames, groupLogRecordsByMember, listLoggedAliases } from "./members.ts";
 import { notText } from "#traces/logs/files/lines.ts";
 import { mergeMemberLogFiles } from "./processes.ts";
 import { assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
 import { describeUnreadFile, isMostlyUnread } from "./unread.ts";
-import { detectEtcdSettings, detectEtcdVersion } from "./versions.ts";
 import type { StreamedLogFile } from "#traces/logs/files/sources.ts";
 import type { SourceLocation } from "#traces/logs/findings.ts";
+import { detectSettings } from "#traces/logs/history/settings.ts";
 
 export interface LogReadOptions {
   /** Member names given by the user. They take precedence over names in the logs. */
@@ -82,7 +82,8 @@ export async function readHistoryFromStreams(
     const isLikeMissing =
       history.absent.length > 0 && (isBeside || patterns.includes(dropNumbers(report)));
     const mayBeLog = stems.includes(parseLogStem(file) ?? file) || isLikeMissing;
-    if (readErrors.get(file) === notText && !mayBeLog) readErrors.delete(file);
+    const isOtherKind = [notText, isOwnTrace, isOwnDocument].includes(readErrors.get(file) ?? "");
+    if (isOtherKind && !mayBeLog) readErrors.delete(file);
     if (readErrors.has(file)) continue;
     if (lines > 0 && mayBeLog) readErrors.set(file, noEtcdLine);
     else otherFiles.push(file);
@@ -163,13 +164,16 @@ function buildHistory(logs: readonly ParsedLogFile[], options: LogReadOptions): 
     const records = ownLogs.flatMap((log) => log.records);
     const files = new Set(ownLogs.map(({ file }) => file));
     const fileRecords = unattributed.filter(({ location }) => files.has(location.file));
+    const log = {
+      ...mergeMemberLogFiles(ownLogs, warn),
+      sharedEvents: fileRecords.flatMap(({ event }) => event ?? []),
+    };
     return {
       name: names.get(id) ?? id,
       id,
-      ...detectEtcdVersion(records, fileRecords),
-      settings: detectEtcdSettings([...fileRecords, ...records]),
+      ...detectSettings(log),
       origins: [...new Set(records.map(({ origin }) => origin))].filter((name) => name !== null),
-      ...mergeMemberLogFiles(ownLogs, warn),
+      ...log,
     };
   });
   const [cluster = [], ...others] = groupIntoClusters(

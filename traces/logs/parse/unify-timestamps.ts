@@ -62,8 +62,9 @@ export function rollOverNewYear(logs: readonly ParsedLogFile[]): readonly Parsed
 export function assignMissingTimeZones(
   members: readonly MemberHistory[],
 ): readonly MemberHistory[] {
-  const findOffsetMs = ({ raft }: MemberHistory): number | undefined =>
-    raft.find(({ timestamp }) => timestamp?.basis === "instant")?.timestamp?.utcOffsetMs;
+  const findOffsetMs = ({ raft, server }: MemberHistory): number | undefined =>
+    [...raft, ...server].find(({ timestamp }) => timestamp?.basis === "instant")?.timestamp
+      ?.utcOffsetMs;
   const commonOffsetMs = members.map(findOffsetMs).find((ms) => ms !== undefined);
   if (commonOffsetMs === undefined) return members;
   return members.map((member) => {

@@ -9,7 +9,6 @@ import { Limits } from "#checker/explore/limits.ts";
 import { listReportedOutages } from "#checker/incident/diagnosis/findings.ts";
 import { createOutageScenario } from "#checker/incident/diagnosis/outage-scenario.ts";
 import { OutageTraceFinder } from "#checker/incident/diagnosis/outage-trace.ts";
-import { resolveTimers } from "#traces/logs/history/timers.ts";
 import { explain, type LogFiles } from "./causes.support.ts";
 import { readSamples } from "./samples.ts";
 
@@ -22,7 +21,7 @@ export const filterLines = (files: LogFiles, keeps: (line: string) => boolean): 
 export async function findTrace(files: LogFiles) {
   const { logs, analyzed, outage } = await explain(files);
   const period = listReportedOutages(logs)[analyzed!]!;
-  const finder = new OutageTraceFinder(logs, resolveTimers(logs, {}));
+  const finder = new OutageTraceFinder(logs);
   const { trace, message } = await finder.find(period, new Limits());
   if (trace === null) return { message, down: null };
   assert.ok(replay(trace).ok, "the trace does not replay");

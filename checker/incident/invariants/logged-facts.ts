@@ -6,6 +6,7 @@
 import { isLeaderMessageType } from "#traces/format/election-events.ts";
 import type { MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
 import { toComparableVersion } from "#traces/logs/history/versions.ts";
+import { processOf } from "#traces/logs/history/settings.ts";
 
 /** A line, and the member that wrote it. */
 export interface LoggedLine {
@@ -70,7 +71,7 @@ function addFacts(facts: LoggedFacts, source: LoggedLine): void {
     case "changedLeader": {
       const { node, lead, term } = parsed.fields;
       // Before etcd 3.3, a member takes the sender of almost any higher term for the leader.
-      const version = toComparableVersion(source.member.version) ?? 0;
+      const version = toComparableVersion(processOf(source).version) ?? 0;
       if (lead === node || version >= 303) addLeader(lead, term);
       return;
     }

@@ -8,7 +8,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { findInvariantViolationsInLogs } from "#checker/incident/conformance/log-invariants.ts";
+import { findInvariantViolationsInLogs } from "#checker/incident/invariants/log-invariants.ts";
 import { readHistoryFromTexts, sampleMemberId } from "#test/traces/logs/parse/fixtures.ts";
 
 const peerId = "b1b2c3d4e5f60718";

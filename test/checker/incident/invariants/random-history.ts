@@ -113,7 +113,12 @@ const toMemberHistory = (
   versionFrom: null,
   settings: { heartbeatMs: null, electionMs: null, preVote: null, tickAdvance: null },
   origins: [],
-  processes: [],
+  processes: Array.from({ length: (raft.at(-1)?.process ?? 0) + 1 }, () => ({
+    pid: null,
+    first: { file: id, line: 1 },
+    begins: true,
+    end: null,
+  })),
   raft,
   server: [],
 });

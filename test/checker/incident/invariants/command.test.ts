@@ -20,7 +20,6 @@ import { logValidationReportSchema } from "#checker/reports/validation.ts";
 
 const incident = join(dirname(fileURLToPath(import.meta.url)), "incident.txt");
 const options: ValidateLogsCommandOptions = {
-  variant: "auto",
   member: [],
   format: "text",
   maxSeconds: 60,
@@ -37,29 +36,19 @@ async function run(
   return { code, out: lines.join("\n") };
 }
 
-test("selects the variant from the logged version and exits 0", async () => {
+test("prints a valid report and exits 0", async () => {
   const result = await run([incident], { format: "json" });
   assert.equal(result.code, 0);
   const parsed = parseDocument(logValidationReportSchema, result.out);
   assert.ok(parsed.ok, parsed.ok ? "" : parsed.error);
-  assert.deepEqual([parsed.value.variant, parsed.value.verdict], ["etcd-3.1.4", "conforming"]);
+  assert.equal(parsed.value.verdict, "consistent");
 });
 
-test("reports the first line that the variant cannot produce and the rule that prevents it, and exits 1", async () => {
-  const { code, out } = await run([incident], { variant: "etcd-3.4" });
-  assert.equal(code, 1);
-  assert.match(out, /^The logs do not conform to etcd-3\.4:/);
-  assert.match(out, /First impossible line \(sn-2, .*incident\.txt:\d+\):/);
-  assert.match(out, /higherTermLead to be "sender", but the variant has "leadersOnly"/);
-  assert.match(out, /Variants to which the logs conform: etcd-3\.1\.4,/);
-});
-
-test("reports unknown and exits 3 at the time limit", async () => {
-  const result = await run([incident], { maxSeconds: -1, format: "json" });
-  assert.equal(result.code, 3);
-  const parsed = parseDocument(logValidationReportSchema, result.out);
-  assert.ok(
-    parsed.ok && parsed.value.verdict === "unknown" && parsed.value.firstImpossibleLine === null,
+test("says what it checked, and what it did not", async () => {
+  const { out } = await run([incident], {});
+  assert.match(
+    out.replaceAll(/\s+/g, " "),
+    /^The logs violate none of 9 invariants.* lines: ElectionSafety, .* not matched with the model/,
   );
 });
 
@@ -75,7 +64,6 @@ test("throws UsageError for unreadable logs and invalid options", async (context
   ])[] = [
     [["nowhere.log"], {}, /nowhere\.log/],
     [[empty], {}, /empty\.log/],
-    [[incident], { variant: "etcd-9" }, /unknown variant "etcd-9"/],
     [[incident], { member: ["mn-0"] }, /--member mn-0: expected NAME=ID with a hexadecimal ID/],
   ];
   for (const [paths, overrides, expected] of cases) {

@@ -1,0 +1,52 @@
+/** Words the settings of members, and the advice that follows from them. */
+
+import { uniq } from "es-toolkit";
+
+import type { MemberSettings } from "#checker/incident/diagnosis/settings.ts";
+import type { SettingsDifference } from "#traces/logs/findings.ts";
+import { formatDuration, formatList } from "#traces/util/format.ts";
+
+type Side = SettingsDifference["members"];
+
+const formatNames = (side: Side): string => formatList(side.map(({ name }) => name));
+const formatTimeouts = (side: Side): string =>
+  formatList(uniq(side.map(({ electionMs }) => formatDuration(electionMs!))));
+
+export function describeDifference({ setting, members, others }: SettingsDifference): string {
+  const [odd, usual] = [formatNames(members), formatNames(others)];
+  if (setting === "preVote") return `PreVote was off at ${odd}, but on at ${usual}.`;
+  return `The election timeout was ${formatTimeouts(members)} at ${odd}, but ${formatTimeouts(others)} at ${usual}, so ${odd} always timed out first.`;
+}
+
+export function adviseOnDifference(
+  { setting, members, others }: SettingsDifference,
+  settings: readonly MemberSettings[],
+): string {
+  const own = settings.filter(({ name }) => members.some((member) => member.name === name));
+  if (setting === "preVote") return adviseOnFlag(own, formatNames(members));
+  const { name, heartbeatMs, electionMs } = others[0]!;
+  const heartbeat = heartbeatMs === null ? "" : `--heartbeat-interval=${heartbeatMs} `;
+  return `Give ${formatNames(members)} the timers of ${name}: ${heartbeat}--election-timeout=${electionMs}.`;
+}
+
+/**
+ * Says how to enable PreVote, in a way that is right for every release that the logs allow.
+ *
+ * @param names - The members to change. The default is all.
+ */
+export function adviseOnFlag(members: readonly MemberSettings[], names?: string): string {
+  const flags = members.filter(({ preVote }) => !preVote).map((own) => own.hasPreVoteFlag);
+  if (flags.includes(false))
+    return `Upgrade ${names ? `${names} ` : ""}to etcd 3.5 or later, where PreVote is the default. On 3.4, add --pre-vote.`;
+  const condition = flags.includes(null) ? " A member older than 3.4 must be upgraded first." : "";
+  return `Enable --pre-vote${names ? ` on ${names}` : ""}.${condition}`;
+}
+
+/** Says which members have PreVote if only some are known to, and otherwise returns null. */
+export function describePartialPreVote(members: readonly MemberSettings[]): string | null {
+  const [on, off, unknown] = [true, false, null].map((value) =>
+    formatNames(members.filter(({ preVote }) => preVote === value)),
+  );
+  if (!on || !(off || unknown)) return null;
+  return `PreVote is on at ${on}${off && `, but off at ${off}`}.${unknown && ` The logs do not show it for ${unknown}.`}`;
+}
