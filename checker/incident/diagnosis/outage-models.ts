@@ -9,6 +9,7 @@ import { listReleases } from "#traces/logs/history/settings.ts";
 import type { ResolvedTimers } from "#traces/logs/history/timers.ts";
 import { selectVariantForEtcdVersion, toComparableVersion } from "#traces/logs/history/versions.ts";
 import { listStatedVersions, summarizePreVote, type MemberSettings } from "./settings.ts";
+import { noCheckQuorumSuffix } from "#checker/plan/options/suffixes.ts";
 
 /** Lists the versions that the oldest member may have run, the likeliest first. */
 function listOldestVersions(members: readonly MemberSettings[]): string[] {
@@ -48,7 +49,7 @@ export function listVariants(members: readonly MemberSettings[]): string[] {
   );
   if (members.some(({ versionFrom }) => versionFrom === "line")) return names;
   // Other programs embed the library, and may not enable CheckQuorum.
-  return [...names, `${names[0]}+no-check-quorum`];
+  return [...names, names[0]! + noCheckQuorumSuffix];
 }
 
 /** Returns a variant with overrides for each member whose lines contradict it. */
