@@ -6,6 +6,8 @@ import { formatList } from "#traces/util/format.ts";
 import { findSynonyms, suggestSimilarNames } from "#traces/util/suggest.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { memberOverridesAdvice, variantSuffixes } from "#checker/plan/options/suffixes.ts";
+import { findBuiltInVariant, isJsonFile } from "#checker/plan/options/user-files.ts";
+import { isModulePath } from "#checker/variants/compile.ts";
 
 type Advice = readonly (readonly [guess: RegExp, advice: string])[];
 
@@ -35,10 +37,7 @@ const checkAdvice: Advice = [
     /^--expect/,
     "To leave a known violation out, use --skip PROPERTY. To require a verdict, name its property in --property, and test the exit code: 0 for PASS, 1 for FAIL and 3 for UNKNOWN.",
   ],
-  [
-    /rounds|elections|bound$/,
-    "To check a bound on election rounds, use --property ElectionRounds:8.",
-  ],
+  [/rounds|elections|bound$/, "To check a bound on election rounds, use --max-rounds 8."],
   [/^--(safety|liveness)/, "Use --property safety or --property liveness."],
   [/^--a?sync/, "Use --network sync or --network async."],
   [/pre-?vote-|mixed|override/, memberOverridesAdvice],
@@ -70,11 +69,18 @@ const askAbout = (names: readonly string[]) =>
 const listFlags = ({ options }: Command): string[] =>
   options.flatMap(({ flags }) => flags.match(/--[\w-]+/g) ?? []);
 
-function suggestSuffix(flag: string): string | undefined {
+function suggestSuffix(command: Command, flag: string): string | undefined {
   const toSetting = (name: string) =>
     name.toLowerCase().replaceAll(/^\W+(no|disable|enable)|\W/g, "");
   const found = variantSuffixes.find(([suffix]) => toSetting(suffix) === toSetting(flag));
-  return found && `A suffix of the variant changes that setting, as in etcd-3.6${found[0]}.`;
+  const isVariant = (word: string) =>
+    findBuiltInVariant(word) || isModulePath(word) || isJsonFile(word);
+  const given =
+    command.name() === "replay" ? command.opts<{ on?: string }>().on : command.args.find(isVariant);
+  return (
+    found &&
+    `A suffix of the variant changes that setting, as in ${given ?? "etcd-3.6"}${found[0]}.`
+  );
 }
 
 function suggestOption(command: Command, given: string): string | undefined {
@@ -90,7 +96,9 @@ function suggestOption(command: Command, given: string): string | undefined {
     (command.name() === "incident" && isSetting.test(flag) ? whatIfAdvice : undefined) ??
     askAbout(synonyms) ??
     findAdvice(optionAdvice[command.name()] ?? [], flag) ??
-    (["check", "play", "replay"].includes(command.name()) ? suggestSuffix(flag) : undefined) ??
+    (["check", "play", "replay"].includes(command.name())
+      ? suggestSuffix(command, flag)
+      : undefined) ??
     (owners.length > 0
       ? `It is an option of ${ownerNames}.`
       : askAbout(

@@ -7,6 +7,7 @@ import { formatUnknownNameError } from "#traces/util/suggest.ts";
 import { verifyTrace } from "#checker/replay/verify.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { findModuleScript } from "#checker/variants/load.ts";
+import { withEvents } from "#traces/render/counterexample.ts";
 
 interface ExportOptions {
   /** Where the result will be saved, if that is known. */
@@ -53,7 +54,8 @@ export const traceExporters: readonly TraceExporter[] = [
   {
     name: "json",
     description: "the trace in JSON",
-    write: (trace, _states, { directory }) => serializeQuorateDocument(trace, directory),
+    write: (trace, _states, { directory }) =>
+      serializeQuorateDocument(withEvents(trace), directory),
   },
 ];
 

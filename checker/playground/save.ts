@@ -3,6 +3,7 @@
 import { hasUserModule } from "#checker/variants/mutants.ts";
 import type { Branch } from "./branch.ts";
 import { saveBranch } from "./record.ts";
+import { withEvents } from "#traces/render/counterexample.ts";
 
 function download(name: string, text: string): void {
   const href = URL.createObjectURL(new Blob([text]));
@@ -12,7 +13,7 @@ function download(name: string, text: string): void {
 export async function saveTrace(branch: Branch): Promise<string> {
   const name = "what-if.trace.json";
   const trace = await saveBranch(branch);
-  download(name, JSON.stringify(trace));
+  download(name, JSON.stringify(withEvents(trace)));
   const option = hasUserModule(trace.rules) ? " --variant FILE" : "";
   return `To verify it: quorate replay ${name}${option}`;
 }

@@ -73,8 +73,10 @@ export function addCheckOptions(command: Command): Command {
 function addFlags(command: Command, flag: string, { syntax, help }: FlagDefinition): Command {
   switch (syntax) {
     case "n":
-      return command.option(`--${flag} <n>`, help, (text) =>
-        /^\d+$/.test(text) ? Number(text) : text,
+      return command.option(
+        `${flag === "members" ? "--nodes, " : ""}--${flag} <n>`,
+        help,
+        (text) => (/^\d+$/.test(text) ? Number(text) : text),
       );
     case "name":
       return command.option(`--${flag} <name>`, help);

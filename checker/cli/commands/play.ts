@@ -17,7 +17,7 @@ export function addPlayCommand(program: Command, { out }: CommandContext): void 
     .command("play")
     .description("write a page in which you drive a cluster by hand")
     .argument("[variant]", 'a name from "quorate list variants", or a file', "raft-basic")
-    .option("--members <n>", "cluster size, from 2 to 7", createIntegerParser(2))
+    .option("--nodes, --members <n>", "cluster size, from 2 to 7", createIntegerParser(2))
     .option("--scenario <name>", 'start from a name in "quorate list scenarios", or a .json file')
     .option("--out <file>", "the file to write (default: traces-out/play/VARIANT.html)")
     .action(
