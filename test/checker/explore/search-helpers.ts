@@ -8,9 +8,6 @@ import {
 import type { StateGraph } from "#checker/explore/graph.ts";
 import { Limits, type LimitsOptions } from "#checker/explore/limits.ts";
 import type { StateObserver, TransitionSystem } from "#model/system/transition-system.ts";
-import { generateRandomWalk } from "#test/support/random-walks.ts";
-import type { ClusterAction } from "#model/cluster/actions.ts";
-import type { RecordableClusterModel } from "#traces/format/record.ts";
 import {
   analyzeProgressProperties,
   type ProgressFinding,
@@ -85,23 +82,6 @@ export function listOutgoingEdges(
     target,
     edgeLabels[start + i]!,
   ]);
-}
-
-/**
- * Returns the first `steps` actions of a seeded random walk, or fewer if the walk reaches a
- * deadlock.
- */
-export function listRandomWalkActions(
-  machine: RecordableClusterModel,
-  seed: number,
-  steps: number,
-): readonly ClusterAction[] {
-  const actions: ClusterAction[] = [];
-  for (const { action } of generateRandomWalk(machine, seed)) {
-    actions.push(action);
-    if (actions.length === steps) break;
-  }
-  return actions;
 }
 
 export function deriveGraphVerdict({ violation, incompleteBecause }: ProgressFinding) {

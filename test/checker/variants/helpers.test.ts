@@ -10,7 +10,7 @@ import {
   campaign,
   commitTo,
   deliverToSelf,
-  createMembers,
+  createCluster as openCluster,
   ignore,
   isMessage,
   lastEntry,
@@ -20,7 +20,6 @@ import {
   stepDown,
   termAt,
   truncateLog,
-  type VariantNode,
   type VariantStepResult,
 } from "#checker/api.ts";
 import { resolveVariant } from "#checker/plan/options/setup.ts";
@@ -32,9 +31,12 @@ import { writeFile, writeModule } from "./modules.support.ts";
 const tick = { kind: "tick", fires: false, draws: [7, 7, 7, 7] } as const;
 
 function findMember(variant: string, role: string) {
-  const members = createMembers({ variant, scenario: "leader-crash", electionTick: 5 });
-  const { node, rules } = members.find((member) => member.node.role === role)!;
-  return { node: { ...node, own: {} } satisfies VariantNode, rules };
+  const { initial, getMember } = openCluster({
+    variant,
+    scenario: "leader-crash",
+    electionTick: 5,
+  });
+  return getMember(initial, initial.members.find((member) => member.role === role)!.name);
 }
 
 for (const variant of ["etcd-3.1.4", "etcd-3.4", "etcd-3.6"]) {
