@@ -35,7 +35,7 @@ import {
 } from "#checker/cli/output/table.ts";
 import { exitCodes, decideVerdict } from "#checker/plan/verdict.ts";
 import { summarizeCheck, type TaskResult } from "#checker/cli/output/summary.ts";
-import { describeRow } from "#checker/cli/output/check-report.ts";
+import { describeCell } from "#checker/cli/output/check-report.ts";
 import {
   toVerdictCell,
   describeResult,
@@ -300,12 +300,14 @@ function listMeasurements(cells: readonly SweepCell[], isCsv: boolean): [string,
     result ? summarizeCheck(result).variants[0]!.rows : [],
   );
   const measured = Object.values(groupBy(rows, ({ title }) => title)).flatMap((group) => {
-    const { culprit } = decideVerdict(group.map(({ evidence }) => evidence[0]!));
-    const row = group.find(({ evidence }) => evidence[0] === culprit) ?? group.at(-1)!;
+    const title = group[0]!.topic === "safety" ? "safety" : group[0]!.title;
+    const answered = group.filter(describeCell);
+    const { culprit } = decideVerdict(answered.map(({ evidence }) => evidence[0]!));
+    const row = answered.find(({ evidence }) => evidence[0] === culprit) ?? answered.at(-1);
+    if (row === undefined) return [[title, "not checked"] satisfies [string, Cell]];
     if (row.topic === "property" && !row.evidence[0]!.optional)
       return listResultCells(row.evidence[0]!, isCsv);
-    const title = row.topic === "safety" ? "safety" : row.title;
-    const cell = describeRow(row);
+    const cell = describeCell(row)!;
     const text = [cell.text, ...notePowerLosses(row.evidence[0]!)].join("; ");
     return [[title, { ...cell, text }] satisfies [string, Cell]];
   });
@@ -318,8 +320,7 @@ function listMeasurements(cells: readonly SweepCell[], isCsv: boolean): [string,
 /** Returns the title and text of each column of a result. In CSV, a value without conditions stands alone. */
 function listResultCells(result: TaskResult, isCsv: boolean): [string, Cell][] {
   const { property, verdict, worst, recovery } = result;
-  const isPlain =
-    listQualifications(result).length === 0 && !result.basis?.missesChange && !result.assumes;
+  const isPlain = listQualifications(result).length === 0 && !result.assumes;
   if (isCsv && isPlain && verdict === "holds" && worst !== undefined)
     return [[property, String(worst)]];
   if (recovery !== undefined && recovery.unrecovered.value > 0)

@@ -379,7 +379,7 @@ slowTest(
     assert.deepEqual([small.verdict, small.worst, small.withCollisions], ["holds", 1, []]);
     const large = await findRounds({ ...config, members: 5 });
     assert.deepEqual([large.verdict, large.optional], ["unknown", true]);
-    assert.match(large.reason!, /unless --property asks for it/);
+    assert.match(large.reason!, /unless --scenario and --property ask for it/);
   },
 );
 

@@ -47,14 +47,14 @@ slowTest("the first line of a pass names an invariant that its trace violates", 
   const { out } = await run(
     "check late-bug.mjs --scenario terms-behind.json --property TimeToStableLeader",
   );
-  expect(out).toMatch(/^PASS [^.]*but violates\s+VoteOncePerTerm\./);
+  expect(out).toMatch(/^PASS (.+\n)*.*but\s+violates\s+VoteOncePerTerm\./);
 });
 
 slowTest("an invariant that is violated behind a gap of terms is violated", async () => {
   const { out } = await run(
     "check late-bug.mjs --scenario terms-behind.json --property VoteOncePerTerm",
   );
-  expect(out).toMatch(/^FAIL {2}late-bug violates VoteOncePerTerm/);
+  expect(out).toMatch(/^FAIL {2}in the scenario \S+ late-bug violates\s+VoteOncePerTerm/);
 });
 
 slowTest(

@@ -38,7 +38,7 @@ export const anyRelease = fc.constantFrom(
 );
 
 const anyModule = fc.constantFrom(
-  ...["pass/other", "fail/stuck", "fail/livelock", "fail/everyday", "fail/other"]
+  ...["pass/other", "fail/stuck", "fail/livelock", "fail/everyday", "fail/not-live", "fail/other"]
     .map((name) => `test/corpus/${name}`)
     .concat("checker/examples/variants")
     .map((directory) => join(repositoryRoot, directory))
