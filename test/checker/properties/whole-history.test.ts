@@ -13,7 +13,10 @@ import { createTempDirectory } from "#test/support/temp-directory.ts";
 import type { Trace } from "#traces/format/documents.ts";
 
 const run = (line: string, ...more: string[]) =>
-  runQuorate(...line.split(" ").map(findCase), ...more);
+  runQuorate(
+    ...line.split(" ").map((word) => (/\.(mjs|json)$/.test(word) ? findCase(word) : word)),
+    ...more,
+  );
 
 slowTest.each([
   ["take-over.mjs --scenario leader-was-down.json", "ElectionSafety", "violated"],

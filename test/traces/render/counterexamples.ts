@@ -12,7 +12,8 @@ export async function findViolation(
   property: string | UserProperty,
   options: ModelOptions = {},
 ): Promise<Trace> {
-  const [variant, scenario] = model.split(" ").map(findCase) as [string, string];
+  const locate = (name: string) => (/\.(mjs|json)$/.test(name) ? findCase(name) : name);
+  const [variant, scenario] = model.split(" ").map(locate) as [string, string];
   const { traces } = await check({ variant, scenario, ...options }, { properties: [property] });
   const trace = traces[typeof property === "string" ? property : property.name];
   if (trace === undefined) throw new Error(`${model} has no such violation`);
