@@ -17,6 +17,7 @@ import {
 import { findLassos } from "./progress-trace.ts";
 import { concretizePathTo } from "./progress-path.ts";
 import type { Finding } from "#checker/methods/finding.ts";
+import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
 
 /**
  * @param firstState - The lowest number of a state to continue from.
@@ -44,7 +45,8 @@ export async function continueWithFixedTimeouts(
   if (first === undefined) return [];
   const initial = [first, ...others] as const;
   const all = await exploreStateGraph({ ...fixed, initial }, limits);
-  const trapped = findStateOnFairCycle(all.graph!, flagStatesWithLeader(all));
+  const hasLeader = flagStatesWithLeader(all, findDeclaredQuorum(setup.variant.rules));
+  const trapped = findStateOnFairCycle(all.graph!, hasLeader);
   if (trapped === null) return [];
 
   const start = starts[findInitialStateIndex(fixed, initial, all.pathTo(trapped)[0]!)]!;
