@@ -12,8 +12,8 @@ import { withEvents } from "#traces/render/counterexample.ts";
 interface ExportOptions {
   /** Where the result will be saved, if that is known. */
   readonly directory?: string | undefined;
-  /** Whether the user has named the trace's module for this export, so a page may hold its code. */
-  readonly isModuleNamed?: boolean;
+  /** Whether a page holds the trace's module and every file that it imports, so that it can branch. */
+  readonly withCode?: boolean;
   /** Receives a sentence if only the steps of the trace could be verified. */
   readonly onUnverified?: (text: string) => void;
 }
@@ -39,9 +39,9 @@ export const traceExporters: readonly TraceExporter[] = [
   {
     name: "html",
     description: "a self-contained, interactive HTML report",
-    write: async (trace, _states, { isModuleNamed }) => {
+    write: async (trace, _states, { withCode }) => {
       const pages = await import("./page.ts");
-      const script = isModuleNamed ? findModuleScript(trace.rules.module) : null;
+      const script = withCode ? findModuleScript(trace.rules.module) : null;
       return pages.renderTracePage(trace, {}, script);
     },
   },

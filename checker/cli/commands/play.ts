@@ -31,7 +31,8 @@ export function addPlayCommand(program: Command, { out }: CommandContext): void 
         const page = await renderTracePage(starts[0]!.trace, { starts }, script);
         if (options.out !== undefined) saveExport(file, page);
         else unwrapOrThrowUsageError(saveReportFiles(dirname(file), new Map([[fileName, page]])));
-        const note = script === null ? "" : " It contains the module's code.";
+        const note =
+          script === null ? "" : " It contains the module's code, and every file that it imports.";
         out(`Open ${file} in a browser.${note}`);
       },
     );
