@@ -1,6 +1,8 @@
 // Flexible quorums, after https://github.com/sofastack/sofa-jraft/pull/1017. Of N voters, two fifths
 // commit an entry, and so many elect a leader that one of them has it. Every membership change goes
 // through joint consensus, because a single change no longer keeps the old and new quorums overlapping.
+// Raft's proof needs only that a quorum to elect meets every quorum. The two sizes add up to N + 1,
+// and the one to elect is a majority.
 
 import type { VariantModule } from "quorate";
 

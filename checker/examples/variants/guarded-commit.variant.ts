@@ -1,5 +1,6 @@
 // Based on etcd-io/raft#140 and #139: heartbeats carry the leader's uncapped commit index, and a
-// follower uses that index only if its last log entry is from the leader's term.
+// follower uses that index only if its last log entry is from the leader's term. That is safe, because
+// its whole log is then a prefix of the leader's.
 
 import { isMessage, lastEntry, type VariantModule } from "quorate";
 

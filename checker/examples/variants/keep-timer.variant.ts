@@ -1,4 +1,5 @@
 // Based on etcd-io/raft#167: rejecting a vote request does not reset the election timer.
+// Safety does not depend on timers, and a member that cannot win no longer delays one that can.
 
 import { update, type VariantModule } from "quorate";
 

@@ -1,5 +1,5 @@
 // A design with its own claim and its own starts. Member 3 (sn-2) is a witness: it votes and
-// acknowledges entries, but never leads.
+// acknowledges entries, but never leads. That is safe, because Raft obliges no member to campaign.
 //
 //   quorate check witness-design.variant.ts --skip EventuallyRecovers
 //

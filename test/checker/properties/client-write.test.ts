@@ -10,7 +10,6 @@ import {
   appendsUnasked,
   explainPendingWrite,
   followWrite,
-  forwardsWrite,
   isOrdinaryAction,
   isWritePending,
   listUnsubmittedWrites,
@@ -51,7 +50,7 @@ function isPendingAfter(moves: Move[]): boolean {
     moves,
   );
   const observed = path.steps.map(({ action: { kind, member }, sent, before, after }) => ({
-    forwards: forwardsWrite(sent),
+    forwards: sent.some(({ type }) => type === "MsgProp"),
     isSubmission: kind === "propose",
     before: before.localStates[member - 1]!.node,
     after: after.localStates[member - 1]!.node,

@@ -1,5 +1,6 @@
 // A lease that runs from when a heartbeat was sent, and so survives a delay. Expected: PASS.
 // Heartbeats carry the leader's clock, which wraps around later than any answer can arrive.
+// A promise is made after its heartbeat was sent, so the argument in promised-lease.mjs applies.
 import { appliedMembership, ignore, isMessage, termAt, update } from "quorate";
 
 const period = 8;
@@ -11,15 +12,20 @@ export const variant = {
   own: none,
   messages: { MsgHeartbeat: ["sentAt"], MsgHeartbeatResp: ["sentAt"] },
   step(node, input, rules, base) {
-    const { voters } = appliedMembership(node, rules);
-    const live = voters.filter((id) => id === node.id || node.own.left[id - 1] > 0);
-    const holds =
-      live.length > Math.max(1, voters.length / 2) && termAt(node, node.commit) === node.term;
+    const membership = appliedMembership(node, rules);
+    const isPromised = [membership, membership.outgoing ?? membership].every(
+      ({ voters }) =>
+        voters.filter((id) => id === node.id || node.own.left[id - 1] > 0).length >
+        Math.max(1, voters.length / 2),
+    );
+    const holds = isPromised && termAt(node, node.commit) === node.term;
     if (input.kind === "readIndex" && holds)
       return { ...ignore(node), readStates: [{ index: node.commit, context: input.context }] };
     const passed = input.kind === "tick" ? 1 : 0;
     const waits =
-      node.own.wait > 0 && (passed || isMessage(input, "MsgPreVote", "MsgVote", "MsgTimeoutNow"));
+      node.own.wait > 0 &&
+      isMessage(input, "MsgPreVote", "MsgVote") &&
+      input.message.context !== "CampaignTransfer";
     const result = waits ? ignore(node) : base(node, input, rules);
     const now = (node.own.now + passed) % period;
     const stamps = { MsgHeartbeat: { sentAt: now }, MsgHeartbeatResp: input.message?.own };
@@ -27,7 +33,8 @@ export const variant = {
       stamps[each.type] ? { ...each, own: stamps[each.type] } : each,
     );
     const keep = (own) => update({ ...result, sent }, { own: { ...none, ...own } });
-    if (input.kind === "restart") return keep({ wait: rules.electionTick });
+    if (input.kind === "restart" || sent.some(({ type }) => type === "MsgHeartbeatResp"))
+      return keep({ wait: rules.electionTick });
     if (result.node.role !== "leader") return keep({ wait: Math.max(0, node.own.wait - passed) });
     if (node.own.isRevoked || result.node.leadTransferee !== 0) return keep({ isRevoked: true });
     const left = rules.members.map((id) => Math.max(0, (node.own.left[id - 1] ?? 0) - passed));
