@@ -191,3 +191,17 @@ test("of the operands in a map, only the unchanged item need not run", () => {
   };
   expect(count("input") - count("m")).toBe(1);
 });
+
+test.for([1, 2, 3])("an input comes with each of its values, such as %i", async (value) => {
+  const variant: Module = {
+    extends: "etcd-3.6",
+    inputs: { gone: { values: [1, 2, 3] } },
+    step: (node, input, rules, base) =>
+      input.kind === "gone" && input.value === value
+        ? { ...ignore(node), panic: "bad" }
+        : base(node, input, rules),
+  };
+  expect(
+    await decide(variant, { scenario: createCluster({ role: "leader" }, 2), inputs: 1 }, "NoPanic"),
+  ).toBe("violated");
+});

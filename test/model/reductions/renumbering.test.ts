@@ -13,6 +13,7 @@ import {
   emptyTermIndexSignature,
   serializeTermIndexSignature,
   type TermIndexSignature,
+  isMergedTerm,
 } from "#model/reductions/renumbering.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "#test/support/assertions.ts";
 import {
@@ -260,4 +261,20 @@ test("the log term of a rejection belongs to the index of its hint", () => {
   const rejection = { term: 7, reject: true, logTerm: 2, index: 30, rejectHint: 10 };
   const inbox = [buildInFlightMessage("MsgAppResp", rejection)];
   assert.deepEqual(readSignature({ inbox }).extents?.[0], [2, 10, 10]);
+});
+
+test("a term that a module may copy stays apart, and a merged one stays recognizable", () => {
+  function number(terms: number[], positions: number[]): number[] {
+    const extents = terms.slice(0, -1).map((term, i) => extent(term, i + 1, i + 1));
+    const signature = serialize({ liveTerms: terms.slice(-1), extents, positions });
+    const numbering = computeTermIndexRenumbering([signature], { hasOwnTerms: true });
+    return terms.map((term) => numbering?.termOf(term) ?? term);
+  }
+  const numbers = number([2, 4, 6, 8, 10, 12], [1, 4]);
+  assert.deepEqual(numbers.map(isMergedTerm), [false, true, true, false, false, false]);
+  assert.deepEqual(
+    numbers.slice(1).map((n, i) => Math.sign(n - numbers[i]!)),
+    [1, 0, 1, 1, 1],
+  );
+  assert.deepEqual(number(numbers, [1, 2, 3, 4]), numbers);
 });
