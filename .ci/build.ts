@@ -77,9 +77,9 @@ export async function buildPackage(dist = join(root, "dist")): Promise<void> {
   );
   // The declarations import each other by subpath, and the package's own map leads to the sources.
   const imports = {
-    "#model/*": "./model/*",
-    "#traces/*": "./traces/*",
-    "#checker/*": "./checker/*",
+    "#model/*.ts": "./model/*.d.ts",
+    "#traces/*.ts": "./traces/*.d.ts",
+    "#checker/*.ts": "./checker/*.d.ts",
   };
   writeFileSync(join(dist, "types/package.json"), JSON.stringify({ type: "module", imports }));
   cpSync(join(root, "traces/schema"), join(dist, "schema"), { recursive: true });
