@@ -21,7 +21,10 @@ export const noCheckQuorumSuffix = "+no-check-quorum";
 
 /** The rules that tell releases apart. Any other is a setting, and must say below what its suffixes are. */
 type ReleaseRule =
-  | Exclude<keyof typeof requiredRuleDefinitions, "preVote" | "checkQuorum" | "restartTicks">
+  | Exclude<
+      keyof typeof requiredRuleDefinitions,
+      "preVote" | "checkQuorum" | "restartTicks" | "higherTermLead"
+    >
   | keyof typeof ruleDefinitionsAfterEtcd34
   | ("earlyRead" | "heartbeatContext" | "repeatedRead" | "firstChange" | "module");
 
@@ -32,6 +35,7 @@ const suffixesByRule: Record<Exclude<keyof VersionRules, ReleaseRule>, Suffixes>
   checkQuorum: { [noCheckQuorumSuffix]: () => ({ checkQuorum: false }) },
   restartTicks: { "+no-tick-advance": () => ({ restartTicks: "none" }) },
   lease: { "+no-lease": () => ({ lease: "none" }) },
+  higherTermLead: { "+lead-fix": () => ({ higherTermLead: "leadersOnly" }) },
   timerReset: { "+paper-timer": () => ({ timerReset: "paper" }) },
   readOnly: { [leaseReadsSuffix]: () => ({ readOnly: "leaseBased" }) },
   changeCounts: { [appendTimeSuffix]: () => appendTimeRules },
