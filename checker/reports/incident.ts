@@ -12,7 +12,6 @@ import {
   countOrNull,
   findingsFields,
   outageFields,
-  statementFields,
   text,
   textOrNull,
 } from "#traces/logs/findings.ts";
@@ -26,9 +25,8 @@ const checkedFields = {
   id: text,
   label: text,
   variant: text,
-  stableLeader: cell,
-  /** The worst case in election rounds. */
-  rounds: cell,
+  /** A number of election rounds, or "livelock", even if only a harder condition shows one. */
+  worstCase: cell,
   /** If files were written, the command that verifies the row, and the path of its counterexample. */
   command: Type.Optional(text),
   trace: Type.Optional(text),
@@ -38,7 +36,9 @@ export type CheckedRow = InferReadonly<ReturnType<typeof strictObject<typeof che
 /** A change that an operator can make. Only "prevention" starts before the fault, and has no times. */
 const remedyRow = strictObject({
   ...checkedFields,
-  id: stringEnum("none", "timers", "patch", "no-tick-advance", "upgrade", "prevote", "prevention"),
+  id: stringEnum("none", "timers", "no-tick-advance", "upgrade", "prevote", "prevention"),
+  /** Whether it ends a livelock, also with a lost message, with delays and with five members. */
+  isFix: Type.Boolean(),
   /** The release and the flags that differ from the cluster's own. */
   needs: Type.Array(text),
   /** A clause on what the change makes worse. The model has not checked it. */
@@ -52,18 +52,12 @@ const remedyRow = strictObject({
 export type RemedyRow = InferReadonly<typeof remedyRow>;
 export type RemedyId = RemedyRow["id"];
 
-/** Events that can repeat without end. `until` is the time of day of their last line. */
-const loop = strictObject({ ...statementFields, until: textOrNull });
-export type LoggedLoop = InferReadonly<typeof loop>;
-
 /** Why an outage was long. `findings` state what the `experiments` show, each of which omits some rules. */
 const why = strictObject({
   summary: text,
-  loops: Type.Array(loop),
   findings: Type.Array(text),
   experiments: Type.Array(strictObject(checkedFields)),
 });
-export type LivelockExplanation = InferReadonly<typeof why>;
 
 /** The results of checking the model from the state at the start of an outage. */
 const improvement = strictObject({
@@ -74,15 +68,14 @@ const improvement = strictObject({
   command: Type.Optional(text),
   /** The cluster as it was. */
   variant: text,
-  /** It is absent unless that variant can livelock, and the logs show a rule that may be why. */
+  /** It is absent unless that variant can livelock, and the logs show a loop. */
   why: Type.Optional(why),
-  /** The remedies that apply. The next two fields are absent if there is none. */
+  /** The remedies that apply. */
   rows: Type.Array(remedyRow),
-  /** What else was checked: safety, and the fix under harder conditions. */
-  verified: Type.Optional(text),
-  /** Where the rows start, and what their results rest on. */
-  scope: Type.Optional(text),
-  bounds: text,
+  /** A sentence for each further result: the search, safety, and the harder conditions. */
+  checked: Type.Array(text),
+  /** The bounds of the rows, and the settings that were guessed. */
+  assumed: text,
   /** Why results are unknown. It is absent if none is. */
   undecided: Type.Optional(text),
   /** Whether a limit stopped a check, so that a longer search may decide more. */
@@ -111,6 +104,6 @@ export const incidentReportSchema = createDocumentSchema(
     /** The path of the HTML report, or null if none was written. */
     html: textOrNull,
   },
-  3,
+  4,
 );
 export type IncidentReport = InferReadonly<typeof incidentReportSchema>;

@@ -1,5 +1,7 @@
 /** Quotes log lines as evidence, and describes a member's downtime. */
 
+import { uniq } from "es-toolkit";
+
 import type { CitedLogLine } from "#traces/logs/findings.ts";
 import { formatLogTimeOfDay, sanitizeToSingleLine, type LogAnalysis } from "./analysis.ts";
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
@@ -19,6 +21,14 @@ export function citeLine({ member, line }: HistoryEvent, analysis: LogAnalysis):
     ...line.location,
   };
 }
+
+/** The maximum number of lines that a statement cites. The first ones and the last are kept. */
+const maxCitedLines = 8;
+
+export const citeLines = (lines: readonly HistoryEvent[], analysis: LogAnalysis): CitedLogLine[] =>
+  uniq(lines)
+    .filter((_, i, all) => i < maxCitedLines - 1 || i === all.length - 1)
+    .map((line) => citeLine(line, analysis));
 
 /** The predicate of a sentence about a member that exits in the given way. */
 export const exitPhrases: Readonly<Record<ProcessExitKind, string>> = {

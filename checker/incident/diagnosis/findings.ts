@@ -6,7 +6,7 @@ import type { LogFindings, LoggedDowntime, LoggedOutage } from "#traces/logs/fin
 import { formatCountWithNoun, formatDuration, formatList } from "#traces/util/format.ts";
 import { describeUnreadInput } from "#traces/logs/parse/unread.ts";
 import { adviseOnConnections, adviseOnDivergence } from "./advice.ts";
-import { describeOutageCourse } from "./causes.ts";
+import { describeOutageCourse } from "#checker/incident/render/story.ts";
 import { citeLine, describeDowntime, listDowntimeLines, replaceIdsWithNames } from "./citations.ts";
 import { findLogEventAtOrAfter, formatLogTimeOfDay, type LogAnalysis } from "./analysis.ts";
 import { containsTime, isIntervalOngoing } from "#traces/logs/history/intervals.ts";

@@ -18,7 +18,7 @@ import { sliceByTime } from "#traces/logs/history/intervals.ts";
 import { findMinority, leavesNoQuorum } from "./contact.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { findDisconnectedMembers } from "./lifecycle.ts";
-import { findAdvancedCampaign } from "./rejoin.ts";
+import { findAdvancedCampaign } from "./phases.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
 import { dropEpisodeStart, type LogEpisode } from "#checker/incident/reproduction/episodes.ts";
 import { listLoggedLastEntries } from "#checker/incident/reproduction/initial-state.ts";
@@ -33,9 +33,8 @@ export function createOutageScenario(
 ): ScenarioFile {
   const start = readScenario(trace);
   const { cluster = [], voters } = start;
-  const isTransfer = outage.cause.kind === "transfer";
   const startMs = findStartMs(outage, period, analysis);
-  const first = findFirstStep(trace, isTransfer, { ...period, startMs }, analysis);
+  const first = findFirstStep(trace, outage, { ...period, startMs }, analysis);
   const states = buildTraceTimeline(trace).steps[first]!.before as ReadonlyMap<
     string,
     TraceMemberState
@@ -144,19 +143,20 @@ function buildScenarioFile(
 /** Returns the index of the step that requests the transfer, or prints the outage's first line. */
 function findFirstStep(
   { steps, history }: Trace,
-  isTransfer: boolean,
+  { cause }: LoggedOutage,
   { startMs, endMs }: LeaderOutage,
   { order }: LogAnalysis,
 ): number {
+  // With coarse timestamps, the campaign that raised a term can seem to follow the step-down that it caused.
   const locations = new Set(
-    sliceByTime(order.all, startMs, endMs).map(
-      ({ line: { location } }) => `${location.file}:${location.line}`,
-    ),
+    sliceByTime(order.all, startMs, endMs)
+      .filter(({ member }, _, [first]) => cause.kind !== "higherTerm" || member === first!.member)
+      .map(({ line: { location } }) => `${location.file}:${location.line}`),
   );
   const first =
     history!.lines.find(({ file, line }) => locations.has(`${file}:${line}`))?.step ?? 0;
   const transfer = steps.slice(0, first).findLastIndex(({ action }) => action.kind === "transfer");
-  return isTransfer && transfer !== -1 ? transfer : first;
+  return cause.kind === "transfer" && transfer !== -1 ? transfer : first;
 }
 
 /**

@@ -33,8 +33,8 @@ export interface Situation {
 interface RemedyDefinition {
   readonly appliesTo: (situation: Situation) => boolean;
   readonly change: (situation: Situation) => Partial<ServerSettings>;
-  /** @param release - The version after the change, or null if that is the cluster's own. */
-  readonly label: (release: string | null, situation: Situation) => string;
+  /** @param release - The version after the change. */
+  readonly label: (release: string) => string;
   /** A clause on what the change makes worse, outside the model. */
   readonly risk?: string;
 }
@@ -48,7 +48,7 @@ const definitions: Readonly<Record<RemedyId, RemedyDefinition>> = {
   none: {
     appliesTo: () => true,
     change: () => ({}),
-    label: (_, { version }) => `Nothing changed${version === null ? "" : ` (${version})`}`,
+    label: (release) => `${release}, as it was`,
   },
   timers: {
     // With shorter timers, more stalls would depose the leader.
@@ -57,18 +57,8 @@ const definitions: Readonly<Record<RemedyId, RemedyDefinition>> = {
       tickMs! * electionTick! > defaultElectionMs &&
       cause !== "leaderStalled",
     change: () => ({ hasDefaultTimers: true }),
-    label: () => `Default timers (${defaultElectionMs / defaultTickMs} × ${defaultTickMs} ms)`,
+    label: (release) => `${release} with default timers`,
     risk: "a slow disk or network then deposes a healthy leader sooner",
-  },
-  // Of all that patch releases have changed, only the tick advance affects elections.
-  patch: {
-    appliesTo: (situation) =>
-      advancesTimer(situation) &&
-      situation.version !== null &&
-      rulesOf(findLatestPatch(situation.version)).restartTicks !==
-        rulesOf(situation.settings.release).restartTicks,
-    change: ({ version }) => ({ release: findLatestPatch(version!) }),
-    label: (release) => `Patch release ${release}`,
   },
   "no-tick-advance": {
     appliesTo: (situation) =>
@@ -77,24 +67,24 @@ const definitions: Readonly<Record<RemedyId, RemedyDefinition>> = {
       tickAdvance: false,
       ...(version !== null && lacksFlag(version) && { release: findLatestPatch(version) }),
     }),
-    label: (release) => `No tick advance: ${release ? `${release} with ` : ""}${noTickAdvanceFlag}`,
+    label: (release) => `${release} without the tick advance`,
   },
   upgrade: {
     appliesTo: (situation) => situation.mayBeDisrupted && predates34(situation),
     change: () => ({ release: "etcd-3.4" }),
-    label: (release) => `Upgrade to ${release}`,
+    label: (release) => `${release} without PreVote`,
   },
   prevote: {
     appliesTo: ({ mayBeDisrupted }) => mayBeDisrupted,
     change: enablePreVote,
-    label: (release) => `PreVote: ${release ? `${release} with ` : ""}--pre-vote`,
+    label: (release) => `${release} with --pre-vote`,
   },
   prevention: {
     // Nothing prevents an outage if one of two members is away.
     appliesTo: ({ mayBeDisrupted, cause, scenario }) =>
       mayBeDisrupted && cause === "higherTerm" && scenario.cluster!.length > 2,
     change: enablePreVote,
-    label: () => "PreVote before the fault",
+    label: () => "PreVote on before the fault",
   },
 };
 
@@ -188,7 +178,8 @@ export function listRemedies(situation: Situation): Remedy[] {
       id === "prevention"
         ? startBeforeFault(scenario)
         : { scenario: dropIdleOverrides(scenario, variant), ...(after.hasDefaultTimers && timers) };
-    return { id: id as RemedyId, label: label(release, situation), needs, risk, variant, options };
+    const name = release ?? situation.version ?? "This release";
+    return { id: id as RemedyId, label: label(name), needs, risk, variant, options };
   });
 }
 

@@ -2,7 +2,7 @@
 
 import { isEqual, uniq } from "es-toolkit";
 
-import type { CitedLogLine, LogFindings, LoggedOutage } from "#traces/logs/findings.ts";
+import type { CitedLogLine, LogFindings, OutageEvent } from "#traces/logs/findings.ts";
 import { groupToMap } from "#traces/util/group.ts";
 
 /** Of more lines than this in one file, only the first and the last are shown. */
@@ -15,10 +15,6 @@ const maxLinesPerFile = 3;
 export const areCitedByNumber = (files: readonly string[]): boolean =>
   uniq(files.map((file) => file.replace(/[^/\\]*$/, ""))).length > 1 ||
   files.some((file) => /[/\\](?:current|previous|\d+)\.log/.test(file));
-
-/** Lists the failures at the end of the logs, except those that an outage's cause already states. */
-export const listOtherFailures = ({ failures = [] }: LogFindings, outage: LoggedOutage | null) =>
-  failures.filter(({ message }) => !outage?.cause.message.includes(message));
 
 /** Names up to this length, which include IDs and IPv4 addresses, are left as they are. */
 const maxNameLength = 18;
@@ -45,14 +41,22 @@ export function shortenNames(names: readonly string[]): readonly string[] {
   return short;
 }
 
-/** Formats locations as "a.log:12,40 b.log:7", or as "#1:12,40 #2:7". */
+/** Formats the time of an event as "05:51:09", or as "05:51:09-14" if it went on. */
+export function formatEventTime({ time, until }: OutageEvent): string {
+  if (time === null || until === null || until === time) return time ?? "";
+  return `${time}-${until.slice(time.slice(0, -2) === until.slice(0, -2) ? -2 : -8)}`;
+}
+
+/** Formats locations as "a.log:12,40 b.log:7", as "#1:12,40 #2:7", or without a file as "12,40". */
 export function formatCitations(
   evidence: readonly CitedLogLine[],
   { files }: Pick<LogFindings, "files">,
+  omitsFile = false,
 ): string {
   const parts = [...groupToMap(evidence, ({ file }) => file)].map(([file, cited]) => {
     const lines = uniq(cited.map(({ line }) => line)).sort((a, b) => a - b);
     const text = lines.length > maxLinesPerFile ? `${lines[0]}…${lines.at(-1)}` : lines.join(",");
+    if (omitsFile) return text;
     const name = file.replace(/^.*[/\\]/, "");
     return `${areCitedByNumber(files) ? `#${files.indexOf(file) + 1}` : name}:${text}`;
   });

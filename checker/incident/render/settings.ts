@@ -37,9 +37,9 @@ export function adviseOnDifference(
 export function adviseOnFlag(members: readonly MemberSettings[], names?: string): string {
   const flags = members.filter(({ preVote }) => !preVote).map((own) => own.hasPreVoteFlag);
   if (flags.includes(false))
-    return `Upgrade ${names ? `${names} ` : ""}to etcd 3.5 or later, where PreVote is the default. On 3.4, add --pre-vote.`;
+    return `Upgrade ${names ? `${names} ` : ""}to etcd 3.5 or later, or to 3.4 with --pre-vote.`;
   const condition = flags.includes(null) ? " A member older than 3.4 must be upgraded first." : "";
-  return `Enable --pre-vote${names ? ` on ${names}` : ""}.${condition}`;
+  return `Enable --pre-vote on ${names ?? "every member"}.${condition}`;
 }
 
 /** Says which members have PreVote if only some are known to, and otherwise returns null. */

@@ -2,13 +2,12 @@
 
 import { expect, test } from "vitest";
 
-import { buildIncidentReport } from "#checker/incident/diagnosis/report.ts";
+import { buildIncidentReport } from "#checker/incident/render/report.ts";
 import { readHistoryFromStreams } from "#traces/logs/parse/read-logs.ts";
-import { formatLogFindings } from "#checker/cli/output/incident-screen.ts";
-import { explain, type LogFiles } from "./causes.support.ts";
+import { formatScreen, explain, type LogFiles } from "./causes.support.ts";
 
 const show = async (files: LogFiles): Promise<string> =>
-  formatLogFindings(buildIncidentReport(await explain(files), null)).replaceAll(/\s+/g, " ");
+  formatScreen(buildIncidentReport(await explain(files), null)).replaceAll(/\s+/g, " ");
 
 const [a, b, c] = ["aaaaaaaaaaaaaaa1", "bbbbbbbbbbbbbbb2", "ccccccccccccccc3"];
 const at = (time: string, text: string) => `2026-03-04 ${time}.000000 ${text}\n`;

@@ -1,0 +1,143 @@
+/** Tells the phases of an outage, each with its time and its lines. */
+
+import { compact, uniq } from "es-toolkit";
+
+import {
+  findLogEventAtOrAfter,
+  formatLogTimeOfDay,
+  type LogAnalysis,
+} from "#checker/incident/diagnosis/analysis.ts";
+import { createOutageContext, explainCause } from "#checker/incident/diagnosis/causes.ts";
+import { citeLines, describeDowntime } from "#checker/incident/diagnosis/citations.ts";
+import type { LeaderOutage } from "#checker/incident/diagnosis/leadership.ts";
+import { isFailedAttempt } from "#checker/incident/diagnosis/lifecycle.ts";
+import { listPhases, type Phase, type Vote } from "#checker/incident/diagnosis/phases.ts";
+import type { OutageEvent } from "#traces/logs/findings.ts";
+import { formatCountWithNoun, formatTimesOccurred } from "#traces/util/format.ts";
+
+/**
+ * Returns the cause of an outage, and an event for each phase.
+ *
+ * @param quoted - If given, it collects the fatal errors, and each is quoted only once.
+ */
+export function describeOutageCourse(
+  outage: LeaderOutage,
+  logs: LogAnalysis,
+  quoted?: Set<string>,
+) {
+  const context = createOutageContext(outage, logs);
+  const cause = explainCause(context);
+  if (cause.kind === "fatalError") quoted?.add(cause.evidence[0]!.message);
+  const phases = listPhases(cause, context);
+  const loops = phases.filter(({ turns = 0 }) => turns >= 2);
+  const events = phases.map((phase): OutageEvent => {
+    const { lines, member, rules = [] } = phase;
+    const { timeMs } = lines[0]!;
+    const isSeries = !("downtime" in phase) && phase.kind !== "earlyCampaign";
+    const event = {
+      time: formatLogTimeOfDay(logs, timeMs),
+      until: formatLogTimeOfDay(logs, isSeries ? lines.at(-1)!.timeMs : timeMs, timeMs),
+      clock: logs.nameOf(findLogEventAtOrAfter(logs, timeMs).member.id),
+      member: logs.nameOf(member),
+      rules,
+      evidence: citeLines(lines, logs),
+    };
+    if (phase.kind === "exit") return { ...event, ...describeExit(phase, logs, quoted) };
+    const message = describePhase(phase, logs);
+    if (phase.kind === "earlyCampaign") return { ...event, message, isDetail: !phase.beganOutage };
+    if (!loops.includes(phase)) return { ...event, message };
+    const loop = loops.length > 1 ? `Loop ${loops.indexOf(phase) + 1}` : "The loop";
+    return { ...event, loop, message: `${loop}: ${message}` };
+  });
+  return { cause, events };
+}
+
+function describeExit(
+  { downtime }: Phase & { kind: "exit" },
+  logs: LogAnalysis,
+  quoted?: Set<string>,
+) {
+  const { member, exit, exitLine } = downtime;
+  if (exitLine === null)
+    return { message: `${logs.nameOf(member)} restarted; no line shows its exit.` };
+  const described = describeDowntime(downtime, false, logs, quoted);
+  if (exit !== "unlogged") return described;
+  const sign = isFailedAttempt(exitLine) ? "could not connect to it" : "saw its connection close";
+  return { message: `${described.message} ${logs.nameOf(exitLine.member.id)} ${sign}.` };
+}
+
+function formatRequests(votes: readonly Vote[]): string {
+  const kinds = uniq(votes.map(({ isPreVote }) => (isPreVote ? "pre-vote" : "vote"))).sort();
+  return formatCountWithNoun(votes.length, `${kinds.join(" and ")} request`);
+}
+
+function describePhase(phase: Exclude<Phase, { kind: "exit" }>, logs: LogAnalysis): string {
+  const { member, lines, turns = 0 } = phase;
+  const name = logs.nameOf(member);
+  const writers = logs.formatNames(uniq(lines.map((line) => line.member.id)));
+  const terms = "votes" in phase ? uniq(phase.votes.map(({ term }) => term)).length : 0;
+  const elections = terms === 1 ? "an election" : `${terms} elections`;
+  switch (phase.kind) {
+    case "cutOff":
+      return `While cut off, ${name} raised its term${phase.downtime ? ", then restarted" : ""}.`;
+    case "earlyCampaign":
+      return `${name} campaigned early, because its restart had advanced its timer (the tick advance).`;
+    case "disconnected":
+      return isFailedAttempt(lines[0]!)
+        ? `${writers} could not connect to ${name}.`
+        : `${writers} saw its connection to ${name} close.`;
+    case "lostQuorum":
+      return `${name} stepped down, because it had not heard from a quorum (CheckQuorum).`;
+    case "deposals":
+      return describeDeposals(phase, logs);
+    case "ignored":
+      return `${writers} still had a leader, and so ignored ${formatRequests(phase.votes)} from ${name} (lease).`;
+    case "lateRequests":
+      return `${name} had already lost ${elections} when its requests reached ${writers}.`;
+    case "lostElections": {
+      const all = terms === 1 ? "That" : "Each";
+      const reset = ` ${turns === terms ? all : `Of these, ${turns}`} reset the election timers of the others.`;
+      return `${name} lost ${elections} because of its stale log.${turns > 0 ? reset : ""}`;
+    }
+    case "rejected": {
+      let reason = phase.hadVoted ? ", having already voted in that term" : "";
+      if (phase.votes[0]!.hasStaleLog) reason = ", whose log was stale";
+      return `${writers} rejected ${formatRequests(phase.votes)} from ${name}${reason}.`;
+    }
+    case "campaigns": {
+      const times = (phase.hasGap ? "at least " : "") + formatTimesOccurred(lines.length);
+      const result = phase.isAnswered
+        ? " without getting a quorum of votes"
+        : " and logged no answer";
+      return `${name} ${phase.isPreVote ? "asked for pre-votes" : "campaigned"} ${times}${phase.isAnswered === null ? "" : result}.`;
+    }
+    case "elected": {
+      if (lines[0]!.member.id !== member)
+        return `${name} had won term ${phase.term} by this time, when ${writers} heard of it.`;
+      const round =
+        phase.round !== null && phase.round > 1 ? ` in election round ${phase.round}` : "";
+      return `${name} ${phase.hasTimedOut ? "timed out and " : ""}won term ${phase.term}${round}.`;
+    }
+  }
+}
+
+function describeDeposals(phase: Phase & { kind: "deposals" }, logs: LogAnalysis): string {
+  const { member, leaders, type, rules = [] } = phase;
+  const [name, isOne] = [logs.nameOf(member), leaders.length === 1];
+  const names = logs.formatNames(uniq(leaders));
+  if (type === undefined)
+    return `${names} stepped down${isOne ? "" : ` ${leaders.length} times in all`}.`;
+  const noun = type === "MsgVote" ? "campaign" : "message";
+  const [one, many] = type.endsWith("Resp") ? ["reply", "replies"] : [noun, `${noun}s`];
+  const victims =
+    uniq(leaders).length === 1 ? `${names} ${leaders.length} times` : `${leaders.length} leaders`;
+  return compact([
+    isOne
+      ? `The term in ${name}'s ${one} deposed ${names}.`
+      : `${name}'s ${many} deposed ${victims}.`,
+    rules.includes("mistakenLeader") &&
+      `${uniq(leaders).length === 1 ? "It" : "Each"} mistook ${name} for the new leader (a bug fixed in 3.3).`,
+    rules.includes("lease") &&
+      `Members that have a leader ignore campaigns (lease), so ${name}'s term stayed ahead.`,
+  ]).join(" ");
+}
