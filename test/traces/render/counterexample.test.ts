@@ -90,7 +90,10 @@ test("the page of a matching trace quotes each line of the log with its number a
   );
   assert.doesNotMatch(page, /violates/);
   const quotes = [...page.matchAll(/incident\.txt:(\d+)<\/span><code title="([^"]+)">(\S+) /g)];
-  assert.match(page, />mn-0 ignored MsgVote from mn-1 at term 151: lease is not expired/);
+  assert.match(
+    page,
+    />mn-0 \[logterm: 151, index: 2603551, vote: sn-2\] ignored MsgVote from mn-1 \[logterm: 151, index: 2602517\] at term 151: lease is not expired/,
+  );
   assert.equal(quotes.length, 125);
   for (const [, line, text, member] of quotes)
     for (const part of [member!, text!]) assert.ok(log[Number(line) - 1]!.includes(part), line);
