@@ -267,7 +267,7 @@ test("a term that a module may copy stays apart, and a merged one stays recogniz
   function number(terms: number[], positions: number[]): number[] {
     const extents = terms.slice(0, -1).map((term, i) => extent(term, i + 1, i + 1));
     const signature = serialize({ liveTerms: terms.slice(-1), extents, positions });
-    const numbering = computeTermIndexRenumbering([signature], { hasOwnTerms: true });
+    const numbering = computeTermIndexRenumbering([signature], { copiesTerms: true });
     return terms.map((term) => numbering?.termOf(term) ?? term);
   }
   const numbers = number([2, 4, 6, 8, 10, 12], [1, 4]);
