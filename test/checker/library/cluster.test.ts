@@ -30,6 +30,10 @@ test("a run can branch from a frozen state, and each branch has a trace that rep
   }
 });
 
+test("options take effect in the second argument, as they do in check", () => {
+  expect(createCluster("etcd-3.6", { members: 5 }).initial.members).toHaveLength(5);
+});
+
 test("a tick needs no further field", () => {
   const { initial, getMember } = createCluster({ variant: "etcd-3.4", scenario: "bootstrap" });
   const { node: first, rules } = getMember(initial, "mn-0");
@@ -76,6 +80,13 @@ test("a bad argument gets one error that names it", () => {
     [() => step(node, { kind: "deliver" }, rules), '"message"'],
     [() => deliver({ type: "MsgAppend", from: 2 }), "input.message.type"],
     [() => deliver({ type: "MsgApp", from: "mn-1" }), "input.message.from"],
+    [() => deliver({ type: "MsgApp", from: 9 }), "a member ID from 1 to 3"],
+    [() => deliver({ type: "MsgApp", from: 2, trem: 9 }), 'unknown field "trem"'],
+    [() => deliver({ type: "MsgApp", from: 2, term: "9" }), "input.message.term"],
+    [() => deliver({ type: "toString", from: 2 }), "input.message.type"],
+    [() => step(node, { kind: "transferLeader", to: "mn-1" }, rules), "input.to"],
+    [() => step(node, { kind: "restart", draws: [-1] }, rules), "input.draws"],
+    [() => createCluster("etcd-3.6", { seed: 1 } as never), "seed"],
   ];
   for (const [call, text] of calls) {
     expect(call).toThrow(UsageError);
