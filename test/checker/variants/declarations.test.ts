@@ -15,6 +15,8 @@ import type { ScenarioFile } from "#traces/format/input-files.ts";
 import type { ModelOptions } from "#checker/plan/options/schema.ts";
 import { check } from "#test/support/api.ts";
 import { writeFile } from "./modules.support.ts";
+import { declaresNotices, listOwnInputs } from "#model/cluster/own-inputs.ts";
+import { resolveSetupRules } from "#model/cluster/setup.ts";
 
 test.for<[object, RegExp]>([
   [{ own: { nextIndex: 1 } }, /^own.nextIndex: expected 0 at first.* an index/],
@@ -23,6 +25,12 @@ test.for<[object, RegExp]>([
   [{ messages: { wake: [] } }, /^messages.wake: expected a name such as MsgWake/],
   [{ messages: { MsgWake: {} } }, /^messages.MsgWake: expected an array/],
   [{ messages: { MsgWake: ["a\nb"] } }, /^messages.MsgWake: expected an array/],
+  [{ own: { seen: {} } }, /^own.seen: expected/],
+  [{ messages: { "a MsgWake": [] } }, /expected a name such as MsgWake/],
+  [{ messages: { "MsgWake!": [] } }, /expected a name such as MsgWake/],
+  [{ messages: { MsgWake: [null] } }, /^messages.MsgWake: expected an array/],
+  [{ inputs: { input: {} } }, /^inputs.input: expected a name/],
+  [{ inputs: { go: { values: [1, 0.5] } } }, /^inputs.go.values: expected/],
   [{ inputs: null }, /^inputs: expected an object/],
   [{ inputs: { tick: {} } }, /^inputs.tick: expected a name/],
   [{ inputs: { go: true } }, /^inputs.go: expected an object/],
@@ -204,4 +212,13 @@ test.for([1, 2, 3])("an input comes with each of its values, such as %i", async 
   expect(
     await decide(variant, { scenario: createCluster({ role: "leader" }, 2), inputs: 1 }, "NoPanic"),
   ).toBe("violated");
+});
+
+test.for(["any", "down"])("only an input about a peer that is down is a notice (%s)", (peer) => {
+  const inputs = { set: { values: [true] }, failed: { peer: "any" }, gone: { peer } };
+  const variant = writeFile(toSource({ extends: "etcd-3.6", own: { isSameTerm: true }, inputs }));
+  const rules = resolveSetupRules(buildModel(variant, { scenario: "bootstrap" }));
+  const notices = peer === "down" ? [2, 3].map((id) => ({ name: "gone", peer: id })) : [];
+  expect(listOwnInputs(rules, rules.members[0]!, "notices")).toEqual(notices);
+  expect(declaresNotices(rules)).toBe(peer === "down");
 });
