@@ -9,8 +9,10 @@ import { memoizeByObject } from "#model/memoize.ts";
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import type { LoggedServerSettings, MemberHistory, RaftLogLine } from "./history.ts";
 import { announcesTerm } from "./missing-lines.ts";
-import { maxElectionMs } from "./timers.ts";
 import { namesResponder, toComparableVersion } from "./versions.ts";
+
+/** The longest election timeout that etcd accepts (embed/config.go, `maxElectionMs`). */
+export const maxElectionMs = 50_000;
 
 const modeledReleases = ["3.1", "3.2", "3.3", "3.4", "3.5", "3.6", "3.7"];
 

@@ -4,9 +4,7 @@ import { mean, median, sortBy, uniq } from "es-toolkit";
 
 import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
 import type { LoggedElectionEvent } from "./member-summary.ts";
-
-/** The longest election timeout that etcd accepts (embed/config.go, `maxElectionMs`). */
-export const maxElectionMs = 50_000;
+import { maxElectionMs } from "./settings.ts";
 
 /** Returns a timer of the member that logs the shortest election timeout. */
 const findLoggedTimerMs = (
