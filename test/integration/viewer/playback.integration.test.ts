@@ -6,7 +6,7 @@ import type { Page } from "playwright-core";
 import { afterEach, test } from "vitest";
 
 import { renderTracePage } from "#checker/playground/page.ts";
-import { incidentTrace } from "#test/checker/playground/traces.ts";
+import { figure8Trace, incidentTrace } from "#test/checker/playground/traces.ts";
 import { assertInView, withPage } from "./assertions.ts";
 import {
   branchAfter,
@@ -55,6 +55,18 @@ test("playing the incident shows lost elections resetting the voters' timers", a
       await page.$eval(".elapsed", (bar) => getComputedStyle(bar).transitionDuration),
       "0s",
     );
+  });
+});
+
+test("the first Play on a counterexample plays it from the start to its violation", async () => {
+  await withPage(await renderTracePage(figure8Trace), {}, async ({ page }) => {
+    await stopClock(page);
+    assert.equal(await readShownStep(page), figure8Trace.steps.length);
+    await pressButton(page, "Play");
+    assert.equal(await readShownStep(page), 0);
+    while ((await page.innerText(".play")) === "Pause") await showNextFrame(page);
+    assert.equal(await readShownStep(page), figure8Trace.steps.length);
+    assert.match(await page.innerText("h1"), /^Counterexample/);
   });
 });
 

@@ -77,10 +77,17 @@ export function usePlayback(timeline: ExecutionTimeline, first: number, extend?:
     const timer = setTimeout(advance, frameMs / speed);
     return () => clearTimeout(timer);
   }, [head, timeline]);
-  /** Plays to `wanted`. At the end of a timeline that cannot grow, it starts over. */
+  const hasPlayed = useRef(false);
+  /**
+   * Plays to `wanted`, or on from the end of a timeline that can grow. A counterexample opens at
+   * its violation, so the first Play there starts over. Only a branch has markers.
+   */
   function play(wanted: "end" | "onward"): void {
-    if (step < last) setHead({ ...reach(step), goal: wanted });
-    else setHead(extend ? { ...reach(step), goal: "onward" } : { ...reach(-1), goal: "end" });
+    const isUnseen = !hasPlayed.current && timeline.markers === undefined;
+    const startsOver = isUnseen && step >= (timeline.violation?.step ?? last);
+    hasPlayed.current = true;
+    if (startsOver || (step >= last && !extend)) setHead({ ...reach(-1), goal: "end" });
+    else setHead({ ...reach(step), goal: step < last ? wanted : "onward" });
   }
   const pause = (): void => setHead({ ...head, previous: step, goal: null });
   return { ...head, setHead, select, play, pause, speed, setSpeed };
@@ -94,10 +101,5 @@ export function cutTimeline(timeline: ExecutionTimeline, last: number): Executio
       (arrow.endStep ?? last) > last ? { ...arrow, endStep: null, outcome: "inFlight" } : arrow,
     );
   const markers = timeline.markers?.filter(({ step }) => step <= last + 1);
-  return {
-    ...timeline,
-    steps: timeline.steps.slice(0, last + 1),
-    arrows,
-    ...(markers && { markers }),
-  };
+  return { ...timeline, steps: timeline.steps.slice(0, last + 1), arrows, markers };
 }
