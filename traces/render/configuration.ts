@@ -73,7 +73,7 @@ function describeStart({ scenarioSettings }: Trace): string {
   return parts.join(", ");
 }
 
-function describeBounds({ scenarioSettings, network, bounds }: Trace): string {
+function describeBounds({ scenarioSettings, network, bounds, claim }: Trace): string {
   const { budgets, steps, pauseTicks, maxInflight, removedMembers } = scenarioSettings;
   const counts = budgetDefinitions.flatMap(({ name, nouns }) => {
     const count = budgets[name];
@@ -88,5 +88,8 @@ function describeBounds({ scenarioSettings, network, bounds }: Trace): string {
   counts.push(`${formatCountWithNoun(bounds.capacity, "message")} per channel`);
   const switches = Object.keys(pickBy(scenarioSettings, (value) => value === true));
   const settings = listSettings(pickBy({ pauseTicks, maxInflight, removedMembers }, Boolean));
-  return [`up to ${counts.join(", ")}`, ...switches, ...settings].join("; ");
+  // A page sets its budgets out of reach. They bear neither on a walk nor on a violation of safety.
+  const isPlayed = scenarioSettings.name === "what-if" && /walk|counterexample/.test(claim.kind);
+  const limits = isPlayed ? "one run, played by hand" : `up to ${counts.join(", ")}`;
+  return [limits, ...switches, ...settings].join("; ");
 }
