@@ -1,6 +1,6 @@
 /** Runs on from a branch many times, with and without PreVote, and compares the recovery times. */
 
-import { delay, differenceBy, range, sortBy } from "es-toolkit";
+import { compact, delay, differenceBy, range, sortBy } from "es-toolkit";
 import { useLayoutEffect, useState } from "preact/hooks";
 
 import { Prose } from "#traces/render/html/page-helpers.tsx";
@@ -59,14 +59,12 @@ function describeRuns(runs: readonly Run[]): string {
     .map(([name, rank]) => `${name} ${formatTime(times[rank - 1]!)}`);
   const spread = times[runCount - 1] === 0 ? "a leader is stable at once" : quantiles.join(", ");
   const unsafe = runs.filter(({ violated }) => violated !== undefined);
-  return [
+  return compact([
     times.length > 0 && `${spread}. `,
     times.length < runCount &&
       `${runCount - times.length} of ${runCount} runs end without a stable leader. `,
     unsafe.length > 0 && `An invariant is violated in ${unsafe.length} of ${runCount} runs. `,
-  ]
-    .filter(Boolean)
-    .join("");
+  ]).join("");
 }
 
 /** Returns a run that violates an invariant, or else the longest, unless none takes any time. */
