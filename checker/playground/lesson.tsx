@@ -1,16 +1,11 @@
 /** Leads through a lesson step by step, and computes its conclusion from the run. */
 
-import { attempt, compact, uniq } from "es-toolkit";
+import { attempt } from "es-toolkit";
 
-import type { PartialMemberState } from "#traces/format/election-events.ts";
-import type { PlaygroundStart } from "#traces/render/html/page-data.ts";
+import type { LessonTopic, PlaygroundStart } from "#traces/render/html/page-data.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
-import {
-  formatCountWithNoun,
-  formatDuration,
-  formatList,
-  formatTimesOccurred,
-} from "#traces/util/format.ts";
+import { formatList } from "#traces/util/format.ts";
+import { answers } from "./answers.ts";
 import { getTip, type Branch } from "./branch.ts";
 import { describeFailure } from "./controls.tsx";
 import { withKey } from "./keys.tsx";
@@ -27,55 +22,32 @@ export interface Slide {
 }
 
 /** Runs a lesson, and returns its introduction, its steps and its conclusion. */
-export function runLesson({ introduction, steps = [] }: PlaygroundStart, start: Position): Slide[] {
+export function runLesson(lesson: PlaygroundStart, start: Position): Slide[] {
+  const { introduction, steps, topic } = lesson;
   const slides: Slide[] = [{ heading: "", texts: [introduction], position: start }];
-  if (steps.length === 0) return slides;
-  const conclusions: string[] = [];
+  if (steps === undefined || topic === undefined) return slides;
+  const runs: Branch[] = [];
   let position = start;
   const [refusal] = attempt(() => {
     for (const [i, [script, text]] of steps.entries()) {
-      if (script.startsWith("rewind")) conclusions.push(describeRun(position.branch));
+      if (script.startsWith("seek 0")) runs.push(position.branch);
       position = runScript(position, script);
       slides.push({ heading: `Step ${i + 1} of ${steps.length}`, texts: [text], position });
     }
   });
   position = runScript(position, "stop");
-  const sampled = conclusions.length > 0 ? runScript(position, "rewind") : undefined;
-  conclusions.push(describeRun(position.branch));
-  if (refusal) conclusions.push(`This variant ends the lesson early. ${describeFailure(refusal)}`);
-  return [...slides, { heading: "Conclusion", texts: conclusions, position, sampled }];
+  const sampled = runs.length > 0 ? runScript(position, "seek 0") : undefined;
+  const texts = [...runs, position.branch].map(
+    (run) => (sampled ? `In ${getTip(run).setup.variant.name}, ` : "") + conclude(topic, run),
+  );
+  if (refusal) texts.unshift(`This variant ends the lesson early. ${describeFailure(refusal)}`);
+  return [...slides, { heading: "Conclusion", texts, position, sampled }];
 }
 
-/** Says what happened in a branch: its elections, the entries that were lost, and its safety. */
-function describeRun(branch: Branch): string {
-  const { timeline, violations } = presentBranch(branch);
-  const events = timeline.steps.flatMap(({ events, timeMs }) =>
-    events.map((event) => ({ ...event, timeMs })),
-  );
-  const campaigns = events.flatMap((event) => (event.kind === "campaign" ? event.term : []));
-  const wins = events.filter((event) => event.kind === "elected");
-  const futile = campaigns.filter((term) => !wins.some((win) => win.term === term));
-  const deposed = events.filter(({ kind }) => kind === "deposed").length;
-  const win = wins.at(-1);
-  const time = win?.timeMs ? ` after ${formatDuration(win.timeMs)}` : "";
-  const losses = events.filter((event) => "wasCommitted" in event);
-  function describeLoss({ first, term }: (typeof losses)[number]): string {
-    const losers = losses.filter((loss) => loss.first === first).map(({ member }) => member);
-    const hasCommitted = ({ commit = 0, log }: PartialMemberState): boolean =>
-      commit >= first && log?.runs.find(({ last }) => last >= first)?.term === term;
-    const keeper = timeline.steps.find(({ member, after }) => hasCommitted(after.get(member)!));
-    return `${formatList(uniq(losers).sort())} lost entry ${first}, which ${keeper?.member ?? "nobody"} had committed.`;
-  }
+function conclude(topic: LessonTopic, run: Branch): string {
+  const { timeline, violations } = presentBranch(run);
   const violated = formatList(violations.map(({ claim }) => claim.property));
-  return compact([
-    `In ${getTip(branch).setup.variant.name},`,
-    win ? `${win.member} won term ${win.term}${time}.` : "nobody was elected.",
-    futile.length > 0 &&
-      `Of ${formatCountWithNoun(campaigns.length, "campaign")}, ${futile.length} failed.`,
-    deposed > 0 && `A leader was deposed ${formatTimesOccurred(deposed)}.`,
-    ...uniq(losses.map(describeLoss)),
-    violated ? `The run violates ${violated}.` : "No safety invariant was violated.",
-  ]).join(" ");
+  return answers[topic](timeline) + (violated && ` The run violates ${violated}.`);
 }
 
 type SlideProps = Omit<Slide, "position"> & { readonly next: string; readonly onNext: () => void };

@@ -17,7 +17,7 @@ import { generateIncidentCaseStudyFiles } from "#test/traces/render/report.ts";
 
 /** Parts a leader and one follower from the majority, which elects another leader. */
 async function teachMinority(page: Page): Promise<void> {
-  await page.getByLabel("Lesson").selectOption("5. A leader in the minority");
+  await page.getByLabel("Lesson").selectOption("4. A leader in the minority");
   for (const key of "nnn") await page.keyboard.press(key);
 }
 

@@ -6,7 +6,6 @@ import type { Command } from "commander";
 
 import { saveReportFiles, sanitizeFileName } from "#traces/format/write.ts";
 import { resolveVariant } from "#checker/plan/options/setup.ts";
-import { listStarts } from "#checker/playground/starts.ts";
 import { findModuleScript } from "#checker/variants/load.ts";
 import { unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
 import { saveExport } from "./export.ts";
@@ -25,6 +24,7 @@ export function addPlayCommand(program: Command, { out }: CommandContext): void 
         const variant = resolveVariant(name);
         const fileName = `${sanitizeFileName(variant.name)}.html`;
         const { out: file = join("traces-out", "play", fileName), ...model } = options;
+        const { listStarts } = await import("#checker/playground/starts.ts");
         const starts = listStarts(variant, model);
         const script = findModuleScript(variant.rules.module);
         const { renderTracePage } = await import("#checker/playground/page.ts");

@@ -80,6 +80,15 @@ test("a partition cuts the links between two groups only, also with messages in 
     assert.throws(() => play("Free play", `partition ${group}`), /Mark some/);
 });
 
+test("followers that get the same empty append share one row", () => {
+  const { branch } = play("A leader in the minority", "crash 1", "timeout 2", "deliver");
+  const rows = summarizeStepRanges(presentBranch(branch).timeline);
+  assert.deepEqual(
+    rows.map(({ description }) => description).filter((text) => text.includes("empty append")),
+    ["Each of S3, S4 and S5 gets S2's empty append, and commits entry 2."],
+  );
+});
+
 test("a member that is down is parted too, but cannot heal its links", () => {
   const { nodes } = play(
     "Free play",
@@ -104,7 +113,7 @@ test("a switch that is taken back at once leaves a branch that can be saved", as
 test.for(["Free play", "The incident"])(
   "%s with PreVote from the start saves as a trace of that variant",
   async (title) => {
-    const { branch } = play(title, "prevote", "timeout 2", "deliver");
+    const { branch } = play(title, "seek 0", "prevote", "timeout 2", "deliver");
     const saved = await saveBranch(branch);
     assert.ok(saved.rules.preVote && saved.steps.length === branch.steps.length);
     assert.ok(verifyTrace(parseTrace(JSON.stringify(saved)), null).ok);

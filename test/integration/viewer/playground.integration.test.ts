@@ -192,7 +192,7 @@ describe("a move of several steps is completed", () => {
   const withSplit = async (keys: string, act: (page: Page) => Promise<void>) =>
     withPage(await writePage("raft-basic --members 5"), { hasMotion: true }, async ({ page }) => {
       await page.clock.runFor(1000);
-      if (keys.startsWith("n")) await chooseStart(page, "5. A leader in the minority");
+      if (keys.startsWith("n")) await chooseStart(page, "4. A leader in the minority");
       await pressKeys(page, keys);
       await act(page);
     });
@@ -235,22 +235,18 @@ describe("a teacher's lessons", () => {
     return await page.innerText(".lesson");
   }
 
-  test("the first lesson shows the incident's two loops, and then PreVote", async () => {
+  test("the incident's lesson shows the log's two loops, and then PreVote", async () => {
     await withPage(await writePage(""), { width: 1366, height: 768 }, async ({ page }) => {
-      await pressButton(page, "Lesson 1");
+      await chooseStart(page, "5. The incident");
       await pressKeys(page, "nn");
       await waitForText(page, ".row", /ignore it \(lease\)/);
-      await assertInView(page, ".row:has-text('deposes mn-0') .description");
+      await assertInView(page, ".row:has-text('of term 154 deposes sn-2') .description");
       await pressKeys(page, "n");
       assert.equal(await page.locator(".reset").count(), 2);
       const conclusion = await conclude(page);
       assert.match(
         conclusion,
-        /In etcd-3.1.4, .* Of 7 campaigns, 5 failed\. A leader was deposed 2 times/,
-      );
-      assert.match(
-        conclusion,
-        /In etcd-3.4\+prevote, \S+ won term 153 after [\d.]+ s\. A leader was deposed once/,
+        /In etcd-3.1.4, .* 9 election rounds[^]*prevote, .* 1 election round/,
       );
       await page.waitForSelector(".histogram");
       const samples = await page.locator(".spread > div").allInnerTexts();
@@ -269,7 +265,7 @@ describe("a teacher's lessons", () => {
 
   test.for([
     ["2. A leader crashes", 17, "2t"],
-    ["4. A split vote", 10, "1c"],
+    ["3. A split vote", 10, "1c"],
   ] as const)("a move withdraws the conclusion of %s", async ([title, step, keys]) => {
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
       await chooseStart(page, title);
@@ -282,9 +278,9 @@ describe("a teacher's lessons", () => {
     });
   });
 
-  test("Undo returns from a run of the first lesson's sample to its conclusion", async () => {
+  test("Undo returns from a run of the incident's lesson's sample to its conclusion", async () => {
     await withPage(await writePage(""), {}, async ({ page }) => {
-      await pressButton(page, "Lesson 1");
+      await chooseStart(page, "5. The incident");
       const [conclusion, end] = [await conclude(page), await readShownStep(page)];
       for (const [i, variant] of ["etcd-3.1.4", "etcd-3.4+prevote"].entries()) {
         await page.getByRole("button", { name: "Show the longest" }).nth(i).click();
@@ -299,18 +295,22 @@ describe("a teacher's lessons", () => {
   test.for([
     [1366, 768],
     [390, 844],
-  ] as const)("the first lesson keeps its events in view at %i × %i", async ([width, height]) => {
-    await withPage(await writePage(""), { width, height }, async ({ page }) => {
-      await pressKeys(page, "n nnnn");
-      assert.match(await page.innerText("[aria-current]"), /is elected/);
-      await pressKeys(page, "n");
-      await assertInView(page, ".row:has-text('pre-vote') .description");
-      await conclude(page);
-      await page.waitForSelector(".histogram");
-      const box = (await page.locator(".timeline").boundingBox())!;
-      assert.ok(Math.min(box.height, height - box.y) > 0.6 * height);
-    });
-  });
+  ] as const)(
+    "the incident's lesson keeps its events in view at %i × %i",
+    async ([width, height]) => {
+      await withPage(await writePage(""), { width, height }, async ({ page }) => {
+        await chooseStart(page, "5. The incident");
+        await pressKeys(page, "nnnn");
+        assert.match(await page.innerText("[aria-current]"), /is elected/);
+        await pressKeys(page, "n");
+        await assertInView(page, ".row:has-text('pre-vote') .description");
+        await conclude(page);
+        await page.waitForSelector(".histogram");
+        const box = (await page.locator(".timeline").boundingBox())!;
+        assert.ok(Math.min(box.height, height - box.y) > 0.6 * height);
+      });
+    },
+  );
 
   test.for(["raft-basic", "etcd-3.6"])(
     "the other lessons reach their conclusions in %s",
@@ -318,20 +318,14 @@ describe("a teacher's lessons", () => {
       await withPage(await writePage(variant), {}, async ({ page }) => {
         for (const [title, expected] of [
           ["2. A leader crashes", /S[23] won term/],
-          ["3. A new cluster", /S1 won term/],
-          [
-            "4. A split vote",
-            variant === "raft-basic" ? /Of 3 campaigns, 2 failed/ : /S[23] won term/,
-          ],
-          [
-            "5. A leader in the minority",
-            /S3 won term 2.* S1 and S2 lost entry 2, which nobody had/,
-          ],
+          ["1. A first election", /S1 won term/],
+          ["3. A split vote", /The vote split.* S[23] won term 3/],
+          ["4. A leader in the minority", /A minority .* overwritten on S1 and S2\. Nobody had/],
           [
             "6. Figure 8",
-            /S5 won term 5.* lost entry 2, which nobody had committed\. No safety invariant/,
+            /No, it is not safe\. A majority .* overwritten on S2 and S3\. Nobody had committed it\.\n/,
           ],
-          ["7. Figure 8, with the bug", /which S1 had committed.* violates LeaderCompleteness/],
+          ["7. Figure 8, with the bug", /S1 had committed it.* violates LeaderCompleteness/],
         ] as const) {
           await chooseStart(page, title);
           const conclusion = await conclude(page);
@@ -345,14 +339,14 @@ describe("a teacher's lessons", () => {
 
   test("a conclusion follows the run: a leader that commits with a minority is unsafe", async () => {
     await withPage(await writePage("mutant:minority-quorum"), {}, async ({ page }) => {
-      await chooseStart(page, "5. A leader in the minority");
+      await chooseStart(page, "4. A leader in the minority");
       assert.match(await conclude(page), /The run violates/);
     });
   });
 
   test("a split vote takes three moves by hand", async () => {
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
-      await chooseStart(page, "4. A split vote");
+      await chooseStart(page, "3. A split vote");
       await pressButton(page, "times out", "S2");
       await pressButton(page, "times out", "S3");
       await pressButton(page, "Deliver everything");
@@ -382,7 +376,7 @@ describe("a teacher's lessons", () => {
       assert.deepEqual(await readLogs(page), ["1* 2 4", "1* 2", "1* 2", "1*", "1* 3"]);
       await pressKeys(page, "1c 2a 3a 5t d");
       assert.deepEqual(await readLogs(page), ["1* 2 4", "1* 2 4", "1* 2 4", "1*", "1* 3"]);
-      await chooseStart(page, "3. A new cluster");
+      await chooseStart(page, "1. A first election");
       await pressKeys(page, "1t 2a 1a");
       assert.equal(await page.innerText(".ballots"), "votes ✓✓···");
       await pressKeys(page, "3a 1a");
@@ -414,11 +408,39 @@ describe("a teacher's lessons", () => {
 });
 
 describe("the playground", () => {
+  test("the first screen has large logs, and a folded table that stays open once opened", async () => {
+    await withPage(await writePage(""), { width: 1366, height: 768 }, async ({ page }) => {
+      assert.ok(!(await page.isVisible(".state")));
+      assert.ok((await page.locator(".entry").first().boundingBox())!.height > 30);
+      await page.getByText("State of each member").click();
+      await pressKeys(page, "1c");
+      assert.ok(await page.isVisible(".state"));
+    });
+  });
+
+  test("an election among five stays in view while its leader appends and idles", async () => {
+    const html = await writePage("raft-basic --members 5");
+    await withPage(html, { width: 1366, height: 768 }, async ({ page }) => {
+      await pressKeys(page, "n nnn n nnn");
+      assert.match(await page.innerText("[aria-current]"), /ticks pass/);
+      await assertInView(page, ".row:has-text('is elected') .description");
+    });
+  });
+
+  test("replay tells the events of a saved run, and no budgets", async () => {
+    await withPage(await writePage(""), {}, async ({ page }) => {
+      await pressKeys(page, "1c 2t d");
+      const out = await saveAndReplay(page);
+      assert.match(out, /S1 crashes[^]*S2 campaigns/);
+      assert.doesNotMatch(out, /\d{4} crashes/);
+    });
+  });
+
   test("a branch with a switch saves as one page, which can go on and be saved again", async () => {
     const readRows = (page: Page) => page.locator(".rows li").allTextContents();
     let [html, rows] = ["", [""]];
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
-      await chooseStart(page, "4. A split vote");
+      await chooseStart(page, "3. A split vote");
       await pressKeys(page, "2t 3t d v 2t");
       rows = await readRows(page);
       html = readFileSync(await saveFile(page, "Save page"), "utf8");
@@ -483,7 +505,7 @@ describe("the playground", () => {
   test("another lesson keeps the moves", async () => {
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
       await pressKeys(page, "1c");
-      await chooseStart(page, "3. A new cluster");
+      await chooseStart(page, "1. A first election");
       await chooseStart(page, "Free play");
       assert.deepEqual(await readRoles(page), ["down", "follower", "follower"]);
     });
