@@ -16,7 +16,7 @@ requireProgram("jq", "jq");
 
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
 const commands = read("traces/README.md").match(/^jq .*$/gm) ?? [];
-const [afterStep, leaderChanges, rejections, delays, cycle] = commands.map((command) =>
+const [events, afterStep, leaderChanges, rejections, delays, cycle] = commands.map((command) =>
   execSync(command, { cwd: repositoryRoot, encoding: "utf8" })
     .trimEnd()
     .split("\n")
@@ -25,6 +25,14 @@ const [afterStep, leaderChanges, rejections, delays, cycle] = commands.map((comm
 const incident = parseTrace(read("traces/examples/incident.trace.json"));
 const replayed = replay(incident);
 assert.ok(replayed.ok);
+
+test("the twelve events", () => {
+  assert.equal(events?.length, 12);
+  assert.deepEqual(
+    events,
+    incident.events?.map(({ timeMs, text }) => ({ timeMs, text })),
+  );
+});
 
 test("every member's term and role after a step", () => {
   const { members } = replayed.states[41]!;

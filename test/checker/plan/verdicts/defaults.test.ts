@@ -17,7 +17,7 @@ import { getTestSeed } from "#test/support/seeded.ts";
 import { selectBySuite } from "#test/support/suite.ts";
 import { anySmallModel, type SmallModel } from "./laws.support.ts";
 
-/** The default of each field, as checker/docs/scenarios.md gives it, or undefined if none can be written. */
+/** The default of each field of a scenario file, or undefined if none can be written. */
 type Defaults<Fields, Context extends unknown[]> = {
   readonly [Field in keyof Fields]-?: (...context: Context) => Fields[Field] | undefined;
 };
