@@ -42,7 +42,8 @@ import {
 } from "#model/raft/peer-progress.ts";
 import { createNode } from "#model/raft/restart.ts";
 import type { RaftRules, VersionRules } from "#model/raft/rules.ts";
-import { stepNodeWithoutApplying, stepNode } from "#model/raft/step.ts";
+import { stepNode } from "#model/raft/step.ts";
+import { stepNodeWithoutApplying } from "#test/support/deferring-step.ts";
 import { formatRaftEventAsLogLine } from "#traces/format/raft-lines.ts";
 
 /** Output lines, keyed by member or by command. */

@@ -13,7 +13,8 @@ import {
   requiredRuleDefinitions,
   type RaftRules,
 } from "#model/raft/rules.ts";
-import { stepNode, stepNodeUnfrozen, stepNodeWithoutApplying } from "#model/raft/step.ts";
+import { stepNode, stepNodeUnfrozen } from "#model/raft/step.ts";
+import { stepNodeWithoutApplying } from "#test/support/deferring-step.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "#test/support/assertions.ts";
 import {
   buildLeader,

@@ -13,7 +13,7 @@ import {
   type ClockAlignmentEvent,
 } from "./clock-alignment.ts";
 import type { LogHistory, MemberHistory, LogTimestamp, TimestampCompleteness } from "./history.ts";
-import { findSendReceiveEdges, type SendReceiveEdge } from "./message-edges.ts";
+import type { SendReceiveEdge } from "./message-edges.ts";
 
 /** The offset of a member's clock from that of the reference member. */
 export interface ClockOffset {
@@ -46,10 +46,9 @@ export interface ClockSkewEstimate {
  * most Raft lines.
  */
 export function estimateClockSkew(
-  history: LogHistory,
-  edges: readonly SendReceiveEdge[] = findSendReceiveEdges(history),
+  { members }: LogHistory,
+  edges: readonly SendReceiveEdge[],
 ): ClockSkewEstimate {
-  const { members } = history;
   const reference = maxBy(members, ({ raft }) => raft.length)?.id ?? "";
   const bases = new Map(members.map((member) => [member.id, findMainBasis(member)]));
   const delays = edges.flatMap((edge) => measureDelay(edge, bases));

@@ -4,7 +4,7 @@
  * IDs of the members and of the cluster, so a member belongs to the lineage of its first leader.
  */
 
-import { compact, maxBy, sortBy, uniq } from "es-toolkit";
+import { compact, maxBy, sortBy, takeWhile, uniq } from "es-toolkit";
 
 import { groupToMap } from "#traces/util/group.ts";
 import {
@@ -257,12 +257,10 @@ export function mayHideRepair(
 }
 
 /**
- * Returns the lines of each lineage as a history of its own.
- *
- * @param endsAtCrossing - Whether to omit a member's lines from the first message that it got from
- *   another lineage. It may then hold entries of both.
+ * Returns the lines of each lineage as a history of its own. A member's lines end before the first
+ * message that it got from another lineage, because it may then hold entries of both.
  */
-export function splitByLineage(history: LogHistory, endsAtCrossing = false): LogHistory[] {
+export function splitByLineage(history: LogHistory): LogHistory[] {
   const order = computeCausalOrder(history);
   const { lineageOf, periods } = findLineages(history, order);
   const groups = groupToMap(order.all, ({ member, position }) => lineageOf(member.id, position));
@@ -277,10 +275,7 @@ export function splitByLineage(history: LogHistory, endsAtCrossing = false): Log
       return periods.some((any) => any.lineage! > lineage && any.first.position < position);
     };
     const members = [...groupToMap(events, ({ member }) => member)].map(([member, own]) => {
-      const end = endsAtCrossing ? own.find(isCrossing)?.position : undefined;
-      const lines = own
-        .filter(({ position }) => position < (end ?? Infinity))
-        .map(({ line }) => line);
+      const lines = takeWhile(own, (event) => !isCrossing(event)).map(({ line }) => line);
       const raft = lines.filter((line): line is RaftLogLine => line.source === "raft");
       return { ...member, raft, server: lines.filter((line) => line.source === "server") };
     });

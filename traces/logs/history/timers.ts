@@ -29,6 +29,9 @@ const listLoggedRemainingLeaseTicks = (members: readonly MemberHistory[]): reado
     )
     .filter((ticks) => ticks <= maxElectionMs);
 
+const findMaxLeaseTicks = (members: readonly MemberHistory[]): number =>
+  listLoggedRemainingLeaseTicks(members).reduce((max, ticks) => Math.max(max, ticks), 0);
+
 /** etcd's defaults are an election timeout of 1000 ms and a heartbeat interval of 100 ms. */
 const defaultElectionTick = 10;
 export const defaultTickMs = 100;
@@ -42,10 +45,7 @@ export const defaultElectionMs = defaultElectionTick * defaultTickMs;
 function inferElectionTick({ members }: Pick<LogHistory, "members">): number {
   const tickMs = findLoggedTimerMs(members, "heartbeatMs") ?? defaultTickMs;
   const electionMs = findLoggedTimerMs(members, "electionMs") ?? defaultElectionTick * tickMs;
-  return listLoggedRemainingLeaseTicks(members).reduce(
-    (max, ticks) => Math.max(max, ticks),
-    Math.max(2, Math.floor(electionMs / tickMs)),
-  );
+  return Math.max(2, Math.floor(electionMs / tickMs), findMaxLeaseTicks(members));
 }
 
 interface TimerEvidence {
@@ -69,7 +69,7 @@ const heartbeatStepMs = 50;
  */
 export function estimateTimers({ history, electionEvents }: TimerEvidence) {
   const leases = listLoggedRemainingLeaseTicks(history.members);
-  const electionTick = leases.reduce((max, ticks) => Math.max(max, ticks), 0);
+  const electionTick = findMaxLeaseTicks(history.members);
   const campaigns = electionEvents.flatMap((event) =>
     event.kind === "campaign" && event.by === "timeout" ? event : [],
   );
@@ -136,10 +136,7 @@ const minElectionTick = 5;
 /** Lists the usual settings that fit most intervals between campaigns, the likeliest first. */
 function listFittingTimers(history: LogHistory, known: Partial<Timers> = {}): Timers[] {
   const timeouts = listTimeouts(history);
-  const leaseTicks = listLoggedRemainingLeaseTicks(history.members).reduce(
-    (max, ticks) => Math.max(max, ticks),
-    0,
-  );
+  const leaseTicks = findMaxLeaseTicks(history.members);
   const usualTicks = uniq(
     [defaultElectionTick, minElectionTick].map((ticks) => Math.max(ticks, leaseTicks)),
   );

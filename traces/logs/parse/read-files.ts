@@ -11,8 +11,6 @@ import {
   type LogSource,
 } from "#traces/logs/files/sources.ts";
 
-export type { LogReadOptions };
-
 /** Reads a history from files, directories, strings or streams. The path "-" is standard input. */
 export async function readHistoryFromFiles(
   sources: readonly LogSource[],

@@ -13,7 +13,7 @@ import { test } from "vitest";
 import { collectLogFindings } from "#checker/incident/diagnosis/findings.ts";
 import { analyzeLogHistory } from "#checker/incident/diagnosis/analysis.ts";
 import { describeIncident, type IncidentOptions } from "#checker/incident/diagnosis/incident.ts";
-import { estimateClockSkew } from "#traces/logs/history/clock-skew.ts";
+import { computeCausalOrder } from "#traces/logs/history/causal-order.ts";
 import type { LogFindings } from "#traces/logs/findings.ts";
 import { readHistoryFromTexts } from "#test/traces/logs/parse/fixtures.ts";
 
@@ -59,7 +59,8 @@ test("reports a member that is down after another one was replaced", async () =>
 });
 
 test("finds no clock offset when an upgrade changes the timestamp format", async () => {
-  const { offsets } = estimateClockSkew(await readHistoryFromTexts(recordings["etcd-upgrade"]!));
+  const history = await readHistoryFromTexts(recordings["etcd-upgrade"]!);
+  const { offsets } = computeCausalOrder(history).clocks;
   assert.deepEqual(
     offsets.map(({ offsetMs }) => offsetMs),
     [0, 0],
