@@ -180,7 +180,8 @@ async function findLogProblem(
   const report = validateLogs(history);
   if (report.verdict !== "consistent") return JSON.stringify(report);
   const reproduction = await reproduceOutage(history);
-  if (reproduction === null) return null;
+  if (reproduction === null)
+    return runs.some((run) => run.stepDowns > 0) ? "no outage was found for a step-down" : null;
   const { trace, message } = reproduction;
   // A trace must also match the timestamps, which an overloaded machine delays.
   if (trace === null) return runs.some((run) => run.wasOverloaded) ? null : message;
