@@ -1,6 +1,6 @@
 /** Derives the downtimes of members, leader tenures and outages from a history. */
 
-import { memoize, uniq, once } from "es-toolkit";
+import { memoize, uniq, once, without } from "es-toolkit";
 
 import { formatList } from "#traces/util/format.ts";
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
@@ -73,11 +73,8 @@ export function analyzeLogHistory(history: LogHistory, timers: TimerOptions = {}
   const loggedMs = logged
     .serverEvents("setting")
     .flatMap((line) => processOf(line).settings.electionMs ?? []);
-  for (const electionMs of uniq([
-    ...logs.outages.map((each) => findElectionMs(each)),
-    ...loggedMs,
-  ])) {
-    if (electionMs === logged.electionMs) continue;
+  const usedMs = logs.outages.map((each) => findElectionMs(each));
+  for (const electionMs of without(uniq([...usedMs, ...loggedMs]), logged.electionMs)) {
     const own = interpret(electionMs).outages.filter((each) => findElectionMs(each) === electionMs);
     outages.push(...own.filter((each) => !outages.some((other) => intervalsOverlap(each, other))));
   }

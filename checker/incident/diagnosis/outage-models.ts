@@ -19,13 +19,8 @@ function listOldestVersions(members: readonly MemberSettings[]): string[] {
   const common = listReleases(null).filter((release) =>
     ranges.every((range) => range.includes(release)),
   );
-  const allowed =
-    common.length > 0
-      ? common
-      : ranges
-          .map((range) => range.at(-1)!)
-          .sort()
-          .slice(0, 1);
+  const newest = ranges.map((range) => range.at(-1)!);
+  const allowed = common.length > 0 ? common : newest.sort().slice(0, 1);
   const [stated] = listStatedVersions(members);
   if (stated !== undefined && listReleases(stated).every((release) => allowed.includes(release)))
     return [stated];

@@ -140,14 +140,10 @@ function* findRejoin(cause: OutageCause, context: OutageContext): Iterable<Phase
 
 /** A closed connection is the only sign that a member without a log went down. */
 function findExits(context: OutageContext): Phase[] {
-  const phases: Phase[] = [];
-  for (const downtime of context.downtimes)
-    phases.push({
-      kind: "exit",
-      member: downtime.member,
-      downtime,
-      lines: listDowntimeLines(downtime),
-    });
+  const phases = context.downtimes.map((downtime): Phase => {
+    const lines = listDowntimeLines(downtime);
+    return { kind: "exit", member: downtime.member, downtime, lines };
+  });
   for (const { id } of context.analysis.history.absent) {
     const line = findDisconnection(id, context);
     if (line !== undefined) phases.push({ kind: "disconnected", member: id, lines: [line] });

@@ -1,6 +1,6 @@
 /** Finds the settings that each member had in an outage, and the differences that explain it. */
 
-import { pick, uniq } from "es-toolkit";
+import { difference, pick, uniq } from "es-toolkit";
 
 import type { OutageCause, SettingsDifference } from "#traces/logs/findings.ts";
 import { isRaftHistoryEvent, type HistoryEvent } from "#traces/logs/history/causal-order.ts";
@@ -62,13 +62,9 @@ export function listMemberSettings(period: TimeInterval, logs: NamedLogs): Membe
   const voters = [period.startMs, period.endMs].flatMap((ms) => logs.listVoters(ms) ?? []);
   const preCandidates = sliceByTime(logs.order.all, period.startMs, period.endMs)
     .filter(isRaftHistoryEvent)
-    .flatMap(
-      ({
-        line: {
-          parsed: { fields },
-        },
-      }) =>
-        "type" in fields && "from" in fields && fields.type === "MsgPreVote" ? fields.from : [],
+    .map(({ line }) => line.parsed.fields)
+    .flatMap((own) =>
+      "type" in own && "from" in own && own.type === "MsgPreVote" ? own.from : [],
     );
   return [...members, ...absent]
     .filter(({ id }) => voters.length === 0 || voters.includes(id))
@@ -84,15 +80,8 @@ export function listMemberSettings(period: TimeInterval, logs: NamedLogs): Membe
       let { preVote } = settings;
       if (preCandidates.includes(id)) preVote ??= true;
       if (versionFrom === "line" && !hasPreVoteFlag) preVote ??= false;
-      return {
-        id,
-        name: logs.nameOf(id),
-        version,
-        versionFrom,
-        hasPreVoteFlag,
-        ...settings,
-        preVote,
-      };
+      const name = logs.nameOf(id);
+      return { id, name, version, versionFrom, hasPreVoteFlag, ...settings, preVote };
     });
 }
 
@@ -111,16 +100,16 @@ export function findSettingsDifferences(
   logs: NamedLogs,
 ): (SettingsDifference & { readonly lines: readonly HistoryEvent[] })[] {
   const disruptors = cause.kind === "higherTerm" ? cause.members : [];
-  const lost = filterElectionEventsByKind(
-    "rejected",
-    sliceByTime(logs.electionEvents, period.startMs, period.endMs),
-  ).filter(({ hasStaleLog, isPreVote }) => hasStaleLog && !isPreVote);
+  const events = sliceByTime(logs.electionEvents, period.startMs, period.endMs);
+  const ignored = filterElectionEventsByKind("ignoredInLease", events);
+  const lost = filterElectionEventsByKind("rejected", events).filter(
+    ({ hasStaleLog, isPreVote }) => hasStaleLog && !isPreVote,
+  );
   const keepsLosing = (id: string) =>
     uniq(lost.filter(({ candidate }) => candidate === id).map(({ term }) => term)).length > 1;
-  if (disruptors.length + lost.length === 0) return [];
+  if (disruptors.length + lost.length + ignored.length === 0) return [];
   const members = listMemberSettings(period, logs);
   const suspects = members.filter(({ id, name }) => disruptors.includes(name) || keepsLosing(id));
-  const others = members.filter((member) => !suspects.includes(member));
 
   function compare(
     setting: SettingsDifference["setting"],
@@ -140,7 +129,7 @@ export function findSettingsDifferences(
   }
   // A randomized timeout is less than twice the configured one. To be first matters if the member
   // cannot win, or if it does not even wait for the next heartbeat.
-  const timed = others.filter(({ electionMs }) => electionMs !== null);
+  const timed = difference(members, suspects).filter(({ electionMs }) => electionMs !== null);
   const hasty = suspects.filter(
     ({ id, electionMs }) =>
       electionMs !== null &&
@@ -150,13 +139,22 @@ export function findSettingsDifferences(
           (keepsLosing(id) || electionMs <= (other.heartbeatMs ?? 0)),
       ),
   );
+  // The lease lasts an election timeout. Of three members, no survivor can win before it has ended.
+  const slow = members.filter(
+    ({ id, electionMs }) =>
+      cause.kind === "leaderDown" &&
+      members.length === 3 &&
+      ignored.some(({ member }) => member === id) &&
+      members.every(
+        (other) => other.id === id || 2 * (other.electionMs ?? Infinity) <= (electionMs ?? 0),
+      ),
+  );
+  // Any member without PreVote can do what the suspect did, so all of them are named.
+  const [off, on] = [false, true].map((value) => members.filter((own) => own.preVote === value));
   return [
     ...compare("electionMs", hasty, timed),
-    ...compare(
-      "preVote",
-      suspects.filter(({ preVote }) => preVote === false),
-      others.filter(({ preVote }) => preVote),
-    ),
+    ...compare("electionMs", slow, difference(members, slow)),
+    ...(suspects.some(({ preVote }) => preVote === false) ? compare("preVote", off!, on!) : []),
   ];
 }
 

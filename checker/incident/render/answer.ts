@@ -121,7 +121,7 @@ const describeDeposal = ({ deposal }: IncidentAnalysis) =>
   deposal &&
   `The higher term of ${deposal.by} deposed ${deposal.leader}${deposal.time ? ` at ${deposal.time}` : ""}. PreVote prevents such a step-down, but the outage may have had another cause.`;
 
-const needsQuorum = "PreVote does not help here: no leader can be elected without a quorum.";
+const needsQuorum = "PreVote does not help until a quorum is back, since no leader can be elected.";
 const needsElection =
   "PreVote does not prevent this: a leader that is gone or unheard must be replaced.";
 

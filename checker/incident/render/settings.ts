@@ -15,7 +15,9 @@ const formatTimeouts = (side: Side): string =>
 export function describeDifference({ setting, members, others }: SettingsDifference): string {
   const [odd, usual] = [formatNames(members), formatNames(others)];
   if (setting === "preVote") return `PreVote was off at ${odd}, but on at ${usual}.`;
-  return `The election timeout was ${formatTimeouts(members)} at ${odd}, but ${formatTimeouts(others)} at ${usual}, so ${odd} always timed out first.`;
+  const isShorter = members[0]!.electionMs! < others[0]!.electionMs!;
+  const effect = isShorter ? "always timed out first" : "ignored campaigns for longer (lease)";
+  return `The election timeout was ${formatTimeouts(members)} at ${odd}, but ${formatTimeouts(others)} at ${usual}, so ${odd} ${effect}.`;
 }
 
 export function adviseOnDifference(

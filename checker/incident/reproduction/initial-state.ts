@@ -181,13 +181,14 @@ export function listLoggedLastEntries(episode: LogEpisode): LoggedLastEntry[] {
  */
 export function findEpisodeOrigin(
   episode: LogEpisode,
-  { cluster = [], electionTick }: Scenario,
+  { cluster = [], memberOverrides, ...timers }: Scenario,
 ): { member: number; line: LogLineToReproduce; leadTicks: number } {
   const restarted = findMemberRestartedInEpisode(episode);
   if (restarted !== undefined)
     return { member: restarted.node - 1, line: restarted.restartLines.at(-1)!, leadTicks: 0 };
   const line = listEpisodeLines(episode)[0]!;
   const member = episode.members.findIndex(({ lines }) => lines?.[0] === line);
+  const electionTick = memberOverrides?.[member + 1]?.electionTick ?? timers.electionTick;
   const leader = cluster.find(({ role }) => role === "leader");
   // A pre-vote keeps the random timeout, so the first of a series may have to be a long one.
   const [own, ...others] = episode.members.filter(({ lines }) => lines !== null);

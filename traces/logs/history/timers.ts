@@ -4,7 +4,7 @@ import { mean, median, sortBy, uniq } from "es-toolkit";
 
 import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
 import type { LoggedElectionEvent } from "./member-summary.ts";
-import { maxElectionMs } from "./settings.ts";
+import { maxElectionMs, processOf } from "./settings.ts";
 
 /** Returns a timer of the member that logs the shortest election timeout. */
 const findLoggedTimerMs = (
@@ -181,9 +181,13 @@ function findUnusualTimers(history: LogHistory, known: Partial<Timers> = {}): Ti
 export const inferElectionMs = (history: LogHistory): number =>
   findLoggedTimerMs(history.members, "electionMs") ?? guessElectionMs(history);
 
-/** Returns an election timeout in milliseconds that fits the intervals between campaigns. */
+/** Returns an election timeout in milliseconds that fits the campaigns of processes that log none. */
 export function guessElectionMs(history: LogHistory): number {
-  const unusual = findUnusualTimers(history);
+  const members = history.members.map((member) => ({
+    ...member,
+    raft: member.raft.filter((line) => processOf({ member, line }).settings.electionMs === null),
+  }));
+  const unusual = findUnusualTimers({ ...history, members });
   return unusual === undefined ? defaultElectionMs : unusual.tickMs * unusual.electionTick;
 }
 
