@@ -13,6 +13,9 @@ import type { Scenario } from "#model/cluster/scenarios.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { createNumbering, memoizeByObject } from "#model/memoize.ts";
 import { lastIndex, lastTerm } from "#model/raft/log.ts";
+import { classifyOwnField } from "#model/cluster/numbered-fields.ts";
+import { isMessageType, type Message } from "#model/raft/message.ts";
+import { weaken, type Finding } from "#checker/methods/finding.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { castsVote, History, type ObservedStep } from "#checker/properties/history.ts";
 import * as invariants from "#checker/properties/invariants.ts";
@@ -39,6 +42,7 @@ export function createPastMonitor(
 ) {
   const nodes = cluster.initial[0].localStates.map(({ node }) => node);
   const monitor = new rules.StepRuleMonitor(scenario, nodes);
+  const ownVotes = new OwnVoteMonitor();
   /** The steps of a member in which it is elected or commits an entry. */
   const advances = new WeakMap<Member, rules.NodeStep[]>();
 
@@ -50,6 +54,7 @@ export function createPastMonitor(
       const received = "message" in action ? action.message : undefined;
       const step = { before, received, after: localState.node, sent };
       monitor.check(step);
+      ownVotes.check(step);
       if (rules.becomesLeader(step) || step.after.commit > step.before.commit)
         advances.set(member, [...(advances.get(member) ?? []), step]);
     }
@@ -82,8 +87,44 @@ export function createPastMonitor(
       : doubt;
   }
   const hasHistory = properties.some(({ history }) => history !== undefined);
-  return { cluster: hasHistory ? { ...cluster, transitions } : cluster, explainDoubt };
+  return { cluster: hasHistory ? { ...cluster, transitions } : cluster, explainDoubt, ownVotes };
 }
+
+/**
+ * VoteOncePerTerm sees a vote in a module's own message only through `node.vote`. Such a message is taken
+ * for a vote if a candidate counts one like it anywhere in the search. That is too little for a
+ * counterexample, but unless every sender has recorded that vote, the invariant is not known to hold.
+ */
+class OwnVoteMonitor {
+  readonly #counted = new Map<string, Message>();
+  readonly #unrecorded = new Set<string>();
+
+  check({ before, received, after, sent }: rules.NodeStep): void {
+    const { term, vote } = after.disk?.synced ?? after;
+    for (const message of sent)
+      if (!isMessageType(message.type) && (message.term !== term || message.to !== vote))
+        this.#unrecorded.add(toBallotKey(message));
+    if (received === undefined || isMessageType(received.type) || before.role !== "candidate")
+      return;
+    if (after.role === "leader" || countVotes(after) > countVotes(before))
+      this.#counted.set(toBallotKey(received), received);
+  }
+
+  /** Weakens a finding that such a vote leaves open, and returns any other as it is. */
+  qualify(finding: Finding): Finding {
+    const type = [...this.#counted].find(([key]) => this.#unrecorded.has(key))?.[1].type;
+    const isOpen = type !== undefined && finding.property === invariants.voteOncePerTermInvariant;
+    return isOpen ? weaken(finding, [{ kind: "unrecordedVote", type }]) : finding;
+  }
+}
+
+const countVotes = ({ votes }: NodeState): number => votes.filter(({ granted }) => granted).length;
+
+/** Identifies a message without its sender, and without the terms and indexes that a search renumbers. */
+const toBallotKey = memoizeByObject(({ type, to, reject, context, own = {} }: Message): string => {
+  const fields = Object.entries(own).filter(([name]) => classifyOwnField(name) === null);
+  return JSON.stringify([type, to, reject, context, fields.sort()]);
+});
 
 const premisesOfOrder = [
   rules.keepsTerm,
