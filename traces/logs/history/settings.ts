@@ -98,12 +98,13 @@ function inferPreVote(raft: readonly RaftLogLine[]): boolean | null {
     ("type" in fields &&
       fields.type === (kind === "sentVoteRequest" ? "MsgPreVote" : "MsgPreVoteResp"));
   if (lines.some(isOwnPreVote)) return true;
-  // The target of a transfer skips the pre-vote.
+  // The target of a transfer skips the pre-vote. A filter that hides the votes may hide it too.
   const skipsPreVote = lines.some(
     (line, i) =>
       i > 0 &&
       line.kind === "becameCandidate" &&
       announcesTerm(lines[i - 1]!, line) &&
+      (isOwnVote(lines[i + 1]) || lines[i + 1]?.kind === "sentVoteRequest") &&
       lines[i - 2]?.kind !== "startedElectionForTransfer",
   );
   return skipsPreVote ? false : null;

@@ -16,6 +16,7 @@ import type { LogRecord, MemberLogRecords } from "./record.ts";
 import { closingMessage } from "./server-lines.ts";
 import { announcesTerm } from "#traces/logs/history/missing-lines.ts";
 
+type Records = readonly LogRecord[];
 type MergedMemberLog = Pick<MemberHistory, "raft" | "server" | "processes">;
 
 /** Receives the warnings about dropped duplicates and reordered lines. */
@@ -27,10 +28,13 @@ export function mergeMemberLogFiles(
   warn: Warn,
 ): MergedMemberLog {
   const parts = dropDuplicateLogs(memberLogs, warn)
-    .map(({ file, records }) => restoreOrder(alignTimestamps(records), file, warn))
+    .map(({ file, records }) => restoreOrder(dropRepeats(alignTimestamps(records)), file, warn))
     .toSorted(compareStartTimes);
   return numberProcesses(dropOverlappingRecords(parts).flat());
 }
+
+/** Removes the overlap from copies of one log that were joined in one file. */
+const dropRepeats = (records: Records) => dropOverlappingRecords(splitAtTimeJumps(records)).flat();
 
 /**
  * Removes the overlap from copies of one log that were taken at different times. If a copy begins
@@ -39,9 +43,7 @@ export function mergeMemberLogFiles(
  *
  * @param parts - The copies of one log, sorted by their first timestamps.
  */
-function dropOverlappingRecords(
-  parts: readonly (readonly LogRecord[])[],
-): readonly (readonly LogRecord[])[] {
+function dropOverlappingRecords(parts: readonly Records[]): readonly Records[] {
   if (parts.length === 1) return parts;
   const seen = new Set<string | null>();
   return parts.map((records) => {
@@ -122,7 +124,7 @@ const minLinesWithoutTimeCheck = 4;
  * Restores chronological order. A newest-first log is reversed. Any other log is sorted only if it
  * has sub-second timestamps and sorting reduces the number of times that the term decreases.
  */
-function restoreOrder(records: readonly LogRecord[], file: string, warn: Warn) {
+function restoreOrder(records: Records, file: string, warn: Warn) {
   const isReverse = isLogNewestFirst(records);
   // A shell lists the current log before its rotations, so `cat` joins them newest first.
   const listStated = (section: LogRecord[]) => section.filter(({ owner }) => owner !== null);
@@ -147,7 +149,7 @@ function restoreOrder(records: readonly LogRecord[], file: string, warn: Warn) {
 }
 
 /** A clock that is set back looks like a rotation. But nothing precedes a bootstrap or outlives an exit. */
-function fitsAsRotations(rotations: readonly LogRecord[], records: readonly LogRecord[]): boolean {
+function fitsAsRotations(rotations: Records, records: Records): boolean {
   const precedesBootstrap = numberProcesses(rotations).raft.some(
     ({ parsed, process }) => process > 0 && parsed.kind === "newRaft" && !parsed.fields.lastIndex,
   );
@@ -159,7 +161,7 @@ function fitsAsRotations(rotations: readonly LogRecord[], records: readonly LogR
 }
 
 /** Divides lines where their time goes back further than a logger's delay can explain. */
-export function splitAtTimeJumps(lines: readonly LogRecord[]): LogRecord[][] {
+export function splitAtTimeJumps(lines: Records): LogRecord[][] {
   const sections: LogRecord[][] = [[]];
   let last: LogTimestamp | null = null;
   for (const line of lines) {
@@ -173,7 +175,7 @@ export function splitAtTimeJumps(lines: readonly LogRecord[]): LogRecord[][] {
 }
 
 /** Counts how often the term decreases, which it never does in a correctly ordered log. */
-function countTermDecreases(records: readonly LogRecord[]): number {
+function countTermDecreases(records: Records): number {
   const terms = records.flatMap(({ parsed }) =>
     parsed?.kind.startsWith("became") && "term" in parsed.fields ? parsed.fields.term : [],
   );
@@ -184,7 +186,7 @@ function countTermDecreases(records: readonly LogRecord[]): number {
  * Tests whether the records are in reverse chronological order, as exports from log aggregators
  * often are.
  */
-export function isLogNewestFirst(records: readonly LogRecord[]): boolean {
+export function isLogNewestFirst(records: Records): boolean {
   // Any log may have a few lines out of order, so compare the time differences between all
   // consecutive lines instead of relying on a single pair.
   const stepsMs: number[] = [];
@@ -214,7 +216,7 @@ export function isLogNewestFirst(records: readonly LogRecord[]): boolean {
   );
 }
 
-const hasSubsecondTimestamps = (records: readonly LogRecord[]): boolean =>
+const hasSubsecondTimestamps = (records: Records): boolean =>
   records.every(
     ({ timestamp }) =>
       timestamp !== null &&
@@ -223,7 +225,7 @@ const hasSubsecondTimestamps = (records: readonly LogRecord[]): boolean =>
   );
 
 /** Compares logs by their first timestamps. Logs with incomparable timestamps keep their order. */
-function compareStartTimes(a: readonly LogRecord[], b: readonly LogRecord[]): number {
+function compareStartTimes(a: Records, b: Records): number {
   const hasTimestamp = ({ timestamp }: LogRecord): boolean => timestamp !== null;
   const [startA, startB] = [a, b].map((records) => records.find(hasTimestamp)?.timestamp);
   if (startA == null || startB == null || startA.basis !== startB.basis) return 0;
@@ -234,7 +236,7 @@ function compareStartTimes(a: readonly LogRecord[], b: readonly LogRecord[]): nu
   return endA!.ms - endB!.ms;
 }
 
-function numberProcesses(records: readonly LogRecord[]): MergedMemberLog {
+function numberProcesses(records: Records): MergedMemberLog {
   const processes: (ProcessLifetime & { end: ProcessLifetime["end"]; pid: number | null })[] = [];
   const raft: RaftLogLine[] = [];
   const server: ServerLogLine[] = [];
@@ -296,20 +298,17 @@ function numberProcesses(records: readonly LogRecord[]): MergedMemberLog {
  * in a fixed order, and {@link LogRecord.stage} is a line's position in that order. A repeated or
  * earlier stage therefore indicates a new process.
  */
-function findProcessStarts(records: readonly LogRecord[]): ReadonlySet<number> {
+function findProcessStarts(records: Records): ReadonlySet<number> {
   const starts = new Set<number>();
   const first = records.findIndex((record) => !isBeforeStages(record));
   let lastStage = Infinity;
   for (const [i, { stage, parsed, event }] of records.entries()) {
     if (stage !== null) {
       if (i === first) starts.add(0);
-      else if (stage <= lastStage)
-        starts.add(
-          includePreamble(
-            records,
-            parsed?.kind === "newRaft" ? findFirstStartupRaftLine(records, i) : i,
-          ),
-        );
+      else if (stage <= lastStage) {
+        const start = parsed?.kind === "newRaft" ? findFirstStartupRaftLine(records, i) : i;
+        starts.add(includePreamble(records, start));
+      }
       lastStage = stage;
     } else if (
       (parsed !== null && !startupLineKinds.has(parsed.kind)) ||
@@ -330,7 +329,7 @@ const preambleMs = 300;
 /**
  * Returns the index of the first record of a process, which may precede its first startup stage.
  */
-function includePreamble(records: readonly LogRecord[], start: number): number {
+function includePreamble(records: Records, start: number): number {
   const startMs = records[start]?.timestamp?.ms ?? Infinity;
   const isPreamble = ({ event, timestamp, stage }: LogRecord): boolean => {
     if (event?.kind === "started") return event.mode === "began" && stage === null;
@@ -353,7 +352,7 @@ const startupLineKinds = new Set([
  * "switched to configuration" line and one "became follower" line. Any earlier configuration lines
  * belong to the previous process.
  */
-function findFirstStartupRaftLine(records: readonly LogRecord[], newRaft: number): number {
+function findFirstStartupRaftLine(records: Records, newRaft: number): number {
   const kindAt = (i: number): string | undefined => records[i]?.parsed?.kind;
   let i = newRaft;
   if (kindAt(i - 1) === "becameFollower") i -= 1;
@@ -367,7 +366,7 @@ function findFirstStartupRaftLine(records: readonly LogRecord[], newRaft: number
  * journal's. The offset between them is a whole number of minutes, because it comes from the time
  * zone and year that the journal omits.
  */
-function alignTimestamps(records: readonly LogRecord[]): readonly LogRecord[] {
+function alignTimestamps(records: Records): Records {
   const shifts = new Map<TimestampCompleteness, Pick<LogTimestamp, "basis" | "ms">>();
   for (const { timestamp, outer } of records) {
     if (timestamp === null || outer === null || timestamp.basis === outer.basis) continue;
