@@ -12,8 +12,7 @@ import { etcdVariants } from "#model/cluster/variants.ts";
 import type { RecoveryTimeEstimate, CheckReport } from "#checker/reports/check.ts";
 import type { VariantFile } from "#traces/format/input-files.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";
-import type { QuorateDocument } from "#traces/format/write.ts";
-import { serializeQuorateDocument } from "#traces/format/write.ts";
+import { serializeQuorateDocument, type QuorateDocument } from "#traces/format/write.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 import { parseByFormat } from "./schemas.ts";
 
