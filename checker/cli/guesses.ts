@@ -38,7 +38,8 @@ const checkAdvice: Advice = [
     "To leave a known violation out, use --skip PROPERTY. To require a verdict, name its property in --property, and test the exit code: 0 for PASS, 1 for FAIL and 3 for UNKNOWN.",
   ],
   [/rounds|elections|bound$/, "To check a bound on election rounds, use --max-rounds 8."],
-  [/^--(safety|liveness)/, "Use --property safety or --property liveness."],
+  [/^--(safety|liveness|only)/, "Use --property safety or --property liveness."],
+  [/^--list/, 'Run "quorate list".'],
   [/^--a?sync/, "Use --network sync or --network async."],
   [/pre-?vote-|mixed|override/, memberOverridesAdvice],
   [
