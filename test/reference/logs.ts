@@ -1,6 +1,6 @@
 /** Reads logs and memberships, without the protocol's own functions for that. */
 
-import type { NodeState, RaftLog } from "./model.ts";
+import type { NodeState, RaftLog, Cluster } from "./model.ts";
 
 /** The entries of a log up to and including an index. */
 export interface Prefix {
@@ -94,5 +94,15 @@ export function listVoterSets(node: NodeState, size: number): Membership["voterS
   return computeMembership({ log: node.log, last }, size).voterSets;
 }
 
-export const isQuorum = (node: NodeState, size: number, counts: (id: number) => boolean): boolean =>
-  listVoterSets(node, size).every((voters) => 2 * voters.filter(counts).length > voters.length);
+/** @param declared - A module's own rule, by which a leader needs a quorum to commit. */
+export const isQuorum = (
+  node: NodeState,
+  size: number,
+  counts: (id: number) => boolean,
+  declared?: Cluster["quorum"],
+): boolean =>
+  listVoterSets(node, size).every((set) => {
+    const voters = set.toSorted();
+    const ids = voters.filter(counts);
+    return declared?.({ purpose: "commit", ids, voters }) ?? 2 * ids.length > voters.length;
+  });

@@ -11,6 +11,7 @@ import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ReadIndexResult } from "#model/raft/inputs.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState, RaftLog } from "#model/raft/node.ts";
+import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
 
 export type { ClusterAction, Member, ModelSetup, NodeState, RaftLog };
 
@@ -18,6 +19,8 @@ export interface Cluster {
   /** Member `n` has position `n - 1`. */
   readonly members: readonly Member[];
   readonly shared: ClusterEnvironment;
+  /** The rule that a module declares in place of the majority. */
+  readonly quorum: ReturnType<typeof findDeclaredQuorum>;
 }
 
 /** What one member did. It has no log events and no labels, because those are the model's opinion. */
@@ -27,6 +30,8 @@ export interface Step {
   readonly after: Member;
   readonly sent: readonly Message[];
   readonly readStates: readonly ReadIndexResult[];
+  /** Whether it is a tick of a member that could have taken a true notice instead. */
+  readonly passesNotice?: true;
 }
 
 export interface Successors<State> {
@@ -56,6 +61,7 @@ export function createModel(setup: ModelSetup): Model {
     abstraction: "none",
   });
   const system = createUnreducedCluster({ ...setup, searchConfig });
+  const quorum = findDeclaredQuorum(setup.variant.rules);
   const numberMember = createNumbering(system.localStateKey);
   const numberShared = createNumbering(system.sharedKey);
   // With `--expiries`, the model counts no ticks, and its steps expect timers with fixed values.
@@ -96,12 +102,12 @@ export function createModel(setup: ModelSetup): Model {
       if (arrival?.refusedBy) return arrival.refusedBy;
       change = arrival?.outcomes[0];
     }
-    return { members, shared };
+    return { members, shared, quorum };
   }
 
   const [{ localStates, shared }] = system.initial;
   return {
-    initial: { members: localStates.map(normalize), shared },
+    initial: { members: localStates.map(normalize), shared, quorum },
     keyOf: ({ members, shared }) => `${members.map(numberMember).join()} ${numberShared(shared)}`,
     listSuccessors(cluster) {
       const next = [];
@@ -113,6 +119,10 @@ export function createModel(setup: ModelSetup): Model {
           else next.push({ step, state });
         }
       }
+      const notices = next.filter(({ step }) => step.action.kind === "notice");
+      for (const each of next.filter(({ step }) => step.action.kind === "tick"))
+        if (notices.some(({ step }) => step.action.member === each.step.action.member))
+          each.step = { ...each.step, passesNotice: true };
       return { next, isOpen };
     },
   };
@@ -123,8 +133,9 @@ export function createModelWithWrite(setup: ModelSetup) {
   const budgets = { ...setup.scenario.budgets, proposals: 1 };
   return {
     ...createModel({ ...setup, scenario: { ...setup.scenario, budgets } }),
-    grantWrite: ({ members, shared }: Cluster): Cluster => ({
+    grantWrite: ({ members, shared, quorum }: Cluster): Cluster => ({
       members,
+      quorum,
       shared: { ...shared, remainingBudget: { ...shared.remainingBudget, proposals: 1 } },
     }),
   };
