@@ -245,7 +245,7 @@ async function fuzzReport(random: SeededRandom): Promise<string | null> {
     format: "quorate-report",
     version: 3,
     traceDirectory: text(),
-    checks: [],
+    tasks: [],
     explorations: [],
     results: [result],
   } as unknown as CheckReport;
