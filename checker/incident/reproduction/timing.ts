@@ -47,6 +47,8 @@ interface TimeoutRange {
 
 export interface TimingAssumptions {
   readonly tickMs: number;
+  /** The maximum delay with which a server may process a tick or write a line. */
+  readonly toleranceMs: number;
   /** The election timeout of each member. */
   readonly electionTicks: readonly number[];
   /**
@@ -56,15 +58,12 @@ export interface TimingAssumptions {
   readonly isPunctual: boolean;
 }
 
-/** Returns the maximum delay with which a busy server may process a tick or write a line. */
-export const computeToleranceMs = (tickMs: number): number => Math.max(25, Math.round(tickMs / 6));
-
 /** Constrains the times of an execution's steps by the tick interval and the log timestamps. */
 export class EpisodeTimingConstraints {
   private readonly members: LogEpisode["members"];
   private readonly assumptions: TimingAssumptions;
   private readonly tickMs: number;
-  private readonly toleranceMs: number;
+  readonly toleranceMs: number;
   /** For each line, when on its member's clock the step that printed it may have happened. */
   private readonly windows: readonly (readonly TimeWindow[])[];
   /** For the lines that begin repeated pre-votes, the random timeouts that fit their intervals. */
@@ -74,7 +73,7 @@ export class EpisodeTimingConstraints {
     this.members = members;
     this.assumptions = assumptions;
     this.tickMs = assumptions.tickMs;
-    this.toleranceMs = computeToleranceMs(this.tickMs);
+    this.toleranceMs = assumptions.toleranceMs;
     const windows = members.map(({ lines }) => (lines ?? []).map((line) => this.readWindow(line)));
     this.timeouts = members.map(({ lines }, i) =>
       this.narrowTimeouts(lines ?? [], windows[i]!, assumptions.electionTicks[i]!),
