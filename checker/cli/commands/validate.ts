@@ -81,7 +81,7 @@ export async function runValidateLogsCommand(
   const { readHistoryFromFiles } = await import("#traces/logs/parse/read-files.ts");
   const { countLinesToValidate, validateLogs } =
     await import("#checker/incident/invariants/validate.ts");
-  const { listRepairNotes } = await import("#checker/incident/diagnosis/repairs.ts");
+  const { listRepairNotes } = await import("#checker/incident/render/repairs.ts");
   const { listSkipNotes, validateClientHistories } = await import("./validate-histories.ts");
   const files = unwrapOrThrowUsageError(await classifyFiles(paths));
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));

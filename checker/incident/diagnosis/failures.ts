@@ -2,18 +2,16 @@
 
 import { sortBy, uniqBy } from "es-toolkit";
 
-import type { LoggedFailure } from "#traces/logs/findings.ts";
-import { groupToMap } from "#traces/util/group.ts";
 import { isIntervalOngoing } from "#traces/logs/history/intervals.ts";
 import { alarms, startErrors } from "#traces/logs/history/known-errors.ts";
 import { toComparableVersion } from "#traces/logs/history/versions.ts";
 import type { LogAnalysis } from "./analysis.ts";
-import { citeLine, formatAtTime } from "./citations.ts";
 import type { MemberDowntime } from "./lifecycle.ts";
-import { citeWarning, placeWarnings } from "./warnings.ts";
+import { placeWarnings } from "./warnings.ts";
+import { type DataPeriod, hadData } from "#traces/logs/history/lineages.ts";
 
 /** A filter by level hides a start that succeeds and, in the text format, the end of an alarm. */
-const hasInfoLines = ({ history }: LogAnalysis): boolean =>
+export const hasInfoLines = ({ history }: LogAnalysis): boolean =>
   history.sources.some(({ lastInfoTimes }) => lastInfoTimes !== null) ||
   history.members.some(({ versionFrom }) => versionFrom !== null);
 
@@ -32,49 +30,37 @@ export function findStartError({ exit, exitLine }: MemberDowntime, logs: LogAnal
   return isStart && !hadLeader ? { error } : null;
 }
 
-/** Describes the downtimes that began with a failed start. Members with one error share a sentence. */
-export function describeFailedStarts(
-  downtimes: readonly MemberDowntime[],
-  logs: LogAnalysis,
-): LoggedFailure[] {
+export type FailedStart = ReturnType<typeof listFailedStarts>[number];
+
+/** Lists each member's last downtime if it began with a failed start, and whether that failure lasts. */
+export function listFailedStarts(downtimes: readonly MemberDowntime[], logs: LogAnalysis) {
   const last = uniqBy(downtimes.toReversed(), ({ member }) => member);
-  const starts = sortBy(last, [({ member }) => logs.nameOf(member)]).flatMap((down) => {
+  return sortBy(last, [({ member }) => logs.nameOf(member)]).flatMap((down) => {
     const start = down.exit === "crashed" && findStartError(down, logs);
-    return start ? { ...down, error: start.error, cited: citeLine(down.exitLine!, logs) } : [];
-  });
-  const byError = groupToMap(starts, ({ error, cited }) => error ?? cited.message);
-  return [...byError.values()].map((same) => {
-    const { error, cited } = same[0]!;
-    const names = logs.formatNames(same.map(({ member }) => member));
-    const isPresent = same.every(isIntervalOngoing) && hasInfoLines(logs);
-    const clause = `${names} ${isPresent ? "cannot" : "could not"} start`;
-    const message = `${clause}: ${error ? `${error.clause} ("${cited.message}")` : `"${cited.message}"`}.`;
-    const evidence = same.map((start) => start.cited);
-    return { clause, message, evidence, advice: error ? `${error.advice}.` : null };
+    const isPresent = isIntervalOngoing(down) && hasInfoLines(logs);
+    return start ? { ...start, line: down.exitLine!, isPresent } : [];
   });
 }
 
-/** Describes the alarms that a line shows as raised, unless they were disarmed or restored away since. */
-export function describeRaisedAlarms(logs: LogAnalysis): LoggedFailure[] {
+/** Lists the alarms that a line shows as raised, unless they were disarmed or restored away since. */
+export function listRaisedAlarms(logs: LogAnalysis) {
   const { serverEvents, periods, mainLineage, history } = logs;
   const origin = periods.find(
     ({ lineage, data }) => lineage === mainLineage && lineage > 0 && data !== "forced",
   );
   const versions = history.members.map(({ version }) => version?.split("-").at(-1) ?? null);
   const isCurrent = versions.some((version) => (toComparableVersion(version) ?? Infinity) >= 306);
-  let doubt = isCurrent ? "since 3.6, no disarming is logged" : "";
-  if (!hasInfoLines(logs)) doubt = "these logs may omit its disarming";
-  return alarms.flatMap(({ alarm, clause: reason, advice }) => {
+  return alarms.flatMap(({ alarm, ...known }) => {
     const sign = placeWarnings(logs).findLast((warning) => warning.alarm === alarm);
     const disarmed = serverEvents("alarmDisarmed").filter(({ line }) => line.event.alarm === alarm);
     const ends = [origin?.first, ...disarmed];
     if (!sign || ends.some((end) => end && end.timeMs >= (sign.timeMs ?? 0))) return [];
-    const when = sign.timeMs === null ? "" : formatAtTime(sign.timeMs, logs);
-    return {
-      clause: `the ${alarm} alarm ${doubt ? `was still raised${when} (${doubt})` : "is still raised"}`,
-      message: `Writes ${doubt ? "were" : "are"} refused: ${reason}.`,
-      evidence: [citeWarning(sign, logs)],
-      advice: `${doubt && `Check that "etcdctl alarm list" still shows ${alarm}. `}${advice}.`,
-    };
+    return { ...known, alarm, sign, isEndLogged: !isCurrent };
   });
 }
+
+/** Tests whether a member's data was replaced, although it stayed in its cluster under its ID. */
+export const hasLostLog = (period: DataPeriod): boolean =>
+  hadData(period) &&
+  period.previous!.lineage === period.lineage &&
+  period.previous!.first.member === period.first.member;

@@ -265,3 +265,6 @@ const isClosedConnection = (
   event.line.source === "server" &&
   "isClosedByPeer" in event.line.event &&
   event.line.event.isClosedByPeer;
+
+export const listDowntimeLines = ({ exitLine, restartLine }: MemberDowntime): HistoryEvent[] =>
+  [exitLine, restartLine].filter((line) => line !== null);

@@ -10,36 +10,33 @@
 import type { InitialMemberSpec, Scenario } from "#model/cluster/scenarios.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import type { ScenarioFile, ScenarioFileMember } from "#traces/format/input-files.ts";
-import type { LoggedOutage } from "#traces/logs/findings.ts";
 import type { TraceMemberState } from "#traces/format/model-schema.ts";
 import { readScenario } from "#traces/format/record.ts";
-import { findLogEventAtOrAfter, type LogAnalysis } from "./analysis.ts";
+import { findLogEventAtOrAfter, type LogAnalysis, formatLogTimeOfDay } from "./analysis.ts";
 import { sliceByTime } from "#traces/logs/history/intervals.ts";
 import { findMinority, leavesNoQuorum } from "./contact.ts";
-import type { LeaderOutage } from "./leadership.ts";
 import { findDisconnectedMembers } from "./lifecycle.ts";
 import { findAdvancedCampaign } from "./phases.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
 import { dropEpisodeStart, type LogEpisode } from "#checker/incident/reproduction/episodes.ts";
 import { listLoggedLastEntries } from "#checker/incident/reproduction/initial-state.ts";
 import { deriveScenario, type EpisodeModel } from "#checker/incident/reproduction/reproduce.ts";
+import type { Outage } from "./outages.ts";
 
-/** @param period - The outage on the time axis of `analysis`. */
 export function createOutageScenario(
   trace: Trace,
-  outage: LoggedOutage,
-  period: LeaderOutage,
+  outage: Outage,
   analysis: LogAnalysis,
 ): ScenarioFile {
   const start = readScenario(trace);
   const { cluster = [], voters } = start;
-  const startMs = findStartMs(outage, period, analysis);
-  const first = findFirstStep(trace, outage, { ...period, startMs }, analysis);
+  const startMs = findStartMs(outage, analysis);
+  const first = findFirstStep(trace, { ...outage, startMs }, analysis);
   const states = buildTraceTimeline(trace).steps[first]!.before as ReadonlyMap<
     string,
     TraceMemberState
   >;
-  const down = listMembersDown(states, outage, period, analysis);
+  const down = listMembersDown(states, outage, analysis);
   const members = cluster.filter((_, i) => voters?.some((voter) => voter === i + 1) ?? true);
   const ifMember = (name: string | null): string | null =>
     members.some((member) => member.name === name) ? name : null;
@@ -70,13 +67,13 @@ export function createOutageScenario(
     if (hasJustRestarted || !state.up) return { ...persistent, condition: "restarted" };
     return { ...persistent, lead: ifMember(state.lead) };
   };
-  return buildScenarioFile(outage, start, members.map(describeMember));
+  return buildScenarioFile(outage, start, members.map(describeMember), analysis);
 }
 
 /** If the tick advance caused the campaign that deposed the leader, the outage began with the restart. */
-function findStartMs({ cause }: LoggedOutage, period: LeaderOutage, analysis: LogAnalysis): number {
-  const earlyMs = findAdvancedCampaign(cause, period, analysis)?.campaign.timeMs ?? Infinity;
-  return Math.min(period.startMs, earlyMs);
+function findStartMs(outage: Outage, analysis: LogAnalysis): number {
+  const earlyMs = findAdvancedCampaign(outage.cause, outage, analysis)?.campaign.timeMs ?? Infinity;
+  return Math.min(outage.startMs, earlyMs);
 }
 
 /**
@@ -85,19 +82,18 @@ function findStartMs({ cause }: LoggedOutage, period: LeaderOutage, analysis: Lo
  */
 export function readRejoinScenario(
   { episode, model }: { readonly episode: LogEpisode; readonly model: EpisodeModel },
-  outage: LoggedOutage,
-  period: LeaderOutage,
+  outage: Outage,
   analysis: LogAnalysis,
 ): ScenarioFile | null {
-  const first = findLogEventAtOrAfter(analysis, findStartMs(outage, period, analysis));
+  const first = findLogEventAtOrAfter(analysis, findStartMs(outage, analysis));
   const rest = dropEpisodeStart(episode, first.position);
   const ends = listLoggedLastEntries(rest).filter(
-    ({ term }) => term <= (period.previous?.term ?? 0),
+    ({ term }) => term <= (outage.previous?.term ?? 0),
   );
   const isDetermined = rest.members.every(
     ({ id, isVoter, lines }) =>
       isVoter &&
-      analysis.coverage.shows(id, period) &&
+      analysis.coverage.shows(id, outage) &&
       ends.some(({ owner }) => owner === id) &&
       lines?.every(({ restart }) => restart === undefined),
   );
@@ -105,7 +101,7 @@ export function readRejoinScenario(
   const start = deriveScenario(rest, model);
   const cluster = start.cluster!;
   const leader = cluster.find(({ role }) => role === "leader");
-  if (leader?.id !== period.previous?.leader || leader?.term !== period.previous?.term) return null;
+  if (leader?.id !== outage.previous?.leader || leader?.term !== outage.previous?.term) return null;
   const nameOf = (node: number) => cluster[node - 1]?.name ?? null;
   const members = cluster.map(
     ({ name, id, term, vote, lead, commit, log, role, condition }): ScenarioFileMember => {
@@ -114,14 +110,16 @@ export function readRejoinScenario(
       return role === "leader" ? { ...persistent, role } : { ...persistent, lead: nameOf(lead) };
     },
   );
-  return buildScenarioFile(outage, start, members);
+  return buildScenarioFile(outage, start, members, analysis);
 }
 
 function buildScenarioFile(
-  outage: LoggedOutage,
+  outage: Outage,
   start: Scenario,
   cluster: ScenarioFileMember[],
+  analysis: LogAnalysis,
 ): ScenarioFile {
+  const time = formatLogTimeOfDay(analysis, outage.startMs);
   const { tickMs, electionTick, memberOverrides = {} } = start;
   const overrides = Object.entries(memberOverrides)
     .map(([node, rules]) => [start.cluster![Number(node) - 1]!.name, rules] as const)
@@ -130,7 +128,7 @@ function buildScenarioFile(
     format: "quorate-scenario",
     version: 2,
     name: "outage",
-    description: `The state at the start of the outage${outage.time === null ? "" : ` at ${outage.time}`}.`,
+    description: `The state at the start of the outage${time === null ? "" : ` at ${time}`}.`,
     extends: "rejoin",
     tickMs,
     electionTick,
@@ -143,8 +141,7 @@ function buildScenarioFile(
 /** Returns the index of the step that requests the transfer, or prints the outage's first line. */
 function findFirstStep(
   { steps, history }: Trace,
-  { cause }: LoggedOutage,
-  { startMs, endMs }: LeaderOutage,
+  { cause, startMs, endMs }: Outage,
   { order }: LogAnalysis,
 ): number {
   // With coarse timestamps, the campaign that raised a term can seem to follow the step-down that it caused.
@@ -165,15 +162,14 @@ function findFirstStep(
  */
 function listMembersDown(
   states: ReadonlyMap<string, TraceMemberState>,
-  { cause }: LoggedOutage,
-  period: LeaderOutage,
+  outage: Outage,
   analysis: LogAnalysis,
 ): ReadonlySet<string> {
   const { downtimes, electionMs, maxTimeoutMs, failoverMs, history, nameOf } = analysis;
-  const { startMs } = period;
+  const { cause, startMs } = outage;
   // Members that fail together are not noticed at the same instant. One that fails before the first
   // election can be held takes no part in it.
-  const onsetMs = period.endMs > startMs + maxTimeoutMs ? startMs + electionMs : startMs;
+  const onsetMs = outage.endMs > startMs + maxTimeoutMs ? startMs + electionMs : startMs;
   const ids = [
     ...downtimes
       .filter(({ exitMs, endMs }) => [startMs, onsetMs].some((ms) => exitMs <= ms && ms < endMs))
@@ -184,14 +180,14 @@ function listMembersDown(
   // If the logs explain why there was no quorum, the trace's partitions and pauses are not needed.
   const isExplained = cause.kind === "quorumDown" || leavesNoQuorum(ids, analysis, startMs);
   // They are only assumptions, which a member refutes by taking part in the first elections.
-  const elections = { startMs, endMs: Math.min(period.endMs, startMs + failoverMs) };
+  const elections = { startMs, endMs: Math.min(outage.endMs, startMs + failoverMs) };
   const heard = [...history.members, ...history.absent]
     .filter(({ id }) => findMinority(id, elections, analysis).length === 0)
     .map(({ id }) => nameOf(id));
   for (const [name, { up, isolated, paused }] of states)
     if (!up || (!isExplained && (isolated || paused != null) && !heard.includes(name)))
       down.add(name);
-  for (const name of cause.members) {
+  for (const name of cause.members.map(nameOf)) {
     if (cause.kind === "transfer" || cause.kind === "higherTerm") down.delete(name);
     else if (cause.kind !== "leaderLostQuorum" || !isExplained) down.add(name);
   }

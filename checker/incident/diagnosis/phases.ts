@@ -2,7 +2,7 @@
 
 import { compact, sortBy, uniq } from "es-toolkit";
 
-import type { OutageCause, ProlongingRule } from "#traces/logs/findings.ts";
+import type { ProlongingRule } from "#traces/logs/findings.ts";
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
 import { sliceByTime } from "#traces/logs/history/intervals.ts";
 import type { LoggedElectionEvent } from "#traces/logs/history/member-summary.ts";
@@ -10,11 +10,16 @@ import { filterElectionEventsByKind } from "#traces/logs/history/observations.ts
 import { processOf } from "#traces/logs/history/settings.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import type { LogAnalysis } from "./analysis.ts";
-import { findDisconnection, linesOf, listCampaigns, type OutageContext } from "./causes.ts";
-import { listDowntimeLines } from "./citations.ts";
+import {
+  findDisconnection,
+  linesOf,
+  listCampaigns,
+  type OutageContext,
+  type Cause,
+} from "./causes.ts";
 import { findCutOffMembers, leavesNoQuorum } from "./contact.ts";
 import type { LeaderOutage } from "./leadership.ts";
-import { listMembers, type MemberDowntime } from "./lifecycle.ts";
+import { listMembers, type MemberDowntime, listDowntimeLines } from "./lifecycle.ts";
 
 export type Vote = Extract<LoggedElectionEvent, { candidate: string }>;
 
@@ -41,8 +46,10 @@ export type Phase = Readonly<
   )
 >;
 
+export const isLoop = ({ turns = 0 }: Phase): boolean => turns >= 2;
+
 /** Lists the phases of an outage in the order of their first lines. */
-export function listPhases(cause: OutageCause, context: OutageContext): Phase[] {
+export function listPhases(cause: Cause, context: OutageContext): Phase[] {
   const main = [...findRejoin(cause, context), ...findStepDowns(context)];
   // A rejoin includes its restart, and step-downs include the ignored campaigns that led to them.
   const told = new Set(main.flatMap(({ lines }) => lines));
@@ -63,9 +70,9 @@ const collectTerms = (kind: "elected" | "deposed", events: readonly LoggedElecti
   new Set(filterElectionEventsByKind(kind, events).map(({ member, term }) => `${member} ${term}`));
 
 /** Lists the campaigns of the members whose higher term caused an outage. */
-const listDisruptiveCampaigns = ({ kind, members }: OutageCause, logs: LogAnalysis) =>
+const listDisruptiveCampaigns = ({ kind, members }: Cause, logs: LogAnalysis) =>
   filterElectionEventsByKind("campaign", kind === "higherTerm" ? logs.electionEvents : []).filter(
-    ({ member, by }) => members.includes(logs.nameOf(member)) && by === "timeout",
+    ({ member, by }) => members.includes(member) && by === "timeout",
   );
 
 /**
@@ -75,7 +82,7 @@ const listDisruptiveCampaigns = ({ kind, members }: OutageCause, logs: LogAnalys
  * @returns The campaign, and the first line of Raft after the restart.
  */
 export function findAdvancedCampaign(
-  cause: OutageCause,
+  cause: Cause,
   { startMs, endMs }: LeaderOutage,
   logs: LogAnalysis,
 ) {
@@ -102,7 +109,7 @@ export function findAdvancedCampaign(
 }
 
 /** Finds how the disruptive member came by its term: while it was cut off, or by the tick advance. */
-function* findRejoin(cause: OutageCause, context: OutageContext): Iterable<Phase> {
+function* findRejoin(cause: Cause, context: OutageContext): Iterable<Phase> {
   const { outage, events, downtimes, analysis } = context;
   const advanced = findAdvancedCampaign(cause, outage, analysis);
   const alone = listDisruptiveCampaigns(cause, analysis).findLast(

@@ -33,10 +33,6 @@ export interface Situation {
 interface RemedyDefinition {
   readonly appliesTo: (situation: Situation) => boolean;
   readonly change: (situation: Situation) => Partial<ServerSettings>;
-  /** @param release - The version after the change. */
-  readonly label: (release: string) => string;
-  /** A clause on what the change makes worse, outside the model. */
-  readonly risk?: string;
 }
 
 const noTickAdvanceFlag = "--initial-election-tick-advance=false";
@@ -48,7 +44,6 @@ const definitions: Readonly<Record<RemedyId, RemedyDefinition>> = {
   none: {
     appliesTo: () => true,
     change: () => ({}),
-    label: (release) => `${release}, as it was`,
   },
   timers: {
     // With shorter timers, more stalls would depose the leader.
@@ -57,8 +52,6 @@ const definitions: Readonly<Record<RemedyId, RemedyDefinition>> = {
       tickMs! * electionTick! > defaultElectionMs &&
       cause !== "leaderStalled",
     change: () => ({ hasDefaultTimers: true }),
-    label: (release) => `${release} with default timers`,
-    risk: "a slow disk or network then deposes a healthy leader sooner",
   },
   "no-tick-advance": {
     appliesTo: (situation) =>
@@ -67,24 +60,20 @@ const definitions: Readonly<Record<RemedyId, RemedyDefinition>> = {
       tickAdvance: false,
       ...(version !== null && lacksFlag(version) && { release: findLatestPatch(version) }),
     }),
-    label: (release) => `${release} without the tick advance`,
   },
   upgrade: {
     appliesTo: (situation) => situation.mayBeDisrupted && predates34(situation),
     change: () => ({ release: "etcd-3.4" }),
-    label: (release) => `${release} without PreVote`,
   },
   prevote: {
     appliesTo: ({ mayBeDisrupted }) => mayBeDisrupted,
     change: enablePreVote,
-    label: (release) => `${release} with --pre-vote`,
   },
   prevention: {
     // Nothing prevents an outage if one of two members is away.
     appliesTo: ({ mayBeDisrupted, cause, scenario }) =>
       mayBeDisrupted && cause === "higherTerm" && scenario.cluster!.length > 2,
     change: enablePreVote,
-    label: () => "PreVote on before the fault",
   },
 };
 
@@ -150,10 +139,10 @@ export function readServerSettings(
 /** A change to a cluster, and the model of the cluster after it. */
 export interface Remedy {
   readonly id: RemedyId;
-  readonly label: string;
+  /** The version after the change, if it is known. */
+  readonly version: string | null;
   /** The release and the flags that differ from the cluster's own. */
   readonly needs: readonly string[];
-  readonly risk?: string | undefined;
   readonly variant: string;
   readonly options: ModelOptions;
 }
@@ -162,7 +151,7 @@ export interface Remedy {
 export function listRemedies(situation: Situation): Remedy[] {
   const { settings: before, scenario } = situation;
   const applicable = Object.entries(definitions).filter(([, each]) => each.appliesTo(situation));
-  return applicable.map(([id, { change, label, risk }]) => {
+  return applicable.map(([id, { change }]) => {
     const after = { ...before, ...change(situation) };
     const release = after.release === before.release ? null : after.release.replace("etcd-", "");
     const needs = compact([
@@ -178,8 +167,7 @@ export function listRemedies(situation: Situation): Remedy[] {
       id === "prevention"
         ? startBeforeFault(scenario)
         : { scenario: dropIdleOverrides(scenario, variant), ...(after.hasDefaultTimers && timers) };
-    const name = release ?? situation.version ?? "This release";
-    return { id: id as RemedyId, label: label(name), needs, risk, variant, options };
+    return { id: id as RemedyId, version: release ?? situation.version, needs, variant, options };
   });
 }
 

@@ -109,7 +109,7 @@ export function findSettingsDifferences(
     uniq(lost.filter(({ candidate }) => candidate === id).map(({ term }) => term)).length > 1;
   if (disruptors.length + lost.length + ignored.length === 0) return [];
   const members = listMemberSettings(period, logs);
-  const suspects = members.filter(({ id, name }) => disruptors.includes(name) || keepsLosing(id));
+  const suspects = members.filter(({ id }) => disruptors.includes(id) || keepsLosing(id));
 
   function compare(
     setting: SettingsDifference["setting"],

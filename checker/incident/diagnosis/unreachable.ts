@@ -3,7 +3,6 @@
 import { minBy, sortBy, sumBy, uniq } from "es-toolkit";
 
 import { memoizeByObject } from "#model/memoize.ts";
-import type { CitedLogLine } from "#traces/logs/findings.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { isRaftHistoryEvent } from "#traces/logs/history/causal-order.ts";
 import { connectionErrors, type ConnectionError } from "#traces/logs/history/known-errors.ts";
@@ -12,7 +11,7 @@ import type { LogAnalysis } from "./analysis.ts";
 import { leavesNoQuorum } from "./contact.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { listMembers } from "./lifecycle.ts";
-import { citeWarning, placeWarnings } from "./warnings.ts";
+import { placeWarnings, type PlacedWarning } from "./warnings.ts";
 
 /** A line in which `member` reports that it cannot reach `peer`. Both are IDs. */
 export interface BrokenLink {
@@ -20,7 +19,7 @@ export interface BrokenLink {
   readonly peer: string;
   readonly error: ConnectionError;
   readonly timeMs: number;
-  readonly line: CitedLogLine;
+  readonly warning: PlacedWarning;
 }
 
 /** Returns the reports that concern two members, in chronological order. */
@@ -31,7 +30,7 @@ const listReports = memoizeByObject((logs: LogAnalysis): BrokenLink[] => {
     const member = memberId ?? writer;
     if (failure === null || timeMs === null || member === null || !logs.summaries.has(member))
       return [];
-    return { ...failure, member, timeMs, line: citeWarning(warning, logs) };
+    return { ...failure, member, timeMs, warning };
   });
   const outgoing = failures.flatMap(({ peer, ...rest }) =>
     peer !== null && ids.includes(peer) ? { ...rest, peer } : [],
@@ -153,13 +152,4 @@ export function findRepeatedRejection(logs: LogAnalysis) {
   const isFromServer = recent[0]?.failure!.error.reason === "otherCluster";
   if (!isFromServer && sumBy(recent, ({ count }) => count) < minPeerRetries) return undefined;
   return { member: recent[0]!.writer!, error: recent[0]!.failure!.error };
-}
-
-/** Describes the links of one member, with a sentence for each reason. */
-export function describeBrokenLinks(links: readonly BrokenLink[], { nameOf }: LogAnalysis): string {
-  const sentences = [...groupToMap(links, ({ error }) => error)].map(([{ clause }, own]) => {
-    const peers = own.map(({ peer }) => nameOf(peer)).sort();
-    return `${nameOf(own[0]!.member)} cannot reach ${peers.join(" or ")}: ${clause}.`;
-  });
-  return sentences.join(" ");
 }

@@ -9,13 +9,22 @@ import {
   type Improvement,
   type PreVoteEffect,
 } from "#checker/incident/diagnosis/improvement.ts";
-import type { IncidentAnalysis } from "#checker/incident/diagnosis/incident.ts";
-import type { IncidentImprovement, IncidentReport } from "#checker/reports/incident.ts";
+import type { Diagnosis } from "#checker/incident/diagnosis/incident.ts";
+import type { IncidentImprovement, IncidentReport, RemedyId } from "#checker/reports/incident.ts";
 import type { LogStatement, OutageCause } from "#traces/logs/findings.ts";
 import { adviseOnFlag, describePartialPreVote } from "./settings.ts";
+import type { Advice } from "#checker/incident/diagnosis/advice.ts";
+import type { LogAnalysis } from "#checker/incident/diagnosis/analysis.ts";
+import { quorumSize } from "#model/raft/quorum.ts";
+import { formatAtTime } from "./quotes.ts";
 
 export const preVoteDefinition =
   "With PreVote, a member asks whether it could win before it raises its term.";
+
+/** A clause on what each remedy makes worse, outside the model. */
+export const risks: Partial<Record<RemedyId, string>> = {
+  timers: "a slow disk or network then deposes a healthy leader sooner",
+};
 
 /** Lists the failures at the end of the logs, and then the cause of the analyzed outage. */
 export function listCauses({ failures = [], outages, analyzed }: IncidentReport): LogStatement[] {
@@ -57,7 +66,7 @@ const doubt = (reason: string): Conclusion => [
   `Whether PreVote helps is unknown: ${reason}.`,
 ];
 
-function describeEffect({ effect, scenario }: Improvement, analysis: IncidentAnalysis): Conclusion {
+function describeEffect({ effect, scenario }: Improvement, analysis: Diagnosis): Conclusion {
   const advice = adviseOnFlag(analysis.members);
   const size = scenario.cluster!.length;
   const absent = `${size - countRunning(scenario)} of ${size} members are down or cut off`;
@@ -88,38 +97,38 @@ function describeEffect({ effect, scenario }: Improvement, analysis: IncidentAna
 }
 
 /** Returns the conclusion if no member is known to lack PreVote. One that raised the term still may. */
-function describeEnabled({ members, findings, analyzed, model }: IncidentAnalysis): Conclusion {
+function describeEnabled({ members, outages, analyzed, model }: Diagnosis): Conclusion {
   if (model!.isPreVoteGuessed) return doubt("the logs do not show whether it is on");
-  const { cause } = findings.outages[analyzed!]!;
+  const { cause } = outages[analyzed!]!;
   const state = describePartialPreVote(members) ?? "PreVote is already on.";
-  const suspects = members.filter(({ name, preVote }) => !preVote && cause.members.includes(name));
+  const suspects = members.filter(({ id, preVote }) => !preVote && cause.members.includes(id));
   if (cause.kind !== "higherTerm" || suspects.length === 0) return ["alreadyOn", state];
   return ["unknown", `${state} ${adviseOnFlag(suspects, "any member that lacks it")}`];
 }
 
 /** States what the model says about PreVote, and about the other changes that help. */
-export function drawConclusion(model: Improvement, analysis: IncidentAnalysis) {
+export function drawConclusion(model: Improvement, analysis: Diagnosis) {
   const [preVote, effect] = describeEffect(model, analysis);
   const fixes = model.rows.filter((row) => row.id !== "prevote" && isFix(row));
   const fastest = preVote !== "helps" && fixes.length === 0 && findFastest(model.rows);
-  const others = compact([...fixes, fastest]).map(({ needs, risk }) => {
+  const others = compact([...fixes, fastest]).map(({ id, needs }) => {
     const fix = preVote === "helps" ? "Another fix is" : "A fix is";
     const gain = fastest ? "On average, such an outage is shorter with" : fix;
-    return `${gain} ${needs.join(" ")}${risk ? `, but ${risk}` : ""}.`;
+    return `${gain} ${needs.join(" ")}${risks[id] ? `, but ${risks[id]}` : ""}.`;
   });
   const sentences = [
     effect,
     ...others,
     preVote === "unknown" && describeDeposal(analysis),
-    analysis.findings.outages[analysis.analyzed!]!.cause.kind === "leaderStalled" &&
+    analysis.outages[analysis.analyzed!]!.cause.kind === "leaderStalled" &&
       "The model does not explain the stall. A shorter election timeout would let more stalls depose the leader.",
   ];
   return { preVote, conclusion: compact(sentences).join(" ") };
 }
 
-const describeDeposal = ({ deposal }: IncidentAnalysis) =>
+const describeDeposal = ({ deposal, logs }: Diagnosis) =>
   deposal &&
-  `The higher term of ${deposal.by} deposed ${deposal.leader}${deposal.time ? ` at ${deposal.time}` : ""}. PreVote prevents such a step-down, but the outage may have had another cause.`;
+  `The higher term of ${logs.nameOf(deposal.by)} deposed ${logs.nameOf(deposal.leader)}${formatAtTime(deposal.timeMs, logs)}. PreVote prevents such a step-down, but the outage may have had another cause.`;
 
 const needsQuorum = "PreVote does not help until a quorum is back, since no leader can be elected.";
 const needsElection =
@@ -144,9 +153,9 @@ const effectsOfPreVote: Record<OutageCause["kind"], string> = {
 };
 
 /** Says whether PreVote addresses the analyzed outage's kind of cause in general. */
-export function adviseOnPreVote(analysis: IncidentAnalysis): string {
-  const { members, deposal, findings, analyzed } = analysis;
-  const { kind } = findings.outages[analyzed!]!.cause;
+export function adviseOnPreVote(analysis: Diagnosis): string {
+  const { members, deposal, outages, analyzed } = analysis;
+  const { kind } = outages[analyzed!]!.cause;
   const isOn = members.every(({ preVote }) => preVote);
   const effect = describeDeposal(analysis) ?? effectsOfPreVote[kind];
   return compact([
@@ -154,4 +163,36 @@ export function adviseOnPreVote(analysis: IncidentAnalysis): string {
     isOn ? "The logs show that PreVote is on." : describePartialPreVote(members),
     !isOn && (deposal !== null || kind === "higherTerm") && adviseOnFlag(members),
   ]).join(" ");
+}
+
+/** Words the advice that follows from the logs alone. */
+export function describeAdvice(advice: Advice, logs: LogAnalysis): string {
+  const names = "members" in advice && logs.formatNames(advice.members);
+  const quorum = "size" in advice && `a quorum is ${quorumSize(advice.size)} of ${advice.size}`;
+  switch (advice.kind) {
+    case "diverged": {
+      const only = logs.history.absent.length === 0 && logs.groups.length === 2 ? "only " : "";
+      return `First save the data directories: the histories have diverged, and ${only}${names} kept the old one.`;
+    }
+    case "brokenLink":
+      return `${advice.error.advice}.`;
+    case "rejections":
+      return `${logs.nameOf(advice.member)} keeps rejecting connections, which may come from its peers. If so, ${advice.error.clause}. ${advice.error.advice}.`;
+    case "alsoDown":
+      return `Bring back ${names}.`;
+    case "tooLittleData":
+      return `Too few members have their data and can start: ${quorum}. Save the data directories before any repair.`;
+    case "noContact":
+      return `Reconnect the members that run: they do not hear each other, and ${quorum}.`;
+    case "down":
+      return `Bring back ${names}, or reconnect the members that run: ${quorum}.`;
+    case "unheard":
+      return `Bring back or reconnect ${names}, from which ${logs.formatNames(advice.running)} got no answer: ${quorum}.`;
+    case "gone": {
+      const { members, needed, mayRun } = advice;
+      let who = `${needed < members.length ? `${needed} of ` : ""}${names}, with their data`;
+      if (needed === 1) who = `${members.map(logs.nameOf).sort().join(" or ")}, with its data`;
+      return `Bring back ${who}${mayRun ? ", or mend the network" : ""}: ${quorum}.`;
+    }
+  }
 }

@@ -6,10 +6,13 @@ import { uniq } from "es-toolkit";
 
 import type { IncidentReport } from "#checker/reports/incident.ts";
 import type { IncidentReportTrace } from "./incident-report.tsx";
-import type { IncidentAnalysis } from "#checker/incident/diagnosis/incident.ts";
 import { livelocks, liveness, recovers } from "#checker/incident/diagnosis/checks.ts";
 import { adviseOnPreVote } from "./answer.ts";
 import { describeImprovement, findDecisiveCheck, nameLivelock, nameScenario } from "./results.ts";
+import type { LogPageData } from "#traces/render/html/page-data.ts";
+import type { IncidentAnalysis } from "./findings.ts";
+import { buildLogTimeline } from "./from-logs.ts";
+import { describeReproduction } from "./reproduction.ts";
 
 export const isReportFileName = (name: string): boolean =>
   /^((index|logs)\.html|(outage|five-members)\.scenario\.json|(incident|prevote|livelock(-[a-z-]+)?|outage-\d+)\.(html|trace\.json))$/.test(
@@ -25,7 +28,9 @@ export function buildIncidentReport(
   analysis: IncidentAnalysis,
   directory: string | null,
 ): IncidentReport {
-  const { title, findings, analyzed, reproductions, model } = analysis;
+  const { title, findings, analyzed, reproductions, model, modelError, logs } = analysis;
+  const reproduction = reproductions.get(analyzed!);
+  const refusal = `The state at the start of the outage cannot be checked: ${modelError}`;
   const locate = (name: string, exists: boolean): string | null =>
     exists && directory !== null ? join(directory, name) : null;
   return {
@@ -33,12 +38,13 @@ export function buildIncidentReport(
     version: 4,
     title,
     ...findings,
+    notes: modelError === undefined ? findings.notes : [...findings.notes, refusal],
     outages: findings.outages.map((outage, i) => ({
       ...outage,
       trace: locate(`${nameTrace(i, analysis)}.trace.json`, reproductions.get(i)?.trace != null),
     })),
     analyzed,
-    reproduction: analyzed === null ? null : (reproductions.get(analyzed)?.message ?? null),
+    reproduction: reproduction ? describeReproduction(reproduction, logs) : null,
     ...(model && { improvement: describeImprovement(analysis, directory) }),
     ...(!model && reproductions.size > 0 && { uncheckedAdvice: adviseOnPreVote(analysis) }),
     scenario: model && locate(nameScenario(model.scenario, model), true),
@@ -68,4 +74,19 @@ export function listIncidentTraces(analysis: IncidentAnalysis): IncidentReportTr
     traces.push({ name: nameLivelock(check, model), title, trace, isDrawn: false });
   }
   return traces;
+}
+
+/** Builds the data for the page of the logs, which opens at the analyzed outage. */
+export function buildLogPageData({
+  logs,
+  findings,
+  outages,
+  analyzed,
+}: IncidentAnalysis): LogPageData {
+  return {
+    kind: "logs",
+    findings: { members: findings.members, end: findings.end },
+    outage: analyzed === null ? null : findings.outages[analyzed]!,
+    timeline: buildLogTimeline(logs, analyzed === null ? 0 : outages[analyzed]!.startMs),
+  };
 }

@@ -7,30 +7,16 @@ import {
   formatLogTimeOfDay,
   type LogAnalysis,
 } from "#checker/incident/diagnosis/analysis.ts";
-import { createOutageContext, explainCause } from "#checker/incident/diagnosis/causes.ts";
-import { citeLines, describeDowntime } from "#checker/incident/diagnosis/citations.ts";
-import type { LeaderOutage } from "#checker/incident/diagnosis/leadership.ts";
+import { citeLines, describeDowntime } from "./quotes.ts";
 import { isFailedAttempt } from "#checker/incident/diagnosis/lifecycle.ts";
-import { listPhases, type Phase, type Vote } from "#checker/incident/diagnosis/phases.ts";
+import { type Phase, type Vote, isLoop } from "#checker/incident/diagnosis/phases.ts";
 import type { OutageEvent } from "#traces/logs/findings.ts";
 import { formatCountWithNoun, formatTimesOccurred } from "#traces/util/format.ts";
 
-/**
- * Returns the cause of an outage, and an event for each phase.
- *
- * @param quoted - If given, it collects the fatal errors, and each is quoted only once.
- */
-export function describeOutageCourse(
-  outage: LeaderOutage,
-  logs: LogAnalysis,
-  quoted?: Set<string>,
-) {
-  const context = createOutageContext(outage, logs);
-  const cause = explainCause(context);
-  if (cause.kind === "fatalError") quoted?.add(cause.evidence[0]!.message);
-  const phases = listPhases(cause, context);
-  const loops = phases.filter(({ turns = 0 }) => turns >= 2);
-  const events = phases.map((phase): OutageEvent => {
+/** @param quoted - If given, it collects the fatal errors, and each is quoted only once. */
+export function describePhases(phases: readonly Phase[], logs: LogAnalysis, quoted?: Set<string>) {
+  const loops = phases.filter(isLoop);
+  return phases.map((phase): OutageEvent => {
     const { lines, member, rules = [] } = phase;
     const { timeMs } = lines[0]!;
     const isSeries = !("downtime" in phase) && phase.kind !== "earlyCampaign";
@@ -49,7 +35,6 @@ export function describeOutageCourse(
     const loop = loops.length > 1 ? `Loop ${loops.indexOf(phase) + 1}` : "The loop";
     return { ...event, loop, message: `${loop}: ${message}` };
   });
-  return { cause, events };
 }
 
 function describeExit(

@@ -3,8 +3,6 @@
  * certain about an excerpt, but must not report anything false.
  */
 
-import { collectLogFindings } from "#checker/incident/diagnosis/findings.ts";
-import { analyzeLogHistory } from "#checker/incident/diagnosis/analysis.ts";
 import { readHistoryFromFiles } from "#traces/logs/parse/read-files.ts";
 import type { LogFindings } from "#traces/logs/findings.ts";
 import type { TransformedIncidentLogs } from "./collections.ts";
@@ -16,6 +14,7 @@ import {
 } from "./recording.ts";
 import { findFalseStatements, resolveMemberName } from "./score.ts";
 import { joinIntoLog, splitIntoTimedLines, type TimedLine } from "./timed-lines.ts";
+import { describeIncident } from "#checker/incident/render/findings.ts";
 
 /**
  * Yields 8 excerpts that apply the same filter to every log, and 5 more excerpts for each member.
@@ -89,7 +88,7 @@ export async function findFalseAnswerToExcerpt(
 ): Promise<string | null> {
   const read = await readHistoryFromFiles(logs);
   if (!read.ok) return null;
-  const explanation = collectLogFindings(analyzeLogHistory(read.value));
+  const explanation = describeIncident(read.value).findings;
   // Without the leader's own lines, a leader that was deposed has indeed only fallen silent.
   const provable = explanation.outages.filter(({ cause }) => cause.kind !== "leaderSilent");
   const [statement] = findFalseStatements({ ...explanation, outages: provable }, truth);

@@ -4,12 +4,11 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 import type { LogHistory } from "#traces/logs/history/history.ts";
-import { collectLogFindings } from "#checker/incident/diagnosis/findings.ts";
-import { analyzeLogHistory } from "#checker/incident/diagnosis/analysis.ts";
-import { buildLogPageData } from "#checker/incident/diagnosis/log-page.ts";
 import type { LogPageData } from "#traces/render/html/page-data.ts";
 import { renderInteractivePage } from "#traces/render/html/page.tsx";
 import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
+import { buildLogPageData } from "#checker/incident/render/report.ts";
+import { describeIncident } from "#checker/incident/render/findings.ts";
 
 const sampleIncidentLogPath = join(
   dirname(fileURLToPath(import.meta.url)),
@@ -20,8 +19,7 @@ export const loadIncidentHistory = (): Promise<LogHistory> =>
   readLogHistoryOrThrow(sampleIncidentLogPath);
 
 export async function buildIncidentPageData(): Promise<LogPageData> {
-  const analysis = analyzeLogHistory(await loadIncidentHistory());
-  return buildLogPageData(analysis, collectLogFindings(analysis), 0);
+  return buildLogPageData(describeIncident(await loadIncidentHistory()));
 }
 
 export async function renderIncidentLogPage(): Promise<string> {

@@ -11,13 +11,13 @@ import { fileURLToPath } from "node:url";
 import { test } from "vitest";
 
 import type { LogFindings } from "#traces/logs/findings.ts";
-import { collectLogFindings, findDefaultOutage } from "#checker/incident/diagnosis/findings.ts";
 import { analyzeLogHistory } from "#checker/incident/diagnosis/analysis.ts";
 import { filterElectionEventsByKind } from "#traces/logs/history/observations.ts";
 import { estimateTimers, resolveTimers } from "#traces/logs/history/timers.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
 import { readHistoryFromTexts } from "#test/traces/logs/parse/fixtures.ts";
+import { describeIncident } from "#checker/incident/render/findings.ts";
 
 const incident = join(
   dirname(fileURLToPath(import.meta.url)),
@@ -25,10 +25,10 @@ const incident = join(
 );
 
 const explainPath = async (path: string): Promise<LogFindings> =>
-  collectLogFindings(analyzeLogHistory(await readLogHistoryOrThrow(path)));
+  describeIncident(await readLogHistoryOrThrow(path)).findings;
 
 const explainFiles = async (files: Readonly<Record<string, string>>): Promise<LogFindings> =>
-  collectLogFindings(analyzeLogHistory(await readHistoryFromTexts(files)));
+  describeIncident(await readHistoryFromTexts(files)).findings;
 
 const a = "a1b2c3d4e5f60718";
 const b = "b1b2c3d4e5f60718";
@@ -151,7 +151,7 @@ test("names the member whose log is missing", async () => {
 });
 
 test("prefers a member's long outage to a leadership transfer", async () => {
-  const findings = await explainFiles({
+  const history = await readHistoryFromTexts({
     "b.log": formatCapnslog([
       [1, `raft.node: ${b} elected leader ${a} at term 2`],
       [
@@ -165,8 +165,9 @@ test("prefers a member's long outage to a leadership transfer", async () => {
       [29, `raft.node: ${b} elected leader ${c} at term 4`],
     ]),
   });
-  assert.equal(findings.outages[0]!.cause.kind, "transfer");
-  assert.equal(findDefaultOutage(findings)!.cause.kind, "leaderLostQuorum");
+  const { outages, analyzed } = describeIncident(history);
+  assert.equal(outages[0]!.cause.kind, "transfer");
+  assert.equal(outages[analyzed!]!.cause.kind, "leaderLostQuorum");
 });
 
 test("does not present a timer from an option as an estimate", async () => {

@@ -9,9 +9,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 
 import { test } from "vitest";
 
-import { collectLogFindings } from "#checker/incident/diagnosis/findings.ts";
-import { analyzeLogHistory } from "#checker/incident/diagnosis/analysis.ts";
 import { readHistoryFromFiles } from "#traces/logs/parse/read-files.ts";
+import { describeIncident } from "#checker/incident/render/findings.ts";
 
 const file = new URL("golden.txt", import.meta.url);
 
@@ -30,9 +29,7 @@ async function listStatements(logs: readonly string[]): Promise<string> {
     logs.flatMap((name, i) => (i % 2 === 0 ? [{ name, text: logs[i + 1]! }] : [])),
   );
   if (!read.ok) return read.error;
-  const { end, outages, downtimes, violations, notes } = collectLogFindings(
-    analyzeLogHistory(read.value),
-  );
+  const { end, outages, downtimes, violations, notes } = describeIncident(read.value).findings;
   const courses = outages.flatMap((outage) => [
     outage,
     ...[outage.cause, ...outage.events].map(({ message }) => ({ message: `  ${message}` })),

@@ -5,12 +5,10 @@ import assert from "node:assert/strict";
 import { mapValues } from "es-toolkit";
 
 import { replay } from "#checker/api.ts";
-import { Limits } from "#checker/explore/limits.ts";
-import { listReportedOutages } from "#checker/incident/diagnosis/findings.ts";
 import { createOutageScenario } from "#checker/incident/diagnosis/outage-scenario.ts";
-import { OutageTraceFinder } from "#checker/incident/diagnosis/outage-trace.ts";
 import { explain, type LogFiles } from "./causes.support.ts";
 import { readSamples } from "./samples.ts";
+import { reproduceOutage } from "#test/checker/incident/helpers.ts";
 
 export const samples = readSamples<Record<string, LogFiles>>("misleading");
 
@@ -19,13 +17,11 @@ export const filterLines = (files: LogFiles, keeps: (line: string) => boolean): 
 
 /** Searches for the trace of the longest outage, and replays it. `down` is null without a trace. */
 export async function findTrace(files: LogFiles) {
-  const { logs, analyzed, outage } = await explain(files);
-  const period = listReportedOutages(logs)[analyzed!]!;
-  const finder = new OutageTraceFinder(logs);
-  const { trace, message } = await finder.find(period, new Limits());
+  const { logs, facts } = await explain(files);
+  const { trace, message } = (await reproduceOutage(logs.history))!;
   if (trace === null) return { message, down: null };
   assert.ok(replay(trace).ok, "the trace does not replay");
-  const { cluster = [] } = createOutageScenario(trace, outage, period, logs);
+  const { cluster = [] } = createOutageScenario(trace, facts, logs);
   return {
     message,
     down: cluster.filter(({ condition }) => condition === "down").map(({ name }) => name),

@@ -10,12 +10,11 @@ import { brotliDecompressSync } from "node:zlib";
 
 import { test } from "vitest";
 
-import { collectLogFindings } from "#checker/incident/diagnosis/findings.ts";
-import { analyzeLogHistory } from "#checker/incident/diagnosis/analysis.ts";
-import { describeIncident, type IncidentOptions } from "#checker/incident/diagnosis/incident.ts";
+import type { IncidentOptions } from "#checker/incident/diagnosis/incident.ts";
 import { computeCausalOrder } from "#traces/logs/history/causal-order.ts";
 import type { LogFindings } from "#traces/logs/findings.ts";
 import { readHistoryFromTexts } from "#test/traces/logs/parse/fixtures.ts";
+import { describeIncident } from "#checker/incident/render/findings.ts";
 
 type LogFiles = Record<string, string>;
 
@@ -26,7 +25,7 @@ const recordings = JSON.parse(
 ) as Record<string, LogFiles>;
 
 const explainFiles = async (files: LogFiles): Promise<LogFindings> =>
-  collectLogFindings(analyzeLogHistory(await readHistoryFromTexts(files)));
+  describeIncident(await readHistoryFromTexts(files)).findings;
 
 const explainRecording = (scenario: string) => explainFiles(recordings[scenario]!);
 

@@ -2,7 +2,6 @@
 
 import { expect, test } from "vitest";
 
-import { listReportedOutages } from "#checker/incident/diagnosis/findings.ts";
 import { createOutageScenario } from "#checker/incident/diagnosis/outage-scenario.ts";
 import { buildIncidentReport } from "#checker/incident/render/report.ts";
 import { reproduceOutage } from "#test/checker/incident/helpers.ts";
@@ -60,14 +59,9 @@ test("the screen does not depend on the name of the file", async () => {
 slowTest.for(["why-flips", "why-flips-whole"])(
   "the checks of %s start from the logged terms",
   async (name) => {
-    const { logs, outage, analyzed } = await explain(samples[name]!);
+    const { logs, facts } = await explain(samples[name]!);
     const { trace } = (await reproduceOutage(logs.history))!;
-    const { cluster } = createOutageScenario(
-      trace!,
-      outage,
-      listReportedOutages(logs)[analyzed!]!,
-      logs,
-    );
+    const { cluster } = createOutageScenario(trace!, facts, logs);
     expect(cluster!.map(({ term }) => term)).toEqual([3, 3, 6]);
   },
 );

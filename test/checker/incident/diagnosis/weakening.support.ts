@@ -2,9 +2,9 @@
 
 import { readFileSync } from "node:fs";
 
-import { describeIncident } from "#checker/incident/diagnosis/incident.ts";
 import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
 import { readSamples } from "./samples.ts";
+import { describeIncident } from "#checker/incident/render/findings.ts";
 
 export const incidentText = readFileSync(
   new URL("../../../../traces/examples/incident.txt", import.meta.url),

@@ -1,12 +1,22 @@
 /** Quotes log lines as evidence, and describes a member's downtime. */
 
-import { uniq } from "es-toolkit";
+import { uniq, uniqBy } from "es-toolkit";
 
-import type { CitedLogLine } from "#traces/logs/findings.ts";
-import { formatLogTimeOfDay, sanitizeToSingleLine, type LogAnalysis } from "./analysis.ts";
+import type { CitedLogLine, LoggedWarning } from "#traces/logs/findings.ts";
+import {
+  formatLogTimeOfDay,
+  sanitizeToSingleLine,
+  type LogAnalysis,
+} from "#checker/incident/diagnosis/analysis.ts";
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
 import { shortenMessage } from "#traces/logs/parse/server-warnings.ts";
-import { isFailedAttempt, type MemberDowntime, type ProcessExitKind } from "./lifecycle.ts";
+import {
+  isFailedAttempt,
+  type MemberDowntime,
+  type ProcessExitKind,
+} from "#checker/incident/diagnosis/lifecycle.ts";
+import { groupWarnings, type PlacedWarning } from "#checker/incident/diagnosis/warnings.ts";
+import { formatList, formatCountWithNoun } from "#traces/util/format.ts";
 
 export const replaceIdsWithNames = (text: string, { nameOf }: LogAnalysis): string =>
   text.replaceAll(/\b[0-9a-f]{8,16}\b/g, nameOf);
@@ -81,5 +91,24 @@ export function describeDowntime(
   return { message: `${text}.`, ...(quotesError && { quotesError }) };
 }
 
-export const listDowntimeLines = ({ exitLine, restartLine }: MemberDowntime): HistoryEvent[] =>
-  [exitLine, restartLine].filter((line) => line !== null);
+export const citeWarning = (
+  { text, member, location }: PlacedWarning,
+  analysis: LogAnalysis,
+): CitedLogLine => ({
+  message: sanitizeToSingleLine(replaceIdsWithNames(text, analysis)),
+  member,
+  ...location,
+});
+
+/** Quotes the first warning of each group. */
+export const quoteWarnings = (groups: ReturnType<typeof groupWarnings>, logs: LogAnalysis) =>
+  groups.map(({ lines, ...group }): LoggedWarning => {
+    const { count, serious } = group;
+    const evidence = uniqBy(lines, ({ member }) => member).map((line) => citeWarning(line, logs));
+    const members = formatList(evidence.map(({ member }) => sanitizeToSingleLine(member)));
+    const { timeMs } = lines.at(-1)!;
+    let source = `${count === 1 ? "1 line" : `first of ${formatCountWithNoun(count, "line")}`} of ${members}`;
+    if (serious && timeMs !== null)
+      source += formatAtTime(timeMs, logs, count === 1 ? "at" : "until");
+    return { message: `"${evidence[0]!.message}" (${source})`, evidence, ...group };
+  });

@@ -4,10 +4,11 @@ import { sortBy, uniqBy } from "es-toolkit";
 
 import type { LogStatement } from "#traces/logs/findings.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
-import { hadData, hasOtherClusterId, type DataPeriod } from "#traces/logs/history/lineages.ts";
+import { hasOtherClusterId, type DataPeriod } from "#traces/logs/history/lineages.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import { analyzeLogHistory, type LogAnalysis } from "./analysis.ts";
-import { citeLine, formatAtTime } from "./citations.ts";
+import { analyzeLogHistory, type LogAnalysis } from "#checker/incident/diagnosis/analysis.ts";
+import { citeLine, formatAtTime } from "./quotes.ts";
+import { hasLostLog } from "#checker/incident/diagnosis/failures.ts";
 
 const phrases: Record<NonNullable<DataPeriod["data"]>, readonly [how: string, loss: string]> = {
   forced: ["by --force-new-cluster", "may lack writes that the old cluster acknowledged"],
@@ -15,12 +16,6 @@ const phrases: Record<NonNullable<DataPeriod["data"]>, readonly [how: string, lo
   empty: ["from an empty data directory", "lacks all earlier writes"],
   foreign: ["from other data", "may lack all earlier writes"],
 };
-
-/** Tests whether a member's data was replaced, although it stayed in its cluster under its ID. */
-export const hasLostLog = (period: DataPeriod): boolean =>
-  hadData(period) &&
-  period.previous!.lineage === period.lineage &&
-  period.previous!.first.member === period.first.member;
 
 export const describeRepairs = (logs: LogAnalysis): LogStatement[] =>
   listRepairs(logs).map(({ message, evidence }) => ({ message: `${message}.`, evidence }));

@@ -1,0 +1,107 @@
+/** Says how a trace matches the logs of an outage, or why there is none. */
+
+import { compact, uniq } from "es-toolkit";
+import type { LogAnalysis } from "#checker/incident/diagnosis/analysis.ts";
+import type { OutageReproduction } from "#checker/incident/diagnosis/outage-trace.ts";
+import { minTraceMembers, listEpisodeLines } from "#checker/incident/reproduction/episodes.ts";
+import type { EpisodeReproduction } from "#checker/incident/reproduction/reproduce.ts";
+import { stopDescriptions } from "#checker/methods/reasons.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { maxClusterSize } from "#traces/format/model-schema.ts";
+import type { SourceLocation } from "#traces/logs/findings.ts";
+import type { LineTopic } from "#traces/logs/history/missing-lines.ts";
+import type { ResolvedTimers } from "#traces/logs/history/timers.ts";
+import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
+import { formatAtTime } from "./quotes.ts";
+
+const lineExamples: Readonly<Record<LineTopic, string>> = {
+  votes: "sent MsgVote request",
+  roles: "became follower",
+  tallies: "has received 2 MsgVoteResp votes",
+  higherTerms: "received a message with higher term",
+};
+
+const earlyEnds = {
+  logEnds: "before the election in which a log ends",
+  tooLong: "after the first campaigns",
+  recovered: "after the outage",
+};
+
+export function describeReproduction(reproduction: OutageReproduction, logs: LogAnalysis): string {
+  const { trace, searched, isPartial, earlyEnd } = reproduction;
+  if (searched === undefined) return `Not reproduced: ${describeObstacle(reproduction, logs)}.`;
+  const { match, episode, model, maxSeconds } = searched;
+  if (trace === null) {
+    const retry = `. To search for longer, run again with --max-seconds=${10 * maxSeconds}`;
+    const hint = match.stopReason === "states" || match.stopReason === "time" ? retry : "";
+    return `Not reproduced: ${describeFailure(match)}${describeGuess(model.timers)}${hint}.`;
+  }
+  const isWhole = !isPartial && (earlyEnd === undefined || earlyEnd.reason === "recovered");
+  const { timeMs } = logs.order.all[listEpisodeLines(episode)[0]!.position]!;
+  const assumptions = listAssumedFaults(trace);
+  if (model.toleranceMs) assumptions.push(`timers fire up to ${model.toleranceMs} ms late`);
+  return compact([
+    `A ${trace.claim.kind === "counterexample" ? "counterexample" : "trace"} matches ${isWhole ? "all " : ""}${match.lines} election lines${formatAtTime(timeMs, logs, "since")}.`,
+    isPartial &&
+      `It covers only the part of the outage that begins at ${formatLocation(match.firstLine)}.`,
+    earlyEnd && `It ends at ${formatLocation(earlyEnd.line)}, ${earlyEnds[earlyEnd.reason]}.`,
+    assumptions.length > 0 && `It assumes that ${assumptions.join(", and that ")}.`,
+    model.timers.isGuessed && `The election timeout of ${formatTimers(model.timers)} is a guess.`,
+  ]).join(" ");
+}
+
+function describeObstacle({ obstacle }: OutageReproduction, { coverage }: LogAnalysis): string {
+  if (typeof obstacle === "number")
+    return `the search needs ${minTraceMembers} to ${maxClusterSize} members, but the cluster had ${obstacle}`;
+  return {
+    newHistory: "a member began a new history, which the model does not cover",
+    firstStart: "the search does not cover campaigns that follow a member's first start",
+    noElection: "the logs show no election in this outage",
+    filter: `lines such as "${lineExamples[coverage.filteredTopics[0]!]}" are missing. A trace needs unfiltered logs`,
+    unequalTicks: "the members have different heartbeat intervals, which the model does not cover",
+  }[obstacle!];
+}
+
+const formatLocation = ({ file, line }: SourceLocation): string => `${file}:${line}`;
+
+const formatTimers = ({ electionTick, tickMs }: ResolvedTimers): string =>
+  `${electionTick} × ${tickMs} ms`;
+
+const describeGuess = (timers: ResolvedTimers): string =>
+  timers.alternatives === undefined
+    ? ""
+    : `. The logs do not state the timers, so the election timeout of ${formatTimers(timers)} is a guess: set it with --election-tick and --heartbeat-interval`;
+
+function describeFailure(match: EpisodeReproduction["match"]): string {
+  const { stopReason, matchedLines, lines, blockingLine } = match;
+  const reason = {
+    ...stopDescriptions,
+    states: "reached its state limit",
+    exhausted: "found no matching execution",
+  }[stopReason!];
+  if (matchedLines === 0 && blockingLine !== null)
+    return `the search ${reason}. No trace was found for the first election line, ${formatLocation(blockingLine)}`;
+  const prefix = `the search ${reason}. The best trace matches ${matchedLines} of ${formatCountWithNoun(lines, "election line")}`;
+  return blockingLine === null ? prefix : `${prefix}, but not ${formatLocation(blockingLine)}`;
+}
+
+/** The faults that a trace may assume, with the predicates for one member and for several. */
+const faultPhrases = [
+  ["crash", "stops", "stop"],
+  ["isolate", "is cut off", "are cut off"],
+  ["pause", "is paused", "are paused"],
+] as const;
+
+function listAssumedFaults({ steps }: Trace): string[] {
+  const faults = faultPhrases.flatMap(([kind, singular, plural]) => {
+    const members = uniq(
+      steps.filter(({ action }) => action.kind === kind).map(({ member }) => member),
+    );
+    if (members.length === 0) return [];
+    return `${formatList(members.sort())} ${members.length === 1 ? singular : plural}`;
+  });
+  const losses = steps.filter(({ action }) => action.kind === "lose").length;
+  if (losses > 0)
+    faults.push(`${formatCountWithNoun(losses, "message")} ${losses === 1 ? "is" : "are"} lost`);
+  return faults;
+}
