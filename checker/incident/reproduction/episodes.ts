@@ -6,17 +6,14 @@
 
 import { partition } from "es-toolkit";
 
-import { asNodeId } from "#model/raft/ids.ts";
 import type { CausallyOrderedEvents } from "#traces/logs/history/causal-order.ts";
+import type { MemberHistory } from "#traces/logs/history/history.ts";
 import type { LogObservations } from "#traces/logs/history/observations.ts";
 import { namesResponder } from "#traces/logs/history/versions.ts";
 import {
-  getNumericLogField,
-  getStringLogField,
   hoistOwnVotes,
-  listMembersSeenInLogs,
+  selectLinesToReproduce,
   type LogLineToReproduce,
-  type MemberSeenInLogs,
 } from "./expected-lines.ts";
 
 /**
@@ -31,15 +28,17 @@ export interface LoggedMemberState {
   readonly isLeadMistaken?: boolean;
 }
 
-export interface EpisodeLine extends LogLineToReproduce {
+export type EpisodeLine = LogLineToReproduce & {
   /** The line's position in the causal order of all members' lines. */
   readonly position: number;
   /** If the member prints this line because it restarts, the "newRaft" line that follows it. */
   readonly restart?: LogLineToReproduce;
-}
+};
 
 /** A member's log lines and known state during one episode. */
-export interface EpisodeMember extends MemberSeenInLogs {
+export interface EpisodeMember {
+  readonly name: string;
+  readonly id: string;
   /** The election lines of this episode, or null if the member's log is missing or begins later. */
   readonly lines: readonly EpisodeLine[] | null;
   readonly isVoter: boolean;
@@ -97,7 +96,9 @@ export const splitIntoEpisodes = (logs: LogObservations): LogEpisode[] =>
 
 /** A position in one member's election and restart lines, and what the lines before it show. */
 interface Cursor {
-  readonly member: MemberSeenInLogs;
+  readonly id: string;
+  readonly name: string;
+  readonly log: MemberHistory | undefined;
   readonly lines: readonly LogLineToReproduce[];
   next: number;
   state: LoggedMemberState;
@@ -121,18 +122,17 @@ class EpisodeSplitter {
 
   constructor(readonly logs: LogObservations) {
     this.#order = logs.order;
-    this.#cursors = listMembersSeenInLogs(logs.history)
-      .toSorted((a, b) => a.name.localeCompare(b.name, "en"))
-      .map((member) => ({
-        member,
-        // Since etcd 3.6, a member acknowledges its own writes late. The model does so at once.
-        lines: (member.lines ?? []).filter(
-          ({ kind, fields }) => kind !== "lowerTerm" || fields["from"] !== member.id,
-        ),
-        next: 0,
-        state: {},
-        current: beginEpisode({}),
-      }));
+    const { members, absent, clusterSize } = logs.history;
+    // Skip members whose ID is unknown, because they have no Raft lines to reproduce.
+    const known = [...members, ...absent].filter(({ id }) => /^[0-9a-f]{1,16}$/.test(id));
+    while (known.length < (clusterSize ?? 3)) known.push({ id: "", name: "an unknown member" });
+    this.#cursors = known
+      .map(({ id, name }) => {
+        const log = members.find((member) => member.id === id);
+        const lines = log === undefined ? [] : selectLinesToReproduce(log);
+        return { id, name: name ?? id, log, lines, next: 0, state: {}, current: beginEpisode({}) };
+      })
+      .sort((a, b) => a.name.localeCompare(b.name, "en") || (a.id < b.id ? -1 : 1));
   }
 
   /** Returns every episode, including the empty ones. */
@@ -162,7 +162,7 @@ class EpisodeSplitter {
   #readRestart(cursor: Cursor, position: number): void {
     const [first, newRaft] = [cursor.lines[cursor.next]!, cursor.lines[cursor.next + 1]];
     const hasBothLines = first.kind === "becameFollower" && newRaft?.kind === "newRaft";
-    const isFirstStart = getNumericLogField(first, "term") === 0;
+    const isFirstStart = first.fields.term === 0;
     const state = { ...applyLine(cursor.state, first), lead: "0" };
     if (hasBothLines && !isFirstStart && this.#isOutageOngoing()) {
       cursor.current.lines.push({ ...first, position, restart: newRaft });
@@ -197,7 +197,7 @@ class EpisodeSplitter {
       cursor.state = { ...cursor.state, isLeadMistaken: namesResponder(line.line.parsed, cause) };
     }
     cursor.next += 1;
-    const [id, term] = [getStringLogField(line, "lead"), getNumericLogField(line, "term")];
+    const { lead: id = "", term = 0 } = line.fields;
     const isLoss = line.kind === "lostLeader";
     const isNewer = isLoss ? this.#latestLeader.id === "" : term >= this.#latestLeader.term;
     if (id !== "" && isNewer && cursor.state.isLeadMistaken !== true)
@@ -209,37 +209,42 @@ class EpisodeSplitter {
     const last = Math.max(...cursors.map(({ current }) => current.lines.at(-1)?.position ?? -1));
     const voters = this.logs.listVoters(this.#order.all[last]?.timeMs ?? 0);
     const members = cursors.map((cursor, i): EpisodeMember => {
-      const { member, current, next } = cursor;
-      const beginsLater =
-        next === 0 && (this.#order.byMember.get(member.id)?.[0]?.position ?? 0) > last;
+      const { id, name, log, current, next } = cursor;
+      const beginsLater = next === 0 && (this.#order.byMember.get(id)?.[0]?.position ?? 0) > last;
       return {
-        ...member,
         ...current,
         // The trace needs an ID and a name even for a member that never appears in the logs.
-        ...(member.id === "" && { id: String(i + 1), name: `unknown-${i + 1}` }),
-        node: asNodeId(i + 1),
-        isVoter: voters?.includes(member.id) ?? true,
-        lines: member.lines === null || beginsLater ? null : hoistOwnVotes(current.lines),
+        ...(id === "" ? { id: String(i + 1), name: `unknown-${i + 1}` } : { id, name }),
+        isVoter: voters?.includes(id) ?? true,
+        lines: log === undefined || beginsLater ? null : hoistOwnVotes(current.lines),
         followedBy: this.#classifyNextLine(cursor),
-        clockOffset: this.#estimateClockOffset(member),
+        clockOffset: this.#estimateClockOffset(cursor),
       };
     });
     this.#episodes.push({ members: dropNonMembers(members) });
     for (const cursor of cursors) cursor.current = beginEpisode(cursor.state);
   }
 
-  #estimateClockOffset({ id, lines }: MemberSeenInLogs): EpisodeMember["clockOffset"] {
+  #estimateClockOffset({ id, log }: Cursor): EpisodeMember["clockOffset"] {
     const clock = this.#order.clocks.offsets.find(({ member }) => member === id);
-    const isReference = clock === undefined && lines !== null;
+    const isReference = clock === undefined && log !== undefined;
     if (isReference) return { estimateMs: 0, errorMs: 0 };
     if (clock?.offsetMs === null) return { estimateMs: 0, errorMs: Infinity };
     const errorMs = Math.min(2 * (clock?.uncertaintyMs ?? Infinity), maxClockErrorMs);
     return { estimateMs: Math.round(clock?.offsetMs ?? 0), errorMs: Math.ceil(errorMs) };
   }
 
-  #classifyNextLine({ lines, next }: Cursor): EpisodeMember["followedBy"] {
+  /**
+   * The Raft library prints "became follower" and then "newRaft" when it starts, but an excerpt may
+   * omit the second line.
+   */
+  #classifyNextLine({ log, lines, next }: Cursor): EpisodeMember["followedBy"] {
     if (next === lines.length) return "nothing";
-    return isRestartLine(lines, next, this.#order) ? "restart" : "lines";
+    const { kind, line, beginsProcess } = lines[next]!;
+    const isStarting =
+      lines[next + 1]?.kind === "newRaft" ||
+      (beginsProcess && log!.processes[line.process]!.begins);
+    return kind === "newRaft" || (kind === "becameFollower" && isStarting) ? "restart" : "lines";
   }
 
   #membersAgreeOnLeader(): boolean {
@@ -257,14 +262,13 @@ class EpisodeSplitter {
   }
 
   #hasLeader(): boolean {
-    const leader = this.#cursors.find(({ member }) => member.id === this.#latestLeader.id);
+    const leader = this.#cursors.find(({ id }) => id === this.#latestLeader.id);
     if (leader === undefined) return false;
     const dissenters = this.#cursors.filter(
-      ({ state: { lead } }) => lead !== undefined && lead !== leader.member.id,
+      ({ state: { lead } }) => lead !== undefined && lead !== leader.id,
     );
     if (dissenters.includes(leader)) return false;
-    const mayHaveStopped =
-      leader.member.lines !== null && this.#classifyNextLine(leader) !== "lines";
+    const mayHaveStopped = leader.log !== undefined && this.#classifyNextLine(leader) !== "lines";
     const hasLostLeader = ({ lines, next }: Cursor): boolean => lines[next - 1]?.kind !== "newRaft";
     if (mayHaveStopped && dissenters.some(hasLostLeader)) return false;
     return 2 * dissenters.length < this.#cursors.length;
@@ -282,7 +286,7 @@ class EpisodeSplitter {
   #hasRequestInFlight(earlier: readonly EpisodeLine[]): boolean {
     return this.#cursors
       .flatMap(({ lines, next }) => lines.slice(next, next + maxLinesAhead))
-      .filter(({ line }) => line.parsed.kind !== "electedLeader")
+
       .map(({ line }) => this.#order.senderByLine.get(line))
       .some((sent) =>
         earlier.some(({ line, kind }) => line === sent && kind === "sentVoteRequest"),
@@ -295,13 +299,12 @@ class EpisodeSplitter {
    * that caused it. The episode must then begin at that line.
    */
   #precedesItsRequest({ kind, fields }: LogLineToReproduce, ms: number | null): boolean {
-    if (ms === null || (fields["type"] !== "MsgPreVote" && kind !== "leaseNotExpired"))
-      return false;
-    const sender = this.#cursors.find(({ member }) => member.id === fields["from"]);
+    if (ms === null || (fields.type !== "MsgPreVote" && kind !== "leaseNotExpired")) return false;
+    const sender = this.#cursors.find(({ id }) => id === fields.from);
     const request = sender?.lines[sender.next];
     if (sender === undefined || request?.kind !== "startingElection") return false;
     const { timestamp } = request.line;
-    const requestMs = this.#order.clocks.toReferenceMs(sender.member.id, timestamp) ?? Infinity;
+    const requestMs = this.#order.clocks.toReferenceMs(sender.id, timestamp) ?? Infinity;
     return requestMs - ms <= (timestamp?.resolutionMs ?? 0);
   }
 }
@@ -309,11 +312,12 @@ class EpisodeSplitter {
 /** Leaves out the members that were removed before an episode, or added after it. */
 function dropNonMembers(members: readonly EpisodeMember[]): readonly EpisodeMember[] {
   const mentioned = new Set(
-    members.flatMap(({ lines }) => lines ?? []).flatMap(({ fields }) => Object.values(fields)),
+    members
+      .flatMap(({ lines }) => lines ?? [])
+      .flatMap(({ fields }) => Object.values<unknown>(fields)),
   );
   const kept = members.filter(({ id, isVoter }) => isVoter || mentioned.has(id));
-  if (kept.length < minTraceMembers) return members;
-  return kept.map((member, i) => ({ ...member, node: asNodeId(i + 1) }));
+  return kept.length < minTraceMembers ? members : kept;
 }
 
 /** Returns the part of an episode that precedes a position in the causal order. */
@@ -334,12 +338,8 @@ export function dropEpisodeStart(episode: LogEpisode, start: number): LogEpisode
     const last = earlier.at(-1);
     if (last === undefined) return member;
     const stateBefore = earlier.reduce(applyLine, member.stateBefore);
-    return {
-      ...member,
-      lines,
-      stateBefore,
-      restartLines: last.restart ? [last, last.restart] : [],
-    };
+    const restartLines = last.restart ? [last, last.restart] : [];
+    return { ...member, lines, stateBefore, restartLines };
   });
   return { members };
 }
@@ -370,7 +370,7 @@ export const beginsMidElection = (first: EpisodeLine | undefined): boolean =>
   (campaignLineKinds.test(first.kind) ||
     /^(?:becameFollower|lostLeader)$/.test(first.kind) ||
     // A vote follows a change of term, but a pre-vote is the only line of its step.
-    (first.kind === "castVote" && first.fields["type"] === "MsgVote"));
+    (first.kind === "castVote" && first.fields.type === "MsgVote"));
 
 /** The smallest cluster that a trace can describe. */
 export const minTraceMembers = 2;
@@ -386,43 +386,26 @@ export const findMemberRestartedInEpisode = ({ members }: LogEpisode): EpisodeMe
 const isBootstrap = (episode: LogEpisode): boolean =>
   findMemberRestartedInEpisode(episode)?.stateBefore.term === 0;
 
-/**
- * Returns true if `lines[i]` belongs to a restart. The Raft library prints "became follower" and
- * then "newRaft" when it starts, but an excerpt may omit the second line.
- */
-function isRestartLine(
-  lines: readonly LogLineToReproduce[],
-  i: number,
-  { byMember }: CausallyOrderedEvents,
-): boolean {
-  const expected = lines[i]!;
-  if (expected.kind === "newRaft") return true;
-  if (expected.kind !== "becameFollower") return false;
-  if (lines[i + 1]?.kind === "newRaft") return true;
-  const member = byMember.get(getStringLogField(expected, "node"))?.[0]?.member;
-  return expected.beginsProcess && member?.processes[expected.line.process]?.begins === true;
-}
-
 /** Returns a member's state after it has printed a line. */
-function applyLine(state: LoggedMemberState, line: LogLineToReproduce): LoggedMemberState {
-  const term = getNumericLogField(line, "term");
-  const self = getStringLogField(line, "node");
-  switch (line.kind) {
+function applyLine(
+  state: LoggedMemberState,
+  { kind, fields }: LogLineToReproduce,
+): LoggedMemberState {
+  const { term = 0 } = fields;
+  switch (kind) {
     case "newRaft":
     case "becameFollower":
       if (state.term === undefined || state.term === term) return { ...state, term };
       return { ...state, term, vote: "0" };
     case "becameCandidate":
-      return { term, vote: self, lead: "0" };
+      return { term, vote: fields.node, lead: "0" };
     case "becameLeader":
-      return { term, vote: self, lead: self };
+      return { term, vote: fields.node, lead: fields.node };
     case "castVote":
-      return getStringLogField(line, "type") === "MsgVote"
-        ? { ...state, term, vote: getStringLogField(line, "from") }
-        : state;
+      return fields.type === "MsgVote" ? { ...state, term, vote: fields.from } : state;
     case "electedLeader":
     case "changedLeader":
-      return { ...state, term, lead: getStringLogField(line, "lead") };
+      return { ...state, term, lead: fields.lead };
     case "lostLeader":
       return { ...state, term, lead: "0" };
     default:

@@ -3,7 +3,6 @@
  * begins or ends. A fault is offered only if the remaining lines leave room for it.
  */
 
-import type { ClusterAction } from "#model/cluster/actions.ts";
 import type { Member } from "#model/cluster/member.ts";
 import { isRunning, type GuidedExecution } from "./guided-execution.ts";
 
@@ -30,12 +29,9 @@ const maxFollowerPauses = 2;
 
 /** Lists the choices after an execution. Among those of equal cost, the likeliest comes first. */
 export function listChoices(execution: GuidedExecution): Choice[] {
-  const { members, time, context } = execution;
+  const { members } = execution;
   const isTooLate = members.some(
-    (member, i) =>
-      member.up &&
-      context.episode.members[i]!.lines !== null &&
-      (context.lookAhead.findTimerDemand(time, member, members)?.spareTicks ?? 0) < 0,
+    ({ up }, i) => up && hasLog(execution, i) && (findDemand(execution, i)?.spareTicks ?? 0) < 0,
   );
   if (isTooLate) return [];
   return [
@@ -52,11 +48,6 @@ export function listChoices(execution: GuidedExecution): Choice[] {
     }),
   ];
 }
-
-const isExpiring =
-  (fires: boolean) =>
-  (action: ClusterAction): boolean =>
-    "fires" in action && action.fires === fires;
 
 /**
  * Members normally tick in the same order in every heartbeat interval. Jitter can swap two ticks
@@ -81,7 +72,7 @@ function listTicks(execution: GuidedExecution): Choice[] {
       const orderCost = isFirstRound && rank > 0 ? costs.otherTickOrder : 0;
       return listExpiries(execution, i).map(({ fires, cost }) => ({
         cost: cost + (isInTurn ? orderCost : outOfTurnCost),
-        take: (next: GuidedExecution) => next.take(i, "tick", isExpiring(fires)),
+        take: (next: GuidedExecution) => next.take(i, "tick", { fires }),
       }));
     });
 }
@@ -89,9 +80,11 @@ function listTicks(execution: GuidedExecution): Choice[] {
 const hasLog = ({ context }: GuidedExecution, i: number): boolean =>
   context.episode.members[i]!.lines !== null;
 
+const findDemand = ({ context, time, members }: GuidedExecution, i: number) =>
+  context.lookAhead.findTimerDemand(time, members[i]!, members);
+
 const isLineDue = ({ context: { lookAhead, timing }, time }: GuidedExecution, i: number): boolean =>
-  lookAhead.getNextLine(time, i) !== undefined &&
-  timing.countTicksUntil(time, i, { member: i, index: time.cursors[i]! }).fewest <= 0;
+  lookAhead.getNextLine(time, i) !== undefined && timing.countTicksUntil(time, i).fewest <= 0;
 
 /**
  * Lists whether a member's random timeout may be chosen to expire in its next tick. A member without
@@ -99,19 +92,17 @@ const isLineDue = ({ context: { lookAhead, timing }, time }: GuidedExecution, i:
  */
 function listExpiries(execution: GuidedExecution, i: number): { fires: boolean; cost: number }[] {
   const { members, time, context } = execution;
-  const { timing, lookAhead } = context;
-  const [wait, fire] = [
-    { fires: false, cost: 0 },
-    { fires: true, cost: 0 },
-  ];
+  const { timing } = context;
+  const wait = { fires: false, cost: 0 };
+  const fire = { fires: true, cost: 0 };
   const { role, electionElapsed, timeout, timeoutOpen } = members[i]!.node;
   if (role === "leader" || electionElapsed + 1 < timeout) return [wait];
   if (hasLog(execution, i)) {
-    const { min } = timing.boundTimeout({ member: i, index: time.cursors[i]! });
+    const { min } = timing.boundTimeout(time, i);
     const mayExpire = timeoutOpen && electionElapsed + 1 >= min && isLineDue(execution, i);
     return mayExpire ? [fire, wait] : [wait];
   }
-  const demand = lookAhead.findTimerDemand(time, members[i]!, members);
+  const demand = findDemand(execution, i);
   const hasToCampaign = demand !== null && demand.campaigns > 0;
   if (mustTimeOut(execution, members[i]!))
     return [{ fires: false, cost: hasToCampaign ? 0 : costs.unseenCampaign }];
@@ -168,8 +159,7 @@ function listRecoveries(execution: GuidedExecution, member: Member, i: number): 
       return (!member.up || next.take(i, "crash")) && next.take(i, "restart");
     });
   }
-  const demand =
-    member.paused === undefined ? null : lookAhead.findTimerDemand(time, member, members);
+  const demand = member.paused === undefined ? null : findDemand(execution, i);
   const resumed = demand === null ? null : timing.waitFor(time, demand.line, demand.ticks);
   if (resumed !== null) {
     takes.push((next) => {
@@ -197,7 +187,7 @@ function listRecoveries(execution: GuidedExecution, member: Member, i: number): 
     takes.push((next) => {
       next.time = timing.waitFor(time, transfer.line, 0)!;
       next.writeFor([...members.keys()]);
-      return next.take(i, "transfer", (action) => "to" in action && action.to === transfer.to + 1);
+      return next.take(i, "transfer", { to: transfer.to + 1 });
     });
   }
   return takes.map((take) => ({ cost: 0, take }));
@@ -221,9 +211,9 @@ function listHeals({ members, time, context }: GuidedExecution, i: number): Choi
 function advanceTimer(execution: GuidedExecution, i: number, mayExpire: boolean): boolean {
   if (!execution.take(i, "peersConnect")) return false;
   while (execution.members[i]!.advancing) {
-    if (mayExpire && hasLog(execution, i) && execution.take(i, "advance", isExpiring(true)))
+    if (mayExpire && hasLog(execution, i) && execution.take(i, "advance", { fires: true }))
       continue;
-    if (!execution.take(i, "advance", isExpiring(false))) return false;
+    if (!execution.take(i, "advance", { fires: false })) return false;
   }
   return true;
 }
@@ -284,7 +274,7 @@ function seemsPartitioned(execution: GuidedExecution, i: number): boolean {
   const { members, time, context } = execution;
   const { lookAhead, timing } = context;
   const member = members[i]!;
-  const demand = lookAhead.findTimerDemand(time, member, members);
+  const demand = findDemand(execution, i);
   if (!hasLog(execution, i))
     return demand !== null && demand.campaigns > 0 && demand.spareTicks <= 1;
   if (member.node.lead === 0) return !lookAhead.mayHaveExited(time, i);
@@ -307,7 +297,7 @@ function listLeaderFaults(execution: GuidedExecution, i: number): Choice[] {
     (j) => isRunning(members[j]!) && !members[j]!.isolated && members[j]!.node.lead === i + 1,
   );
   const exited = followers.filter((j) => hasLog(execution, j) && lookAhead.mayHaveExited(time, j));
-  const demand = lookAhead.findTimerDemand(time, members[i]!, members);
+  const demand = findDemand(execution, i);
   const silence = demand === null ? null : timing.countTicksUntil(time, i, demand.line);
   const losesQuorum =
     lookAhead.getNextLine(time, i)?.kind === "quorumNotActive" &&

@@ -11,11 +11,7 @@ import { compact, isUndefined, maxBy, omitBy, sortBy } from "es-toolkit";
 import type { InitialMemberSpec, Scenario } from "#model/cluster/scenarios.ts";
 import { quorumSize } from "#model/raft/quorum.ts";
 import { isLeaderMessageType } from "#traces/format/election-events.ts";
-import {
-  getNumericLogField,
-  getStringLogField,
-  type LogLineToReproduce,
-} from "./expected-lines.ts";
+import { type LogLineToReproduce } from "./expected-lines.ts";
 import {
   beginsMidElection,
   findMemberRestartedInEpisode,
@@ -153,26 +149,17 @@ export interface LoggedLastEntry extends LogEnd {
 
 /** Lists every mention of a member's last Raft entry in an episode, in causal order. */
 export function listLoggedLastEntries(episode: LogEpisode): LoggedLastEntry[] {
-  const fieldNames = [
-    ["node", "lastTerm", "lastIndex"],
-    ["node", "logTerm", "index"],
-    ["from", "messageLogTerm", "messageIndex"],
-  ] as const;
-  const read = (source: LogLineToReproduce, line: EpisodeLine | null): LoggedLastEntry[] =>
-    fieldNames
-      .filter(([, term]) => term in source.fields)
-      .map(([owner, term, last]) => ({
-        owner: getStringLogField(source, owner),
-        term: getNumericLogField(source, term),
-        last: getNumericLogField(source, last),
-        line,
-      }));
-  return [
-    ...episode.members.flatMap(({ restartLines }) =>
-      restartLines.flatMap((line) => read(line, null)),
-    ),
-    ...listEpisodeLines(episode).flatMap((line) => read(line.restart ?? line, line)),
-  ];
+  const ends: LoggedLastEntry[] = [];
+  function read({ fields }: LogLineToReproduce, line: EpisodeLine | null): void {
+    const add = (owner: string, term: number, last: number) =>
+      ends.push({ owner, term, last, line });
+    if ("lastTerm" in fields) add(fields.node, fields.lastTerm, fields.lastIndex);
+    if ("logTerm" in fields) add(fields.node, fields.logTerm, fields.index);
+    if ("messageIndex" in fields) add(fields.from, fields.messageLogTerm, fields.messageIndex);
+  }
+  for (const line of episode.members.flatMap(({ restartLines }) => restartLines)) read(line, null);
+  for (const line of listEpisodeLines(episode)) read(line.restart ?? line, line);
+  return ends;
 }
 
 /**
@@ -185,7 +172,11 @@ export function findEpisodeOrigin(
 ): { member: number; line: LogLineToReproduce; leadTicks: number } {
   const restarted = findMemberRestartedInEpisode(episode);
   if (restarted !== undefined)
-    return { member: restarted.node - 1, line: restarted.restartLines.at(-1)!, leadTicks: 0 };
+    return {
+      member: episode.members.indexOf(restarted),
+      line: restarted.restartLines.at(-1)!,
+      leadTicks: 0,
+    };
   const line = listEpisodeLines(episode)[0]!;
   const member = episode.members.findIndex(({ lines }) => lines?.[0] === line);
   const electionTick = memberOverrides?.[member + 1]?.electionTick ?? timers.electionTick;
@@ -221,13 +212,9 @@ function findInitialLogEnds(
   if (second === undefined) return firsts;
   const early = seen.filter((end) => getMs(end) <= getMs(second) + electionMs);
   const newest = early.reduce((a, b) => ((b.term - a.term || b.last - a.last) > 0 ? b : a));
-  return firsts.map((end) =>
-    end?.term === newest.term &&
-    end.last > newest.last &&
-    end.last <= newest.last + maxReplayedWrites
-      ? newest
-      : end,
-  );
+  const isReplayed = ({ term, last }: LogEnd): boolean =>
+    term === newest.term && last > newest.last && last <= newest.last + maxReplayedWrites;
+  return firsts.map((end) => (end && isReplayed(end) ? newest : end));
 }
 
 /**
@@ -238,11 +225,8 @@ function buildLog(end: LogEnd, sorted: readonly LogEnd[]): LogEnd[] {
   const runs = [{ term: end.term, last: end.last }];
   for (const { term, last } of sorted.toReversed()) {
     if (term >= runs[0]!.term) continue;
-    const newer = [end, ...sorted].filter((logEnd) => logEnd.term > term);
-    runs.unshift({
-      term,
-      last: Math.min(last, runs[0]!.last - 1, ...newer.map((logEnd) => logEnd.last - 1)),
-    });
+    const newer = [runs[0]!, ...sorted].filter((logEnd) => logEnd.term > term);
+    runs.unshift({ term, last: Math.min(last, ...newer.map((logEnd) => logEnd.last - 1)) });
   }
   return runs.filter(({ last }) => last > 0);
 }
@@ -256,13 +240,13 @@ function inferFromFirstReply({ id, lines }: EpisodeMember, episode: LogEpisode):
   if (lines !== null || first === undefined) return {};
   const isRejoin = findMemberRestartedInEpisode(episode) !== undefined;
   const leads = (term: number): LoggedMemberState => ({ term, vote: id, lead: id });
-  if (first.kind === "electedLeader" && first.fields["lead"] === id && isRejoin)
-    return leads(getNumericLogField(first, "term"));
-  if (first.kind !== "higherTerm" || first.fields["from"] !== id) return {};
-  const [type, term] = [getStringLogField(first, "type"), getNumericLogField(first, "messageTerm")];
+  if (first.kind === "electedLeader" && first.fields.lead === id && isRejoin)
+    return leads(first.fields.term);
+  if (first.kind !== "higherTerm" || first.fields.from !== id) return {};
+  const { type, messageTerm: term } = first.fields;
   if (isLeaderMessageType(type)) return isRejoin ? leads(term) : {};
   if (type !== "MsgVote") return { term, vote: id, lead: "0" };
-  const hasCampaigned = term > getNumericLogField(first, "term") + 1;
+  const hasCampaigned = term > first.fields.term + 1;
   return hasCampaigned || isRejoin ? { term: term - 1, vote: "0", lead: "0" } : {};
 }
 
@@ -275,18 +259,17 @@ function inferFromLaterLines({ lines, stateBefore }: EpisodeMember): LoggedMembe
   // A log that begins in the middle of an election may begin after the change of term.
   const first = lines?.find(({ fields, kind }) => "term" in fields && kind !== "lostLeader");
   if (first && beginsMidElection(lines?.[0]) && followsNewTerm(first))
-    term = getNumericLogField(first, "term") - 1;
-  for (const line of lines ?? []) {
-    if ("term" in line.fields) term ??= getNumericLogField(line, "term");
-    if ("vote" in line.fields && getNumericLogField(line, "term") === term)
-      vote ??= getStringLogField(line, "vote");
-    if (line.kind === "electedLeader") lead ??= "0";
-    if (line.kind === "changedLeader") lead ??= getStringLogField(line, "from");
-    if (line.kind === "lostLeader") lead ??= getStringLogField(line, "lead");
+    term = first.fields.term! - 1;
+  for (const { kind, fields } of lines ?? []) {
+    term ??= fields.term;
+    if (fields.term === term) vote ??= fields.vote;
+    if (kind === "electedLeader") lead ??= "0";
+    if (kind === "changedLeader") lead ??= fields.from;
+    if (kind === "lostLeader") lead ??= fields.lead;
   }
   return omitBy({ term, vote, lead }, isUndefined);
 }
 
 const followsNewTerm = ({ kind, fields }: EpisodeLine): boolean =>
   /^became(?!Pre)|^electedLeader/.test(kind) ||
-  (/Vote/.test(kind) && /^MsgVote/.test(String(fields["type"])));
+  (/Vote/.test(kind) && /^MsgVote/.test(String(fields.type)));

@@ -18,7 +18,6 @@ import {
   type EpisodeLine,
   type LogEpisode,
 } from "./episodes.ts";
-import { getNumericLogField } from "./expected-lines.ts";
 import { listLoggedLastEntries, type LoggedLastEntry } from "./initial-state.ts";
 import type { EpisodeTimingConstraints, ExecutionTime, LineReference } from "./timing.ts";
 
@@ -49,7 +48,7 @@ const isPending = ({ member, index }: LineReference, { cursors }: ExecutionTime)
 /** A lease makes a member ignore only the requests of later terms. */
 const mayHaveTerm = ({ term, line }: LoggedArrival, message: Message): boolean =>
   line.kind === "leaseNotExpired"
-    ? message.term > getNumericLogField(line, "term")
+    ? message.term > line.fields.term
     : (term ?? message.term) === message.term;
 
 /** The predictions for one episode. Members are given by index. */
@@ -61,11 +60,8 @@ export class LookAhead {
   private readonly arrivals: readonly LoggedArrival[];
   /** For each member, the lines that show that it could reach a peer, in causal order. */
   private readonly contacts: readonly (readonly LineReference[])[];
-  /** The vote requests that arrived, as the lines of their senders. */
-  private readonly arrivedRequests = new Map<
-    EpisodeLine,
-    LineReference & { arrival: LineReference }
-  >();
+  /** Maps the line that sent a vote request to the request's arrival. */
+  private readonly arrivedRequests = new Map<EpisodeLine, LoggedArrival>();
   /** For each member, the lines that show the end of its Raft log, in causal order. */
   private readonly logEnds: readonly (readonly LoggedLogEnd[])[];
   /** The terms in which a leadership transfer started a campaign. */
@@ -86,13 +82,12 @@ export class LookAhead {
     const lines = listEpisodeLines(episode);
     this.arrivals = lines.flatMap((line) => this.readArrival(line, references.get(line)!) ?? []);
     for (const arrival of this.arrivals.toReversed()) this.findRequest(arrival);
-    this.contacts = members.map(({ id }, i) =>
-      [
-        ...this.arrivals.filter(({ member, from }) => member === i || from === i),
-        ...[...this.arrivedRequests]
-          .filter(([{ fields }]) => fields["node"] === id || fields["to"] === id)
-          .map(([line, reference]) => ({ ...reference, line })),
-      ].sort((a, b) => a.line.position - b.line.position),
+    const messages = new Map(this.arrivedRequests);
+    for (const arrival of this.arrivals) messages.set(arrival.line, arrival);
+    this.contacts = members.map((_, i) =>
+      lines
+        .filter((line) => messages.get(line)?.member === i || messages.get(line)?.from === i)
+        .map((line) => references.get(line)!),
     );
     const ends = listLoggedLastEntries(episode).flatMap((end) =>
       end.line === null ? [] : [{ ...end, ...references.get(end.line)! }],
@@ -102,10 +97,9 @@ export class LookAhead {
     );
     const addCandidate = (term: number, i: number): void =>
       void this.candidates.set(term, (this.candidates.get(term) ?? new Set<number>()).add(i));
-    for (const [line, { member }] of references) {
-      const term = getNumericLogField(line, "term");
-      if (line.kind === "startedElectionForTransfer") this.transferTerms.add(term + 1);
-      if (line.kind === "becameCandidate") addCandidate(term, member);
+    for (const [{ kind, fields }, { member }] of references) {
+      if (kind === "startedElectionForTransfer") this.transferTerms.add(fields.term + 1);
+      if (kind === "becameCandidate") addCandidate(fields.term, member);
     }
     for (const { type, term, from, member, index } of this.arrivals) {
       if (term !== null && (type === null || type === "MsgVote")) addCandidate(term, from);
@@ -138,7 +132,7 @@ export class LookAhead {
 
   /** Tests whether a vote request was sent to a member before it restarted, and arrived after. */
   hasRequestAcrossRestart(): boolean {
-    return [...this.arrivedRequests].some(([sent, { arrival }]) =>
+    return [...this.arrivedRequests].some(([sent, arrival]) =>
       this.members[arrival.member]!.lines!.slice(0, arrival.index).some(
         ({ restart, position }) => restart !== undefined && position > sent.position,
       ),
@@ -179,12 +173,11 @@ export class LookAhead {
       all[member]!.inbox.some(
         ({ message }) =>
           message.from === i + 1 &&
-          message.type === line?.fields["type"] &&
+          message.type === line?.fields.type &&
           message.logTerm === term &&
           message.index === last,
       );
-    const ends = this.logEnds[i]!.filter((end) => isPending(end, time));
-    return this.members[i]!.lines === null ? ends.filter((end) => !isSent(end)) : ends;
+    return this.logEnds[i]!.filter((end) => isPending(end, time) && !isSent(end));
   }
 
   /** Returns the member to which a leader must transfer its leadership next, and the line for it. */
@@ -239,9 +232,9 @@ export class LookAhead {
     const { electionTick } = this.rules[node.id - 1]!;
     const limit =
       line.kind === "leaseNotExpired"
-        ? electionTick - getNumericLogField(line, "remaining")
-        : this.timing.boundTimeout({ member: i, index: time.cursors[i]! }).max;
-    const { fewest } = this.timing.countTicksUntil(time, i, { member: i, index: time.cursors[i]! });
+        ? electionTick - line.fields.remaining
+        : this.timing.boundTimeout(time, i).max;
+    const { fewest } = this.timing.countTicksUntil(time, i);
     return fewest <= limit - node.electionElapsed;
   }
 
@@ -249,46 +242,35 @@ export class LookAhead {
     const i = member.node.id - 1;
     const next = this.getNextLine(time, i);
     if (next === undefined) return [];
-    const ticks = Math.max(
-      0,
-      this.countTicksBefore(time, next, member) - member.pendingAdvanceTicks,
-    );
+    const needed = this.countTicksBefore(time, next, member);
+    const ticks = Math.max(0, needed - member.pendingAdvanceTicks);
     return [{ line: { member: i, index: time.cursors[i]! }, ticks, campaigns: 0 }];
   }
 
   /** Returns how often a member must tick before it can print a line. */
   private countTicksBefore(time: ExecutionTime, line: EpisodeLine, { node }: Member): number {
     const { electionTick, checkQuorum } = this.rules[node.id - 1]!;
+    const { kind, fields } = line;
     const untilLeaseEnds = electionTick - node.electionElapsed;
     const isLeader = node.role === "leader";
     const hasCampaigned =
-      node.role === "follower" && beginsMidElection(line) && campaignLineKinds.test(line.kind);
-    switch (hasCampaigned ? "startingElection" : line.kind) {
-      case "startingElection": {
-        const { min } = this.timing.boundTimeout({
-          member: node.id - 1,
-          index: time.cursors[node.id - 1]!,
-        });
-        const timeout = node.timeoutOpen ? Math.max(node.timeout, min) : node.timeout;
-        return Math.max(1, timeout - node.electionElapsed);
-      }
-      case "quorumNotActive":
-        return untilLeaseEnds + (isQuorumActive(node, this.rules[node.id - 1]!) ? electionTick : 0);
-      case "leaseNotExpired": {
-        const ticks = untilLeaseEnds - getNumericLogField(line, "remaining");
-        return isLeader && ticks < 0 ? ticks + electionTick : ticks;
-      }
-      default: {
-        const needsExpiredLease =
-          line.kind === "higherTerm"
-            ? line.fields["type"] === "MsgVote" &&
-              !this.transferTerms.has(getNumericLogField(line, "messageTerm"))
-            : line.kind === "castVote" && line.fields["type"] === "MsgPreVote";
-        return needsExpiredLease && checkQuorum && node.lead !== 0 && !isLeader
-          ? untilLeaseEnds
-          : 0;
-      }
+      node.role === "follower" && beginsMidElection(line) && campaignLineKinds.test(kind);
+    if (hasCampaigned || kind === "startingElection") {
+      const { min } = this.timing.boundTimeout(time, node.id - 1);
+      const timeout = node.timeoutOpen ? Math.max(node.timeout, min) : node.timeout;
+      return Math.max(1, timeout - node.electionElapsed);
     }
+    if (kind === "quorumNotActive")
+      return untilLeaseEnds + (isQuorumActive(node, this.rules[node.id - 1]!) ? electionTick : 0);
+    if (kind === "leaseNotExpired") {
+      const ticks = untilLeaseEnds - fields.remaining;
+      return isLeader && ticks < 0 ? ticks + electionTick : ticks;
+    }
+    const needsExpiredLease =
+      kind === "higherTerm"
+        ? fields.type === "MsgVote" && !this.transferTerms.has(fields.messageTerm)
+        : kind === "castVote" && fields.type === "MsgPreVote";
+    return needsExpiredLease && checkQuorum && node.lead !== 0 && !isLeader ? untilLeaseEnds : 0;
   }
 
   /** Derives the demands on a member without a log from the messages that its peers log. */
@@ -314,7 +296,7 @@ export class LookAhead {
     );
     if (isOnItsWay) return 0;
     if (type === "MsgPreVote") return 1;
-    return Math.max(1, this.countCampaignsToTerm(getNumericLogField(line, "term") + 1, sender));
+    return Math.max(1, this.countCampaignsToTerm(line.fields.term! + 1, sender));
   }
 
   /** Counts the terms up to `term` that a member cannot learn from another candidate. */
@@ -343,8 +325,8 @@ export class LookAhead {
     const [line, ...step] = this.members[member]!.lines!.slice(index, index + 4);
     return (
       line?.kind === "higherTerm" &&
-      line.fields["type"] === "MsgVote" &&
-      step.some(({ kind, fields }) => kind === "lostLeader" && fields["lead"] === fields["node"])
+      line.fields.type === "MsgVote" &&
+      step.some(({ kind, fields }) => kind === "lostLeader" && fields.lead === fields.node)
     );
   }
 
@@ -358,7 +340,7 @@ export class LookAhead {
       return arrival;
     // A vote request that raised the term was counted at the line that reports the higher term.
     const termChange = this.members[reference.member]!.lines![reference.index - 2];
-    const isCounted = termChange?.kind === "higherTerm" && termChange.fields["type"] === type;
+    const isCounted = termChange?.kind === "higherTerm" && termChange.fields.type === type;
     return isCounted ? null : arrival;
   }
 
@@ -369,17 +351,17 @@ export class LookAhead {
     const shiftMs =
       this.members[member]!.clockOffset.estimateMs - this.members[from]!.clockOffset.estimateMs;
     const { ms = Infinity, resolutionMs = 0 } = line.line.timestamp ?? {};
-    const index = lines.findLastIndex(
+    const request = lines.findLast(
       (sent) =>
         sent.kind === "sentVoteRequest" &&
-        sent.fields["type"] === type &&
-        sent.fields["to"] === this.members[member]!.id &&
+        sent.fields.type === type &&
+        sent.fields.to === this.members[member]!.id &&
         !this.arrivedRequests.has(sent) &&
         (term === null
           ? (sent.line.timestamp?.ms ?? 0) <= ms + shiftMs + Math.max(resolutionMs / 2, 25)
-          : getNumericLogField(sent, "term") === term - (type === "MsgPreVote" ? 1 : 0)),
+          : sent.fields.term === term - (type === "MsgPreVote" ? 1 : 0)),
     );
-    if (index !== -1) this.arrivedRequests.set(lines[index]!, { member: from, index, arrival });
+    if (request !== undefined) this.arrivedRequests.set(request, arrival);
   }
 }
 

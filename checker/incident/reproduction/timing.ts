@@ -168,11 +168,12 @@ export class EpisodeTimingConstraints {
   /**
    * Returns the fewest and the most times that member `i` can tick before a line is printed,
    * counting a tick that prints it. A member that is not running is counted as if it started now.
+   * The line is by default the member's next.
    */
   countTicksUntil(
-    { zone, phases, ticks }: ExecutionTime,
+    { zone, phases, ticks, cursors }: ExecutionTime,
     i: number,
-    line: LineReference,
+    line: LineReference = { member: i, index: cursors[i]! },
   ): { fewest: number; most: number } {
     const [earliest, latest] = this.windows[line.member]![line.index]!;
     const [phase, clock] = [phases[i] ?? now, clockZero(line.member)];
@@ -184,10 +185,10 @@ export class EpisodeTimingConstraints {
     };
   }
 
-  /** Returns the range of the random timeout that may expire in a line, in ticks. */
-  boundTimeout({ member, index }: LineReference): TimeoutRange {
-    const electionTick = this.assumptions.electionTicks[member]!;
-    return this.timeouts[member]![index] ?? { min: electionTick, max: 2 * electionTick - 1 };
+  /** Returns the range of the random timeout that may expire in a member's next line, in ticks. */
+  boundTimeout({ cursors }: ExecutionTime, i: number): TimeoutRange {
+    const electionTick = this.assumptions.electionTicks[i]!;
+    return this.timeouts[i]![cursors[i]!] ?? { min: electionTick, max: 2 * electionTick - 1 };
   }
 
   /** Returns the least time that has passed since the start. */
@@ -294,7 +295,7 @@ export class EpisodeTimingConstraints {
     let isRedrawn = false;
     for (const [index, { kind }] of [...lines.entries()].reverse()) {
       const isStepDown = lines[index - 1]?.kind === "quorumNotActive";
-      if (resetKinds.has(kind) && lines[index]!.fields["type"] !== "MsgPreVote" && !isStepDown)
+      if (resetKinds.has(kind) && lines[index]!.fields.type !== "MsgPreVote" && !isStepDown)
         next = null;
       if (kind === "becameCandidate") {
         isRedrawn = true;
@@ -304,21 +305,16 @@ export class EpisodeTimingConstraints {
       if (kind !== "startingElection" && kind !== "quorumNotActive") continue;
       const own = windows[index]!;
       const fitting: (TimeWindow | null)[] = values.map((ticks, k) => {
-        const later = next === null ? own : next[k]!;
-        if (later === null || next === null) return later;
+        const later = next?.[k];
+        if (!later) return next === null ? own : null;
         const earliest = Math.max(own[0], later[0] - ticks * tickMs);
         const latest = Math.min(own[1], later[1] - ticks * tickMs);
         return earliest <= latest ? [earliest, latest] : null;
       });
       const possible = fitting.filter((window) => window !== null);
-      const hull: TimeWindow =
-        possible.length === 0
-          ? own
-          : [
-              Math.min(...possible.map(([earliest]) => earliest)),
-              Math.max(...possible.map(([, latest]) => latest)),
-            ];
+      let hull = own;
       if (possible.length > 0) {
+        hull = [Math.min(...possible.flat()), Math.max(...possible.flat())];
         windows[index] = [hull[0], Math.min(own[1], hull[1] + toleranceMs)];
       }
       const isKept: boolean = !isRedrawn && possible.length > 0;
@@ -331,10 +327,8 @@ export class EpisodeTimingConstraints {
     return ranges;
   }
 
-  private readWindow({
-    line: { timestamp },
-    notBeforeMs = -Infinity,
-  }: LogLineToReproduce): TimeWindow {
+  private readWindow({ line, notBeforeMs = -Infinity }: LogLineToReproduce): TimeWindow {
+    const { timestamp } = line;
     if (timestamp === null) return [-Infinity, Infinity];
     const ms = Math.floor(timestamp.ms);
     const latestMs = ms + Math.ceil(timestamp.resolutionMs) - 1;
