@@ -3,7 +3,7 @@
  * certain about an excerpt, but must not report anything false.
  */
 
-import { readHistoryFromFiles } from "#traces/logs/parse/read-files.ts";
+import { readHistoryFromFiles } from "#traces/logs/parse/read-logs.ts";
 import type { LogFindings } from "#traces/logs/findings.ts";
 import type { TransformedIncidentLogs } from "./collections.ts";
 import {

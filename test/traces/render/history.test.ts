@@ -10,7 +10,7 @@ import { test } from "vitest";
 
 import { analyzeLogHistory } from "#checker/incident/diagnosis/analysis.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
-import { readHistoryFromFiles } from "#traces/logs/parse/read-files.ts";
+import { readHistoryFromFiles } from "#traces/logs/parse/read-logs.ts";
 import { buildLogTimeline } from "#checker/incident/render/from-logs.ts";
 import {
   classifyAnswer,

@@ -26,7 +26,7 @@ export function parseConnectionFailure(
   const text = appendError(message, fields);
   const error = connectionErrors.find(({ pattern }) => pattern.test(text));
   if (error === undefined) return null;
-  const readField = (name: string) => logFieldAsText(fields ?? {}, name) || undefined;
+  const readField = (name: string) => logFieldAsText(fields, name) || undefined;
   const peer =
     readField("remote-peer-id") ?? readField("remote-member-id") ?? peerInText.exec(text)?.[1];
   const host = readField("remote-addr")?.replace(/:\d+$/, "") ?? addressInText.exec(text)?.[1];

@@ -3,6 +3,8 @@
  * follow a prefix added by a logger, the journal or a log shipper.
  */
 
+import { attempt } from "es-toolkit";
+
 import { parseRaftLine, type ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import type { ServerLogEvent } from "#traces/logs/history/history.ts";
 import {
@@ -53,12 +55,10 @@ export function extractLogMessages(line: string): Messages {
 function searchText(text: string, wrappers: LogMessageWrappers, depth: number): Messages {
   const results: ExtractedLogMessage[] = [];
   let from = 0;
-  let offset = depth > maxDepth ? -1 : findJsonObjectStart(text, 0);
-  for (
-    let failures = 0;
-    offset !== -1 && failures < maxJsonFailures;
-    offset = findJsonObjectStart(text, Math.max(from, offset + 1))
-  ) {
+  let failures = 0;
+  for (const { index: offset } of text.matchAll(jsonObjectStart)) {
+    if (depth > maxDepth || failures === maxJsonFailures) break;
+    if (offset < from) continue;
     const object = parseJsonObjectAt(text, offset);
     if (object === null) {
       // A Ruby or Python literal is not valid JSON, but may contain a JSON object.
@@ -75,7 +75,7 @@ function searchText(text: string, wrappers: LogMessageWrappers, depth: number): 
   }
   if (results.length > 0) return results;
   // The entire line was a JSON object without a known message, so do not search it as plain text.
-  if (from === text.length && findJsonObjectStart(text, 0) === 0) return [];
+  if (from === text.length && text.search(jsonObjectStart) === 0) return [];
   const pairs = parseKeyValueLine(text);
   if (pairs !== null) {
     const innerWrappers = [...wrappers, text.slice(0, pairs.offset), pairs.fields];
@@ -241,13 +241,6 @@ function listStartOffsets(text: string): readonly number[] {
 /** Matches the start of a JSON object: an opening brace and a quote. */
 const jsonObjectStart = /\{\s*"/g;
 
-/** Returns the position of the next JSON object, or -1. */
-function findJsonObjectStart(text: string, from: number): number {
-  if (!text.includes("{", from)) return -1;
-  jsonObjectStart.lastIndex = from;
-  return jsonObjectStart.exec(text)?.index ?? -1;
-}
-
 interface ParsedJsonObject {
   readonly value: StructuredLogFields;
   /** The offset after the closing brace. */
@@ -258,22 +251,16 @@ interface ParsedJsonObject {
  * Parses the JSON object that starts at `offset`. Returns null if it is incomplete or malformed.
  */
 function parseJsonObjectAt(text: string, offset: number): ParsedJsonObject | null {
-  const trailingObject = text.endsWith("}") ? parseJsonObject(text.slice(offset)) : null;
-  if (trailingObject !== null) return { value: trailingObject, end: text.length };
-  const end = findJsonObjectEnd(text, offset);
-  const value = end === -1 ? null : parseJsonObject(text.slice(offset, end));
-  return value === null ? null : { value, end };
-}
-
-function parseJsonObject(text: string): StructuredLogFields | null {
-  try {
-    return JSON.parse(text) as StructuredLogFields;
-  } catch {
-    return null;
+  function parseUpTo(end: number): ParsedJsonObject | null {
+    const [, value] = attempt(() => JSON.parse(text.slice(offset, end)) as StructuredLogFields);
+    return value === null ? null : { value, end };
   }
+  return (
+    (text.endsWith("}") && parseUpTo(text.length)) || parseUpTo(findJsonObjectEnd(text, offset))
+  );
 }
 
-/** Returns the offset after the brace that closes the object at `from`, or -1. */
+/** Returns the offset after the brace that closes the object at `from`, or `from` if none does. */
 function findJsonObjectEnd(text: string, from: number): number {
   let depth = 0;
   let isQuoted = false;
@@ -287,7 +274,7 @@ function findJsonObjectEnd(text: string, from: number): number {
       if (depth === 0) return offset + 1;
     }
   }
-  return -1;
+  return from;
 }
 
 const keyValuePattern =
@@ -315,15 +302,12 @@ function parseKeyValueLine(text: string): KeyValueLine | null {
     fields[name] = quoted === undefined ? parseBareValue(bare) : unescapeValue(quoted);
     offset = Math.min(offset, index);
   }
-  if (
-    tidbMessage !== null &&
-    /\] \[(?:FATAL|PANIC)\] \[/.test(head.slice(0, tidbMessage.index + 1))
-  )
-    fields["level"] = "fatal";
-  const message =
-    tidbMessage?.[1] === undefined
-      ? (fields["msg"] ?? fields["message"])
-      : unescapeValue(tidbMessage[1]);
+  let message = fields["msg"] ?? fields["message"];
+  if (tidbMessage !== null) {
+    message = unescapeValue(tidbMessage[1]!);
+    const prefix = head.slice(0, tidbMessage.index + 1);
+    if (/\] \[(?:FATAL|PANIC)\] \[/.test(prefix)) fields["level"] = "fatal";
+  }
   return typeof message === "string" ? { offset, message, fields } : null;
 }
 

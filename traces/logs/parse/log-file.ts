@@ -11,7 +11,8 @@ import { parseLocalMemberId, rejectedOptions } from "./server-lines.ts";
 import type { UnparsedLine } from "#traces/logs/history/history.ts";
 import { extractTimestamps } from "#traces/logs/history/timestamps.ts";
 import type { LogRecord, ParsedLogFile } from "./record.ts";
-import { readLines, type FileChunks } from "#traces/logs/files/lines.ts";
+import type { StreamedLogFile } from "#traces/logs/files/sources.ts";
+import { readLines } from "#traces/logs/files/lines.ts";
 import {
   extractLogMessages,
   findInnermostFields,
@@ -23,13 +24,6 @@ import { ServerWarningCounter } from "./server-warnings.ts";
 import type { SourceLocation } from "#traces/logs/findings.ts";
 import { LineRestorer } from "./screen-rows.ts";
 
-/** The number of log records that may still be stored. All files share one budget. */
-interface LogRecordBudget {
-  remaining: number;
-  /** The files that use the budget. When it is exhausted, the largest one loses records. */
-  readonly files: ParserState[];
-}
-
 /** The maximum number of unrecognized Raft lines that a file's report quotes. */
 const maxUnknownExamples = 20;
 
@@ -39,15 +33,8 @@ class ParserState {
   readonly unknown: UnparsedLine[] = [];
   readonly warnings: string[] = [];
   readonly serverWarnings = new ServerWarningCounter();
-  readonly count = {
-    lines: 0,
-    raft: 0,
-    server: 0,
-    noise: 0,
-    unknownCount: 0,
-    cutLines: 0,
-    dropped: 0,
-  };
+  readonly count = { lines: 0, raft: 0, server: 0, noise: 0, unknownCount: 0, cutLines: 0 };
+  droppedRecords = 0;
   /** The member named by the latest section heading (such as `==> etcd-1.log <==`), or null. */
   heading: string | null = null;
   isEtcdLog = false;
@@ -70,17 +57,24 @@ export const isOwnDocument = "it is a document of quorate and not a log";
  * for each file that could not be read to its end.
  */
 export async function parseLogFiles(
-  files: readonly { readonly name: string; readonly chunks: FileChunks }[],
+  files: readonly StreamedLogFile[],
   maxRecords: number,
   onProgress?: (reached: SourceLocation) => void,
 ): Promise<{ logs: ParsedLogFile[]; readErrors: Map<string, string> }> {
-  const budget: LogRecordBudget = { remaining: maxRecords, files: [] };
+  const states: ParserState[] = [];
+  let room = maxRecords;
   const readErrors = new Map<string, string>();
   for (const { name: file, chunks } of files) {
     const state = new ParserState(file);
-    budget.files.push(state);
+    states.push(state);
     onProgress?.({ file, line: 0 });
-    const restorer = new LineRestorer((text, line) => processLine(state, budget, text, line));
+    const restorer = new LineRestorer((text, line) => {
+      for (const record of parseLine(state, text, line)) {
+        if (room <= 0) room += dropRecords(states);
+        room -= 1;
+        state.records.push(record);
+      }
+    });
     const onLine = (row: string): void => {
       // Traces and reports quote the lines of logs, but not in their order.
       const format = state.count.lines < maxHeaderLines && ownFormat.exec(row)?.[1];
@@ -97,13 +91,12 @@ export async function parseLogFiles(
     restorer.finish();
     state.count.cutLines = restorer.cutLines;
   }
-  return { logs: budget.files.map(finishFile), readErrors };
+  return { logs: states.map(finishFile), readErrors };
 }
 
 function finishFile(state: ParserState): ParsedLogFile {
   const { file, records, unknown, warnings, isEtcdLog, lastInfoLine } = state;
-  const { dropped, ...counts } = state.count;
-  const lost = dropped + state.serverWarnings.dropped;
+  const lost = state.droppedRecords + state.serverWarnings.dropped;
   if (lost > 0)
     warnings.push(
       `dropped ${formatCountWithNoun(lost, "line")} to stay within the memory limit, so counts may be too low`,
@@ -113,25 +106,22 @@ function finishFile(state: ParserState): ParsedLogFile {
     lastInfoLine === null
       ? null
       : extractTimestamps(lastInfoLine.slice(0, maxPrefixLength)).timestamps;
-  const report = { file, ...counts, unknown, lastInfoTimes, warnings, serverWarnings };
+  const report = { file, ...state.count, unknown, lastInfoTimes, warnings, serverWarnings };
   return { records, report, isEtcdLog };
 }
 
 /** Events that are logged only at startup, and are therefore kept when old records are dropped. */
-const persistentEventKinds: ReadonlySet<string> = new Set([
-  "version",
-  "name",
-  "setting",
-  "memberMap",
-]);
+const persistentEventKinds = new Set(["version", "name", "setting", "memberMap"]);
 const maxPersistentRecords = 1000;
 
 /**
  * Makes room in the largest file. Repetitions are dropped first, so that a long outage keeps its
  * beginning. If that frees too little, the older half of the file is dropped.
+ *
+ * @returns The number of records that were dropped.
  */
-function dropRecords(budget: LogRecordBudget): void {
-  const state = maxBy(budget.files, ({ records }) => records.length)!;
+function dropRecords(states: readonly ParserState[]): number {
+  const state = maxBy(states, ({ records }) => records.length)!;
   const { length } = state.records;
   let kept = dropRepetitions(state.records);
   if (kept.length > 0.75 * length) {
@@ -143,8 +133,8 @@ function dropRecords(budget: LogRecordBudget): void {
     kept = [...startup.map((record) => ({ ...record, stage: null })), ...kept];
   }
   state.records = kept;
-  budget.remaining += length - kept.length;
-  state.count.dropped += length - kept.length;
+  state.droppedRecords += length - kept.length;
+  return length - kept.length;
 }
 
 /** The number of records that are kept on each side of a change of leader, process or membership. */
@@ -175,12 +165,8 @@ function dropRepetitions(records: readonly LogRecord[]): LogRecord[] {
   });
 }
 
-function processLine(
-  state: ParserState,
-  budget: LogRecordBudget,
-  text: string,
-  line: number,
-): void {
+/** Returns the records of a line, and adds the line to the counts and warnings of its file. */
+function parseLine(state: ParserState, text: string, line: number): LogRecord[] {
   const location = { file: state.file, line };
   const isFragment = loneMessageField.test(text);
   const extracted = extractLogMessages(text).filter(({ parsed }) => !isFragment || parsed !== null);
@@ -205,36 +191,26 @@ function processLine(
   if (messages.length === 0) {
     count.noise += 1;
     state.heading = parseHeading(text) ?? state.heading;
+    return [];
   }
-  for (const message of messages) {
+  const source = { location, origin: state.heading, showsEtcd: showsEtcd || etcdUnit.test(text) };
+  return messages.flatMap((message) => {
     if (isRecognizedLogMessage(message) && !isFragment) {
-      const isFromLibrary = message.parsed !== null;
-      count[isFromLibrary ? "raft" : "server"] += 1;
-      for (const record of createRecords(message, location, state.heading)) {
-        if (budget.remaining <= 0) dropRecords(budget);
-        budget.remaining -= 1;
-        record.showsEtcd = showsEtcd || etcdUnit.test(text);
-        state.records.push(record);
-      }
-      continue;
+      count[message.parsed === null ? "server" : "raft"] += 1;
+      return createRecords(message, source);
     }
     count.unknownCount += 1;
     if (unknown.length < maxUnknownExamples)
       unknown.push({ ...location, text: message.text.slice(0, 200) });
-  }
+    return [];
+  });
 }
 
 /** Matches the message of an indented JSON entry, whose time and other fields are on other lines. */
 const loneMessageField = /^\s+"msg": "[^"]*",?\s*$/;
 
 /** The events that the lines of other programs and of the journal can also produce. */
-const genericEventKinds: ReadonlySet<string> = new Set([
-  "memberMap",
-  "stopping",
-  "rebooted",
-  "exitReport",
-  "panic",
-]);
+const genericEventKinds = new Set(["memberMap", "stopping", "rebooted", "exitReport", "panic"]);
 
 /** Matches the server's usage, or a package of it as the source of a line. Raft and etcdmain have other users. */
 const etcdSource =
@@ -255,9 +231,7 @@ const isEtcdMessage = ({ parsed, events }: ExtractedLogMessage): boolean =>
  * it names, or null.
  */
 function parseHeading(text: string): string | null {
-  const title = headingPatterns
-    .map((pattern) => pattern.exec(text)?.[1])
-    .find((name) => name !== undefined);
+  const [title] = headingPatterns.flatMap((pattern) => pattern.exec(text)?.[1] ?? []);
   return title === undefined ? null : inferMemberNameFromPath(title);
 }
 
@@ -279,27 +253,22 @@ const startupStages: readonly RegExp[] = [
 
 /** Creates one record per event of a message. */
 function createRecords(
-  message: ExtractedLogMessage,
-  location: SourceLocation,
-  heading: string | null,
+  { text, parsed, events, suffix, wrappers }: ExtractedLogMessage,
+  source: Pick<LogRecord, "location" | "origin" | "showsEtcd">,
 ): readonly LogRecord[] {
-  const { text, parsed, events, suffix, wrappers } = message;
-  const { origin, timestamp, outer, pid, family } = parseLogLineMetadata(wrappers);
+  const metadata = parseLogLineMetadata(wrappers);
   const fields = findInnermostFields(wrappers);
   const start =
     parsed?.kind === "newRaft"
       ? startupStages.length
       : startupStages.findIndex((pattern) => pattern.test(text));
   const record = {
-    timestamp,
-    outer,
-    pid,
-    family,
-    location,
+    ...source,
+    ...metadata,
     text,
     parsed,
     event: null,
-    origin: origin ?? heading,
+    origin: metadata.origin ?? source.origin,
     owner: parsed === null ? parseLocalMemberId(text, fields) : loggingMemberIdOf(parsed),
     group: /\b(?:channel|group|shard|range)(?:_?id)?=([\w.-]+)/i.exec(suffix)?.[1] ?? null,
     stage: start === -1 ? null : start,

@@ -1,6 +1,6 @@
 /** Attributes log lines to members and names the members. */
 
-import { partition, sortBy, uniq } from "es-toolkit";
+import { difference, partition, sortBy, uniq } from "es-toolkit";
 
 import { err, type Result } from "#traces/util/result.ts";
 import type { MemberAlias, ServerWarning } from "#traces/logs/history/history.ts";
@@ -143,17 +143,15 @@ export function assignMemberNames(
   memberLogs: readonly MemberLogRecords[],
   userAliases: readonly MemberAlias[],
 ): ReadonlyMap<string, string> {
-  const ids = [...new Set(memberLogs.map(({ id }) => id))];
+  const ids = uniq(memberLogs.map(({ id }) => id));
   const loggedAliases = memberLogs.flatMap(({ records }) => listLoggedAliases(records));
   const names = resolveAliases([...loggedAliases, ...userAliases]);
-  const recordsOf = (id: string): readonly LogRecord[] =>
-    memberLogs.flatMap((log) => (log.id === id ? log.records : []));
-  const logsOfOthers = (id: string): readonly MemberLogRecords[] =>
-    memberLogs.filter((log) => log.id !== id);
   for (const guess of [findLoggedName, inferNameFromOrigin, inferNameFromFile]) {
-    const guessed = ids
-      .filter((id) => !names.has(id))
-      .map((id) => ({ id, name: guess(recordsOf(id), logsOfOthers(id)) }));
+    const guessed = difference(ids, [...names.keys()]).map((id) => {
+      const [own, others] = partition(memberLogs, (log) => log.id === id);
+      const records = own.flatMap((log) => log.records);
+      return { id, name: guess(records, others) };
+    });
     const taken = [...names.values(), ...guessed.map(({ name }) => name)];
     for (const { id, name } of guessed)
       if (name !== null && taken.filter((candidate) => candidate === name).length === 1)

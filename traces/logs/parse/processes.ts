@@ -10,25 +10,25 @@ import type {
   RaftLogLine,
   ServerLogLine,
   LogTimestamp,
-  TimestampCompleteness,
 } from "#traces/logs/history/history.ts";
 import type { LogRecord, MemberLogRecords } from "./record.ts";
 import { closingMessage } from "./server-lines.ts";
+import { alignJournalTimestamps } from "./unify-timestamps.ts";
 import { announcesTerm } from "#traces/logs/history/missing-lines.ts";
 
 type Records = readonly LogRecord[];
+type MemberLogs = readonly MemberLogRecords[];
 type MergedMemberLog = Pick<MemberHistory, "raft" | "server" | "processes">;
 
 /** Receives the warnings about dropped duplicates and reordered lines. */
 type Warn = (file: string, message: string) => void;
 
 /** Merges the files of one member in chronological order, and drops duplicate files. */
-export function mergeMemberLogFiles(
-  memberLogs: readonly MemberLogRecords[],
-  warn: Warn,
-): MergedMemberLog {
-  const parts = dropDuplicateLogs(memberLogs, warn)
-    .map(({ file, records }) => restoreOrder(dropRepeats(alignTimestamps(records)), file, warn))
+export function mergeMemberLogFiles(memberLogs: MemberLogs, warn: Warn): MergedMemberLog {
+  const logs = dropDuplicateLogs(memberLogs, warn);
+  for (const { records } of logs) alignJournalTimestamps(records);
+  const parts = logs
+    .map(({ file, records }) => restoreOrder(dropRepeats(records), file, warn))
     .toSorted(compareStartTimes);
   return numberProcesses(dropOverlappingRecords(parts).flat());
 }
@@ -62,10 +62,7 @@ function dropOverlappingRecords(parts: readonly Records[]): readonly Records[] {
  * Drops each log that duplicates another log, for example when both a member's log file and its
  * journal were collected. The copy with the finer timestamps is kept.
  */
-function dropDuplicateLogs(
-  memberLogs: readonly MemberLogRecords[],
-  warn: Warn,
-): readonly MemberLogRecords[] {
+function dropDuplicateLogs(memberLogs: MemberLogs, warn: Warn): MemberLogs {
   const finestFirst = memberLogs.toSorted(
     (a, b) => resolutionOf(a) - resolutionOf(b) || b.records.length - a.records.length,
   );
@@ -92,11 +89,10 @@ function containsAllLines(first: MemberLogRecords, second: MemberLogRecords): bo
     return false;
   let i = 0;
   for (const { text, parsed, timestamp } of first.records) {
-    if (needsSameTime && (timestamp === null || timestamp.ms !== raftRecords[i]?.timestamp?.ms))
-      continue;
     const wanted = raftRecords[i];
-    if (parsed !== null && text === wanted?.text && mayBeSameTime(timestamp, wanted.timestamp))
-      i += 1;
+    if (parsed === null || text !== wanted?.text) continue;
+    const isSameTime = timestamp !== null && timestamp.ms === wanted.timestamp?.ms;
+    if (needsSameTime ? isSameTime : mayBeSameTime(timestamp, wanted.timestamp)) i += 1;
   }
   return i === raftRecords.length;
 }
@@ -138,8 +134,7 @@ function restoreOrder(records: Records, file: string, warn: Warn) {
     });
   const areRotations = rotations[0] !== records[0] && splitAtTimeJumps(rotations).length === 1;
   if (!isReverse && areRotations && fitsAsRotations(rotations, records)) return rotations;
-  if (!isReverse && (countTermDecreases(records) === 0 || !hasSubsecondTimestamps(records)))
-    return records;
+  if (!isReverse && !hasSubsecondTimestamps(records)) return records;
   const sorted = isReverse
     ? records.toReversed()
     : records.toSorted((a, b) => (a.timestamp?.ms ?? 0) - (b.timestamp?.ms ?? 0));
@@ -189,17 +184,13 @@ function countTermDecreases(records: Records): number {
 export function isLogNewestFirst(records: Records): boolean {
   // Any log may have a few lines out of order, so compare the time differences between all
   // consecutive lines instead of relying on a single pair.
-  const stepsMs: number[] = [];
-  let previous: LogTimestamp | null = null;
-  for (const { timestamp } of records) {
-    if (timestamp === null) continue;
-    if (previous?.basis === timestamp.basis) {
-      const earlier = timestamp.ms < previous.ms ? timestamp : previous;
-      if (Math.abs(timestamp.ms - previous.ms) >= Math.max(1, earlier.resolutionMs))
-        stepsMs.push(timestamp.ms - previous.ms);
-    }
-    previous = timestamp;
-  }
+  const timestamps = records.flatMap(({ timestamp }) => timestamp ?? []);
+  const stepsMs = timestamps.slice(1).flatMap((timestamp, i) => {
+    const previous = timestamps[i]!;
+    const stepMs = timestamp.basis === previous.basis ? timestamp.ms - previous.ms : 0;
+    const earlier = stepMs < 0 ? timestamp : previous;
+    return Math.abs(stepMs) >= Math.max(1, earlier.resolutionMs) ? stepMs : [];
+  });
   const [backward, forward] = partition(stepsMs, (ms) => ms < 0);
   if (stepsMs.length > 0)
     return backward.length > forward.length && -sum(backward) > 4 * sum(forward);
@@ -209,11 +200,8 @@ export function isLogNewestFirst(records: Records): boolean {
     all.some((line, i) => i > 0 && announcesTerm(all[i - 1]!, line));
   if (hasStep(lines)) return false;
   if (hasStep(lines.toReversed())) return true;
-  return (
-    previous !== null &&
-    countTermDecreases(records) > 0 &&
-    countTermDecreases(records.toReversed()) === 0
-  );
+  if (timestamps.length === 0) return false;
+  return countTermDecreases(records) > 0 && countTermDecreases(records.toReversed()) === 0;
 }
 
 const hasSubsecondTimestamps = (records: Records): boolean =>
@@ -359,30 +347,3 @@ function findFirstStartupRaftLine(records: Records, newRaft: number): number {
   if (kindAt(i - 1) === "switchedConfiguration") i -= 1;
   return i;
 }
-
-/**
- * Converts journal timestamps so that they can be compared with etcd's timestamps. With etcd 3.4
- * and capnslog under systemd, Raft lines have both timestamps, and server lines have only the
- * journal's. The offset between them is a whole number of minutes, because it comes from the time
- * zone and year that the journal omits.
- */
-function alignTimestamps(records: Records): Records {
-  const shifts = new Map<TimestampCompleteness, Pick<LogTimestamp, "basis" | "ms">>();
-  for (const { timestamp, outer } of records) {
-    if (timestamp === null || outer === null || timestamp.basis === outer.basis) continue;
-    const ms = Math.round((timestamp.ms - outer.ms) / minuteMs) * minuteMs;
-    if (!shifts.has(outer.basis)) shifts.set(outer.basis, { basis: timestamp.basis, ms });
-  }
-  if (shifts.size === 0) return records;
-  const applyShift = (timestamp: LogTimestamp): LogTimestamp => {
-    const shift = shifts.get(timestamp.basis);
-    return shift === undefined
-      ? timestamp
-      : { ...timestamp, ms: timestamp.ms + shift.ms, basis: shift.basis };
-  };
-  return records.map((record) =>
-    record.timestamp === null ? record : { ...record, timestamp: applyShift(record.timestamp) },
-  );
-}
-
-const minuteMs = 60_000;

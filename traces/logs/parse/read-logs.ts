@@ -1,8 +1,8 @@
-/** Builds a {@link LogHistory} from streams of log data. */
+/** Builds a {@link LogHistory} from files, directory trees, standard input, strings and streams. */
 
 import { dirname } from "node:path";
 
-import { difference, partition, sortBy, sumBy } from "es-toolkit";
+import { difference, partition, sortBy, sumBy, uniq } from "es-toolkit";
 
 import { groupToMap } from "#traces/util/group.ts";
 import { err, type Result } from "#traces/util/result.ts";
@@ -22,7 +22,12 @@ import { notText } from "#traces/logs/files/lines.ts";
 import { mergeMemberLogFiles } from "./processes.ts";
 import { assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
 import { describeUnreadFile, isMostlyUnread } from "./unread.ts";
-import type { StreamedLogFile } from "#traces/logs/files/sources.ts";
+import {
+  describeUnreadablePath,
+  nameOfSource,
+  openSource,
+  type LogSource,
+} from "#traces/logs/files/sources.ts";
 import type { SourceLocation } from "#traces/logs/findings.ts";
 import { detectSettings } from "#traces/logs/history/settings.ts";
 
@@ -42,14 +47,22 @@ export interface LogReadOptions {
 const defaultMaxRecords = 40_000;
 
 /**
- * Parses log streams into a history. Files without a supported log line are skipped. If all files
- * are skipped, the result is an error that gives the reason.
+ * Parses logs into a history. The path "-" is standard input. Files without a supported log line
+ * are skipped. If all files are skipped, the result is an error that gives the reason.
  */
-export async function readHistoryFromStreams(
-  files: readonly StreamedLogFile[],
+export async function readHistoryFromFiles(
+  sources: readonly LogSource[],
   options: LogReadOptions = {},
 ): Promise<Result<LogHistory>> {
   const { maxRecords = defaultMaxRecords, onProgress } = options;
+  const files = [];
+  for (const source of sources) {
+    try {
+      for (const file of openSource(source)) files.push(file);
+    } catch (error) {
+      return err(describeUnreadablePath(nameOfSource(source), error));
+    }
+  }
   // The manifest of a pod quotes the last lines of its containers, out of their context.
   const logFiles = files.filter(({ name }) => files.length === 1 || !/\.ya?ml$/.test(name));
   const { logs, readErrors } = await parseLogFiles(logFiles, maxRecords, onProgress);
@@ -68,7 +81,9 @@ export async function readHistoryFromStreams(
       ? isEtcdLog || report.server + report.serverWarnings.length > 0 || isMostlyUnread(report)
       : records.some(({ event }) => event!.kind !== "panic" && event!.kind !== "stopping"),
   );
-  const history = buildHistory(selectRaftGroup(rollOverNewYear(etcdLogs)), options);
+  rollOverNewYear(etcdLogs);
+  keepLargestRaftGroup(etcdLogs);
+  const history = buildHistory(etcdLogs, options);
   const hasWarnings = etcdLogs.some(({ report }) => report.serverWarnings.length > 0);
   if (patterns.length === 0 && !hasWarnings && history.members.length === 0)
     return err(describeUnsupportedInput(logs, readErrors));
@@ -105,17 +120,16 @@ const dropNumbers = ({ file }: { file: string }) =>
  * Keeps only the Raft group with the most lines. Some databases run many groups in one process,
  * with the same member IDs, but a history describes a single group.
  */
-function selectRaftGroup(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
+function keepLargestRaftGroup(logs: readonly ParsedLogFile[]): void {
   const groups = logs.flatMap(({ records }) => records.flatMap(({ group }) => group ?? []));
   const [largest, ...others] = sortByFrequency(groups);
-  if (others.length === 0) return logs;
+  if (others.length === 0) return;
   const names = others.slice(0, 5).join(", ") + (others.length > 5 ? ", …" : "");
   const message = `only Raft group ${largest} was analyzed; to analyze another group (${names}), pass only the lines of that group`;
-  return logs.map((log) => ({
-    ...log,
-    records: log.records.filter(({ group }) => group === null || group === largest),
-    report: { ...log.report, warnings: [...log.report.warnings, message] },
-  }));
+  for (const log of logs) {
+    log.records = log.records.filter(({ group }) => group === null || group === largest);
+    log.report.warnings.push(message);
+  }
 }
 
 /** Returns the distinct values, the most frequent first. */
@@ -168,18 +182,14 @@ function buildHistory(logs: readonly ParsedLogFile[], options: LogReadOptions): 
       ...mergeMemberLogFiles(ownLogs, warn),
       sharedEvents: fileRecords.flatMap(({ event }) => event ?? []),
     };
-    return {
-      name: names.get(id) ?? id,
-      id,
-      ...detectSettings(log),
-      origins: [...new Set(records.map(({ origin }) => origin))].filter((name) => name !== null),
-      ...log,
-    };
+    const origins = uniq(records.flatMap(({ origin }) => origin ?? []));
+    return { name: names.get(id) ?? id, id, origins, ...detectSettings(log), ...log };
   });
   const [cluster = [], ...others] = groupIntoClusters(
     members.filter(({ raft, server }) => raft.length + server.length > 0),
   );
-  const sorted = assignMissingTimeZones(cluster).toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  assignMissingTimeZones(cluster);
+  const sorted = cluster.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const lost = unattributed
     .filter(({ event }) => ["panic", "stopping", "stalled"].includes(event?.kind ?? ""))
     .findLast(({ location }) => memberLogs.some(({ file }) => file === location.file));
@@ -206,10 +216,8 @@ const maxMembers = 200;
  * belong together if they mention each other or a common peer, or if one continues the other's log.
  * A member that mentions no peer, or not its own ID, joins the first cluster.
  */
-function groupIntoClusters(
-  members: readonly MemberHistory[],
-): readonly (readonly MemberHistory[])[] {
-  let clusters: { ids: ReadonlySet<string>; members: readonly MemberHistory[] }[] = [];
+function groupIntoClusters(members: readonly MemberHistory[]): MemberHistory[][] {
+  let clusters: { ids: ReadonlySet<string>; members: MemberHistory[] }[] = [];
   const [withPeers, withoutPeers] = partition(
     members,
     (m) => hasId(m) && listMentionedIds(m).size > 1,
@@ -221,8 +229,6 @@ function groupIntoClusters(
     const all = new Set([...ids, ...linked.flatMap((other) => [...other.ids])]);
     clusters = [...apart, { ids: all, members: merged }];
   }
-  const countRaftLines = (group: readonly MemberHistory[]): number =>
-    sumBy(group, ({ raft }) => raft.length);
   // A group that mentions fewer than three member IDs, and whose logs show neither a leader nor a
   // cluster size, is not enough evidence of a separate cluster. It is merged into the largest
   // cluster.
@@ -235,11 +241,10 @@ function groupIntoClusters(
       inferClusterSize(cluster.members) === null &&
       !cluster.members.some(hasLeader),
   );
-  const [largest = [], ...others] = distinct
-    .map((cluster) => cluster.members)
-    .toSorted((a, b) => countRaftLines(b) - countRaftLines(a));
-  return [
-    [...largest, ...fragments.flatMap((fragment) => fragment.members), ...withoutPeers],
-    ...others,
-  ];
+  const groups = distinct.map((cluster) => cluster.members);
+  const [largest = [], ...others] = sortBy(groups, [
+    (group) => -sumBy(group, (m) => m.raft.length),
+  ]);
+  const attached = [...fragments.flatMap((fragment) => fragment.members), ...withoutPeers];
+  return [[...largest, ...attached], ...others];
 }

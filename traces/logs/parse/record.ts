@@ -38,7 +38,7 @@ export interface MemberLogRecords {
 }
 
 export interface ParsedLogFile {
-  readonly records: readonly LogRecord[];
+  records: readonly LogRecord[];
   /** Each later stage of reading adds its warnings. */
   readonly report: FileParseReport & { readonly warnings: string[] };
   /** Whether the file has a line that only etcd writes. */

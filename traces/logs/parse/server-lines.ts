@@ -1,13 +1,13 @@
 /** Parses the lines that an etcd server logs about its process, its settings and its peers. */
 
-import { escapeRegExp } from "es-toolkit";
+import { escapeRegExp, isPrimitive, isString, mapValues, pickBy } from "es-toolkit";
 
 import type {
   MemberAlias,
   ServerLogEvent,
   LoggedServerSettings,
 } from "#traces/logs/history/history.ts";
-import type { StructuredLogFields } from "./structured-fields.ts";
+import { logFieldAsText, type StructuredLogFields } from "./structured-fields.ts";
 import { parseGoDurationMs } from "#traces/util/duration.ts";
 
 /**
@@ -53,19 +53,12 @@ const peerFailureEvent =
     if (error.includes("permanently removed")) return { kind: "removed", member: null };
     if (peer === undefined) return null;
     const isClosedByPeer = /EOF|connection refused|actively refused/.test(error);
-    return {
-      kind,
-      peer,
-      isClosedByPeer,
-      isAttempt: kind === "peerUnhealthy" || !error.includes("EOF"),
-    };
+    const isAttempt = kind === "peerUnhealthy" || !error.includes("EOF");
+    return { kind, peer, isClosedByPeer, isAttempt };
   };
 const startEvent =
   (mode: "new" | "restart" | "forced" | "began"): EventFactory =>
   ({ cluster }) => ({ kind: "started", mode, clusterId: cluster });
-const tickAdvanceEvent =
-  (skipped: boolean): EventFactory =>
-  () => ({ kind: "tickAdvance", skipped });
 const timerEvent =
   (name: "heartbeatMs" | "electionMs"): EventFactory =>
   ({ duration = "" }) => ({ kind: "setting", settings: { [name]: parseGoDurationMs(duration) } });
@@ -188,12 +181,12 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     /^(?<alarm>NOSPACE) disarmed successfully/,
   ],
   [
-    tickAdvanceEvent(false),
+    () => ({ kind: "tickAdvance", skipped: false }),
     "initialized peer connections; fast-forwarding election ticks",
     "started as single-node; fast-forwarding election ticks",
     /(?:as single-node|initiali?z?ed peer connection); fast-forwarding \d+ ticks/,
   ],
-  [tickAdvanceEvent(true), /^skipping initial election tick advance/],
+  [() => ({ kind: "tickAdvance", skipped: true }), /^skipping initial election tick advance/],
   [
     startEvent("began"),
     "configuring peer listeners",
@@ -212,12 +205,12 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     closingMessage,
     /^received \w+ signal, shutting down|^aborting publish because server is stopped/,
   ],
+  [({ why = "" }) => ({ kind: "panic", message: why }), /^(?:panic|fatal error): (?<why>.*)/],
+  // Users who paste logs often list each member's name and ID above them, in lines such as `mn-0:
+  // 4bc7141c11bf71da`.
   [
-    ({ why = "" }) => ({
-      kind: "panic",
-      message: why,
-    }),
-    /^(?:panic|fatal error): (?<why>.*)/,
+    ({ name = "", peer: id = "" }) => ({ kind: "memberMap", names: [{ name, id }] }),
+    /^(?<name>[A-Za-z][\w.-]*): (?<peer>[0-9a-f]{12,16})$/,
   ],
 ];
 
@@ -286,11 +279,7 @@ function parseTextEvent(text: string): ServerLogEvent | null {
     const match = matcher.exec(text);
     if (match !== null) return event(match.groups ?? {});
   }
-  // Users who paste logs often list each member's name and ID above them, in lines such as `mn-0:
-  // 4bc7141c11bf71da`.
-  const [, name, hex] = /^([A-Za-z][\w.-]*): ([0-9a-f]{12,16})$/.exec(text.trim()) ?? [];
-  if (name === undefined || hex === undefined) return null;
-  return { kind: "memberMap", names: [{ name, id: hex }] };
+  return null;
 }
 
 function parseStructuredEvent(message: string, fields: StructuredLogFields): ServerLogEvent | null {
@@ -304,11 +293,9 @@ function parseStructuredEvent(message: string, fields: StructuredLogFields): Ser
 
 /** Appends the `error` field of a structured line to its message. */
 export function appendError(message: string, fields: StructuredLogFields | null): string {
-  const error = stringOrNull(fields?.["error"]);
-  return error === null || message.includes(error) ? message : `${message}: ${error}`;
+  const error = logFieldAsText(fields, "error");
+  return message.includes(error) ? message : `${message}: ${error}`;
 }
-
-const stringOrNull = (value: unknown): string | null => (typeof value === "string" ? value : null);
 
 /** Tests whether text is a member ID in Raft's hexadecimal format. */
 const isHexMemberId = (text: string): boolean => /^[0-9a-f]{1,16}$/.test(text);
@@ -337,58 +324,48 @@ const parseInitialCluster = (list: string): readonly MemberAlias[] =>
   });
 
 /** Parses the events of a startup line. */
-function parseStartupEvents(
-  message: string,
-  fields: StructuredLogFields,
-): readonly ServerLogEvent[] {
-  const publishedName = /\{Name:([^\s{]+) /.exec(
-    stringOrNull(fields["local-member-attributes"]) ?? "",
-  )?.[1];
+function parseStartupEvents(message: string, fields: StructuredLogFields): ServerLogEvent[] {
+  const attributes = logFieldAsText(fields, "local-member-attributes");
+  const publishedName = /\{Name:([^\s{]+) /.exec(attributes)?.[1];
   if (publishedName !== undefined) return [{ kind: "name", name: publishedName }];
-  const isRunning = message === "Running:" && Array.isArray(fields["args"]);
+  const { args } = fields;
+  const isRunning = message === "Running:" && Array.isArray(args);
   if (!isRunning && message !== "starting an etcd server") return [];
-  const getOption = isRunning
-    ? createArgumentLookup((fields["args"] as readonly unknown[]).map(formatField))
-    : (option: string): string | null =>
-        fields[option] === undefined ? null : formatField(fields[option]);
-  const version = getOption("etcd-version");
-  const name = getOption("name");
-  const names = parseInitialCluster(getOption("initial-cluster") ?? "");
-  return [
-    ...(version === null ? [] : [{ kind: "version", version } as const]),
-    ...(name === null ? [] : [{ kind: "name", name } as const]),
-    ...(names.length === 0 ? [] : [{ kind: "memberMap", names } as const]),
-    { kind: "setting", settings: parseSettings(getOption) },
-  ];
+  const options = isRunning
+    ? parseArguments(args.filter(isString))
+    : mapValues(pickBy(fields, isPrimitive), String);
+  const { name, "etcd-version": version, "initial-cluster": cluster = "" } = options;
+  const names = parseInitialCluster(cluster);
+  const events: ServerLogEvent[] = [];
+  if (version !== undefined) events.push({ kind: "version", version });
+  if (name !== undefined) events.push({ kind: "name", name });
+  if (names.length > 0) events.push({ kind: "memberMap", names });
+  return [...events, { kind: "setting", settings: parseSettings(options) }];
 }
 
-function parseSettings(getOption: (option: string) => string | null): LoggedServerSettings {
-  const flag = (option: string): boolean | null => {
-    const value = getOption(option);
-    return value === null ? null : value !== "false";
-  };
+function parseSettings(options: Readonly<Record<string, string>>): LoggedServerSettings {
+  const parseFlag = (value?: string) => (value === undefined ? null : value !== "false");
   // A command-line argument is a number of milliseconds, and a zap field is a Go duration.
-  const ms = (option: string): number | null => {
-    const value = getOption(option) ?? "";
-    return /^\d{1,15}$/.test(value) ? Number(value) : parseGoDurationMs(value);
-  };
+  const parseMs = (value = "") =>
+    /^\d{1,15}$/.test(value) ? Number(value) : parseGoDurationMs(value);
   return {
-    heartbeatMs: ms("heartbeat-interval"),
-    electionMs: ms("election-timeout"),
-    preVote: flag("pre-vote"),
-    tickAdvance: flag("initial-election-tick-advance"),
+    heartbeatMs: parseMs(options["heartbeat-interval"]),
+    electionMs: parseMs(options["election-timeout"]),
+    preVote: parseFlag(options["pre-vote"]),
+    tickAdvance: parseFlag(options["initial-election-tick-advance"]),
   };
 }
 
-/** Creates a lookup for `--name=value` and `--name value`. A bare flag has the value "". */
-const createArgumentLookup =
-  (args: readonly string[]) =>
-  (option: string): string | null => {
-    const index = args.findIndex((arg) => arg.replace(/^--?/, "").split("=")[0] === option);
-    const [, value] = /=(.*)$/s.exec(args[index] ?? "") ?? [];
-    const next = args[index + 1] ?? "-";
-    return index === -1 ? null : (value ?? (next.startsWith("-") ? "" : next));
-  };
+/** Parses `--name=value` and `--name value`. A bare flag has the value "". */
+function parseArguments(args: readonly string[]): Record<string, string> {
+  const options: Record<string, string> = {};
+  for (const [i, arg] of args.entries()) {
+    const [, name, value] = /^-{0,2}([^=]*)(?:=(.*))?/s.exec(arg)!;
+    const next = args[i + 1] ?? "-";
+    options[name!] ??= value ?? (next.startsWith("-") ? "" : next);
+  }
+  return options;
+}
 
 /** Returns the ID of the member that logged a server line, or null if the line omits it. */
 export function parseLocalMemberId(
@@ -397,16 +374,10 @@ export function parseLocalMemberId(
 ): string | null {
   const local = fields?.["local-member-id"];
   if (typeof local === "string" && isHexMemberId(local)) return local;
-  const matches = localMemberIdPatterns.map((regex) => regex.exec(text));
-  return matches.find((match) => match !== null)?.groups?.["local"] ?? null;
+  return localMemberIdPatterns.flatMap((regex) => regex.exec(text)?.[1] ?? [])[0] ?? null;
 }
 
 const localMemberIdPatterns: readonly RegExp[] = [
-  /^(?:(?:re)?starting|forcing restart of) member (?<local>[0-9a-f]{1,16}) in cluster/,
-  /^(?<local>[0-9a-f]{1,16}) (?:as single-node|initial\w+ peer connection)/,
+  /^(?:(?:re)?starting|forcing restart of) member ([0-9a-f]{1,16}) in cluster/,
+  /^([0-9a-f]{1,16}) (?:as single-node|initial\w+ peer connection)/,
 ];
-
-/** Converts a JSON field to text. `String` would throw on an object with a "toString" key. */
-function formatField(value: unknown): string {
-  return typeof value === "string" ? value : JSON.stringify(value);
-}

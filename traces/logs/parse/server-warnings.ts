@@ -86,11 +86,9 @@ function findPrefixOfFailure(line: string, fields: StructuredLogFields | null): 
 function parseLocalClusterId(text: string, fields: StructuredLogFields | null): string | null {
   const local = fields?.["local-member-cluster-id"];
   if (typeof local === "string") return local;
-  return (
-    /cluster ID mismatch.*(?: want | local=|"local-member-cluster-id": ?")([0-9a-f]+)/.exec(
-      text,
-    )?.[1] ?? null
-  );
+  const mismatch =
+    /cluster ID mismatch.*(?: want | local=|"local-member-cluster-id": ?")([0-9a-f]+)/;
+  return mismatch.exec(text)?.[1] ?? null;
 }
 
 /** The keys of a request are quoted, and may contain any word. */

@@ -3,7 +3,7 @@
 export type StructuredLogFields = Readonly<Record<string, unknown>>;
 
 /** Returns a string or number field as text, and "" for any other value. */
-export function logFieldAsText(fields: StructuredLogFields, name: string): string {
-  const value = fields[name];
+export function logFieldAsText(fields: StructuredLogFields | null, name: string): string {
+  const value = fields?.[name];
   return typeof value === "string" || typeof value === "number" ? String(value) : "";
 }

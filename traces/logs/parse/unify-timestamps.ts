@@ -1,13 +1,17 @@
 /**
  * Makes timestamps comparable by inferring year rollovers and missing time zones from other lines.
+ * The timestamps are corrected in place. The events of one line share theirs.
  */
 
-import type {
-  CommonLogLineFields,
-  LogTimestamp,
-  MemberHistory,
-} from "#traces/logs/history/history.ts";
-import type { ParsedLogFile } from "./record.ts";
+import { compact, uniq } from "es-toolkit";
+
+import type { LogTimestamp, MemberHistory } from "#traces/logs/history/history.ts";
+import type { LogRecord, ParsedLogFile } from "./record.ts";
+
+type MutableTimestamp = { -readonly [Key in keyof LogTimestamp]: LogTimestamp[Key] };
+
+const listTimestamps = (lines: readonly Pick<LogRecord, "timestamp">[]): MutableTimestamp[] =>
+  uniq(compact(lines.map(({ timestamp }) => timestamp)));
 
 /**
  * The length of a year. It has 366 days, because timestamps without a year are parsed as dates in a
@@ -19,39 +23,16 @@ const yearMs = 366 * 86_400_000;
  * If timestamps without a year span December and January, adds a year to those from January
  * through June.
  */
-export function rollOverNewYear(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
-  const findMonth = (timestamp: LogTimestamp | null): number | null =>
-    timestamp?.basis === "localWithoutYear" ? new Date(timestamp.ms).getUTCMonth() : null;
-  const hasMonth = (month: number): boolean =>
-    logs.some(
-      ({ records, report }) =>
-        records.some(
-          ({ timestamp, outer }) => (findMonth(timestamp) ?? findMonth(outer)) === month,
-        ) ||
-        report.serverWarnings.some(({ timestamp }) => findMonth(timestamp) === month) ||
-        report.lastInfoTimes?.some((timestamp) => findMonth(timestamp) === month),
-    );
-  if (!hasMonth(11) || !hasMonth(0)) return logs;
-  const roll = (timestamp: LogTimestamp): LogTimestamp =>
-    (findMonth(timestamp) ?? Infinity) < 6
-      ? { ...timestamp, ms: timestamp.ms + yearMs }
-      : timestamp;
-  return logs.map((log) => ({
-    ...log,
-    records: log.records.map((record) => ({
-      ...record,
-      timestamp: record.timestamp && roll(record.timestamp),
-      outer: record.outer && roll(record.outer),
-    })),
-    report: {
-      ...log.report,
-      lastInfoTimes: log.report.lastInfoTimes?.map(roll) ?? null,
-      serverWarnings: log.report.serverWarnings.map((warning) => ({
-        ...warning,
-        timestamp: warning.timestamp && roll(warning.timestamp),
-      })),
-    },
-  }));
+export function rollOverNewYear(logs: readonly ParsedLogFile[]): void {
+  const timestamps: MutableTimestamp[] = logs.flatMap(({ records, report }) => [
+    ...listTimestamps([...records, ...report.serverWarnings]),
+    ...uniq(compact(records.map(({ outer }) => outer))),
+    ...(report.lastInfoTimes ?? []),
+  ]);
+  const withoutYear = timestamps.filter(({ basis }) => basis === "localWithoutYear");
+  const months = withoutYear.map(({ ms }) => new Date(ms).getUTCMonth());
+  if (!months.includes(11) || !months.includes(0)) return;
+  for (const [i, timestamp] of withoutYear.entries()) if (months[i]! < 6) timestamp.ms += yearMs;
 }
 
 /**
@@ -59,22 +40,35 @@ export function rollOverNewYear(logs: readonly ParsedLogFile[]): readonly Parsed
  * of another member. Timestamps with and without a zone are mixed when an upgrade switches etcd to
  * the zap logger.
  */
-export function assignMissingTimeZones(
-  members: readonly MemberHistory[],
-): readonly MemberHistory[] {
-  const findOffsetMs = ({ raft, server }: MemberHistory): number | undefined =>
-    [...raft, ...server].find(({ timestamp }) => timestamp?.basis === "instant")?.timestamp
-      ?.utcOffsetMs;
-  const commonOffsetMs = members.map(findOffsetMs).find((ms) => ms !== undefined);
-  if (commonOffsetMs === undefined) return members;
-  return members.map((member) => {
-    const utcOffsetMs = findOffsetMs(member) ?? commonOffsetMs;
-    const assign = <Line extends CommonLogLineFields>(line: Line): Line => {
-      const { timestamp } = line;
-      if (timestamp?.basis !== "local") return line;
-      const ms = timestamp.ms - utcOffsetMs;
-      return { ...line, timestamp: { ...timestamp, ms, utcOffsetMs, basis: "instant" } };
-    };
-    return { ...member, raft: member.raft.map(assign), server: member.server.map(assign) };
-  });
+export function assignMissingTimeZones(members: readonly MemberHistory[]): void {
+  const hasZone = ({ basis }: LogTimestamp): boolean => basis === "instant";
+  const logs = members.map(({ raft, server }) => listTimestamps([...raft, ...server]));
+  const common = logs.flat().find(hasZone);
+  if (common === undefined) return;
+  for (const timestamps of logs) {
+    const { utcOffsetMs } = timestamps.find(hasZone) ?? common;
+    for (const timestamp of timestamps.filter(({ basis }) => basis === "local"))
+      Object.assign(timestamp, { ms: timestamp.ms - utcOffsetMs, utcOffsetMs, basis: "instant" });
+  }
+}
+
+const minuteMs = 60_000;
+
+/**
+ * Converts journal timestamps so that they can be compared with etcd's timestamps. With etcd 3.4
+ * and capnslog under systemd, Raft lines have both timestamps, and server lines have only the
+ * journal's. The offset between them is a whole number of minutes, because it comes from the time
+ * zone and year that the journal omits.
+ */
+export function alignJournalTimestamps(records: readonly LogRecord[]): void {
+  const shifts = new Map<LogTimestamp["basis"], Pick<LogTimestamp, "basis" | "ms">>();
+  for (const { timestamp, outer } of records) {
+    if (timestamp === null || outer === null || timestamp.basis === outer.basis) continue;
+    const ms = Math.round((timestamp.ms - outer.ms) / minuteMs) * minuteMs;
+    if (!shifts.has(outer.basis)) shifts.set(outer.basis, { basis: timestamp.basis, ms });
+  }
+  for (const timestamp of listTimestamps(records)) {
+    const shift = shifts.get(timestamp.basis);
+    if (shift) Object.assign(timestamp, { ms: timestamp.ms + shift.ms, basis: shift.basis });
+  }
 }

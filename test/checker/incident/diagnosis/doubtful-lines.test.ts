@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 
 import { buildIncidentReport } from "#checker/incident/render/report.ts";
-import { readHistoryFromStreams } from "#traces/logs/parse/read-logs.ts";
+import { readHistoryFromFiles } from "#traces/logs/parse/read-logs.ts";
 import { formatScreen, explain, type LogFiles } from "./causes.support.ts";
 
 const show = async (files: LogFiles): Promise<string> =>
@@ -40,7 +40,7 @@ test.for([
 test.for([bootstrap(a), ""])("a clock that is set back is no rotation (%#)", async (start) => {
   const stop = at("09:00:30", "N | pkg/osutil: received terminated signal, shutting down...");
   const chunks = [Buffer.from(start + follow(a) + stop)];
-  const read = await readHistoryFromStreams([{ name: "ash.log", chunks }]);
+  const read = await readHistoryFromFiles([{ name: "ash.log", chunks }]);
   expect(read.ok && read.value.members[0]!.raft[0]!.order).toBe(0);
 });
 

@@ -9,7 +9,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 
 import { test } from "vitest";
 
-import { readHistoryFromFiles } from "#traces/logs/parse/read-files.ts";
+import { readHistoryFromFiles } from "#traces/logs/parse/read-logs.ts";
 import { describeIncident } from "#checker/incident/render/findings.ts";
 
 const file = new URL("golden.txt", import.meta.url);

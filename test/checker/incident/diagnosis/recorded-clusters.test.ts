@@ -13,7 +13,7 @@ import {
 import { slowTest } from "#test/support/suite.ts";
 import { findFirstAfterTime, sliceByTime } from "#traces/logs/history/intervals.ts";
 import { filterElectionEventsByKind } from "#traces/logs/history/observations.ts";
-import { readHistoryFromFiles } from "#traces/logs/parse/read-files.ts";
+import { readHistoryFromFiles } from "#traces/logs/parse/read-logs.ts";
 
 /**
  * The error allowed in measured times, by the extension of the log files. The timestamps of a
