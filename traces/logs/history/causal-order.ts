@@ -4,6 +4,8 @@
  * correction for clock skew.
  */
 
+import { difference, sortBy } from "es-toolkit";
+
 import { estimateClockSkew, type ClockSkewEstimate } from "./clock-skew.ts";
 import type {
   LogHistory,
@@ -60,10 +62,8 @@ export function computeCausalOrder(history: LogHistory): CausallyOrderedEvents {
   const edges = findSendReceiveEdges(history);
   const clocks = estimateClockSkew(history, edges);
   const senderByLine = new Map(edges.flatMap((edge) => findSendingLine(edge, clocks)));
-  const all = mergeQueues(
-    history.members.map((member) => buildQueue(member, clocks)),
-    senderByLine,
-  );
+  const queues = history.members.map((member) => buildQueue(member, clocks));
+  const all = mergeQueues(queues, senderByLine);
   const byMember = new Map<string, HistoryEvent[]>(history.members.map(({ id }) => [id, []]));
   for (const event of all) byMember.get(event.member.id)?.push(event);
   return { all, byMember, clocks, senderByLine };
@@ -87,11 +87,10 @@ function findSendingLine(
   const isInTime = (line: RaftLogLine): boolean =>
     (clocks.toReferenceMs(from, line.timestamp) ?? Number.NaN) <=
     arrivedMs + halfResolutionMs(line) + halfResolutionMs(received);
-  const line = sent.findLast(isInTime) ?? sent[0];
+  const line = sent.findLast(isInTime) ?? sent[0]!;
   // A candidate repeats its requests, and its log may begin after the one that was received.
-  const sentMs = clocks.toReferenceMs(from, line?.timestamp ?? null) ?? Number.NaN;
-  if (!isCertain && sentMs > arrivedMs + maxClockErrorMs) return [];
-  return line === undefined ? [] : [[received, line]];
+  const sentMs = clocks.toReferenceMs(from, line.timestamp) ?? Number.NaN;
+  return !isCertain && sentMs > arrivedMs + maxClockErrorMs ? [] : [[received, line]];
 }
 
 interface QueuedLine extends Omit<HistoryEvent, "position" | "timeMs"> {
@@ -100,9 +99,7 @@ interface QueuedLine extends Omit<HistoryEvent, "position" | "timeMs"> {
 }
 
 function buildQueue(member: MemberHistory, clocks: ClockSkewEstimate): readonly QueuedLine[] {
-  const lines: readonly HistoryEvent["line"][] = [...member.raft, ...member.server].toSorted(
-    (a, b) => a.order - b.order,
-  );
+  const lines = sortBy([...member.raft, ...member.server], ["order"]);
   let rank = -Infinity;
   return lines.map((line, i) => {
     const ms = clocks.toReferenceMs(member.id, line.timestamp);
@@ -140,12 +137,11 @@ function mergeQueues(
       isBefore(b, a) ? b : a,
     );
     // Which request a lease line answers is a guess, which must not hold a log back for long.
-    const overdue = waiting.find(
+    const overdue = difference(waiting, ready).find(
       ({ line, ms }) =>
         line.source === "raft" &&
         line.parsed.kind === "leaseNotExpired" &&
-        (ms ?? Infinity) + maxClockErrorMs < earliest.rank &&
-        !ready.some((any) => any.line === line),
+        (ms ?? Infinity) + maxClockErrorMs < earliest.rank,
     );
     const next = overdue ?? earliest;
     const { member, line, ms } = next;

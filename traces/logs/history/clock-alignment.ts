@@ -11,11 +11,10 @@
 import { maxBy, median } from "es-toolkit";
 
 import { groupToMap } from "#traces/util/group.ts";
-import type { LogTimestamp } from "./history.ts";
+import type { LogTimestamp, MemberHistory } from "./history.ts";
 
 /** A log line that describes an event that other members also log. */
-export interface ClockAlignmentEvent {
-  readonly member: string;
+interface ClockAlignmentEvent {
   /**
    * Identifies the event. Lines of different members that have the same key may describe the same
    * event.
@@ -54,14 +53,9 @@ interface OffsetSample {
  * majority. Members whose offset cannot be determined are omitted.
  */
 export function estimateOffsetsFromAlignmentEvents(
-  events: readonly ClockAlignmentEvent[],
+  members: readonly MemberHistory[],
 ): Map<string, number> {
-  const logs = new Map(
-    [...groupToMap(events, ({ member }) => member)].map(([member, memberEvents]) => [
-      member,
-      groupToMap(memberEvents, ({ key, timestamp }) => `${timestamp.basis} ${key}`),
-    ]),
-  );
+  const logs = new Map(members.map((member) => [member.id, indexSharedEvents(member)]));
   const first = maxBy([...logs], ([, byKey]) => byKey.size)?.[0];
   if (first === undefined) return new Map();
   const offsets = new Map([[first, 0]]);
@@ -90,6 +84,30 @@ const findMajorityOffsetMs = (offsets: ReadonlyMap<string, number>): number =>
   [...offsets.values()].sort((a, b) => a - b)[Math.floor(offsets.size / 2)]!;
 
 type EventsByKey = ReadonlyMap<string, readonly ClockAlignmentEvent[]>;
+
+/**
+ * Finds the events that several etcd members log at nearly the same time. Both peers log a new
+ * stream between them, and every connected member logs a new leader.
+ */
+function indexSharedEvents({ id, raft, server }: MemberHistory): EventsByKey {
+  const events: ClockAlignmentEvent[] = [];
+  const isNew = server.some(
+    ({ event, process }) => process === 0 && event.kind === "started" && event.mode === "new",
+  );
+  const seenPeers = new Set<string>();
+  for (const { event, timestamp, process } of server) {
+    if (event.kind !== "streamUp" || timestamp === null) continue;
+    const isUnique = isNew && process === 0 && !seenPeers.has(event.peer);
+    events.push({ key: `stream ${[id, event.peer].sort().join(" ")}`, timestamp, isUnique });
+    seenPeers.add(event.peer);
+  }
+  for (const { parsed, timestamp } of raft) {
+    if (timestamp === null) continue;
+    if (parsed.kind === "electedLeader" || parsed.kind === "changedLeader")
+      events.push({ key: `leader ${parsed.fields.term}`, timestamp, isUnique: false });
+  }
+  return groupToMap(events, ({ key, timestamp }) => `${timestamp.basis} ${key}`);
+}
 
 function* pairEvents(
   own: EventsByKey,

@@ -7,11 +7,7 @@
 import { clamp, maxBy } from "es-toolkit";
 
 import { groupToMap } from "#traces/util/group.ts";
-import {
-  estimateOffsetsFromAlignmentEvents,
-  sharedEventToleranceMs,
-  type ClockAlignmentEvent,
-} from "./clock-alignment.ts";
+import { estimateOffsetsFromAlignmentEvents, sharedEventToleranceMs } from "./clock-alignment.ts";
 import type { LogHistory, MemberHistory, LogTimestamp, TimestampCompleteness } from "./history.ts";
 import type { SendReceiveEdge } from "./message-edges.ts";
 
@@ -53,11 +49,9 @@ export function estimateClockSkew(
   const bases = new Map(members.map((member) => [member.id, findMainBasis(member)]));
   const delays = edges.flatMap((edge) => measureDelay(edge, bases));
   const upperBounds = boundOffsets(reference, delays);
-  const lowerBounds = boundOffsets(
-    reference,
-    delays.map(({ from, to, ms }) => ({ from: to, to: from, ms })),
-  );
-  const aligned = estimateOffsetsFromAlignmentEvents(members.flatMap(listSharedEtcdEvents));
+  const reversed = delays.map(({ from, to, ms }) => ({ from: to, to: from, ms }));
+  const lowerBounds = boundOffsets(reference, reversed);
+  const aligned = estimateOffsetsFromAlignmentEvents(members);
   const clockOffsets = members
     .filter(({ id }) => id !== reference)
     .map(({ id: member }): ClockOffset => {
@@ -83,35 +77,6 @@ export function estimateClockSkew(
       return offsetMs === null ? null : timestamp.ms + timestamp.resolutionMs / 2 + offsetMs;
     },
   };
-}
-
-/**
- * Lists the events that several etcd members log at nearly the same time. Both peers log a new
- * stream between them, and every connected member logs a new leader.
- */
-function listSharedEtcdEvents({ id: member, raft, server }: MemberHistory): ClockAlignmentEvent[] {
-  const events: ClockAlignmentEvent[] = [];
-  const isNew = server.some(
-    ({ event, process }) => process === 0 && event.kind === "started" && event.mode === "new",
-  );
-  const seenPeers = new Set<string>();
-  for (const { event, timestamp, process } of server) {
-    if (event.kind !== "streamUp" || timestamp === null) continue;
-    const isUnique = isNew && process === 0 && !seenPeers.has(event.peer);
-    events.push({
-      member,
-      key: `stream ${[member, event.peer].sort().join(" ")}`,
-      timestamp,
-      isUnique,
-    });
-    seenPeers.add(event.peer);
-  }
-  for (const { parsed, timestamp } of raft) {
-    if (timestamp === null) continue;
-    if (parsed.kind === "electedLeader" || parsed.kind === "changedLeader")
-      events.push({ member, key: `leader ${parsed.fields.term}`, timestamp, isUnique: false });
-  }
-  return events;
 }
 
 /**

@@ -47,38 +47,27 @@ export function findSendReceiveEdges({ members }: LogHistory): readonly SendRece
  */
 function indexSentMessages({ raft }: MemberHistory): ReadonlyMap<string, readonly RaftLogLine[]> {
   const found = new Map<string, RaftLogLine[]>();
-  const add = (line: RaftLogLine, ...keys: readonly string[]): void => {
-    for (const key of keys) {
+  for (const line of raft) {
+    for (const key of listSentKeys(line.parsed)) {
       const known = found.get(key) ?? [];
       // One line per process is enough, except for vote requests, which a candidate repeats.
       if (known.at(-1)?.process !== line.process || key.startsWith("request")) known.push(line);
       found.set(key, known);
     }
-  };
-  for (const line of raft) {
-    const { parsed } = line;
-    switch (parsed.kind) {
-      case "sentVoteRequest": {
-        const { type, to, term, logTerm, index } = parsed.fields;
-        add(line, `request ${type} ${to} ${term}`, `request ${type} ${to} ${logTerm}/${index}`);
-        break;
-      }
-      case "castVote":
-      case "rejectedVote":
-        add(line, `response ${parsed.fields.type} ${parsed.fields.from} ${parsed.fields.term}`);
-        break;
-      case "becameLeader":
-        add(line, `lead ${parsed.fields.term}`, `term ${parsed.fields.term}`);
-        break;
-      case "becameCandidate":
-      case "becameFollower":
-      case "newRaft":
-        add(line, `term ${parsed.fields.term}`);
-        break;
-      default:
-    }
   }
   return found;
+}
+
+function listSentKeys({ kind, fields }: ParsedRaftLine): string[] {
+  if (kind === "sentVoteRequest") {
+    const { type, to, term, logTerm, index } = fields;
+    return [`request ${type} ${to} ${term}`, `request ${type} ${to} ${logTerm}/${index}`];
+  }
+  if (kind === "castVote" || kind === "rejectedVote")
+    return [`response ${fields.type} ${fields.from} ${fields.term}`];
+  if (kind === "becameLeader") return [`lead ${fields.term}`, `term ${fields.term}`];
+  const entersTerm = kind === "becameCandidate" || kind === "becameFollower" || kind === "newRaft";
+  return entersTerm ? [`term ${fields.term}`] : [];
 }
 
 /** What a receiver's line says about a message. */

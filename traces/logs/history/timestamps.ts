@@ -3,6 +3,8 @@
  * runtimes and log collectors.
  */
 
+import { sortBy } from "es-toolkit";
+
 import type { LogTimestamp } from "./history.ts";
 
 /**
@@ -11,7 +13,7 @@ import type { LogTimestamp } from "./history.ts";
 const placeholderYear = 1972;
 
 const time = String.raw`(?<hour>\d\d?):(?<minute>\d\d):(?<second>\d\d)(?:[.,](?<fraction>\d{1,9}))?`;
-const zone = String.raw`(?<zone>Z\b| ?[+-]\d\d:?\d\d\b| UTC\b| GMT\b)?`;
+const zone = String.raw`(?<zone>Z\b| ?(?<sign>[+-])(?<zoneHours>\d\d):?(?<zoneMinutes>\d\d)\b| UTC\b| GMT\b)?`;
 
 /**
  * The supported timestamp formats. Order matters, because a later pattern can match part of a
@@ -51,10 +53,7 @@ export function extractTimestamps(text: string): {
       rest = rest.slice(0, match.index) + " ".repeat(match[0].length) + rest.slice(end);
     }
   }
-  const timestamps = found
-    .toSorted((a, b) => a.offset - b.offset)
-    .map(({ timestamp }) => timestamp);
-  return { timestamps, rest };
+  return { timestamps: sortBy(found, ["offset"]).map(({ timestamp }) => timestamp), rest };
 }
 
 /**
@@ -73,38 +72,24 @@ export function parseTimestampField(value: unknown): LogTimestamp | null {
 }
 
 function buildTimestamp(groups: Readonly<Record<string, string | undefined>>): LogTimestamp | null {
-  const {
-    year,
-    day,
-    hour = "0",
-    minute = "0",
-    second = "0",
-    fraction = "",
-    half: meridiem,
-  } = groups;
-  if (groups["uptime"] !== undefined) {
-    const part = groups["uptime"].split(".")[1] ?? "";
-    const ms = Number(groups["uptime"]) * 1000;
-    return { ms, resolutionMs: inferResolutionMs(part), utcOffsetMs: 0, basis: "uptime" };
+  const { uptime, epoch, year, monthName, day, hour, minute, second, fraction = "", half } = groups;
+  if (uptime !== undefined) {
+    const resolutionMs = inferResolutionMs(uptime.split(".")[1]!);
+    return { ms: Number(uptime) * 1000, resolutionMs, utcOffsetMs: 0, basis: "uptime" };
   }
-  if (groups["epoch"] !== undefined) return parseEpochTimestamp(groups["epoch"]);
-  const { monthName } = groups;
-  const month =
-    monthName === undefined ? Number(groups["month"] ?? "1") : parseMonthName(monthName);
+  if (epoch !== undefined) return parseEpochTimestamp(epoch);
+  const month = parseMonth(monthName ?? groups["month"] ?? "1");
   if (month === null) return null;
   const hours =
-    meridiem === undefined ? Number(hour) : (Number(hour) % 12) + (/p/i.test(meridiem) ? 12 : 0);
-  const part = fraction === "" ? 0 : Number(`0.${fraction}`) * 1000;
-  const date = [
-    year === undefined ? placeholderYear : Number(year),
-    month - 1,
-    Number(day ?? "1"),
-  ] as const;
-  const ms = Date.UTC(...date, hours, Number(minute), Number(second)) + part;
-  const zoneText = groups["zone"]?.trim() ?? "";
-  const dated = year === undefined ? "localWithoutYear" : zoneText === "" ? "local" : "instant";
+    half === undefined ? Number(hour) : (Number(hour) % 12) + (/p/i.test(half) ? 12 : 0);
+  const date = [Number(year ?? placeholderYear), month - 1, Number(day ?? "1")] as const;
+  const ms =
+    Date.UTC(...date, hours, Number(minute), Number(second)) + Number(`0.${fraction}`) * 1000;
+  const { zone, sign, zoneHours = 0, zoneMinutes = 0 } = groups;
+  const dated = year === undefined ? "localWithoutYear" : zone === undefined ? "local" : "instant";
   const basis = day === undefined ? "timeOfDay" : dated;
-  const utcOffsetMs = parseZoneOffsetMs(zoneText);
+  const utcOffsetMs =
+    (sign === "-" ? -1 : 1) * (Number(zoneHours) * 60 + Number(zoneMinutes)) * 60_000;
   return { ms: ms - utcOffsetMs, resolutionMs: inferResolutionMs(fraction), utcOffsetMs, basis };
 }
 
@@ -127,14 +112,6 @@ function inferResolutionMs(fraction: string): number {
   return fraction.length > 3 ? 0.001 : 1;
 }
 
-/** Parses a zone such as "Z", "UTC", "+0530" or "+05:30" into milliseconds ahead of UTC. */
-function parseZoneOffsetMs(text: string): number {
-  const found = /^([+-])(\d\d):?(\d\d)$/.exec(text);
-  if (found === null) return 0;
-  const [, sign, hours, minutes] = found;
-  return (sign === "-" ? -1 : 1) * (Number(hours) * 60 + Number(minutes)) * 60_000;
-}
-
 /**
  * The locales whose month names are recognized. If a name is ambiguous, the earlier locale is used.
  */
@@ -145,10 +122,10 @@ const languages =
 let monthNames: Map<string, number> | null = null;
 
 /**
- * Parses a localized month name, as journalctl writes it. Returns null if the name is not
- * recognized.
+ * Parses a month's number, or its localized name as journalctl writes it. Returns null if the name
+ * is not recognized.
  */
-function parseMonthName(name: string): number | null {
+function parseMonth(name: string): number | null {
   const number = /^\d+/.exec(name);
   if (number !== null) return Number(number[0]);
   monthNames ??= buildMonthNames();
