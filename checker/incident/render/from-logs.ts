@@ -40,12 +40,10 @@ type NameOf = (id: string) => string;
  */
 export function buildLogTimeline(analysis: LogObservations, focusMs = 0): ExecutionTimeline {
   const historyEvents = selectLines(analysis, focusMs);
-  const members = [...analysis.history.members, ...analysis.history.absent].map(({ id, name }) => ({
-    name: name ?? id,
-    id,
-  }));
-  const names = new Map(members.map(({ id, name }) => [id, name]));
+  const { history } = analysis;
+  const names = new Map([...history.members, ...history.absent].map(({ id, name }) => [id, name]));
   const nameOf = (id: string): string => names.get(id) ?? id;
+  const members = [...names.keys()].map((id) => ({ name: nameOf(id), id }));
   const shown = historyEvents.filter(isShown);
   const ordered = orderStepsCausally(groupLines(shown), analysis.order.senderByLine);
   const ends = findProcessEnds(shown);
@@ -74,23 +72,23 @@ export function buildLogTimeline(analysis: LogObservations, focusMs = 0): Execut
       ({ line }) => analysis.interpretations.get(line)?.electionEvent ?? [],
     );
     begun.add(id);
-    const unlogged = inferLeaders(raftEvents, states).filter(
-      ([lead]) => !begun.has(lead) || lastSteps.get(lead)! < index,
-    );
     const before = current;
     const after = new Map(before);
-    for (const [memberId, state] of [...unlogged, [id, own] as const]) {
-      states.set(memberId, state);
-      after.set(nameOf(memberId), replaceMemberIdsDeeply(state, nameOf));
+    const setState = (member: string, state: PartialMemberState): void => {
+      states.set(member, state);
+      after.set(nameOf(member), replaceMemberIdsDeeply(state, nameOf));
+    };
+    // Infer a leader's state from its followers' lines, because the leader's own log may be missing.
+    for (const { lead, term } of raftEvents.filter((event) => event.kind === "follows")) {
+      if (lead === null || (states.get(lead)?.term ?? -1) >= term) continue;
+      if (!begun.has(lead) || lastSteps.get(lead)! < index)
+        setState(lead, describeLeader(lead, term));
     }
+    setState(id, own);
     current = after;
-    const events = replaceMemberIdsDeeply(
-      [
-        ...extractServerEvents(group, states.get(id)?.term, nameOf),
-        ...raftEvents.filter((event) => !isStartupConfiguration(event, group)),
-      ],
-      nameOf,
-    );
+    const relevant = raftEvents.filter((event) => !isStartupConfiguration(event, group));
+    const serverEvents = extractServerEvents(group, own.term, nameOf);
+    const events = replaceMemberIdsDeeply([...serverEvents, ...relevant], nameOf);
     const description =
       events.length > 0
         ? `${narrate([{ events }])}.`
@@ -155,15 +153,13 @@ function extractServerEvents(
   term: number | undefined,
   nameOf: NameOf,
 ): readonly TimelineEvent[] {
-  const member = group[0].member.id;
-  const verb = group[0].line.process > 0 ? "restarts" : "starts";
-  const text = `${verb}${term === undefined ? "" : ` at term ${term}`}`;
-  const [event] = group.flatMap(({ line }) => (line.source === "server" ? [line.event] : []));
-  const note = event === undefined ? null : describeServerEvent(event, nameOf);
-  return [
-    ...(isProcessStart(group) ? [{ kind: "starts", member, text } as const] : []),
-    ...(note === null ? [] : [{ kind: "note", member, text: note } as const]),
-  ];
+  const [{ member, line }] = group;
+  const events: TimelineEvent[] = [];
+  const text = `${line.process > 0 ? "restarts" : "starts"}${term === undefined ? "" : ` at term ${term}`}`;
+  if (isProcessStart(group)) events.push({ kind: "starts", member: member.id, text });
+  const note = line.source === "server" ? describeServerEvent(line.event, nameOf) : null;
+  if (note !== null) events.push({ kind: "note", member: member.id, text: note });
+  return events;
 }
 
 /**
@@ -198,17 +194,15 @@ function findProcessEnds(historyEvents: readonly HistoryEvent[]): ReadonlySet<Hi
 
 /** Groups log lines into steps, and returns the steps in the order of their first lines. */
 function groupLines(historyEvents: readonly HistoryEvent[]): readonly LogLinesOfStep[] {
-  const groups: [HistoryEvent, ...HistoryEvent[]][] = [];
-  const latest = new Map<string, [HistoryEvent, ...HistoryEvent[]]>();
-  for (const historyEvent of historyEvents) {
-    const currentGroup = latest.get(historyEvent.member.id);
-    if (currentGroup !== undefined && continuesStep(currentGroup, historyEvent)) {
-      currentGroup.push(historyEvent);
-      continue;
+  const groups: LogLinesOfStep[] = [];
+  const latest = new Map<MemberHistory, [HistoryEvent, ...HistoryEvent[]]>();
+  for (const event of historyEvents) {
+    const current = latest.get(event.member);
+    if (current !== undefined && continuesStep(current, event)) current.push(event);
+    else {
+      latest.set(event.member, [event]);
+      groups.push(latest.get(event.member)!);
     }
-    const group: [HistoryEvent, ...HistoryEvent[]] = [historyEvent];
-    groups.push(group);
-    latest.set(historyEvent.member.id, group);
   }
   return groups;
 }
@@ -239,19 +233,13 @@ const predecessorKinds: Partial<Readonly<Record<RaftLineKind, readonly RaftLineK
 };
 
 /** Returns true if the line continues the member's latest step. */
-function continuesStep(group: LogLinesOfStep, historyEvent: HistoryEvent): boolean {
-  const [first] = group;
-  const last = group.at(-1) ?? first;
-  if (first.line.process !== historyEvent.line.process) return false;
-  if (!isRaftHistoryEvent(historyEvent))
-    return !isRaftHistoryEvent(last) && last.line.text === historyEvent.line.text;
-  if (!isRaftHistoryEvent(last))
-    return (
-      isProcessStart(group) &&
-      group.length === 1 &&
-      isRaftStartupKind(historyEvent.line.parsed.kind)
-    );
-  const [{ parsed }, before] = [historyEvent.line, last.line.parsed];
+function continuesStep(group: LogLinesOfStep, { line }: HistoryEvent): boolean {
+  const last = group.at(-1)!.line;
+  if (last.process !== line.process) return false;
+  if (line.source === "server") return last.source === "server" && last.text === line.text;
+  const { parsed } = line;
+  if (last.source === "server")
+    return isProcessStart(group) && group.length === 1 && isRaftStartupKind(parsed.kind);
   switch (parsed.kind) {
     case "receivedVote":
       return parsed.fields.from === parsed.fields.node;
@@ -261,7 +249,7 @@ function continuesStep(group: LogLinesOfStep, historyEvent: HistoryEvent): boole
     case "changedLeader":
       return parsed.fields.lead === parsed.fields.node || adoptsTermFrom(group, parsed.fields.lead);
     default:
-      return predecessorKinds[parsed.kind]?.includes(before.kind) === true;
+      return predecessorKinds[parsed.kind]?.includes(last.parsed.kind) === true;
   }
 }
 
@@ -281,10 +269,8 @@ const adoptsTermFrom = (group: LogLinesOfStep, id: string): boolean =>
 
 /** Returns true if these are the first lines of a process. */
 function isProcessStart([{ member, line }]: LogLinesOfStep): boolean {
-  const process = member.processes[line.process];
-  const isFirst =
-    process?.first.file === line.location.file && process.first.line === line.location.line;
-  return isFirst && process.begins;
+  const { first, begins } = member.processes[line.process]!;
+  return begins && first.file === line.location.file && first.line === line.location.line;
 }
 
 /** Returns the member's state after the lines of a step. */
@@ -319,31 +305,15 @@ const logsLeaders = memoizeByObject(({ raft }: MemberHistory) =>
 const describeLeader = (lead: string, term: number | undefined): PartialMemberState =>
   completeState(lead, term === undefined ? { lead } : { lead, term });
 
-/**
- * Infers a leader's state from its followers' lines, because the leader's own log may be missing.
- */
-const inferLeaders = (
-  events: readonly TimelineEvent[],
-  states: ReadonlyMap<string, PartialMemberState>,
-): readonly (readonly [string, PartialMemberState])[] =>
-  events.flatMap((event) => {
-    if (event.kind !== "follows" || event.lead === null) return [];
-    const isNewTerm = (states.get(event.lead)?.term ?? -1) < event.term;
-    return isNewTerm ? [[event.lead, describeLeader(event.lead, event.term)] as const] : [];
-  });
-
 /** Infers each member's state before its first line, keyed by member ID. */
 function inferFirstStates(
   historyEvents: readonly HistoryEvent[],
   { interpretations }: LogObservations,
 ): Map<string, PartialMemberState> {
   const initial = new Map<string, PartialMemberState>();
-  for (const historyEvent of historyEvents) {
-    const { line } = historyEvent;
-    const { id } = historyEvent.member;
-    const stateBefore = isProcessStart([historyEvent])
-      ? {}
-      : interpretations.get(line)?.stateBefore;
+  for (const event of historyEvents) {
+    const { id } = event.member;
+    const stateBefore = isProcessStart([event]) ? {} : interpretations.get(event.line)?.stateBefore;
     if (stateBefore !== undefined && !initial.has(id))
       initial.set(id, completeState(id, stateBefore));
   }

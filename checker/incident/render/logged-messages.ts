@@ -8,6 +8,8 @@
  * step.
  */
 
+import { compact, minBy } from "es-toolkit";
+
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import {
   isRaftHistoryEvent,
@@ -85,14 +87,10 @@ export function orderStepsCausally(
       .get(from)
       ?.slice(-maxLookahead)
       .findLast(({ sends }) => sends.includes(key));
-    return [inFlight.get(`${from} ${key}`), upcoming]
-      .filter((sender) => sender !== undefined)
-      .filter(
-        (sender) =>
-          distanceMs(sender) <= pairingWindowMs &&
-          (sender.index ?? Infinity) >= (cause?.index ?? 0),
-      )
-      .toSorted((a, b) => distanceMs(a) - distanceMs(b))[0];
+    const senders = compact([inFlight.get(`${from} ${key}`), upcoming])
+      .filter((sender) => distanceMs(sender) <= pairingWindowMs)
+      .filter(({ index }) => (index ?? Infinity) >= (cause?.index ?? 0));
+    return minBy(senders, distanceMs);
   };
 
   const ordered: OrderedStep[] = [];
@@ -148,17 +146,9 @@ function toPendingStep(group: LogLinesOfStep): PendingStep {
 }
 
 function parseSend({ kind, fields }: ParsedRaftLine): string | null {
-  switch (kind) {
-    case "sentVoteRequest":
-      return `${fields.type} ${fields.to}`;
-    case "castVote":
-    case "rejectedVote":
-      return `${fields.type}Resp ${fields.from}`;
-    case "becameLeader":
-      return "MsgApp *";
-    default:
-      return null;
-  }
+  if (kind === "sentVoteRequest") return `${fields.type} ${fields.to}`;
+  if (kind === "castVote" || kind === "rejectedVote") return `${fields.type}Resp ${fields.from}`;
+  return kind === "becameLeader" ? "MsgApp *" : null;
 }
 
 function parseReceipt(parsed: ParsedRaftLine): LoggedMessage | null {
@@ -167,12 +157,7 @@ function parseReceipt(parsed: ParsedRaftLine): LoggedMessage | null {
   const outcome = ["lowerTerm", "leaseNotExpired"].includes(parsed.kind) ? "ignored" : "delivered";
   const reject =
     parsed.kind === "receivedVote" ? false : parsed.kind === "receivedVoteRejection" || null;
+  const { from, type, term } = receipt;
   // The first message that a new leader sends is a MsgApp.
-  return {
-    from: receipt.from,
-    type: receipt.type ?? "MsgApp",
-    term: receipt.term ?? 0,
-    outcome,
-    reject,
-  };
+  return { from, type: type ?? "MsgApp", term: term ?? 0, outcome, reject };
 }
