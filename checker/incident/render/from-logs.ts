@@ -155,7 +155,8 @@ function extractServerEvents(
 ): readonly TimelineEvent[] {
   const [{ member, line }] = group;
   const events: TimelineEvent[] = [];
-  const text = `${line.process > 0 ? "restarts" : "starts"}${term === undefined ? "" : ` at term ${term}`}`;
+  const verb = line.process > 0 ? "restarts" : "starts";
+  const text = `${verb}${term === undefined ? "" : ` at term ${term}`}`;
   if (isProcessStart(group)) events.push({ kind: "starts", member: member.id, text });
   const note = line.source === "server" ? describeServerEvent(line.event, nameOf) : null;
   if (note !== null) events.push({ kind: "note", member: member.id, text: note });

@@ -88,6 +88,9 @@ const quietMs = 5000;
 /** How many of a member's next lines are searched for the arrival of an earlier vote request. */
 const maxLinesAhead = 6;
 
+/** A damaged line may state any quorum, and so imply any number of members. */
+const maxImpliedMembers = 200;
+
 /** Returns the episodes in chronological order. The bootstrap of a new cluster is not one. */
 export const splitIntoEpisodes = (logs: LogObservations): LogEpisode[] =>
   new EpisodeSplitter(logs)
@@ -125,7 +128,8 @@ class EpisodeSplitter {
     const { members, absent, clusterSize } = logs.history;
     // Skip members whose ID is unknown, because they have no Raft lines to reproduce.
     const known = [...members, ...absent].filter(({ id }) => /^[0-9a-f]{1,16}$/.test(id));
-    while (known.length < (clusterSize ?? 3)) known.push({ id: "", name: "an unknown member" });
+    const size = Math.min(clusterSize ?? 3, maxImpliedMembers);
+    while (known.length < size) known.push({ id: "", name: "an unknown member" });
     this.#cursors = known
       .map(({ id, name }) => {
         const log = members.find((member) => member.id === id);
@@ -286,7 +290,6 @@ class EpisodeSplitter {
   #hasRequestInFlight(earlier: readonly EpisodeLine[]): boolean {
     return this.#cursors
       .flatMap(({ lines, next }) => lines.slice(next, next + maxLinesAhead))
-
       .map(({ line }) => this.#order.senderByLine.get(line))
       .some((sent) =>
         earlier.some(({ line, kind }) => line === sent && kind === "sentVoteRequest"),
@@ -311,11 +314,8 @@ class EpisodeSplitter {
 
 /** Leaves out the members that were removed before an episode, or added after it. */
 function dropNonMembers(members: readonly EpisodeMember[]): readonly EpisodeMember[] {
-  const mentioned = new Set(
-    members
-      .flatMap(({ lines }) => lines ?? [])
-      .flatMap(({ fields }) => Object.values<unknown>(fields)),
-  );
+  const lines = listEpisodeLines({ members });
+  const mentioned = new Set(lines.flatMap(({ fields }) => Object.values<unknown>(fields)));
   const kept = members.filter(({ id, isVoter }) => isVoter || mentioned.has(id));
   return kept.length < minTraceMembers ? members : kept;
 }

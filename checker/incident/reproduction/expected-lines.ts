@@ -47,8 +47,8 @@ export function selectLinesToReproduce({ id, raft, server }: MemberHistory): Log
   const lines = raft
     .filter(({ parsed }) => electionLineKinds.has(parsed.kind) || parsed.kind === "newRaft")
     .map((line, i, all) => ({
-      ...line.parsed,
       line,
+      ...line.parsed,
       beginsProcess: all[i - 1]?.process !== line.process,
       notBeforeMs: serverTimes.get(line.order - 1),
     })) as LogLineToReproduce[];

@@ -11,7 +11,7 @@ import { compact, isUndefined, maxBy, omitBy, sortBy } from "es-toolkit";
 import type { InitialMemberSpec, Scenario } from "#model/cluster/scenarios.ts";
 import { quorumSize } from "#model/raft/quorum.ts";
 import { isLeaderMessageType } from "#traces/format/election-events.ts";
-import { type LogLineToReproduce } from "./expected-lines.ts";
+import type { LogLineToReproduce } from "./expected-lines.ts";
 import {
   beginsMidElection,
   findMemberRestartedInEpisode,
@@ -170,13 +170,8 @@ export function findEpisodeOrigin(
   episode: LogEpisode,
   { cluster = [], memberOverrides, ...timers }: Scenario,
 ): { member: number; line: LogLineToReproduce; leadTicks: number } {
-  const restarted = findMemberRestartedInEpisode(episode);
-  if (restarted !== undefined)
-    return {
-      member: episode.members.indexOf(restarted),
-      line: restarted.restartLines.at(-1)!,
-      leadTicks: 0,
-    };
+  for (const [member, { restartLines }] of episode.members.entries())
+    if (restartLines.length > 0) return { member, line: restartLines.at(-1)!, leadTicks: 0 };
   const line = listEpisodeLines(episode)[0]!;
   const member = episode.members.findIndex(({ lines }) => lines?.[0] === line);
   const electionTick = memberOverrides?.[member + 1]?.electionTick ?? timers.electionTick;

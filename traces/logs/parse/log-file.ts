@@ -254,21 +254,30 @@ const startupStages: readonly RegExp[] = [
 /** Creates one record per event of a message. */
 function createRecords(
   { text, parsed, events, suffix, wrappers }: ExtractedLogMessage,
-  source: Pick<LogRecord, "location" | "origin" | "showsEtcd">,
+  {
+    location,
+    origin: heading,
+    showsEtcd = false,
+  }: Pick<LogRecord, "location" | "origin" | "showsEtcd">,
 ): readonly LogRecord[] {
-  const metadata = parseLogLineMetadata(wrappers);
+  const { origin, timestamp, outer, pid, family } = parseLogLineMetadata(wrappers);
   const fields = findInnermostFields(wrappers);
   const start =
     parsed?.kind === "newRaft"
       ? startupStages.length
       : startupStages.findIndex((pattern) => pattern.test(text));
+  // Objects that are created with spread syntax use more memory.
   const record = {
-    ...source,
-    ...metadata,
+    timestamp,
+    outer,
+    pid,
+    family,
+    location,
+    showsEtcd,
     text,
     parsed,
     event: null,
-    origin: metadata.origin ?? source.origin,
+    origin: origin ?? heading,
     owner: parsed === null ? parseLocalMemberId(text, fields) : loggingMemberIdOf(parsed),
     group: /\b(?:channel|group|shard|range)(?:_?id)?=([\w.-]+)/i.exec(suffix)?.[1] ?? null,
     stage: start === -1 ? null : start,
