@@ -73,14 +73,13 @@ const listFlags = ({ options }: Command): string[] =>
 function suggestSuffix(command: Command, flag: string): string | undefined {
   const toSetting = (name: string) =>
     name.toLowerCase().replaceAll(/^\W+(no|disable|enable)|\W/g, "");
-  const found = variantSuffixes.find(([suffix]) => toSetting(suffix) === toSetting(flag));
+  const found = [...variantSuffixes.keys()].find((suffix) => toSetting(suffix) === toSetting(flag));
   const isVariant = (word: string) =>
     findBuiltInVariant(word) || isModulePath(word) || isJsonFile(word);
   const given =
     command.name() === "replay" ? command.opts<{ on?: string }>().on : command.args.find(isVariant);
   return (
-    found &&
-    `A suffix of the variant changes that setting, as in ${given ?? "etcd-3.6"}${found[0]}.`
+    found && `A suffix of the variant changes that setting, as in ${given ?? "etcd-3.6"}${found}.`
   );
 }
 

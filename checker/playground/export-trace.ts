@@ -3,7 +3,7 @@
 import type { ClusterState } from "#model/cluster/system.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
-import { formatUnknownNameError } from "#traces/util/suggest.ts";
+import { getByName } from "#traces/util/suggest.ts";
 import { verifyTrace } from "#checker/replay/verify.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { findModuleScript } from "#checker/variants/load.ts";
@@ -70,9 +70,7 @@ export async function verifyAndExportTrace(
   where = "the trace",
   options: ExportOptions = {},
 ): Promise<string> {
-  const exporter = traceExporters.find(({ name }) => name === format);
-  if (exporter === undefined)
-    throw new UsageError(formatUnknownNameError("format", format, traceExporters));
+  const exporter = getByName("format", format, traceExporters);
   const found = verifyTrace(trace);
   if (!found.ok) throw new UsageError(`${where}: ${found.error}`);
   // The wording in the file is not verified, so it must not be shown as a result.

@@ -71,9 +71,9 @@ const historyResultSchema = strictObject({
   keys: countSchema,
   /** One violation for each key that is not linearizable, earliest first. */
   violations: Type.Array(violationSchema),
-  /** The number of keys that a limit left undecided. */
   /** Another initial value, in EDN, with which a history that has violations is linearizable. */
   linearizableFrom: Type.Optional(Type.String()),
+  /** The number of keys that a limit left undecided. */
   undecidedKeys: countSchema,
   stopReason: Type.Union([stringEnum("states", "time", "interrupted", "memory"), Type.Null()]),
   states: countSchema,

@@ -6,6 +6,7 @@
 import { isPlainObject, mapKeys, mapValues } from "es-toolkit";
 import Type, { type TSchema } from "typebox";
 
+import type { FaultyLinkWithBothEnds } from "#model/cluster/scenarios.ts";
 import { nameSchema, nullableNameSchema } from "./shared-types.ts";
 
 /** The fields that hold a member or none. The model has 0 for none, and a trace has null. */
@@ -46,6 +47,10 @@ export type Named<Value, Field = ""> = Value extends number
       : Value;
 
 type Members = readonly { readonly name: string }[];
+
+/** Writes a link as options and scenario files do: "a--b", or "a->b" for one direction. */
+export const formatNetworkLink = ({ from, to, oneWay }: Named<FaultyLinkWithBothEnds>): string =>
+  `${from}${oneWay ? "->" : "--"}${to}`;
 
 /** Replaces member numbers with names. */
 export const nameMembers = <Value>(value: Value, members: Members): Named<Value> =>

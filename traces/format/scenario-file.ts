@@ -2,11 +2,10 @@ import {
   initialStatesByScenario,
   listScenarioMembers,
   startsWithNewMember,
-  type FaultyLinkWithBothEnds,
   type Scenario,
 } from "#model/cluster/scenarios.ts";
 import type { ScenarioFile } from "./input-files.ts";
-import { nameMembers } from "./member-names.ts";
+import { formatNetworkLink, nameMembers } from "./member-names.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 
 /** Returns a file that spells out a built-in scenario or a generated start. */
@@ -27,8 +26,7 @@ export function toScenarioFile(scenario: Scenario): ScenarioFile {
   const needsVoters = cluster.some(({ log }) =>
     log.some(({ change }) => change !== undefined && change.kind !== "remove"),
   );
-  const formatLink = ({ from, to, oneWay }: FaultyLinkWithBothEnds): string =>
-    `${names[from - 1]}${oneWay ? "->" : "--"}${names[to - 1]}`;
+  const named = nameMembers(scenario, identities);
   return {
     format: "quorate-scenario",
     version: 2,
@@ -42,12 +40,11 @@ export function toScenarioFile(scenario: Scenario): ScenarioFile {
       "budgets",
     ]),
     targets: names.filter((_, i) => scenario.targets.includes(i + 1)),
-    ...(scenario.broken && { broken: scenario.broken.map(formatLink) }),
+    ...(named.broken && { broken: named.broken.map(formatNetworkLink) }),
     ...(needsVoters && { voters: names }),
     ...(startsWithNewMember(scenario) && { voters: names.slice(0, -1), learners: [] }),
-    ...(scenario.voters && { voters: scenario.voters.map((id) => names[id - 1]!) }),
-    ...(scenario.learners && { learners: scenario.learners.map((id) => names[id - 1]!) }),
-    ...(scenario.steps && { changes: nameMembers(scenario.steps, identities) }),
+    ...pickDefined(named, ["voters", "learners"]),
+    ...(named.steps && { changes: named.steps }),
     cluster,
   };
 }

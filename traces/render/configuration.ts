@@ -7,6 +7,7 @@ import { etcdVariants } from "#model/cluster/variants.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
+import { formatNetworkLink } from "#traces/format/member-names.ts";
 
 /** Returns the built-in variant that is closest to some rules, and the rules that differ from it. */
 export function findClosestVariant({ module, ...rules }: VersionRules) {
@@ -20,7 +21,7 @@ export function findClosestVariant({ module, ...rules }: VersionRules) {
 
 /** Describes the model of a trace as labeled values. */
 export function describeTraceConfiguration(trace: Trace) {
-  const { electionTick, tickMs, memberOverrides = {} } = trace.scenarioSettings;
+  const { electionTick, tickMs } = trace.scenarioSettings;
   const { delay, order, skew, timers, fairTimeouts } = trace.network;
   const timing =
     typeof delay === "number"
@@ -31,18 +32,21 @@ export function describeTraceConfiguration(trace: Trace) {
     skew === "async" ? "unbounded skew" : `skew up to ${formatCountWithNoun(skew, "tick")}`,
   ];
   if (fairTimeouts === false) clocks.push("timeouts may collide forever");
-  const overrides = Object.entries(memberOverrides).map(
-    ([name, rules]) => `${name} has ${listSettings(rules).join(", ")}`,
-  );
   return {
     Rules: describeRules(trace),
-    Overrides: overrides.join("; ") || "none",
+    Overrides: listOverrides(trace.scenarioSettings).join("; ") || "none",
     Start: describeStart(trace),
     Network: `${timing}, ${order === "fifo" ? "FIFO" : "with reordering"}`,
     Clocks: clocks.join(", "),
     Bounds: describeBounds(trace),
   };
 }
+
+/** Lists the members with rules of their own, as in "mn-1 has preVote=true". */
+export const listOverrides = ({ memberOverrides = {} }: Trace["scenarioSettings"]): string[] =>
+  Object.entries(memberOverrides).map(
+    ([name, own]) => `${name} has ${listSettings(own).join(", ")}`,
+  );
 
 const listSettings = (settings: object): string[] =>
   Object.entries(settings).map(([name, value]) => `${name}=${value}`);
@@ -65,7 +69,7 @@ function describeStart({ scenarioSettings }: Trace): string {
   const parts = [origin, cluster === undefined ? `${size}, term ${term}` : size];
   if (voters !== undefined) parts.push(formatCountWithNoun(voters.length, "voter"));
   for (const [state, links = []] of Object.entries({ broken, flapping: flappingLinks })) {
-    const names = links.map(({ from, to, oneWay }) => `${from}${oneWay ? "->" : "--"}${to}`);
+    const names = links.map(formatNetworkLink);
     if (state === "flapping" && names.length === members * (members - 1))
       parts.push("any link may break");
     else parts.push(...names.map((name) => `${name} ${state}`));

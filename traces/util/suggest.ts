@@ -3,6 +3,8 @@
 import { minBy } from "es-toolkit";
 import leven from "leven";
 
+import { UsageError } from "./usage-error.ts";
+
 /** Words that a new user may try, each with our names of commands, options or fields for it. */
 const synonyms: readonly (readonly [guess: RegExp, ...names: string[]])[] = [
   [/^(num)?(nodes?|servers|replicas|peers)$|^(n|(cluster)?size|nodecount)$/, "cluster", "members"],
@@ -95,6 +97,18 @@ export function formatUnknownNameError(
   const hint =
     similar.length > 0 ? `Did you mean ${similar.join(", ")}?` : `Known values: ${first}${end}`;
   return `unknown ${noun} "${name}". ${hint}`;
+}
+
+/** Returns the item with a name, or throws a `UsageError` that begins with `prefix` and suggests others. */
+export function getByName<Item extends { readonly name: string }>(
+  noun: string,
+  name: string,
+  items: readonly Item[],
+  prefix = "",
+): Item {
+  const found = items.find((item) => item.name === name);
+  if (found !== undefined) return found;
+  throw new UsageError(prefix + formatUnknownNameError(noun, name, items));
 }
 
 /** Returns the case-insensitive edit distance between the first 100 characters of two names. */

@@ -1,10 +1,12 @@
 /** Declares and parses the options that several commands share. */
 
 import { InvalidArgumentError, Option, type Command } from "commander";
+import Type from "typebox";
 
 import type { Scenario } from "#model/cluster/scenarios.ts";
-import { optionGroups, toFlagName, type FlagDefinition } from "#checker/plan/options/flags.ts";
+import { optionGroups, toFlagName } from "#checker/plan/options/flags.ts";
 import { parseDurationMs } from "#traces/util/duration.ts";
+import { modelOptionSchemas } from "#checker/plan/options/schema.ts";
 
 /** The callbacks through which a command prints its output and reports its exit code. */
 export interface CommandContext {
@@ -58,54 +60,45 @@ export const addQuietOption = (command: Command): Command =>
   command.option("--quiet", "do not report progress on standard error", false);
 
 /**
- * Adds a flag for each entry of the option table. Values are only converted here. They are
+ * Adds a flag for each entry of the option table. The model's options are only converted here. They are
  * validated against the table's schemas, like the options of the API and of a sweep.
  */
 export function addCheckOptions(command: Command): Command {
-  for (const [heading, definitions] of Object.entries(optionGroups)) {
+  for (const [heading, helps] of Object.entries(optionGroups)) {
     command.optionsGroup(heading);
-    for (const [name, definition] of Object.entries(definitions))
-      addFlags(command, toFlagName(name), definition);
+    for (const [name, help] of Object.entries(helps)) addFlags(command, name, help);
   }
   return command;
 }
 
-function addFlags(command: Command, flag: string, { syntax, help }: FlagDefinition): Command {
-  switch (syntax) {
-    case "n":
-      return command.option(
-        `${flag === "members" ? "--nodes, " : ""}--${flag} <n>`,
-        help,
-        (text) => (/^\d+$/.test(text) ? Number(text) : text),
-      );
-    case "name":
-      return command.option(`--${flag} <name>`, help);
-    case "list": {
-      const option = new Option(`--${flag} <list>`, help).argParser(collectRepeatedOption);
-      // Commander would take --no-reduction for the negation of a switch.
-      option.negate = false;
-      return command.addOption(option);
-    }
-    case "milliseconds":
-      return command.option(`--${flag} <time>`, help, parseWholeMilliseconds);
-    case "duration":
-      return command.option(`--${flag} <time>`, help, (text) =>
-        /^0(\.0+)?(m?s)?$/.test(text) ? 0 : (parseDurationMs(text, "ms") ?? text),
-      );
-    case "seconds":
-      return command.option(`--${flag} <time>`, help, parseDurationSeconds);
-    case "flag":
-      return command.option(`--${flag}`, help);
-    case "switch":
-      return command
-        .option(`--${flag}`, `enable ${help}`)
-        .option(`--no-${flag}`, `disable ${help}`);
-    case "negation":
-      // Commander would set the option to true, which is indistinguishable from a given value.
-      return command
-        .option(`--no-${flag}`, help)
-        .setOptionValue(new Option(`--no-${flag}`).attributeName(), undefined);
+const timeParsers: Readonly<Record<string, (text: string) => number | string>> = {
+  heartbeatInterval: parseWholeMilliseconds,
+  electionTimeout: parseWholeMilliseconds,
+  latency: (text) => (/^0(\.0+)?(m?s)?$/.test(text) ? 0 : (parseDurationMs(text, "ms") ?? text)),
+  maxSeconds: parseDurationSeconds,
+};
+
+/** The form of a flag's argument follows from the schema of its option, unless it is a time. */
+function addFlags(command: Command, name: string, help: string): Command {
+  const [flag, negation] = [`--${toFlagName(name)}`, `--no-${toFlagName(name)}`];
+  if (name in timeParsers) return command.option(`${flag} <time>`, help, timeParsers[name]!);
+  if (name === "maxStates") return command.option(`${flag} <n>`, help, createIntegerParser(1));
+  if (name === "preVote")
+    return command.option(flag, `enable ${help}`).option(negation, `disable ${help}`);
+  // Commander would set the option to true, which is indistinguishable from a given value.
+  if (name === "fairTimeouts")
+    return command.option(negation, help).setOptionValue(name, undefined);
+  const schema = modelOptionSchemas[name as keyof typeof modelOptionSchemas];
+  if (Type.IsBoolean(schema)) return command.option(flag, help);
+  if (name === "scenario" || "enum" in schema) return command.option(`${flag} <name>`, help);
+  if (Type.IsArray(schema)) {
+    const option = new Option(`${flag} <list>`, help).argParser(collectRepeatedOption);
+    // Commander would take --no-reduction for the negation of a switch.
+    option.negate = false;
+    return command.addOption(option);
   }
+  const parseCount = (text: string) => (/^\d+$/.test(text) ? Number(text) : text);
+  return command.option(`${name === "members" ? "--nodes, " : ""}${flag} <n>`, help, parseCount);
 }
 
 /** Adds the options that supply what logs may not state. */

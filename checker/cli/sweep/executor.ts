@@ -5,7 +5,7 @@ import { buildCheckReport } from "#checker/plan/results.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { check } from "#checker/plan/check.ts";
 import { getDefaultMaxSeconds, startLimits } from "#checker/plan/default-limits.ts";
-import { restoreTask, type CheckJob } from "#checker/plan/threads/job.ts";
+import { restoreTask } from "#checker/plan/threads/job.ts";
 import type { SweepJob } from "./plan.ts";
 import { WorkerPool } from "#checker/plan/threads/worker-pool.ts";
 
@@ -29,7 +29,7 @@ export type JobExecutor = (
 /** Runs a job of a sweep. A failure is an outcome, so that the other jobs can continue. */
 export async function runSweepJob(
   pool: WorkerPool,
-  { tasks, limits: asked }: CheckJob,
+  { tasks, limits: asked }: SweepJob,
   signal: AbortSignal,
 ): Promise<JobOutcome> {
   try {

@@ -7,6 +7,7 @@ import {
   jointSuffix,
   leaseReadsSuffix,
   selectJointRules,
+  withSetting,
   type RaftVariant,
 } from "#model/cluster/variants.ts";
 import type {
@@ -15,6 +16,7 @@ import type {
   VersionRules,
 } from "#model/raft/rules.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
+import { formatUnknownNameError } from "#traces/util/suggest.ts";
 
 /** Turns CheckQuorum off in a built-in variant, as programs other than etcd may. */
 export const noCheckQuorumSuffix = "+no-check-quorum";
@@ -44,9 +46,22 @@ const suffixesByRule: Record<Exclude<keyof VersionRules, ReleaseRule>, Suffixes>
 };
 
 /** Each suffix, with a function that returns the rules which it sets in a variant. */
-export const variantSuffixes = Object.values(suffixesByRule).flatMap((each) =>
-  Object.entries(each),
+export const variantSuffixes = new Map(
+  Object.values(suffixesByRule).flatMap((each) => Object.entries(each)),
 );
+
+/**
+ * Applies a suffix such as "+no-fsync" to a variant and to its base.
+ *
+ * @throws UsageError if the suffix is unknown, or the variant is too old for it.
+ */
+export function withSuffix(variant: RaftVariant, suffix: string): RaftVariant {
+  const rules = variantSuffixes.get(suffix)?.(variant);
+  if (rules !== undefined) return withSetting(variant, suffix, rules);
+  throw new UsageError(
+    `${variant.name}: ${formatUnknownNameError("suffix", suffix, [...variantSuffixes.keys()])}`,
+  );
+}
 
 /** Returns a note if a release has PreVote only in its library, so that no operator can turn it on. */
 export const describeMissingFlag = ({ base, rules }: RaftVariant): string | undefined =>
