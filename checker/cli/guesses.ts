@@ -74,13 +74,12 @@ function suggestSuffix(command: Command, flag: string): string | undefined {
   const toSetting = (name: string) =>
     name.toLowerCase().replaceAll(/^\W+(no|disable|enable)|\W/g, "");
   const found = [...variantSuffixes.keys()].find((suffix) => toSetting(suffix) === toSetting(flag));
+  if (!found || !["check", "play", "replay"].includes(command.name())) return undefined;
   const isVariant = (word: string) =>
     findBuiltInVariant(word) || isModulePath(word) || isJsonFile(word);
   const given =
     command.name() === "replay" ? command.opts<{ on?: string }>().on : command.args.find(isVariant);
-  return (
-    found && `A suffix of the variant changes that setting, as in ${given ?? "etcd-3.6"}${found}.`
-  );
+  return `A suffix of the variant changes that setting, as in ${given ?? "etcd-3.6"}${found}.`;
 }
 
 function suggestOption(command: Command, given: string): string | undefined {
@@ -92,22 +91,15 @@ function suggestOption(command: Command, given: string): string | undefined {
   if (flags.includes(flag)) return `${flag} takes no value.`;
   const owners = command.parent!.commands.filter((other) => listFlags(other).includes(flag));
   const ownerNames = formatList(owners.map((other) => `"quorate ${other.name()}"`));
-  return (
-    (command.name() === "incident" && isSetting.test(flag) ? whatIfAdvice : undefined) ??
+  if (command.name() === "incident" && isSetting.test(flag)) return whatIfAdvice;
+  const advice =
     askAbout(synonyms) ??
     findAdvice(optionAdvice[command.name()] ?? [], flag) ??
-    (["check", "play", "replay"].includes(command.name())
-      ? suggestSuffix(command, flag)
-      : undefined) ??
-    (owners.length > 0
-      ? `It is an option of ${ownerNames}.`
-      : askAbout(
-          suggestSimilarNames(
-            flag.slice(2),
-            flags.map((each) => each.slice(2)),
-          ).map((name) => `--${name}`),
-        ))
-  );
+    suggestSuffix(command, flag);
+  if (advice !== undefined) return advice;
+  if (owners.length > 0) return `It is an option of ${ownerNames}.`;
+  const names = flags.map((each) => each.slice(2));
+  return askAbout(suggestSimilarNames(flag.slice(2), names).map((name) => `--${name}`));
 }
 
 /** Makes an unknown command or option throw a `UsageError` with a suggestion. */

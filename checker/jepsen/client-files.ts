@@ -4,13 +4,10 @@ import { statSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { Readable } from "node:stream";
 
-import { err, type Result } from "#traces/util/result.ts";
+import { attemptAsync } from "es-toolkit";
+
 import { selectEventParser } from "./client-events.ts";
-import {
-  parseClientHistory,
-  type ClientHistory,
-  type HistoryReadingOptions,
-} from "./client-history.ts";
+import { parseClientHistory, type HistoryReadingOptions } from "./client-history.ts";
 import { decompress, type FileChunks } from "#traces/logs/files/lines.ts";
 import {
   describeUnreadablePath,
@@ -20,6 +17,7 @@ import {
   type StreamedLogFile,
 } from "#traces/logs/files/sources.ts";
 import { describeSystemError } from "#traces/util/format.ts";
+import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";
 
 export interface ClassifiedFile extends StreamedLogFile {
   readonly isHistory: boolean;
@@ -41,9 +39,7 @@ const headBytes = 1 << 20;
 const maxHistoryBytes = 256 << 20;
 
 /** Lists the files of each source, without consuming them. The path "-" is standard input. */
-export async function classifyFiles(
-  sources: readonly LogSource[],
-): Promise<Result<ClassifiedFile[]>> {
+export async function classifyFiles(sources: readonly LogSource[]): Promise<ClassifiedFile[]> {
   const files: ClassifiedFile[] = [];
   for (const source of sources) {
     const sourceName = nameOfSource(source);
@@ -59,10 +55,10 @@ export async function classifyFiles(
       }
     } catch (error) {
       const { path = sourceName } = error as NodeJS.ErrnoException;
-      return err(describeUnreadablePath(path, error));
+      throw new UsageError(describeUnreadablePath(path, error));
     }
   }
-  return { ok: true, value: files.map((file) => ({ ...file, isCopy: isCopy(file, files) })) };
+  return files.map((file) => ({ ...file, isCopy: isCopy(file, files) }));
 }
 
 /** The files in which Jepsen saves the one history of a run, the most exact first. */
@@ -94,49 +90,39 @@ async function bufferHead(stream: FileChunks): Promise<[head: FileChunks, whole:
 
 /** Decodes the first bytes of a file. Errors in its content are left for whoever reads all of it. */
 async function decodeHead(chunks: FileChunks): Promise<string> {
-  const parts: Uint8Array[] = [];
-  await collectBytes(chunks, headBytes, parts).catch((error: NodeJS.ErrnoException) => {
-    if (error.syscall === "open") throw error;
-  });
-  return new TextDecoder().decode(Buffer.concat(parts).subarray(0, headBytes));
+  const { bytes, error } = await readBytes(chunks, headBytes);
+  if (error?.syscall === "open") throw error;
+  return new TextDecoder().decode(bytes.subarray(0, headBytes));
 }
 
-/** Appends a file's decompressed content to `parts`. Returns false if it exceeds `maxBytes`. */
-async function collectBytes(
-  chunks: FileChunks,
-  maxBytes: number,
-  parts: Uint8Array[],
-): Promise<boolean> {
-  let bytes = 0;
-  for await (const part of decompress(chunks)) {
-    parts.push(part);
-    bytes += part.length;
-    if (bytes > maxBytes) return false;
-  }
-  return true;
+/** Reads a file's decompressed content until it ends, fails or exceeds `maxBytes`. */
+async function readBytes(chunks: FileChunks, maxBytes: number) {
+  const parts: Uint8Array[] = [];
+  let length = 0;
+  const [error] = await attemptAsync<void, NodeJS.ErrnoException>(async () => {
+    for await (const part of decompress(chunks)) {
+      parts.push(part);
+      length += part.length;
+      if (length > maxBytes) break;
+    }
+  });
+  return { bytes: Buffer.concat(parts), error };
 }
 
 /** Tests whether a file merely lies in the same directory as the histories, or repeats one. */
 export const isSkippedFile = ({ isHistory, isNamed, isCopy }: ClassifiedFile): boolean =>
   isCopy === true || (!isHistory && !isNamed);
 
-/** Reads and parses a plain or gzip-compressed history. */
-export async function readClientHistory(
-  file: ClassifiedFile,
-  options: HistoryReadingOptions,
-): Promise<Result<ClientHistory>> {
+/** Reads and parses a plain or gzip-compressed history. Throws `UsageError` if that fails. */
+export async function readClientHistory(file: ClassifiedFile, options: HistoryReadingOptions) {
   const { name, chunks, isHistory } = file;
-  if (!isHistory) return err(`${name}: expected a Jepsen history in EDN, JSON or text.`);
-  const parts: Uint8Array[] = [];
-  try {
-    if (!(await collectBytes(chunks, maxHistoryBytes, parts)))
-      return err(`${name}: expected at most ${maxHistoryBytes >> 20} MiB. Split it by key.`);
-  } catch (error) {
-    return err(`${name}: cannot be read (${describeSystemError(error)}).`);
-  }
-  return parseClientHistory(
-    name,
-    new TextDecoder().decode(Buffer.concat(parts.splice(0))),
-    options,
-  );
+  if (!isHistory) throw new UsageError(`${name}: expected a Jepsen history in EDN, JSON or text.`);
+  const { bytes, error } = await readBytes(chunks, maxHistoryBytes);
+  if (error) throw new UsageError(`${name}: cannot be read (${describeSystemError(error)}).`);
+  if (bytes.length > maxHistoryBytes)
+    throw new UsageError(
+      `${name}: expected at most ${maxHistoryBytes >> 20} MiB. Split it by key.`,
+    );
+  const text = new TextDecoder().decode(bytes);
+  return unwrapOrThrowUsageError(parseClientHistory(name, text, options));
 }

@@ -7,7 +7,6 @@ import type { Command } from "commander";
 import { saveReportFiles, sanitizeFileName } from "#traces/format/write.ts";
 import { resolveVariant } from "#checker/plan/options/setup.ts";
 import { findModuleScript } from "#checker/variants/load.ts";
-import { unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
 import { saveExport } from "./export.ts";
 import { createIntegerParser, type CommandContext } from "./options.ts";
 
@@ -30,7 +29,7 @@ export function addPlayCommand(program: Command, { out }: CommandContext): void 
         const { renderTracePage } = await import("#checker/playground/page.ts");
         const page = await renderTracePage(starts[0]!.trace, { starts }, script);
         if (options.out !== undefined) saveExport(file, page);
-        else unwrapOrThrowUsageError(saveReportFiles(dirname(file), new Map([[fileName, page]])));
+        else saveReportFiles(dirname(file), new Map([[fileName, page]]));
         const note =
           script === null ? "" : " It contains the module's code, and every file that it imports.";
         out(`Open ${file} in a browser.${note}`);

@@ -9,12 +9,12 @@ import { Option, type Command } from "commander";
 import { compact, groupBy, intersection, sumBy, uniq, uniqBy } from "es-toolkit";
 
 import { serializeQuorateDocument } from "#traces/format/write.ts";
-import type { SweepReport, SweepCell } from "#checker/cli/sweep/schema.ts";
+import type { SweepReport, SweepCell, SweepParameterName } from "#checker/cli/sweep/schema.ts";
 import { formatChance, formatEstimate } from "#checker/reports/estimate.ts";
 import { formatCountWithNoun, wrapText } from "#traces/util/format.ts";
 import { resolveVariant } from "#checker/plan/options/setup.ts";
 import { createThreadPoolExecutor, type JobOutcome } from "#checker/cli/sweep/executor.ts";
-import { readSweepPlan } from "#checker/cli/sweep/plan.ts";
+import { readSweepPlan, type SweepJob } from "#checker/cli/sweep/plan.ts";
 import { createRedisQueueExecutor, runRedisQueueWorker } from "#checker/cli/sweep/queue.ts";
 import { getQuorateSourceHash, openResultCache } from "#checker/cli/sweep/store.ts";
 import { loadUserFile, UsageError } from "#traces/util/usage-error.ts";
@@ -124,7 +124,7 @@ async function runSweepCommand(
     throw new UsageError("--variant has no effect without --worker. List variants in the plan.");
   if (options.jobs !== undefined && options.queue !== undefined)
     throw new UsageError("--jobs has no effect with a queue. Give it to each worker instead.");
-  const { found: report, hasUsageError } = await runSweepJobs(path, options, note);
+  const { report, hasUsageError } = await runSweepJobs(path, options, note);
   const formatters = {
     json: () => serializeQuorateDocument(report).trimEnd(),
     csv: () => formatCsvTable(buildSweepTable(report, true)),
@@ -147,7 +147,7 @@ async function runSweepJobs(
   path: string,
   { jobs = availableParallelism(), queue, store: directory, quiet }: SweepCommandOptions,
   note: CommandContext["note"],
-): Promise<{ found: SweepReport; hasUsageError: boolean }> {
+): Promise<{ report: SweepReport; hasUsageError: boolean }> {
   const { plan, cells } = loadUserFile("sweep plan", () => readSweepPlan(path));
   for (const { parameters, tasks } of cells)
     listTimeoutNotes(parameters.electionTimeout, tasks[0]!.setup.scenario).forEach(note);
@@ -165,16 +165,9 @@ async function runSweepJobs(
   const execute =
     queue === undefined
       ? createThreadPoolExecutor(jobs)
-      : createRedisQueueExecutor({
-          url: queue,
-          sourceVersion,
-          log: createLogger(quiet),
-        });
+      : createRedisQueueExecutor({ url: queue, sourceVersion, log: createLogger(quiet) });
   let hasUsageError = false;
-  const onOutcome: Parameters<typeof execute>[1] = (
-    { id },
-    { isUsageError = false, ...outcome },
-  ) => {
+  const onOutcome = ({ id }: SweepJob, { isUsageError = false, ...outcome }: JobOutcome) => {
     hasUsageError ||= isUsageError;
     outcomes.set(id, outcome);
     if (outcome.result !== null) store.put(id, outcome.result);
@@ -197,7 +190,7 @@ async function runSweepJobs(
     })),
     run: { uncachedJobs: missing.length, elapsedMs: Math.round(performance.now() - startMs) },
   };
-  return { found: report, hasUsageError };
+  return { report, hasUsageError };
 }
 
 function formatFooter({ cells, run = {} }: SweepReport): readonly string[] {
@@ -213,11 +206,9 @@ function formatFooter({ cells, run = {} }: SweepReport): readonly string[] {
  * Lists the parameters whose values differ between the cells of a sweep. A cell is one combination
  * of parameter values. The properties are left out, because each has a column of its own.
  */
-function listVariedParameters({ cells }: SweepReport): (keyof SweepCell["parameters"])[] {
-  const names = uniq(
-    cells.flatMap(({ parameters }) => Object.keys(parameters)),
-  ) as (keyof SweepCell["parameters"])[];
-  return names.filter(
+function listVariedParameters({ cells }: SweepReport): SweepParameterName[] {
+  const names = cells.flatMap(({ parameters }) => Object.keys(parameters) as SweepParameterName[]);
+  return uniq(names).filter(
     (name) =>
       name !== "property" && new Set(cells.map(({ parameters }) => parameters[name])).size > 1,
   );
@@ -323,13 +314,10 @@ function listResultCells(result: TaskResult, isCsv: boolean): [string, Cell][] {
   const isPlain = listQualifications(result).length === 0 && !result.assumes;
   if (isCsv && isPlain && verdict === "holds" && worst !== undefined)
     return [[property, String(worst)]];
-  if (recovery !== undefined && recovery.unrecovered.value > 0)
-    return [
-      [
-        property,
-        { verdict, text: `${verdict}, ${formatChance(recovery.unrecovered)} do not recover` },
-      ],
-    ];
+  if (recovery !== undefined && recovery.unrecovered.value > 0) {
+    const text = `${verdict}, ${formatChance(recovery.unrecovered)} do not recover`;
+    return [[property, { verdict, text }]];
+  }
   if (verdict !== "estimated") return [[property, toVerdictCell(result, describeResult(result))]];
   const { atLeast, meanMs, p99Ms } = recovery!;
   if (atLeast[0] !== undefined) return [[property, formatChance(atLeast[0].chance)]];

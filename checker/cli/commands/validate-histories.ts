@@ -28,7 +28,6 @@ import {
 } from "#checker/jepsen/render/linearizability.ts";
 import { formatCountWithNoun, formatList, wrapText } from "#traces/util/format.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import type { Result } from "#traces/util/result.ts";
 import { defaultMaxSeconds } from "#checker/plan/default-limits.ts";
 import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
@@ -61,20 +60,17 @@ export async function validateClientHistories(
   const histories: LinearizabilityResult[] = [];
   const errors: string[] = [];
   let fileKind: UsageError["fileKind"];
+  function keepError(error: unknown): undefined {
+    if (!(error instanceof UsageError)) throw error;
+    errors.push(error.message);
+  }
   const count = (verdict: LinearizabilityResult["verdict"]): number =>
     histories.filter((result) => result.verdict === verdict).length;
   const hasFailed = () => count("not-linearizable") > 0 || logs?.verdict === "violated";
   function formatJson(): string {
     const run = { seconds: (Date.now() - startMs) / 1000 };
-    const format = "quorate-linearizability";
-    return serializeQuorateDocument({
-      format,
-      version: 2,
-      histories,
-      ...(logs && { logs }),
-      skipped,
-      run,
-    }).trimEnd();
+    const report = { format: "quorate-linearizability", version: 2, histories, logs, skipped, run };
+    return serializeQuorateDocument(report).trimEnd();
   }
   for (const file of files) {
     if (isSkippedFile(file)) continue;
@@ -83,20 +79,18 @@ export async function validateClientHistories(
       text: options.format === "json" && histories.length > 0 ? formatJson() : "",
       exitCode: hasFailed() ? 1 : 3,
     }));
-    const history = await readClientHistory(file, options);
-    if (!history.ok) {
-      errors.push(history.error);
+    const history = await readClientHistory(file, options).catch(keepError);
+    if (history === undefined) {
       fileKind = "history";
       continue;
     }
-    let result = checkLinearizability(history.value, startSearch(defaultMaxSeconds));
+    let result = checkLinearizability(history, startSearch(defaultMaxSeconds));
     if (options.out !== undefined) {
-      const saved = await saveTimeline(history.value, result, options.out);
-      if (saved.ok) result = { ...result, html: saved.value };
-      else errors.push(saved.error);
+      const html = await saveTimeline(history, result, options.out).catch(keepError);
+      if (html !== undefined) result = { ...result, html };
     }
     histories.push(result);
-    if (options.format === "text") out(formatResult(history.value, result));
+    if (options.format === "text") out(formatResult(history, result));
   }
   if (options.format === "json" && histories.length > 0) out(formatJson());
   if (options.format === "text" && histories.length > 1) {
@@ -127,12 +121,12 @@ async function saveTimeline(
   history: ClientHistory,
   result: LinearizabilityResult,
   directory: string,
-): Promise<Result<string>> {
-  const { renderClientHistoryPage } = await import("#checker/jepsen/render/page.tsx");
+): Promise<string> {
+  const { renderClientHistoryPage } = await import("#checker/jepsen/render/client-history.tsx");
   const name = `${sanitizeFileName(basename(history.file))}.${hashForFileName(history)}.html`;
   const page = await renderClientHistoryPage(history, result);
-  const saved = saveReportFiles(directory, new Map([[name, page]]));
-  return saved.ok ? { ok: true, value: join(directory, name) } : saved;
+  saveReportFiles(directory, new Map([[name, page]]));
+  return join(directory, name);
 }
 
 function formatResult({ nemesis }: ClientHistory, result: LinearizabilityResult): string {

@@ -82,7 +82,7 @@ export async function runValidateLogsCommand(
     await import("#checker/incident/invariants/validate.ts");
   const { listRepairNotes } = await import("#checker/incident/render/repairs.ts");
   const { listSkipNotes, validateClientHistories } = await import("./validate-histories.ts");
-  const files = unwrapOrThrowUsageError(await classifyFiles(paths));
+  const files = await classifyFiles(paths);
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const others = files.filter(({ isHistory }) => !isHistory);
   const read = await readHistoryFromFiles(others, { members, onProgress: reportReading });

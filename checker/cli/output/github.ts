@@ -21,14 +21,13 @@ export function formatGithubAnnotations(report: CheckReport): string {
     ...formatTaskBounds(report),
   ];
   const notice = stripVTControlCharacters(paragraphs.map((lines) => lines.join("\n")).join("\n\n"));
+  const unreached = report.tasks.flatMap((task) => task.unreached ?? []);
   return [
     ...obstacles.map(formatAnnotation),
-    ...report.tasks
-      .flatMap(({ unreached = [] }) => unreached)
-      .map(
-        ({ file, line }) =>
-          `::warning file=${escapeProperty(file)},line=${line},title=quorate::No exhaustive search or proof executed this statement.`,
-      ),
+    ...unreached.map(
+      ({ file, line }) =>
+        `::warning file=${escapeProperty(file)},line=${line},title=quorate::No exhaustive search or proof executed this statement.`,
+    ),
     `::notice title=quorate::${escapeData(notice)}`,
   ].join("\n");
 }

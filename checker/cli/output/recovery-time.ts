@@ -2,7 +2,7 @@
 
 import { range, sumBy } from "es-toolkit";
 
-import type { RecoveryTimeEstimate } from "#checker/reports/check.ts";
+import type { PropertyResult, RecoveryTimeEstimate } from "#checker/reports/check.ts";
 import { formatChance, formatEstimate, formatEstimatedTime } from "#checker/reports/estimate.ts";
 import { wrapText } from "#traces/util/format.ts";
 
@@ -15,14 +15,16 @@ export const summarizeRecoveryTime = ({ atLeast: [tail], meanMs }: RecoveryTimeE
 export const describeTail = ({ p99Ms }: RecoveryTimeEstimate): string =>
   `99 % within ${formatEstimatedTime(p99Ms, 2)}`;
 
-/** Formats the statistics, and on request a histogram. */
-export function formatRecoveryDistribution(
+/** Formats the one distribution that all `RecoveryTime` results of a variant share. */
+export function formatRecoveryTimes(
   variant: string,
-  estimate: RecoveryTimeEstimate,
+  results: readonly PropertyResult[],
   hasHistogram: boolean,
 ): string[] {
-  const { distribution, meanMs, medianMs, p90Ms, p99Ms, campaigns, stepDowns } = estimate;
-  if (distribution.length === 0) return [];
+  const all = results.flatMap((result) => (result.variant === variant && result.recovery) || []);
+  const [estimate] = all;
+  if (estimate === undefined || estimate.distribution.length === 0) return [];
+  const { meanMs, medianMs, p90Ms, p99Ms, campaigns, stepDowns } = estimate;
   const [mean, median, p90, p99] = [meanMs, medianMs, p90Ms, p99Ms].map((ms) =>
     formatEstimatedTime(ms),
   );
@@ -34,7 +36,7 @@ export function formatRecoveryDistribution(
     const [rounds, depositions] = [campaigns, stepDowns].map((count) => formatEstimate(count));
     sentences.push(`On average, ${rounds} election rounds and ${depositions} step-downs`);
   } else sentences.push(`Chance of not recovering: ${formatChance(estimate.unrecovered)}`);
-  for (const { ms, chance } of estimate.atLeast)
+  for (const { ms, chance } of all.flatMap(({ atLeast }) => atLeast))
     sentences.push(`Chance of ${ms / 1000} s or more: ${formatChance(chance)}`);
   return [
     ...sentences.flatMap((sentence) => wrapText(`${sentence}.`, "", "  ")),

@@ -27,13 +27,9 @@ export function createStatusLine(): ProgressReporter & { readonly makeRoom: () =
     done();
     lastMs = performance.now();
   };
-  return {
-    note,
-    makeRoom,
-    print: (text) => {
-      makeRoom();
-      stream.write(`${text}\n`);
-    },
-    done,
+  const print = (text: string): void => {
+    makeRoom();
+    stream.write(`${text}\n`);
   };
+  return { note, makeRoom, print, done };
 }

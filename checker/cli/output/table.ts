@@ -61,12 +61,8 @@ export function colorVerdict(cell: Cell): string {
   return terminalColors[colors[cell.verdict]](cell.text);
 }
 
+const quoteForCsv = (text: string): string =>
+  /[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+
 export const formatCsvTable = ({ head, rows }: TextTable): string =>
-  [head, ...rows]
-    .map((row) =>
-      row
-        .map(textOf)
-        .map((cell) => (/[",\n]/.test(cell) ? `"${cell.replaceAll('"', '""')}"` : cell))
-        .join(","),
-    )
-    .join("\n");
+  [head, ...rows].map((row) => row.map(textOf).map(quoteForCsv).join(",")).join("\n");

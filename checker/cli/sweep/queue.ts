@@ -5,8 +5,8 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-
 import { hostname } from "node:os";
+import { once } from "node:events";
 
 import type * as BullMQ from "bullmq";
 import { uniq } from "es-toolkit";
@@ -90,7 +90,7 @@ export const createRedisQueueExecutor =
       }
     };
     try {
-      await Promise.race([runAll(), waitForAbort(signal)]);
+      await Promise.race([runAll(), once(signal, "abort")]);
     } finally {
       await Promise.race([queue.close(), sleep(closeTimeoutMs)]);
       await queue.disconnect();
@@ -106,15 +106,11 @@ export function validateJobOutcome(
   returned: unknown,
 ): JobOutcome {
   const { result = null, error, isUsageError } = Object(returned) as Record<string, unknown>;
-  if (result === null)
-    return {
-      result,
-      error:
-        typeof error === "string"
-          ? error
-          : "the job failed, but the worker did not report an error message",
-      ...(isUsageError === true ? { isUsageError } : {}),
-    };
+  if (result === null) {
+    const unexplained = "the job failed, but the worker did not report an error message";
+    const failure = { result, error: typeof error === "string" ? error : unexplained };
+    return isUsageError === true ? { ...failure, isUsageError } : failure;
+  }
   const parsed = parseJobResult(JSON.stringify(result));
   const variants = uniq(parsed?.results.map(({ variant }) => variant) ?? []);
   const matchesJob = variants.length === 1 && variants[0] === tasks[0]?.setup.variant.name;
@@ -149,19 +145,13 @@ export async function runRedisQueueWorker(
     maxStalledCount: 5,
   });
   logConnectionChanges(worker, log);
-  await waitForAbort(signal);
+  if (!signal.aborted) await once(signal, "abort");
   await pool.close();
   await Promise.race([worker.close(true), sleep(closeTimeoutMs)]);
 }
 
 /** The time limit for closing a connection, in case Redis is unreachable. */
 const closeTimeoutMs = 1_000;
-
-const waitForAbort = (signal: AbortSignal): Promise<void> =>
-  new Promise((resolve) => {
-    if (signal.aborted) resolve();
-    else signal.addEventListener("abort", () => resolve(), { once: true });
-  });
 
 /** Returns connection options that make the client retry commands until Redis is reachable. */
 const connectionOptions = (url: string) => ({

@@ -19,6 +19,7 @@ import {
 } from "./linearizability.ts";
 import { TimeAxisView, toCssPercent } from "#traces/render/html/chart.tsx";
 import { escapeInvisibleCharacters } from "#traces/render/html/page-data.ts";
+import { renderDocument } from "#traces/render/html/page.tsx";
 
 /** The number of operations that are drawn for a history without a violation. */
 const maxOverviewOperations = 200;
@@ -27,15 +28,12 @@ const contextOperations = 5;
 const maxNemesisEvents = 20;
 const minEventWidthPx = 36;
 
-interface ClientHistoryProps {
-  readonly history: ClientHistory;
-  readonly result: LinearizabilityResult;
-}
-
-export function ClientHistoryView({ history, result }: ClientHistoryProps) {
+/** Renders the HTML timeline of a client history, around its violations if it has any. */
+export function renderClientHistoryPage(history: ClientHistory, result: LinearizabilityResult) {
   const { operations } = history;
   const overview = operations.slice(0, maxOverviewOperations);
-  return (
+  return renderDocument(
+    formatHistoryVerdict(result),
     <main class="report">
       <h1>{escapeInvisibleCharacters(formatHistoryVerdict(result))}</h1>
       <p class="subtitle">{formatHistorySize(result)}.</p>
@@ -53,7 +51,7 @@ export function ClientHistoryView({ history, result }: ClientHistoryProps) {
           <OperationChart history={history} operations={overview} violation={null} />
         </section>
       )}
-    </main>
+    </main>,
   );
 }
 

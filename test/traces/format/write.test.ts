@@ -16,6 +16,7 @@ import {
 } from "#traces/format/write.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 
 function withTempDirectory(run: (directory: string) => void): void {
   const directory = mkdtempSync(join(tmpdir(), "quorate-write-"));
@@ -30,8 +31,7 @@ test("writes and overwrites a document without leaving temporary files", () => {
   withTempDirectory((directory) => {
     const out = join(directory, "new", "out");
     for (const name of [formatTraceFileName(toyLassoTrace), formatTraceFileName(toyLassoTrace)]) {
-      const written = writeFilesAtomic(out, [[name, serializeQuorateDocument(toyLassoTrace, out)]]);
-      assert.ok(written.ok, JSON.stringify(written));
+      writeFilesAtomic(out, [[name, serializeQuorateDocument(toyLassoTrace, out)]]);
       assert.equal(
         readFileSync(join(out, name), "utf8"),
         serializeQuorateDocument(toyLassoTrace, out),
@@ -41,22 +41,18 @@ test("writes and overwrites a document without leaving temporary files", () => {
   });
 });
 
-test("a failed write returns an error and leaves existing files intact", () => {
+test("a failed write throws and leaves existing files intact", () => {
   withTempDirectory((directory) => {
     mkdirSync(join(directory, "taken", "inner"), { recursive: true });
-    const failed = writeFilesAtomic(directory, [["taken", "{}"]]);
-    assert.ok(!failed.ok);
-    assert.match(failed.error, /taken: cannot be written \(.+\)\. Choose a writable directory/);
+    assert.throws(
+      () => writeFilesAtomic(directory, [["taken", "{}"]]),
+      /^UsageError: .*taken: cannot be written \(.+\)\. Choose a writable directory/,
+    );
     assert.deepEqual(readdirSync(directory), ["taken"]);
     writeFileSync(join(directory, "file"), "kept");
-    const belowFile = writeFilesAtomic(join(directory, "file"), [["x.json", "{}"]]);
-    assert.ok(!belowFile.ok);
-    assert.ok(
-      !writeFilesAtomic(directory, [
-        ["file", "new"],
-        ["no/folder", "{}"],
-      ]).ok,
-    );
+    assert.throws(() => writeFilesAtomic(join(directory, "file"), [["x.json", "{}"]]), UsageError);
+    const files = Object.entries({ file: "new", "no/folder": "{}" });
+    assert.throws(() => writeFilesAtomic(directory, files), UsageError);
     assert.deepEqual(readdirSync(directory), ["file", "taken"]);
     assert.equal(readFileSync(join(directory, "file"), "utf8"), "kept");
   });
