@@ -8,6 +8,8 @@ import { verifyTrace } from "#checker/replay/verify.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { findModuleScript } from "#checker/variants/load.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
+import { formatTraceAsLogLines } from "#traces/render/text-export.ts";
+import { formatTraceAsItf } from "#traces/render/itf.ts";
 
 interface ExportOptions {
   /** Where the result will be saved, if that is known. */
@@ -28,14 +30,9 @@ export interface TraceExporter {
   ) => Promise<string> | string;
 }
 
-/** The output formats. Each loads its renderer on demand. */
+/** The output formats. The renderer of pages is loaded on demand. */
 export const traceExporters: readonly TraceExporter[] = [
-  {
-    name: "log",
-    description: "etcd's log lines",
-    write: async (trace) =>
-      (await import("#traces/render/text-export.ts")).formatTraceAsLogLines(trace),
-  },
+  { name: "log", description: "etcd's log lines", write: formatTraceAsLogLines },
   {
     name: "html",
     description: "a self-contained, interactive HTML report",
@@ -48,8 +45,7 @@ export const traceExporters: readonly TraceExporter[] = [
   {
     name: "itf",
     description: "the Informal Trace Format of Apalache and Quint",
-    write: async (trace, states) =>
-      (await import("#traces/render/itf.ts")).formatTraceAsItf(trace, states),
+    write: formatTraceAsItf,
   },
   {
     name: "json",

@@ -2,7 +2,7 @@
 
 import Type from "typebox";
 
-import { scenarioNames, type InitialMemberSpec } from "#model/cluster/scenarios.ts";
+import { scenarioNames } from "#model/cluster/scenarios.ts";
 import type { FaultBudgets } from "#model/cluster/budgets.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import {
@@ -79,6 +79,7 @@ const fileMemberSchema = strictObject({
     ...initialMemberFieldSchemas,
     vote: nullableNameSchema,
     lead: nullableNameSchema,
+    /** What a leader remembers of each follower, by name. */
     progress: Type.Record(Type.String(), fileProgressSchema),
   }).properties,
   name: nameSchema,
@@ -87,18 +88,7 @@ const fileMemberSchema = strictObject({
     description: "an array of entry runs, each with a term and a last index",
   }),
 });
-type MemberWithNames = Omit<
-  InitialMemberSpec,
-  "vote" | "lead" | "log" | "progress" | "electionElapsed"
-> & {
-  vote: string | null;
-  lead: string | null;
-  log: readonly InferReadonly<typeof fileEntryRunSchema>[];
-  /** What a leader remembers of each follower, by name. */
-  progress: Readonly<Record<string, InferReadonly<typeof fileProgressSchema>>>;
-};
-export type ScenarioFileMember = Pick<MemberWithNames, "name" | "term" | "log"> &
-  Partial<MemberWithNames>;
+export type ScenarioFileMember = InferReadonly<typeof fileMemberSchema>;
 
 const fileLinksSchema = Type.Array(nameSchema, {
   description: 'an array of links such as "mn-0--mn-1" (both ways) or "mn-0->mn-1" (one way)',
@@ -167,7 +157,7 @@ export const scenarioFileSchema = withOptionalHeader(
        * the leader of its term, if there is one.
        */
       cluster: optional(
-        Type.Array(Type.Unsafe<ScenarioFileMember>(fileMemberSchema), {
+        Type.Array(fileMemberSchema, {
           description: `an array with the initial state of 2 to ${maxClusterSize} members`,
           minItems: 2,
           maxItems: maxClusterSize,

@@ -70,36 +70,35 @@ export const createIntegerSchema = (
 
 const controlCharacters = String.raw`\u0000-\u001f\u007f-\u009f\u2028\u2029`;
 const singleLinePattern = `^[^${controlCharacters}]*$`;
-const textLimits = { maxLength: 10_000, pattern: singleLinePattern };
-const nameLimits = { minLength: 1, maxLength: 200, pattern: singleLinePattern };
-const countDescription = "an integer from 0 to 9007199254740991";
-const textDescription = "one line of text without control characters";
-const nameDescription = "a name of 1 to 200 characters without control characters";
 
 /** The schema of a non-negative safe integer. */
-export const countSchema = createIntegerSchema(countDescription, 0);
+export const countSchema = createIntegerSchema("an integer from 0 to 9007199254740991", 0);
 /** The schema of a single line of text without control characters. */
-export const singleLineTextSchema = Type.String({ description: textDescription, ...textLimits });
-/** The schema of a non-empty name of up to 200 characters. */
-export const nameSchema = Type.String({ description: nameDescription, ...nameLimits });
-
-const orNull = <Value>(type: string, description: string, limits: object) =>
-  Type.Unsafe<Value | null>({ type: [type, "null"], description, ...limits });
-
-export const nullableCountSchema = orNull<number>("integer", `${countDescription}, or null`, {
-  minimum: 0,
-  maximum: Number.MAX_SAFE_INTEGER,
+export const singleLineTextSchema = Type.String({
+  description: "one line of text without control characters",
+  maxLength: 10_000,
+  pattern: singleLinePattern,
 });
-export const nullableTextSchema = orNull<string>(
-  "string",
-  `${textDescription}, or null`,
-  textLimits,
-);
-export const nullableNameSchema = orNull<string>(
-  "string",
-  `${nameDescription}, or null for none`,
-  nameLimits,
-);
+/** The schema of a non-empty name of up to 200 characters. */
+export const nameSchema = Type.String({
+  description: "a name of 1 to 200 characters without control characters",
+  minLength: 1,
+  maxLength: 200,
+  pattern: singleLinePattern,
+});
+
+function orNull<Schema extends TSchema & { type: string }>(schema: Schema, words = "or null") {
+  const description = `${(schema as { description?: string }).description}, ${words}`;
+  return Type.Unsafe<Static<Schema> | null>({
+    ...schema,
+    type: [schema.type, "null"],
+    description,
+  });
+}
+
+export const nullableCountSchema = orNull(countSchema);
+export const nullableTextSchema = orNull(singleLineTextSchema);
+export const nullableNameSchema = orNull(nameSchema, "or null for none");
 
 export const probabilitySchema = Type.Number({
   description: "a number from 0 to 1",

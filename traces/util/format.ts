@@ -4,9 +4,7 @@
 export function formatList(items: readonly string[]): string {
   const omitted = items.length - maxListedNames;
   const names = omitted < 2 ? items : [...items.slice(0, maxListedNames), `${omitted} others`];
-  return names.length < 2
-    ? names.join("")
-    : `${names.slice(0, -1).join(", ")} and ${names.at(-1) ?? ""}`;
+  return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
 }
 
 /**
@@ -44,13 +42,11 @@ export function wrapText(
   continuationPrefix: string,
   columns = defaultLineWidth,
 ): readonly string[] {
-  const lines = [firstPrefix];
-  let isEmpty = true;
-  for (const word of text.split(" ")) {
-    const line = lines.at(-1) ?? "";
-    if (!isEmpty && line.length + 1 + word.length > columns) lines.push(continuationPrefix + word);
-    else lines[lines.length - 1] = isEmpty ? line + word : `${line} ${word}`;
-    isEmpty = false;
+  const [first, ...rest] = text.split(" ");
+  const lines = [firstPrefix + first];
+  for (const word of rest) {
+    const fits = lines.at(-1)!.length + 1 + word.length <= columns;
+    lines.push(fits ? `${lines.pop()} ${word}` : continuationPrefix + word);
   }
   return lines;
 }

@@ -1,8 +1,7 @@
 /** Compares JSON values and locates their first difference. */
 
 /** Turns a path such as ".steps[0]" into "steps[0]". */
-export const stripLeadingDot = (path: string): string =>
-  path.startsWith(".") ? path.slice(1) : path;
+export const stripLeadingDot = (path: string): string => path.replace(/^\./, "");
 
 interface JsonDifference {
   /** A path such as `.steps[0].changes`, or "" for the root. */

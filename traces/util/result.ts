@@ -4,7 +4,4 @@ export type Result<T> =
   { readonly ok: true; readonly value: T } | { readonly ok: false; readonly error: string };
 
 /** Creates a failed `Result`. */
-export const err = (error: string): { readonly ok: false; readonly error: string } => ({
-  ok: false,
-  error,
-});
+export const err = (error: string) => ({ ok: false, error }) as const;

@@ -57,7 +57,7 @@ export const createFormatOption = (...names: readonly [string, ...string[]]): Op
   new Option("--format <format>", "output format").choices(names).default(names[0]);
 
 export const addQuietOption = (command: Command): Command =>
-  command.option("--quiet", "do not report progress on standard error", false);
+  command.option("--quiet", "do not report progress on standard error");
 
 /**
  * Adds a flag for each entry of the option table. The model's options are only converted here. They are
@@ -103,12 +103,13 @@ function addFlags(command: Command, name: string, help: string): Command {
 
 /** Adds the options that supply what logs may not state. */
 export const addLogOptions = (command: Command): Command =>
-  command.option(
-    "--member <name=id>",
-    "name of a member that the logs identify only by ID; may be repeated",
-    collectRepeatedOption,
-    [],
-  );
+  command
+    .option(
+      "--member <name=id>",
+      "name of a member that the logs identify only by ID; may be repeated",
+      collectRepeatedOption,
+    )
+    .setOptionValue("member", []);
 
 /** etcd's server does not start with a shorter election timeout. */
 export const minServerElectionTick = 5;

@@ -51,7 +51,7 @@ interface SweepCommandOptions {
   readonly queue?: string;
   readonly store?: string;
   readonly format: "text" | "json" | "csv";
-  readonly quiet: boolean;
+  readonly quiet?: boolean;
   readonly worker?: true;
   /** The variant modules that a worker loads. A job that needs any other module fails. */
   readonly variant?: readonly string[];
@@ -89,20 +89,18 @@ export function addSweepCommand(program: Command, context: CommandContext): void
     });
 }
 
-const createLogger = (isQuiet: boolean) => (text: string) =>
+const createLogger = (isQuiet?: boolean) => (text: string) =>
   createProgressReporter(isQuiet).print(`quorate: ${text}`);
 
 /** Runs the jobs of other sweeps until the process is stopped. */
 async function runWorkerCommand(options: SweepCommandOptions): Promise<void> {
   const { queue: url, jobs = availableParallelism(), variant = [], quiet } = options;
   if (url === undefined) throw new UsageError("--worker requires --queue or QUORATE_QUEUE.");
-  for (const name of variant) {
-    if (resolveVariant(name).rules.module === undefined) {
-      throw new UsageError(
-        `--variant ${name}: expected a variant module. Other variants do not need this option.`,
-      );
-    }
-  }
+  const plain = variant.find((name) => resolveVariant(name).rules.module === undefined);
+  if (plain !== undefined)
+    throw new UsageError(
+      `--variant ${plain}: expected a variant module. Other variants do not need this option.`,
+    );
   await runRedisQueueWorker(
     { url, sourceVersion: getQuorateSourceHash(), log: createLogger(quiet) },
     jobs,
@@ -273,10 +271,8 @@ function renameVariant(cell: SweepCell): SweepCell {
 /** Counts the states of the searches. A sample has steps instead. */
 function formatStates(cells: readonly SweepCell[]): string {
   const results = cells.flatMap(({ result }) => result ?? []);
-  const states = sumBy(
-    results.flatMap(({ explorations }) => explorations),
-    (search) => (search.executions === undefined ? search.states : 0),
-  );
+  const searches = results.flatMap(({ explorations }) => explorations);
+  const states = sumBy(searches, (search) => (search.executions === undefined ? search.states : 0));
   const isStopped = results.some(
     ({ tasks, explorations }) =>
       tasks.some(({ complete }) => !complete) &&

@@ -34,11 +34,10 @@ import { UsageError } from "#traces/util/usage-error.ts";
 import { formatTerminalTable } from "#checker/cli/output/table.ts";
 import { formatReportNote } from "#checker/cli/output/validation-report.ts";
 import { setPartialReport, startCommandClock } from "#checker/cli/output/supervisor.ts";
+import type { SearchLimitOptions } from "#checker/plan/options/schema.ts";
 
-interface HistoryOptions extends HistoryReadingOptions {
+interface HistoryOptions extends HistoryReadingOptions, SearchLimitOptions {
   readonly format: "text" | "json";
-  readonly maxSeconds?: number;
-  readonly maxStates?: number;
   readonly out?: string;
 }
 

@@ -42,21 +42,18 @@ export function renderClientHistoryPage(history: ClientHistory, result: Lineariz
           Note: {note}.
         </p>
       ))}
-      {result.violations.slice(0, maxShownViolations).map((violation) => (
-        <ViolationView key={violation.operation.key} history={history} violation={violation} />
-      ))}
+      {result.violations.slice(0, maxShownViolations).map((each) => drawViolation(history, each))}
       {result.violations.length === 0 && overview.length > 0 && (
         <section>
           <h2>{overview.length < operations.length && `First ${overview.length} `}operations</h2>
-          <OperationChart history={history} operations={overview} violation={null} />
+          {drawChart(history, overview, null)}
         </section>
       )}
     </main>,
   );
 }
 
-function ViolationView(props: { history: ClientHistory; violation: LinearizabilityViolation }) {
-  const { history, violation } = props;
+function drawViolation(history: ClientHistory, violation: LinearizabilityViolation) {
   const { operation, involved } = violation;
   const context = history.operations
     .filter(({ key, invokedAt }) => key === operation.key && invokedAt < operation.completedAt!)
@@ -67,7 +64,7 @@ function ViolationView(props: { history: ClientHistory; violation: Linearizabili
     <section>
       <h2>Violation</h2>
       <p class="warning">{describeViolation(violation)}</p>
-      <OperationChart history={history} operations={operations} violation={violation} />
+      {drawChart(history, operations, violation)}
       <table>
         <caption>The operations involved</caption>
         <tr>
@@ -87,14 +84,12 @@ function ViolationView(props: { history: ClientHistory; violation: Linearizabili
   );
 }
 
-interface ChartProps {
-  readonly history: ClientHistory;
-  readonly operations: readonly ClientOperation[];
-  readonly violation: LinearizabilityViolation | null;
-}
-
 /** Spaces the events evenly, because only their order matters for linearizability. */
-function OperationChart({ history, operations, violation }: ChartProps) {
+function drawChart(
+  history: ClientHistory,
+  operations: readonly ClientOperation[],
+  violation: LinearizabilityViolation | null,
+) {
   const lineAt = new Map<number, number>();
   for (const { invokedAt, completedAt, line, completionLine } of operations) {
     lineAt.set(invokedAt, line);

@@ -2,18 +2,17 @@
 
 import assert from "node:assert/strict";
 
-import { h } from "preact";
 import { renderToString } from "preact-render-to-string";
 import { test } from "vitest";
 
 import type { Trace } from "#traces/format/documents.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
-import { TraceSummaryPanel } from "#traces/render/html/step-panel.tsx";
+import { renderTraceSummary } from "#traces/render/html/step-panel.tsx";
 import { figure8Trace } from "#test/checker/playground/traces.ts";
 
 function readCommand(trace: Trace): string | undefined {
-  const props = { trace, timeline: buildTraceTimeline(trace), jsonPath: "a.json" };
-  const html = renderToString(h(TraceSummaryPanel, props));
+  const data = { kind: "trace", trace, violations: [], options: { jsonPath: "a.json" } } as const;
+  const html = renderToString(renderTraceSummary(data, buildTraceTimeline(trace)));
   return /class="command">(.*?)<\/code>/.exec(html)?.[1]!.replaceAll(/<[^>]*>/g, "");
 }
 
