@@ -31,7 +31,7 @@ const synonyms: readonly (readonly [guess: RegExp, ...names: string[]])[] = [
   [/^(runs|samples|iterations)$/, "effort"],
   [/^(debug|v)$/, "verbose"],
   [/^fast$/, "quick"],
-  [/^(invariants?|propert(y|ies)|props?)$/, "property", "properties"],
+  [/^(invariants?|propert(y|ies)|props?|maxrounds)$/, "property", "properties"],
   [/^(base|from)$/, "extends"],
   [/^(state|status|down|up)$/, "role", "condition"],
   [/^(overrides|rules|prevote)$/, "memberOverrides"],
