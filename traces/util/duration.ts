@@ -35,5 +35,6 @@ export function parseDurationMs(text: string, defaultUnit: "ms" | "s"): number |
     ? text + defaultUnit
     : text.replace(/ (?=[hms])/, "").replace("min", "m");
   if (!/^(\d{1,15}(\.\d{1,15})?(ms|[hms]))+$/.test(duration)) return null;
-  return parseGoDurationMs(duration) || null;
+  // In floating point, 2.01 s would not be a whole number of milliseconds.
+  return Number(parseGoDurationMs(duration)!.toPrecision(15)) || null;
 }
