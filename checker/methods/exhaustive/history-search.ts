@@ -104,9 +104,9 @@ class OwnVoteMonitor {
     for (const message of sent)
       if (!isMessageType(message.type) && (message.term !== term || message.to !== vote))
         this.#unrecorded.add(toBallotKey(message));
-    if (received === undefined || isMessageType(received.type) || before.role !== "candidate")
-      return;
-    if (after.role === "leader" || countVotes(after) > countVotes(before))
+    if (received === undefined || isMessageType(received.type)) return;
+    const isTallied = before.role === "candidate" && countVotes(after) > countVotes(before);
+    if (isTallied || rules.becomesLeader({ before, after }))
       this.#counted.set(toBallotKey(received), received);
   }
 
@@ -120,10 +120,12 @@ class OwnVoteMonitor {
 
 const countVotes = ({ votes }: NodeState): number => votes.filter(({ granted }) => granted).length;
 
-/** Identifies a message without its sender, and without the terms and indexes that a search renumbers. */
+/** Identifies a message without its sender, its receiver, and the terms and indexes that a search renumbers. */
 const toBallotKey = memoizeByObject(({ type, to, reject, context, own = {} }: Message): string => {
   const fields = Object.entries(own).filter(([name]) => classifyOwnField(name) === null);
-  return JSON.stringify([type, to, reject, context, fields.sort()]);
+  // A vote that is announced to all members names its candidate, and only that one counts it.
+  const values = fields.sort().map(([name, value]) => (value === to ? name : [name, value]));
+  return JSON.stringify([type, reject, context, values]);
 });
 
 const premisesOfOrder = [
