@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { describeStepViolation } from "#checker/methods/exhaustive/concretize.ts";
+import { describeStepViolation } from "#checker/methods/exhaustive/invariant-search.ts";
 import { buildModelSetup } from "#test/support/model.ts";
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import { listEnabledSteps } from "#model/cluster/path.ts";

@@ -8,10 +8,6 @@ import {
   commitMonotonicInvariant,
   committedEntriesSurviveInvariant,
   electionSafetyInvariant,
-  hasLeaderWithQuorum,
-  isLeaderFollowedByAll,
-  isLogCommittedOnAll,
-  isLogReplicatedToAll,
   leaderAppendOnlyInvariant,
   leaderCompletenessInvariant,
   linearizableReadsInvariant,
@@ -22,6 +18,12 @@ import {
   voteOncePerTermInvariant,
   type ClusterInvariant,
 } from "#checker/properties/invariants.ts";
+import {
+  hasLeaderWithQuorum,
+  isLeaderFollowedByAll,
+  isLogCommittedOnAll,
+  isLogReplicatedToAll,
+} from "#checker/properties/leaders.ts";
 import {
   propertyCatalog,
   findInvariant,

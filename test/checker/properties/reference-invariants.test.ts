@@ -12,7 +12,7 @@ import fc from "fast-check";
 import { test } from "vitest";
 
 import { computeSuccessors } from "#model/system/successors.ts";
-import { describeStepViolation } from "#checker/methods/exhaustive/concretize.ts";
+import { describeStepViolation } from "#checker/methods/exhaustive/invariant-search.ts";
 import { safetyProperties } from "#checker/properties/properties.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
 import { overrideSearchConfig } from "#model/cluster/config.ts";

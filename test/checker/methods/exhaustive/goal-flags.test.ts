@@ -11,7 +11,7 @@ import {
   isLeaderFollowedByAll,
   isLogCommittedOnAll,
   isLogReplicatedToAll,
-} from "#checker/properties/invariants.ts";
+} from "#checker/properties/leaders.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import type { ModelOptions } from "#checker/plan/options/schema.ts";
 import { exploreWithTestDefaults } from "#test/checker/explore/search-helpers.ts";
