@@ -16,10 +16,13 @@ export function readInputFile(path: string): string {
 /** Returns null if a path leads nowhere, for whatever reason. */
 export const tryStat = (path: string) => attempt(() => statSync(path, { bigint: true }))[1];
 
-/** @throws UsageError if the command has read this file, under any name. */
+/** Tests whether the command has read this file, under any name. */
+export function isInputFile(path: string): boolean {
+  const [file, ...inputs] = [path, ...inputPaths].map(tryStat);
+  return inputs.some((input) => file && input?.dev === file.dev && input.ino === file.ino);
+}
+
 export function rejectInputAsOutput(path: string): void {
-  const file = tryStat(path);
-  const inputs = file === null ? [] : [...inputPaths].map(tryStat);
-  if (inputs.some((input) => input?.dev === file!.dev && input.ino === file!.ino))
+  if (isInputFile(path))
     throw new UsageError(`${path}: that file is an input of this command. Name another in --out.`);
 }
