@@ -92,6 +92,11 @@ export class Limits {
     return this.with({ deadlineMs: Math.min(this.options.deadlineMs, this.options.nowMs() + ms) });
   }
 
+  /** Returns limits that end a search at this many states, or with these if that is sooner. */
+  withinStates(states: number): Limits {
+    return this.with({ maxStates: Math.min(this.options.maxStates, states) });
+  }
+
   /** Returns limits with this fraction of the remaining time. */
   share(fraction: number): Limits {
     return this.within(fraction * this.remainingMs);

@@ -23,6 +23,7 @@ export class Dice {
     return uniformInt(this.#generator, 0, count - 1);
   }
 
+  /** It draws nothing for 0, so a fault that is switched off does not change what a seed selects. */
   happens(percent: number): boolean {
     return percent > 0 && this.roll(100) < percent;
   }

@@ -98,33 +98,26 @@ export class BfsPathFinder {
    */
   find(from: number, visitor: EdgeVisitor): GraphPath | null {
     if (from >= this.#graph.states) return null;
-    this.#queue[0] = from;
-    this.#parentEdges[from] = root;
-    const { last, reached } = this.#search(visitor);
-    const path = last === null ? null : this.#reconstructPath(last);
-    for (let i = 0; i < reached; i += 1) this.#parentEdges[this.#queue[i]!] = unvisited;
-    return path;
-  }
-
-  /**
-   * Runs one search. Returns the accepted edge (`last`, null if there is none) and the number of
-   * states reached.
-   */
-  #search(visitor: EdgeVisitor): { readonly last: number | null; readonly reached: number } {
     const { states, starts, targets } = this.#graph;
     const parentEdges = this.#parentEdges;
     const queue = this.#queue;
+    queue[0] = from;
+    parentEdges[from] = root;
+    let path: GraphPath | null = null;
     let reached = 1;
     let length = 1;
     let levelEnd = 1;
-    for (let i = 0; i < reached; i += 1) {
+    search: for (let i = 0; i < reached; i += 1) {
       if ((i & 0xffff) === 0) this.#graph.throwIfAborted?.();
       const source = queue[i]!;
       const end = starts[source + 1]!;
       for (let edge = starts[source]!; edge < end; edge += 1) {
         const target = targets[edge]!;
         const decision = visitor(edge, source, target, length);
-        if (decision === "accept") return { last: edge, reached };
+        if (decision === "accept") {
+          path = this.#reconstructPath(edge);
+          break search;
+        }
         if (decision === "ignore" || target >= states || parentEdges[target] !== unvisited)
           continue;
         parentEdges[target] = edge + 1;
@@ -135,18 +128,16 @@ export class BfsPathFinder {
       length += 1;
       levelEnd = reached;
     }
-    return { last: null, reached };
+    for (let i = 0; i < reached; i += 1) parentEdges[queue[i]!] = unvisited;
+    return path;
   }
 
   #reconstructPath(last: number): GraphPath {
-    const edges = [last];
+    const edges: number[] = [];
     const states = [this.#graph.targets[last]!];
-    for (;;) {
-      const source = findEdgeSource(this.#graph, edges.at(-1) ?? last);
-      states.push(source);
-      const parentEdge = this.#parentEdges[source]!;
-      if (parentEdge === root) break;
-      edges.push(parentEdge - 1);
+    for (let parent = last + 1; parent !== root; parent = this.#parentEdges[states.at(-1)!]!) {
+      edges.push(parent - 1);
+      states.push(findEdgeSource(this.#graph, parent - 1));
     }
     return { states: states.reverse(), edges: edges.reverse() };
   }
@@ -181,11 +172,9 @@ export function findShortLasso(
   { excludedLabels, isRequiredEdge, isPreferred }: LassoSearchOptions,
 ): Lasso | null {
   if (isPreferred !== undefined) {
-    const isPreferredEdge = (edge: number, source: number): boolean =>
-      isPreferred(source) && isRequiredEdge(edge, source);
     const preferred = findShortLasso(graph, componentOf, {
       excludedLabels,
-      isRequiredEdge: isPreferredEdge,
+      isRequiredEdge: (edge, source) => isPreferred(source) && isRequiredEdge(edge, source),
     });
     if (preferred !== null) return preferred;
   }

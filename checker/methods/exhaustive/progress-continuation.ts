@@ -52,7 +52,7 @@ export async function continueWithFixedTimeouts(
   const start = starts[findInitialStateIndex(fixed, initial, all.pathTo(trapped)[0]!)]!;
   const prefix = concretizePathTo(search, start);
   if (prefix === null) return [];
-  const cluster = { ...fixed, initial: [prefix.at(-1)?.after ?? fixed.initial[0]] as const };
+  const cluster = { ...fixed, initial: [prefix.state] as const };
   const explored = await exploreStateGraph(cluster, limits);
-  return findLassos({ setup, cluster, explored }, refutable, prefix);
+  return findLassos({ setup, cluster, explored, prefix: prefix.steps }, refutable);
 }

@@ -287,15 +287,17 @@ test("reports each violation once and continues with the other properties", asyn
     checkTransition: null,
     relevant: () => true,
   });
-  const reported: (readonly number[])[] = [];
+  const reported = new Set<{ depth: number } | null>();
   const explored = await exploreWithTestDefaults(createCountersSystem(2, 5), {
     properties: [atMost(1), atMost(9), atMost(3)],
-    onViolation: (...violation) => reported.push(violation),
+    isDecided({ violations }) {
+      for (const violation of violations) reported.add(violation);
+      return false;
+    },
   });
-  assert.deepEqual(reported, [
-    [0, 2],
-    [2, 4],
-  ]);
+  const [first, never, second] = explored.violations;
+  assert.deepEqual([first?.depth, never, second?.depth], [2, null, 4]);
+  assert.deepEqual([...reported], [null, first, second]);
   assert.equal(explored.states, 36);
 });
 

@@ -25,7 +25,12 @@ export const exploreWithTestDefaults = <LocalState, Shared, Observation, SharedO
   {
     limits,
     ...options
-  }: Partial<Omit<StateSpaceSearchOptions<Observation, SharedObservation>, "limits">> & {
+  }: Partial<
+    Omit<
+      StateSpaceSearchOptions<Observation, SharedObservation, SearchResult<LocalState, Shared>>,
+      "limits"
+    >
+  > & {
     readonly limits?: Partial<LimitsOptions>;
   } = {},
 ): Promise<SearchResult<LocalState, Shared>> =>

@@ -51,8 +51,7 @@ for (const reason of ["time", "interrupted"]) {
     let analyses = 0;
     const properties = ["EventuallyStableLeader", "StableLeaderReachable"];
     const { findings, searches } = await searchProgress(
-      setup,
-      properties.map((name) => findProgressProperty(name)!),
+      { setup, properties: properties.map((name) => findProgressProperty(name)!) },
       new Limits({
         deadlineMs: 1000,
         progress: { ...silentProgressReporter, note: () => (analyses += 1) },
@@ -99,7 +98,7 @@ test("the continuation finds a lasso beyond the frontier, unless the deadlock is
       searchConfig: { delay: "sync" },
     });
     const limits = new Limits({ maxStates: 10 });
-    const { findings: alone } = await searchProgress(setup, properties, limits);
+    const { findings: alone } = await searchProgress({ setup, properties }, limits);
     assert.deepEqual(
       alone.map(({ verdict }) => verdict),
       ["unknown"],
@@ -117,11 +116,13 @@ test("the continuation finds a lasso beyond the frontier, unless the deadlock is
 
 slowTest("the liveness search stops at the first lasso", async () => {
   const { findings, searches } = await searchProgress(
-    buildModelSetup("etcd-3.1.4", {
-      electionTick: 8,
-      searchConfig: { delay: "sync", abstraction: "progress" },
-    }),
-    [findProgressProperty("EventuallyStableLeader")!],
+    {
+      setup: buildModelSetup("etcd-3.1.4", {
+        electionTick: 8,
+        searchConfig: { delay: "sync", abstraction: "progress" },
+      }),
+      properties: [findProgressProperty("EventuallyStableLeader")!],
+    },
     new Limits(),
   );
   assert.deepEqual(

@@ -195,7 +195,7 @@ test("each pass over a small graph polls for cancellation once", () => {
   const passes = [
     () => findSccsCached(graph, 0),
     () => findShortestPath(graph, () => false),
-    () => propagateFlagsToPredecessors(graph, findSccsCached(graph, fault), 0, new Uint8Array(4)),
+    () => propagateFlagsToPredecessors(graph, fault, new Uint8Array(4)),
     () => findWorstCasePath(graph, { weights: () => 0, until: null, endsWith: 0 }),
   ];
   for (const [i, pass] of passes.entries()) {

@@ -15,11 +15,7 @@ import {
   findEdgeSource,
   type EdgeVisitor,
 } from "#checker/methods/exhaustive/paths.ts";
-import {
-  findSccs,
-  type SccDecomposition,
-  type SubgraphFilter,
-} from "#checker/methods/exhaustive/scc.ts";
+import { findSccs, type SccDecomposition } from "#checker/methods/exhaustive/scc.ts";
 import {
   countEdgesWithLabel,
   findWorstCasePath,
@@ -54,7 +50,7 @@ const { campaign, election, fault, time } = edgeLabelFlags;
  */
 function assertComponents(
   graph: StateGraph,
-  { excludedLabels, excludedStates }: SubgraphFilter,
+  { excludedLabels, excludedStates }: { excludedLabels: number; excludedStates: Uint8Array | null },
   result: SccDecomposition,
 ): void {
   const { states } = graph;
@@ -216,11 +212,8 @@ test("findSccs ignores excluded edges and states", () => {
     [2, 0, 0],
   ]);
   assert.equal(findSccs(ring).count, 1);
-  assert.equal(findSccs(ring, { excludedLabels: fault, excludedStates: null }).count, 3);
-  const withoutState = findSccs(ring, {
-    excludedLabels: 0,
-    excludedStates: Uint8Array.of(0, 1, 0),
-  });
+  assert.equal(findSccs(ring, fault).count, 3);
+  const withoutState = findSccs(ring, 0, Uint8Array.of(0, 1, 0));
   assert.equal(withoutState.count, 2);
   assert.equal(withoutState.componentOf[1], -1);
 });
@@ -477,7 +470,7 @@ test("findSccs groups exactly the mutually reachable states of random graphs", (
         assertComponents(
           testedGraph,
           { excludedLabels, excludedStates },
-          findSccs(testedGraph, { excludedLabels, excludedStates }),
+          findSccs(testedGraph, excludedLabels, excludedStates),
         );
       }
     }),
