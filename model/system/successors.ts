@@ -129,11 +129,9 @@ export function applyRelabeling<LocalState, Shared>(
   { localStates, shared }: GlobalState<LocalState, Shared>,
   { apply, processIndexes, applyShared }: StateRelabeling<LocalState, Shared>,
 ): GlobalState<LocalState, Shared> {
-  const relabeled = localStates.map((localState, processIndex) => apply(processIndex, localState));
-  const permuted = relabeled.slice();
-  processIndexes?.forEach((to, processIndex) => {
-    permuted[to] = relabeled[processIndex] as LocalState;
-  });
+  const permuted = localStates.slice();
+  for (const [from, localState] of localStates.entries())
+    permuted[processIndexes?.[from] ?? from] = apply(from, localState);
   return {
     localStates: permuted,
     shared: applyShared === undefined ? shared : applyShared(shared),

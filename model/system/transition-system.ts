@@ -76,7 +76,7 @@ export interface Arrival<LocalState> {
 }
 
 /** The new shared state and the labels to add to the edge, or the name of a bound. */
-type GuardResult<Shared> =
+export type GuardResult<Shared> =
   | { readonly shared: Shared; readonly edgeLabels: number; readonly refusedBy: null }
   | { readonly shared: null; readonly refusedBy: string };
 

@@ -6,11 +6,11 @@
 
 import { isEqual } from "es-toolkit";
 
-import { createSharedEffect } from "#model/cluster/member-transition.ts";
+import { extendEffect } from "#model/cluster/member-transition.ts";
 import type { ClusterEnvironment, SharedEffect } from "#model/cluster/environment.ts";
 import type { Member } from "#model/cluster/member.ts";
 import type { Scenario } from "#model/cluster/scenarios.ts";
-import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { type ClusterTransitionSystem, mapTransitions } from "#model/cluster/system.ts";
 import { createNumbering, memoizeByObject } from "#model/memoize.ts";
 import { lastIndex, lastTerm } from "#model/raft/log.ts";
 import { classifyOwnField } from "#model/cluster/numbered-fields.ts";
@@ -221,20 +221,14 @@ export function withHistory(
   );
 
   const remembering: ClusterTransitionSystem = {
-    ...cluster,
+    ...mapTransitions(cluster, (transition, member) => {
+      const before = cluster.observe(member.node.id - 1, member);
+      const after = cluster.observe(member.node.id - 1, transition.localState);
+      const step = { before, after, sent: transition.sent.filter(castsVote) };
+      if (step.sent.length === 0 && isEqual(before, after)) return transition;
+      return extendEffect<EffectWithStep>(transition, { step });
+    }),
     initial: [{ localStates, shared: start }],
-    transitions(processIndex, member) {
-      const enabled = cluster.transitions(processIndex, member);
-      const before = cluster.observe(processIndex, member);
-      const transitions = enabled.transitions.map((transition) => {
-        const after = cluster.observe(processIndex, transition.localState);
-        const step = { before, after, sent: transition.sent.filter(castsVote) };
-        if (step.sent.length === 0 && isEqual(before, after)) return transition;
-        const sharedEffect = { ...(transition.sharedEffect ?? createSharedEffect(member)), step };
-        return { ...transition, sharedEffect };
-      });
-      return { ...enabled, transitions };
-    },
     guard(environment: WithHistory<ClusterEnvironment>, effect: EffectWithStep) {
       const result = cluster.guard(environment, effect);
       if (result.refusedBy !== null) return result;
