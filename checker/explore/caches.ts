@@ -5,8 +5,6 @@ import { mixHash, RowTable } from "./row-table.ts";
 
 /** Caches a function of two IDs. A lookup takes a fraction of the time of one in a `Map`. */
 export class PairCache<Result> {
-  readonly #compute: (a: number, b: number) => Result;
-  readonly #maxResults: number;
   /**
    * A hash table with linear probing. A slot has three elements: the two IDs, and the index of
    * their result plus 1. A free slot holds zeros.
@@ -20,10 +18,10 @@ export class PairCache<Result> {
    * @param maxResults - The size at which the cache is emptied. V8 aborts the process if an array
    *   grows to about 2^27 elements.
    */
-  constructor(compute: (a: number, b: number) => Result, maxResults = 2 ** 24) {
-    this.#compute = compute;
-    this.#maxResults = maxResults;
-  }
+  constructor(
+    private readonly compute: (a: number, b: number) => Result,
+    private readonly maxResults = 2 ** 24,
+  ) {}
 
   get bytes(): number {
     return this.#slots.byteLength;
@@ -46,8 +44,8 @@ export class PairCache<Result> {
   }
 
   #add(a: number, b: number): Result {
-    const result = this.#compute(a, b);
-    if (this.#results.length === this.#maxResults) {
+    const result = this.compute(a, b);
+    if (this.#results.length === this.maxResults) {
       this.#results.length = 0;
       this.#slots.fill(0);
     }
@@ -79,8 +77,6 @@ export class PairCache<Result> {
  * signature or its observation. Many states have the same projections.
  */
 export class ProjectionCache {
-  readonly #project: (component: number) => number;
-  readonly #compute: (projections: readonly number[]) => number;
   /** The projections of the first components, by ID. */
   readonly #projections = new IntegerList();
   readonly #rows: RowTable;
@@ -96,11 +92,9 @@ export class ProjectionCache {
    */
   constructor(
     width: number,
-    project: (component: number) => number,
-    compute: (projections: readonly number[]) => number,
+    private readonly project: (component: number) => number,
+    private readonly compute: (projections: readonly number[]) => number,
   ) {
-    this.#project = project;
-    this.#compute = compute;
     this.#rows = new RowTable(width);
     this.#lastRow = new Int32Array(width).fill(-1);
   }
@@ -111,7 +105,7 @@ export class ProjectionCache {
 
   projectionOf(component: number): number {
     const projections = this.#projections;
-    while (projections.length <= component) projections.push(this.#project(projections.length));
+    while (projections.length <= component) projections.push(this.project(projections.length));
     return projections.get(component);
   }
 
@@ -130,7 +124,7 @@ export class ProjectionCache {
 
   #lookUp(row: Int32Array): number {
     const number = this.#rows.add(row);
-    if (number === this.#results.length) this.#results.push(this.#compute(Array.from(row)));
+    if (number === this.#results.length) this.#results.push(this.compute(Array.from(row)));
     return this.#results.get(number);
   }
 }

@@ -10,20 +10,18 @@ const maxProperties = 30;
 export class InvariantChecker<LocalState, Shared, Observation, SharedObservation> {
   /** For each property, the number of distinct observations that exercised it. */
   readonly relevant: number[];
-  readonly #properties: readonly InvariantProperty<Observation, SharedObservation>[];
   readonly #observations = new Interner<Observation>(JSON.stringify);
   readonly #sharedObservations = new Interner<SharedObservation>(JSON.stringify);
   readonly #states: ProjectionCache;
   readonly #steps = new PairCache((before, after) => this.#evaluateStep(before, after));
 
   constructor(
-    properties: readonly InvariantProperty<Observation, SharedObservation>[],
+    private readonly properties: readonly InvariantProperty<Observation, SharedObservation>[],
     { observe, observeShared }: StateObserver<LocalState, Shared, Observation, SharedObservation>,
     components: ComponentTable<LocalState, Shared>,
   ) {
     if (properties.length > maxProperties)
       throw new Error(`a search supports at most ${maxProperties} properties`);
-    this.#properties = properties;
     this.relevant = properties.map(() => 0);
     const internObservation = (id: number): number =>
       components.isShared(id)
@@ -40,12 +38,12 @@ export class InvariantChecker<LocalState, Shared, Observation, SharedObservation
 
   /** Returns the bit set of properties that the state at `states[start]` violates. */
   checkState(states: Int32Array, start: number): number {
-    return this.#properties.length === 0 ? 0 : this.#states.get(states, start);
+    return this.properties.length === 0 ? 0 : this.#states.get(states, start);
   }
 
   /** Returns the bit set of properties that a change of one local state violates. */
   checkStep(before: number, after: number): number {
-    if (this.#properties.length === 0) return 0;
+    if (this.properties.length === 0) return 0;
     const [from, to] = [this.#states.projectionOf(before), this.#states.projectionOf(after)];
     return from === to ? 0 : this.#steps.get(from, to);
   }
@@ -56,7 +54,7 @@ export class InvariantChecker<LocalState, Shared, Observation, SharedObservation
       shared: this.#sharedObservations.valueOf(observations.at(-1)!),
     };
     let violated = 0;
-    this.#properties.forEach(({ relevant, checkState }, property) => {
+    this.properties.forEach(({ relevant, checkState }, property) => {
       if (relevant(state)) this.relevant[property]! += 1;
       if (checkState !== null && checkState(state) !== null) violated |= 1 << property;
     });
@@ -66,7 +64,7 @@ export class InvariantChecker<LocalState, Shared, Observation, SharedObservation
   #evaluateStep(from: number, to: number): number {
     const [before, after] = [this.#observations.valueOf(from), this.#observations.valueOf(to)];
     let violated = 0;
-    this.#properties.forEach(({ checkTransition }, property) => {
+    this.properties.forEach(({ checkTransition }, property) => {
       if (checkTransition !== null && checkTransition(before, after) !== null)
         violated |= 1 << property;
     });

@@ -1,5 +1,7 @@
 /** Defines how searches report their progress. */
 
+import { noop } from "es-toolkit";
+
 /**
  * Reports progress on standard error. On a terminal it rewrites one line; otherwise it prints a
  * line every few seconds.
@@ -13,10 +15,4 @@ export interface ProgressReporter {
   readonly done: () => void;
 }
 
-const ignore = (): void => undefined;
-
-export const silentProgressReporter: ProgressReporter = {
-  note: ignore,
-  print: ignore,
-  done: ignore,
-};
+export const silentProgressReporter: ProgressReporter = { note: noop, print: noop, done: noop };

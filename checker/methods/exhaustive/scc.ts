@@ -187,6 +187,7 @@ export function propagateFlagsToPredecessors(
   excludedLabels: number,
   flags: Uint8Array,
 ): void {
+  const { states, starts, targets, edgeLabels } = graph;
   const { componentOf, order } = findSccsCached(graph, excludedLabels);
   for (let i = 0; i < order.length;) {
     if ((i & 0xffff) === 0) graph.throwIfAborted?.();
@@ -194,28 +195,16 @@ export function propagateFlagsToPredecessors(
     const component = componentOf[order[i]!]!;
     let isFlagged = false;
     for (; i < order.length && componentOf[order[i]!] === component; i += 1) {
-      isFlagged ||= isFlaggedOrHasFlaggedSuccessor(graph, order[i]!, excludedLabels, flags);
+      const state = order[i]!;
+      isFlagged ||= flags[state] !== 0;
+      for (let edge = starts[state]!; !isFlagged && edge < starts[state + 1]!; edge += 1) {
+        const isExcluded = (edgeLabels[edge]! & excludedLabels) !== 0 || targets[edge]! >= states;
+        isFlagged = !isExcluded && flags[targets[edge]!] !== 0;
+      }
     }
     if (!isFlagged) continue;
     for (let member = first; member < i; member += 1) flags[order[member]!] = 1;
   }
-}
-
-/** Tests whether a state or one of its successors is flagged. */
-function isFlaggedOrHasFlaggedSuccessor(
-  { states, starts, targets, edgeLabels }: StateGraph,
-  state: number,
-  excludedLabels: number,
-  flags: Uint8Array,
-): boolean {
-  if (flags[state] !== 0) return true;
-  const end = starts[state + 1]!;
-  for (let edge = starts[state]!; edge < end; edge += 1) {
-    const target = targets[edge]!;
-    const isExcluded = (edgeLabels[edge]! & excludedLabels) !== 0 || target >= states;
-    if (!isExcluded && flags[target] !== 0) return true;
-  }
-  return false;
 }
 
 /**
