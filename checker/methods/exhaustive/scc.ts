@@ -56,14 +56,24 @@ export function findSccs(
   let stackTop = states;
   let count = 0;
 
-  /** Runs a depth-first search from an unvisited state. */
-  function visitFrom(root: number): void {
-    let depth = 0;
-    push(root, depth);
-    while (depth >= 0) {
+  if (excludedStates !== null) {
+    for (let state = 0; state < states; state += 1)
+      if (excludedStates[state] !== 0) lowLink[state] = excluded;
+  }
+  // Run a depth-first search from each state, unless it has already been visited or is excluded.
+  for (let root = 0; root < states; root += 1) {
+    if (lowLink[root] !== unvisited) continue;
+    path[0] = root;
+    for (let depth = 0; depth >= 0;) {
       const from = path[depth]! < 0 ? ~path[depth]! : path[depth]!;
-      const end = starts[from + 1]!;
       let edge = nextEdge[depth]!;
+      if (lowLink[from] === unvisited) {
+        if ((index & 0xffff) === 1) graph.throwIfAborted?.();
+        lowLink[from] = index;
+        index += 1;
+        edge = starts[from]!;
+      }
+      const end = starts[from + 1]!;
       for (; edge < end; edge += 1) {
         const target = targets[edge]!;
         if ((edgeLabels[edge]! & excludedLabels) !== 0 || target >= states) continue;
@@ -79,46 +89,27 @@ export function findSccs(
         // link.
         nextEdge[depth] = edge;
         depth += 1;
-        push(targets[edge]!, depth);
-      } else {
-        if (path[depth]! >= 0) closeComponent(from);
-        else order[(stackTop -= 1)] = from;
-        depth -= 1;
+        path[depth] = targets[edge]!;
+        continue;
       }
+
+      if (path[depth]! < 0) order[(stackTop -= 1)] = from;
+      else {
+        // Complete the component of which `from` is the root. It also contains the states on Tarjan's
+        // stack whose low link is not below the root's.
+        // No state is both completed and on the stack or the DFS path, so the completed states at the
+        // front of `order` never overwrite the stack at its back.
+        for (; stackTop < states && lowLink[order[stackTop]!]! >= lowLink[from]!; stackTop += 1) {
+          lowLink[order[stackTop]!] = firstComponentCode - count;
+          order[completedCount++] = order[stackTop]!;
+        }
+        lowLink[from] = firstComponentCode - count;
+        order[completedCount++] = from;
+        count += 1;
+      }
+      depth -= 1;
     }
   }
-
-  /** Pushes a state onto the DFS path. */
-  function push(state: number, depth: number): void {
-    if ((index & 0xffff) === 1) graph.throwIfAborted?.();
-    lowLink[state] = index;
-    index += 1;
-    path[depth] = state;
-    nextEdge[depth] = starts[state]!;
-  }
-
-  /**
-   * Completes the component of `root`. The component also contains the states on Tarjan's stack
-   * whose low link is not below the root's.
-   */
-  function closeComponent(root: number): void {
-    // No state is both completed and on the stack or the DFS path, so the completed states at the
-    // front of `order` never overwrite the stack at its back.
-    for (; stackTop < states && lowLink[order[stackTop]!]! >= lowLink[root]!; stackTop += 1)
-      complete(order[stackTop]!);
-    complete(root);
-    count += 1;
-  }
-
-  function complete(state: number): void {
-    lowLink[state] = firstComponentCode - count;
-    order[completedCount] = state;
-    completedCount += 1;
-  }
-
-  for (let state = 0; state < states; state += 1)
-    if (excludedStates?.[state]) lowLink[state] = excluded;
-  for (let root = 0; root < states; root += 1) if (lowLink[root] === unvisited) visitFrom(root);
   for (let state = 0; state < states; state += 1)
     lowLink[state] = firstComponentCode - lowLink[state]!;
   // Excluded states now have the value firstComponentCode - excluded, which is -1.
