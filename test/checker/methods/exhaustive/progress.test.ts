@@ -43,6 +43,8 @@ import { specify } from "#test/support/specify.ts";
 import { buildGraphFromEdges, isGraphFullyExplored, type LabeledEdge } from "./graph-helpers.ts";
 import { deriveGraphVerdict } from "#test/checker/explore/search-helpers.ts";
 import { describeReason } from "#checker/methods/reasons.ts";
+import { buildModelSetup } from "#test/support/model.ts";
+import { createCluster } from "#model/reductions/compose.ts";
 
 const { campaign, stepDown, election, fault, time, timeout, chance, collision } = edgeLabelFlags;
 
@@ -253,7 +255,8 @@ type Graph = [states: MemberFixtureOverrides[][], ...edges: LabeledEdge[]];
 
 const electing = leaderless.with(1, { inbox: [buildInFlightMessage("MsgVote")] });
 const allDown = leaderless.map(() => ({ up: false }));
-const fairNetwork = buildSearchConfig({ delay: 0 }).network;
+const fairSetup = buildModelSetup("etcd-3.4", { searchConfig: { delay: 0 } });
+const fairModel = { setup: fairSetup, cluster: createCluster(fairSetup) };
 
 /** Gives the same answer in three ways: for a built-in property, for a user's goal, and for a write. */
 function avoidsLeader([states, ...edges]: Graph): boolean {
@@ -265,8 +268,8 @@ function avoidsLeader([states, ...edges]: Graph): boolean {
     localStates[0]!.node.role === "leader";
   const answers = [
     ...findings.map(({ violation }) => violation),
-    analyzeGoal(search, isLed, fairNetwork).counterexample,
-    findStateAvoiding(search, good, fairNetwork),
+    analyzeGoal({ ...fairModel, explored: search }, isLed).counterexample,
+    findStateAvoiding({ ...fairModel, explored: search }, good),
   ].map((found) => found !== null);
   expect(new Set(answers).size).toBe(1);
   return answers[0]!;
@@ -306,7 +309,9 @@ specify("under fair timeouts, an execution never has a leader", avoidsLeader, {
 
 test("a goal that time cannot reach is undecided, as is one in a partial graph", () => {
   const listGaps = (search: ClusterSearchResult) =>
-    analyzeGoal(search, () => false, fairNetwork).incompleteBecause.map(({ kind }) => kind);
+    analyzeGoal({ ...fairModel, explored: search }, () => false).incompleteBecause.map(
+      ({ kind }) => kind,
+    );
   expect(listGaps(buildSearch([leaderless], []))).toEqual(["timeDeadlock"]);
   const partial = buildSearch([leaderless], [[0, 1, time]], { frontier: 1 });
   expect(listGaps(partial)).toEqual(["searchStopped"]);
