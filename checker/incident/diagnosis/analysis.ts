@@ -1,6 +1,6 @@
 /** Derives the downtimes of members, leader tenures and outages from a history. */
 
-import { memoize, uniq, once, without } from "es-toolkit";
+import { memoize, uniq } from "es-toolkit";
 
 import { formatList } from "#traces/util/format.ts";
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
@@ -24,15 +24,15 @@ import { followMainLineage, type FinalGroups } from "./groups.ts";
 import { findMemberDowntimes, type LogEvidence } from "./lifecycle.ts";
 import { type LogObservations, collectLogObservations } from "#traces/logs/history/observations.ts";
 import {
-  guessElectionMs,
   resolveTimers,
   type ResolvedTimers,
   type TimerOptions,
+  defaultElectionMs,
 } from "#traces/logs/history/timers.ts";
 import { deriveThresholds } from "./thresholds.ts";
 import { formatLocalDate, formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
 import { confineToProvedStart, splitAtGaps } from "./certainty.ts";
-import { findLoggedElectionMs, listProcesses } from "./settings.ts";
+import { listProcesses, findElectionMs } from "./settings.ts";
 import { processOf } from "#traces/logs/history/settings.ts";
 import { mayMixGroups } from "#checker/incident/invariants/log-invariants.ts";
 
@@ -54,30 +54,41 @@ export interface LogAnalysis extends LogEvidence, FinalGroups {
 
 /** Infers the downtimes, leader tenures, outages and final leader of a history. */
 export function analyzeLogHistory(history: LogHistory, timers: TimerOptions = {}): LogAnalysis {
-  let logged = collectLogObservations(history);
+  const logged = collectLogObservations(history);
   const isStated = timers.heartbeatInterval !== undefined || timers.electionTick !== undefined;
-  if (isStated) {
-    // If only one timer is given, the other may have to be estimated from the observations.
-    const { tickMs, electionTick } = resolveTimers(logged, timers);
-    logged = collectLogObservations(history, tickMs * electionTick);
-  }
-  const interpret = memoize((electionMs: number) => findLeadership({ ...logged, electionMs }));
-  const logs = interpret(logged.electionMs);
+  // If only one timer is given, the other may have to be estimated from the observations.
+  const stated = isStated ? resolveTimers(logged, timers) : null;
+  const statedMs = stated && stated.tickMs * stated.electionTick;
+  const interpret = memoize((ms: number) =>
+    findLeadership(
+      ms === logged.electionMs ? logged : collectLogObservations(history, ms, logged.order),
+    ),
+  );
+  const logs = interpret(statedMs ?? logged.electionMs);
 
   // A restart can change the timers, so each outage is taken from the interpretation with its own.
-  const guessMs = once(() => guessElectionMs(history));
-  const findElectionMs = memoize((outage: LeaderOutage) =>
-    isStated ? logged.electionMs : (findLoggedElectionMs(outage, logged) ?? guessMs()),
+  const electionMsOf = memoize(
+    (outage: LeaderOutage) => statedMs ?? findElectionMs(outage, logged),
   );
-  const outages = logs.outages.filter((outage) => findElectionMs(outage) === logged.electionMs);
   const loggedMs = logged
     .serverEvents("setting")
     .flatMap((line) => processOf(line).settings.electionMs ?? []);
-  const usedMs = logs.outages.map((each) => findElectionMs(each));
-  for (const electionMs of without(uniq([...usedMs, ...loggedMs]), logged.electionMs)) {
-    const own = interpret(electionMs).outages.filter((each) => findElectionMs(each) === electionMs);
-    outages.push(...own.filter((each) => !outages.some((other) => intervalsOverlap(each, other))));
-  }
+  const timeouts = uniq([
+    logs.electionMs,
+    ...logs.outages.map((own) => electionMsOf(own)),
+    ...loggedMs,
+    defaultElectionMs,
+  ]);
+  const outages: LeaderOutage[] = [];
+  const add = (found: readonly LeaderOutage[]) =>
+    outages.push(...found.filter((own) => !outages.some((other) => intervalsOverlap(own, other))));
+  for (const ms of timeouts) add(interpret(ms).outages.filter((own) => electionMsOf(own) === ms));
+  // A guess depends on where the outage ends, so two interpretations may each point to the other.
+  add(
+    logs.outages.filter((own) =>
+      interpret(electionMsOf(own)).outages.some((other) => intervalsOverlap(own, other)),
+    ),
+  );
   const names = new Map(
     [...history.absent, ...history.members].map(({ id, name }) => [id, name ?? id]),
   );
@@ -94,7 +105,7 @@ export function analyzeLogHistory(history: LogHistory, timers: TimerOptions = {}
     ...interpret(electionMs),
     outages: outages.toSorted(compareByStartTime),
     ...(mayMixGroups(history) && unknownLeadership),
-    during: (outage) => complete(findElectionMs(outage)),
+    during: (outage) => complete(electionMsOf(outage)),
     getTimers(period) {
       const members = listProcesses(period, logged);
       const electionEvents = sliceByTime(logged.electionEvents, -Infinity, period.endMs);
@@ -103,7 +114,7 @@ export function analyzeLogHistory(history: LogHistory, timers: TimerOptions = {}
     nameOf,
     formatNames: (ids) => formatList(ids.map(nameOf)),
   }));
-  return complete(logged.electionMs);
+  return complete(logs.electionMs);
 }
 
 const unknownLeadership = {

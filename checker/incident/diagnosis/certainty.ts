@@ -194,7 +194,7 @@ export function mayHideEarlierCause(
     !logs.coverage.isFiltered(leader);
   if (
     type === "MsgVote" &&
-    !showsBefore &&
+    (!showsBefore || logs.summaries.get(leader)!.gaps.length > 0) &&
     !listMembers(logs.leaderless, before.startMs).includes(sender)
   )
     return true;

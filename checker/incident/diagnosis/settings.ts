@@ -16,6 +16,7 @@ import {
 import { listReleases, processOf, selectProcess } from "#traces/logs/history/settings.ts";
 import type { LoggedServerSettings, MemberHistory } from "#traces/logs/history/history.ts";
 import { toComparableVersion } from "#traces/logs/history/versions.ts";
+import { guessElectionMs } from "#traces/logs/history/timers.ts";
 
 /** Returns a line of each member's process in a period: the first that ran Raft in it, or the last before. */
 const findProcessLines = (
@@ -29,12 +30,18 @@ const findProcessLines = (
       [],
   );
 
-/** Returns the shortest election timeout that the processes of a period logged, in ms, or null. */
-export function findLoggedElectionMs(period: TimeInterval, logs: LogObservations): number | null {
-  const logged = findProcessLines(period, logs).flatMap(
-    (line) => processOf(line).settings.electionMs ?? [],
-  );
-  return logged.length === 0 ? null : Math.min(...logged);
+/**
+ * Returns the shortest election timeout that the processes of a period logged, in ms. If none did, it is
+ * guessed from the campaigns up to the end of that period.
+ */
+export function findElectionMs(period: TimeInterval, logs: LogObservations): number {
+  const logged = findProcessLines(period, logs).flatMap(({ member, line }) => {
+    // A process that failed before it ran Raft had no timers.
+    const ran = member.raft.findLast(({ process }) => process <= line.process) ?? line;
+    return processOf({ member, line: ran }).settings.electionMs ?? [];
+  });
+  if (logged.length > 0) return Math.min(...logged);
+  return guessElectionMs({ ...logs.history, members: listProcesses(period, logs) });
 }
 
 /** Returns the process of each member in a period, without the lines that it wrote afterwards. */

@@ -8,6 +8,7 @@ export type CutKind =
   | "beginning"
   | "end"
   | "middle"
+  | "lostLines"
   | "oneLog"
   | "filter"
   | "wrapped"
@@ -125,6 +126,8 @@ export function* generateCuts(logs: readonly RecordedLogFile[], startMs: number)
     "without 30% to 70%",
     ({ timeMs }) => timeMs < timeAt(30) || timeMs > timeAt(70),
   );
+  for (let lost = 0; lost < 7; lost += 1)
+    yield cut("lostLines", `without lines 7n + ${lost}`, (_, _file, i) => i % 7 !== lost);
   for (const filter of filters)
     yield cut("filter", `grep ${filter.source}`, ({ text }) => filter.test(text));
   yield cut("filter", "grep -C2 leader", (_, file, i) =>

@@ -233,15 +233,17 @@ export class MemberLogSummary {
     this.#lastRaftEvent = event;
   }
 
-  /** Interprets a line, and infers a step-down from its result if the line that reports it is missing. */
+  /** Interprets a line, and infers a step-down from its cause or result if the line that reports it is missing. */
   #interpret(lineIndex: number, isDoubtful: boolean): RaftLineInterpretation {
     const [member, lines, stateBefore] = [this.member.id, this.#lines, this.#state];
     const { wonTerms } = this.#context;
     const interpretation = interpretRaftLine({ member, lines, lineIndex, stateBefore, wonTerms });
     const line = lines[lineIndex]!;
-    const newTerm = readOwnTerm(line);
-
+    const isUnreported = (lines[lineIndex + 1]?.kind ?? "becameFollower") !== "becameFollower";
+    const cause = line.kind === "higherTerm" && isUnreported ? line.fields : null;
+    const newTerm = cause?.messageTerm ?? readOwnTerm(line);
     const isStepDown =
+      cause !== null ||
       line.kind === "lostLeader" ||
       (line.kind === "becameFollower" &&
         newTerm === stateBefore.term &&
@@ -259,7 +261,8 @@ export class MemberLogSummary {
     if (newTerm === stateBefore.term)
       return { electionEvent: { kind: "lostQuorum", member, term: newTerm }, stateDelta };
     const { term = newTerm } = stateBefore;
-    return { electionEvent: { kind: "deposed", member, term, newTerm, by: null }, stateDelta };
+    const by = cause && { from: cause.from, type: cause.type };
+    return { electionEvent: { kind: "deposed", member, term, newTerm, by }, stateDelta };
   }
 
   #followsGap({ line, timeMs }: RaftHistoryEvent): boolean {

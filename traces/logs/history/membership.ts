@@ -1,6 +1,12 @@
 /** Determines who the voters were at each time, from configurations, campaigns and removals. */
 
-import type { CausallyOrderedEvents, HistoryEvent } from "./causal-order.ts";
+import { union } from "es-toolkit";
+
+import {
+  type CausallyOrderedEvents,
+  type HistoryEvent,
+  isRaftHistoryEvent,
+} from "./causal-order.ts";
 import type { MemberAlias, MemberHistory, MemberWithoutLog, RaftLogLine } from "./history.ts";
 import { findFirstAfterTime } from "./intervals.ts";
 
@@ -54,6 +60,25 @@ export function listLoggedVoters({ id, raft }: MemberHistory): Map<RaftLogLine, 
   return lists;
 }
 
+/**
+ * A campaign names each voter in a line of its own, which may have been lost. So its list gains those that
+ * log its request, and the earlier voters if the logs have the server's lines, which would report a removal.
+ */
+function completeCampaigns(lists: Map<object, readonly string[]>, all: readonly HistoryEvent[]) {
+  const hasServerLines = !all.every(isRaftHistoryEvent);
+  let latest: RaftLogLine | undefined;
+  for (const { line, member } of all.filter(isRaftHistoryEvent)) {
+    const [known, own] = [(latest && lists.get(latest)) ?? [], lists.get(line)];
+    const { kind, fields } = line.parsed;
+    const continues = own?.some((id) => known.includes(id)) && hasServerLines;
+    if (kind === "sentVoteRequest" && continues) lists.set(line, union(own!, known));
+    const candidate = latest?.parsed.kind === "sentVoteRequest" && latest.parsed.fields.node;
+    if ("vote" in fields && fields.from === candidate)
+      lists.set(latest!, union(known, [member.id]));
+    if (own !== undefined) latest = line;
+  }
+}
+
 /** A list of voters holds from the change of membership before it to the one after it. */
 export function createVoterLookup(
   members: readonly MemberHistory[],
@@ -62,13 +87,14 @@ export function createVoterLookup(
   const byLine = new Map<object, readonly string[]>(
     members.flatMap((m) => [...listLoggedVoters(m)]),
   );
-  const lists = all.filter(({ line }) => byLine.has(line));
   const changes = all.filter(({ line }) =>
     line.source === "raft"
       ? "voters" in line.parsed.fields
       : line.event.kind === "memberMap" || line.event.kind === "removed",
   );
   const removals = changes.filter((change) => findRemovedMember(change) !== null);
+  const lists = all.filter(({ line }) => byLine.has(line));
+  completeCampaigns(byLine, all);
   return (timeMs) => {
     const endMs = findFirstAfterTime(changes, timeMs)?.timeMs ?? Infinity;
     const list = lists.findLast((candidate) => candidate.timeMs < endMs) ?? lists[0];

@@ -66,8 +66,8 @@ type RaftEventOfKind<Kind> = HistoryEvent & {
 export function collectLogObservations(
   history: LogHistory,
   electionMs = inferElectionMs(history),
+  order = computeCausalOrder(history),
 ): LogObservations {
-  const order = computeCausalOrder(history);
   const index = groupToMap(order.all, ({ line }) =>
     line.source === "raft" ? `raft ${line.parsed.kind}` : line.event.kind,
   );

@@ -344,7 +344,8 @@ function parseStartupEvents(message: string, fields: StructuredLogFields): Serve
 }
 
 function parseSettings(options: Readonly<Record<string, string>>): LoggedServerSettings {
-  const parseFlag = (value?: string) => (value === undefined ? null : value !== "false");
+  const parseFlag = (value?: string) =>
+    value === undefined ? null : !/^(?:0|f|false)$/i.test(value);
   // A command-line argument is a number of milliseconds, and a zap field is a Go duration.
   const parseMs = (value = "") =>
     /^\d{1,15}$/.test(value) ? Number(value) : parseGoDurationMs(value);
@@ -356,13 +357,13 @@ function parseSettings(options: Readonly<Record<string, string>>): LoggedServerS
   };
 }
 
-/** Parses `--name=value` and `--name value`. A bare flag has the value "". */
+/** Parses `--name=value` and `--name value`. A bare flag has the value "", and the last use counts. */
 function parseArguments(args: readonly string[]): Record<string, string> {
   const options: Record<string, string> = {};
   for (const [i, arg] of args.entries()) {
     const [, name, value] = /^-{0,2}([^=]*)(?:=(.*))?/s.exec(arg)!;
     const next = args[i + 1] ?? "-";
-    options[name!] ??= value ?? (next.startsWith("-") ? "" : next);
+    options[name!] = value ?? (next.startsWith("-") ? "" : next);
   }
   return options;
 }
