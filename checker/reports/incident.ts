@@ -37,7 +37,7 @@ export type CheckedRow = InferReadonly<ReturnType<typeof strictObject<typeof che
 const remedyRow = strictObject({
   ...checkedFields,
   id: stringEnum("none", "timers", "no-tick-advance", "upgrade", "prevote", "prevention"),
-  /** Whether it ends a livelock, also with a lost message, with delays and with five members. */
+  /** Whether it ends a livelock or prevents the outage, and recovers with a lost message, with delays and with five members. */
   isFix: Type.Boolean(),
   /** The release and the flags that differ from the cluster's own. */
   needs: Type.Array(text),
@@ -52,12 +52,8 @@ const remedyRow = strictObject({
 export type RemedyRow = InferReadonly<typeof remedyRow>;
 export type RemedyId = RemedyRow["id"];
 
-/** Why an outage was long. `findings` state what the `experiments` show, each of which omits some rules. */
-const why = strictObject({
-  summary: text,
-  findings: Type.Array(text),
-  experiments: Type.Array(strictObject(checkedFields)),
-});
+/** Why an outage was long. `findings` state which rules each loop needs. */
+const why = strictObject({ summary: text, findings: Type.Array(text) });
 
 /** The results of checking the model from the state at the start of an outage. */
 const improvement = strictObject({
@@ -72,6 +68,8 @@ const improvement = strictObject({
   why: Type.Optional(why),
   /** The remedies that apply. */
   rows: Type.Array(remedyRow),
+  /** If that variant can livelock, what it does without each rule that the logs show at work. */
+  experiments: Type.Array(strictObject(checkedFields)),
   /** A sentence for each further result: the search, safety, and the harder conditions. */
   checked: Type.Array(text),
   /** The bounds of the rows, and the settings that were guessed. */
@@ -104,6 +102,6 @@ export const incidentReportSchema = createDocumentSchema(
     /** The path of the HTML report, or null if none was written. */
     html: textOrNull,
   },
-  4,
+  5,
 );
 export type IncidentReport = InferReadonly<typeof incidentReportSchema>;

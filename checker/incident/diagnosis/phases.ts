@@ -38,7 +38,7 @@ export type Phase = Readonly<
     | { kind: "earlyCampaign"; beganOutage: boolean }
     | { kind: "disconnected" | "lostQuorum" }
     /** `type` is that of the member's message. Without its line, `member` is itself a leader. */
-    | { kind: "deposals"; leaders: readonly string[]; type: string | undefined }
+    | { kind: "deposals"; leaders: readonly string[]; type: string | undefined; mistakes: number }
     | { kind: "ignored" | "lateRequests" | "lostElections"; votes: readonly Vote[] }
     | { kind: "rejected"; votes: readonly Vote[]; hadVoted: boolean }
     | { kind: "campaigns"; isPreVote: boolean; hasGap: boolean; isAnswered: boolean | null }
@@ -184,16 +184,17 @@ function* findStepDowns({ events, outage, analysis }: OutageContext): Iterable<P
         term !== previous?.term &&
         sliceByTime(ignored, group[i - 1]?.timeMs ?? -Infinity, timeMs).length > 0,
     ).length;
-    const isMistaken = group.every((deposed) =>
+    const mistakes = group.filter((deposed) =>
       falseLeads.some(({ member, term }) => member === deposed.member && term === deposed.newTerm),
-    );
+    ).length;
     yield {
       kind: "deposals",
       member: by?.from ?? member,
       type: by?.type,
       leaders: group.map((deposed) => deposed.member),
       turns,
-      rules: compact([turns > 0 && "lease", isMistaken && "mistakenLeader"] as const),
+      mistakes,
+      rules: compact([turns > 0 && "lease", mistakes > 0 && "mistakenLeader"] as const),
       lines: sortBy(linesOf(turns > 0 ? [...group, ...ignored] : group), ["position"]),
     };
   }

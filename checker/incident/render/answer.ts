@@ -87,7 +87,7 @@ function describeEffect({ effect, scenario }: Improvement, analysis: Diagnosis):
     needless: deny("with or without it, the cluster needs an election, and always recovers"),
     unconfirmed: [
       "unknown",
-      `PreVote ends this livelock, but has not passed every harder check. ${advice}`,
+      `PreVote helps here, but has not passed every harder check. ${advice}`,
     ],
     undecided: doubt("the checks leave it open"),
     unknownState: doubt("the logs do not show the state at the start of the outage"),

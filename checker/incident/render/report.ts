@@ -35,7 +35,7 @@ export function buildIncidentReport(
     exists && directory !== null ? join(directory, name) : null;
   return {
     format: "quorate-incident",
-    version: 4,
+    version: 5,
     title,
     ...findings,
     notes: modelError === undefined ? findings.notes : [...findings.notes, refusal],

@@ -107,7 +107,7 @@ function describePhase(phase: Exclude<Phase, { kind: "exit" }>, logs: LogAnalysi
 }
 
 function describeDeposals(phase: Phase & { kind: "deposals" }, logs: LogAnalysis): string {
-  const { member, leaders, type, rules = [] } = phase;
+  const { member, leaders, type, mistakes, rules = [] } = phase;
   const [name, isOne] = [logs.nameOf(member), leaders.length === 1];
   const names = logs.formatNames(uniq(leaders));
   if (type === undefined)
@@ -116,12 +116,13 @@ function describeDeposals(phase: Phase & { kind: "deposals" }, logs: LogAnalysis
   const [one, many] = type.endsWith("Resp") ? ["reply", "replies"] : [noun, `${noun}s`];
   const victims =
     uniq(leaders).length === 1 ? `${names} ${leaders.length} times` : `${leaders.length} leaders`;
+  const each = uniq(leaders).length === 1 ? "It" : "Each";
   return compact([
     isOne
       ? `The term in ${name}'s ${one} deposed ${names}.`
       : `${name}'s ${many} deposed ${victims}.`,
     rules.includes("mistakenLeader") &&
-      `${uniq(leaders).length === 1 ? "It" : "Each"} mistook ${name} for the new leader (a bug fixed in 3.3).`,
+      `${mistakes < leaders.length ? `In ${mistakes} of these, the leader` : each} mistook ${name} for the new leader (a bug fixed in 3.3).`,
     rules.includes("lease") &&
       `Members that have a leader ignore campaigns (lease), so ${name}'s term stayed ahead.`,
   ]).join(" ");
