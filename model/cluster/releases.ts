@@ -103,7 +103,8 @@ export function selectParallelFsync(variant: RaftVariant): Pick<VersionRules, "f
   return { fsync: isFixed ? "parallel" : "parallelWithCommit" };
 }
 
-function parseRelease(name: string) {
+/** Splits a name such as "etcd-3.4.41+prevote" or "3.5". `minor` is empty if it is no release. */
+export function parseRelease(name: string) {
   const [, minor = "", patch, options = ""] =
     /^(?:etcd-|v)?(3\.\d+)(?:\.(\d+))?([+-].+)?$/.exec(name) ?? [];
   return { minor, patch, options };

@@ -57,7 +57,7 @@ export function analyzeLogHistory(history: LogHistory, timers: TimerOptions = {}
   const logged = collectLogObservations(history);
   const isStated = timers.heartbeatInterval !== undefined || timers.electionTick !== undefined;
   // If only one timer is given, the other may have to be estimated from the observations.
-  const stated = isStated ? resolveTimers(logged, timers) : null;
+  const stated = isStated ? resolveTimers(history.members, logged.electionEvents, timers) : null;
   const statedMs = stated && stated.tickMs * stated.electionTick;
   const interpret = memoize((ms: number) =>
     findLeadership(
@@ -107,9 +107,8 @@ export function analyzeLogHistory(history: LogHistory, timers: TimerOptions = {}
     ...(mayMixGroups(history) && unknownLeadership),
     during: (outage) => complete(electionMsOf(outage)),
     getTimers(period) {
-      const members = listProcesses(period, logged);
       const electionEvents = sliceByTime(logged.electionEvents, -Infinity, period.endMs);
-      return resolveTimers({ history: { ...history, members }, electionEvents }, timers);
+      return resolveTimers(listProcesses(period, logged), electionEvents, timers);
     },
     nameOf,
     formatNames: (ids) => formatList(ids.map(nameOf)),

@@ -19,35 +19,26 @@ import {
   type TimeInterval,
 } from "#traces/logs/history/intervals.ts";
 import { leavesNoQuorum } from "./contact.ts";
-import type { LeaderOutage, LeaderTenure } from "./leadership.ts";
-import {
-  findStall,
-  findClosedConnection,
-  findLogEndMs,
-  listMembers,
-  type LogEvidence,
-} from "./lifecycle.ts";
+import { type LeaderOutage, type LeaderTenure, hasLeaderExited } from "./leadership.ts";
+import { findStall, findLogEndMs, listMembers, type LogEvidence } from "./lifecycle.ts";
 
 type Leadership = LogEvidence & { readonly tenures: readonly LeaderTenure[] };
 
 const atInstant = (timeMs: number): TimeInterval => ({ startMs: timeMs, endMs: timeMs });
 
-const listKnownVoters = (timeMs: number, { listVoters, history }: LogEvidence) =>
-  listVoters(timeMs) ?? [...history.members, ...history.absent].map(({ id }) => id);
+const listKnownVoters = (timeMs: number, { listVoters, memberIds }: LogEvidence) =>
+  listVoters(timeMs) ?? memberIds;
 
 /** Tests whether the logs would show it if a leader had stepped down at a time. */
-const showsLeader = (
-  leader: string,
-  timeMs: number,
-  { coverage, summaries }: LogEvidence,
-): boolean =>
-  coverage.shows(leader, atInstant(timeMs)) &&
-  summaries
-    .get(leader)!
-    .claims.some(
-      (claim) =>
-        claim.leader === leader && (claim.kind === "initial" || claim.event.timeMs <= timeMs),
-    );
+function showsLeader(leader: string, timeMs: number, logs: LogEvidence): boolean {
+  if (!logs.coverage.shows(leader, atInstant(timeMs))) return false;
+  const own = logs.summaries.get(leader)!.claims.filter((claim) => claim.leader === leader);
+  return own.some(({ kind, event }) => kind === "initial" || event.timeMs <= timeMs);
+}
+
+/** Tests whether a leader's own log, or a closed connection, shows what became of it at `endMs`. */
+const showsLoss = (tenure: LeaderTenure, endMs: number, logs: LogEvidence): boolean =>
+  showsLeader(tenure.leader, endMs, logs) || hasLeaderExited({ ...tenure, endMs }, logs);
 
 /** Lists the gaps of all logs that touch a period. What removed lines of one log may have of all. */
 export const listGaps = (period: TimeInterval, { summaries }: LogEvidence): TimeInterval[] =>
@@ -68,12 +59,9 @@ export function splitAtGaps(outage: LeaderOutage, logs: LogEvidence): LeaderOuta
     return difference(voters, gone).length < quorumSize(voters.length);
   }
   const confineWitnesses = (part: LeaderOutage): LeaderOutage => {
-    const members = losses
-      .filter(({ startMs, endMs }) => startMs <= part.endMs && endMs >= part.startMs)
-      .map(({ member }) => member);
-    return part.isClusterWide
-      ? part
-      : { ...part, witnesses: intersection(part.witnesses, members) };
+    if (part.isClusterWide) return part;
+    const members = listMembers(losses, part.startMs, part.endMs);
+    return { ...part, witnesses: intersection(part.witnesses, members) };
   };
   const parts: LeaderOutage[] = [];
   let rest = outage;
@@ -105,12 +93,7 @@ export function splitAtGaps(outage: LeaderOutage, logs: LogEvidence): LeaderOuta
 export function confineToProvedStart(outage: LeaderOutage, logs: LogEvidence): LeaderOutage {
   const { previous, startMs, endMs } = outage;
   if (!outage.isClusterWide || outage.isBootstrap) return outage;
-  if (
-    previous !== null &&
-    (showsLeader(previous.leader, startMs, logs) ||
-      hasDisconnected(previous.leader, startMs, logs) ||
-      findStall(previous.leader, startMs, logs) !== undefined)
-  )
+  if (previous && (showsLoss(previous, startMs, logs) || findStall(previous.leader, startMs, logs)))
     return outage;
   const absences = [...logs.leaderless, ...logs.downtimes].filter((any) =>
     intervalsOverlap(any, outage),
@@ -129,48 +112,30 @@ export function confineToProvedStart(outage: LeaderOutage, logs: LogEvidence): L
     provedMs === undefined ||
     provedMs > endMs - (previous === null ? logs.failoverMs : logs.roundTripMs)
   ) {
-    const witnesses = listMembers(absences, startMs, startMs + logs.maxTimeoutMs);
-    return {
-      ...outage,
-      isClusterWide: false,
-      witnesses: outage.witnesses.filter((id) => witnesses.includes(id)),
-    };
+    const early = listMembers(absences, startMs, startMs + logs.maxTimeoutMs);
+    return { ...outage, isClusterWide: false, witnesses: intersection(outage.witnesses, early) };
   }
   return { ...outage, startMs: provedMs, earliestStartMs: -Infinity };
 }
 
-function hasDisconnected(leader: string, timeMs: number, logs: LogEvidence): boolean {
-  const period = { startMs: timeMs - logs.failoverMs, endMs: timeMs + logs.electionMs };
-  return findClosedConnection(leader, period, logs) !== undefined;
-}
-
 /** Tests whether a leader that its followers missed may have been deposed, rather than have failed. */
-export function mayHaveBeenDeposed(
-  leader: string,
-  { startMs, endMs }: LeaderOutage,
-  logs: LogEvidence,
-): boolean {
+export function mayHaveBeenDeposed(outage: LeaderOutage, logs: LogEvidence): boolean {
+  const { previous, startMs, endMs } = outage;
+  const { leader } = previous!;
   const { coverage, summaries, failoverMs } = logs;
-  if (hasDisconnected(leader, startMs, logs)) return false;
+  if (hasLeaderExited({ ...previous!, endMs: startMs }, logs)) return false;
   const isShown = showsLeader(leader, startMs, logs);
-  if (isShown && summaries.get(leader)!.events.at(-1)!.timeMs > startMs) return false;
+  if (isShown && summaries.get(leader)!.lastMs > startMs) return false;
   // A deposed leader goes on to vote, and keeps its connections.
-  const lost = sliceByTime(
-    logs.serverEvents("peerInactive"),
-    startMs,
-    startMs + logs.staleLogMs,
-  ).find(({ line }) => line.event.peer === leader);
-  const isHeard = [...summaries].some(
-    ([id, { contacts }]) =>
-      id !== leader &&
-      sliceByTime(
-        contacts.get(leader) ?? [],
-        startMs + causalOrderTimeIncrementMs,
-        Math.min(endMs, startMs + failoverMs),
-      ).some(isRaftHistoryEvent),
+  const untilMs = Math.min(endMs, startMs + failoverMs);
+  const signs = sliceByTime(
+    logs.listSignsOf(leader),
+    startMs + causalOrderTimeIncrementMs,
+    untilMs,
   );
-  if (isHeard) return true;
-  if (lost !== undefined) return false;
+  if (signs.some((sign) => sign.member.id !== leader && isRaftHistoryEvent(sign))) return true;
+  const lost = sliceByTime(logs.serverEvents("peerInactive"), startMs, startMs + logs.staleLogMs);
+  if (lost.some(({ line }) => line.event.peer === leader)) return false;
   // Only a member that was away can have had a higher term.
   const away = listMembers(logs.leaderless, startMs - logs.electionMs, startMs);
   const others = listKnownVoters(startMs, logs).filter((id) => id !== leader);
@@ -187,17 +152,12 @@ export function mayHideEarlierCause(
   logs: LogEvidence,
 ): boolean {
   const { startMs, endMs } = outage;
-  const before = { startMs: startMs - logs.electionMs, endMs: startMs };
+  const beforeMs = startMs - logs.electionMs;
+  const { events, gaps } = logs.summaries.get(leader)!;
   // The lease makes a leader ignore every vote request but that of a transfer's target.
-  const showsBefore =
-    logs.summaries.get(leader)!.events[0]!.timeMs < before.startMs &&
-    !logs.coverage.isFiltered(leader);
-  if (
-    type === "MsgVote" &&
-    (!showsBefore || logs.summaries.get(leader)!.gaps.length > 0) &&
-    !listMembers(logs.leaderless, before.startMs).includes(sender)
-  )
-    return true;
+  const showsBefore = events[0]!.timeMs < beforeMs && !logs.coverage.isFiltered(leader);
+  const wasAway = listMembers(logs.leaderless, beforeMs).includes(sender);
+  if (type === "MsgVote" && (!showsBefore || gaps.length > 0) && !wasAway) return true;
   if (showsBefore && !logs.coverage.lacksServerLines) return false;
   // The voters of a sender that wins at once had already missed the leader.
   if (outage.next?.leader === sender && endMs < startMs + logs.reactionMs) return true;
@@ -242,9 +202,7 @@ function showsStart(outage: LeaderOutage, cause: OutageCause["kind"], logs: LogE
   if (beginsWithOwnExit(outage, logs)) return true;
   if (cause === "unknown" || cause === "peersUnreachable") return false;
   if (cause === "quorumDown" && earliestStartMs === startMs)
-    return (
-      showsLeader(previous.leader, startMs, logs) || hasDisconnected(previous.leader, startMs, logs)
-    );
+    return showsLoss(previous, startMs, logs);
   if (!recurringCauses.includes(cause) || isSeenStable(previous, logs)) return true;
   return previous.startMs > -Infinity && showsAllVoters(previous, logs);
 }
@@ -259,10 +217,7 @@ function showsEnd(outage: LeaderOutage, cause: OutageCause["kind"], logs: Leader
     ) ?? outage.next;
   if (cause === "transfer" || next.term === previous?.term || isSeenStable(next, logs)) return true;
   if (next.endMs < Infinity)
-    return (
-      showsAllVoters({ startMs, endMs: next.endMs }, logs) ||
-      hasDisconnected(next.leader, next.endMs, logs)
-    );
+    return showsAllVoters({ startMs, endMs: next.endMs }, logs) || hasLeaderExited(next, logs);
   // The logs end with the election. Only a member that does not follow the winner can depose it.
   const follows = (id: string) =>
     id === previous?.leader || logs.summaries.get(id)?.claims.at(-1)?.term === next.term;

@@ -22,11 +22,9 @@ export function leavesNoQuorum(
  * Returns none if they may be a quorum. Heartbeats are not logged, so the period needs a campaign.
  */
 export function findMinority(member: string, period: TimeInterval, logs: TimedObservations) {
-  const { summaries, history } = logs;
+  const { summaries, memberIds: all } = logs;
   const hears = (id: string, peer: string): boolean =>
-    sliceByTime(summaries.get(id)?.contacts.get(peer) ?? [], period.startMs, period.endMs).length >
-    0;
-  const all = [...history.members, ...history.absent].map(({ id }) => id);
+    summaries.get(id)?.listContacts(peer, period.startMs, period.endMs)[0] !== undefined;
   const group = new Set([member]);
   for (const id of group)
     for (const peer of all) if (hears(id, peer) || hears(peer, id)) group.add(peer);

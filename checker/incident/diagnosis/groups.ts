@@ -60,8 +60,8 @@ function findLeaderOfGroup(members: readonly string[], divergedMs: number, logs:
       member.processes.at(-1)!.begins && !member.server.some(({ event }) => "peer" in event),
   );
   const isAlive = running.some(
-    ({ events, member }) =>
-      Math.max(events.at(-1)!.timeMs, findLogEndMs(member.id, logs, true)) >= divergedMs ||
+    ({ lastMs, member }) =>
+      Math.max(lastMs, findLogEndMs(member.id, logs, true)) >= divergedMs ||
       (isUnchallenged && isFiltered),
   );
   const isLed = isAlive && (claim === undefined || isRunning(claim.leader));
@@ -77,11 +77,8 @@ export function followMainLineage(logs: LogEvidence): LogEvidence & FinalGroups 
       ({ data, lineage, first: { member, timeMs } }) =>
         (data === "restored" || data === "empty") &&
         lineage! > lineageOf(id) &&
-        summaries.get(id)!.events.at(-1)!.timeMs < timeMs &&
-        summaries
-          .get(member.id)!
-          .contacts.get(id)
-          ?.some((contact) => contact.timeMs > timeMs),
+        summaries.get(id)!.lastMs < timeMs &&
+        summaries.get(member.id)!.listContacts(id, timeMs).length > 0,
     );
   const ids = [...summaries.keys()].filter(
     (id) => !findSuccessor(id, logs) && !outlivesLog(id) && !isLate(id, logs),
@@ -116,9 +113,6 @@ export function followMainLineage(logs: LogEvidence): LogEvidence & FinalGroups 
     claims: logs.claims.filter(({ event }) => isMain(event)),
     electionEvents: logs.electionEvents.filter(({ event }) => isMain(event)),
     leaderless: logs.leaderless.filter(({ first }) => isMain(first)),
-    listVoters: createVoterLookup(logs.history.members, {
-      ...order,
-      all: order.all.filter(isMain),
-    }),
+    listVoters: createVoterLookup(logs.history.members, order.all.filter(isMain)),
   };
 }

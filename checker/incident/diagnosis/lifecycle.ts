@@ -47,9 +47,9 @@ export interface MemberDowntime extends TimeInterval {
 export type LogEvidence = TimedObservations & { readonly downtimes: readonly MemberDowntime[] };
 
 /** Returns the downtimes of all members that have a log, sorted by start time. */
-export const findMemberDowntimes = (observations: TimedObservations): MemberDowntime[] =>
-  [...observations.summaries.values()]
-    .flatMap((summary) => findDowntimesOfMember(summary, observations))
+export const findMemberDowntimes = (logs: TimedObservations): MemberDowntime[] =>
+  [...logs.summaries.values()]
+    .flatMap((summary) => findDowntimesOfMember(summary, logs))
     .sort(compareByStartTime);
 
 export type MemberInterval = TimeInterval & { readonly member: string };
@@ -60,18 +60,18 @@ export const listMembers = (all: readonly MemberInterval[], fromMs: number, toMs
 
 function findDowntimesOfMember(
   { member, events, gaps }: MemberLogSummary,
-  observations: TimedObservations,
+  logs: TimedObservations,
 ): MemberDowntime[] {
   const processes = [...groupToMap(events, ({ line }) => line.process).values()];
   // If the log begins with a restart, the previous process is known to exist but has no lines.
   const beginsWithRestart =
     member.processes[0]?.begins &&
-    observations.periods.find(({ first }) => first.member === member)?.previous === undefined &&
+    logs.periods.find(({ first }) => first.member === member)?.previous === undefined &&
     !beginsWithFirstStart(member) &&
     processes[0]?.some(showsExistingData);
   if (beginsWithRestart) processes.unshift([]);
 
-  const successor = findSuccessor(member.id, observations);
+  const successor = findSuccessor(member.id, logs);
   const downtimes: MemberDowntime[] = [];
   for (const [i, lines] of processes.entries()) {
     const restartLine = processes[i + 1]?.[0] ?? successor ?? null;
@@ -83,7 +83,7 @@ function findDowntimesOfMember(
       const exit = classifyExit(event, member.id);
       return exit !== null && (exit !== "reportedByHost" || j > lastOwn);
     });
-    const peerLine = findClosedConnection(member.id, { startMs: lastLineMs, endMs }, observations);
+    const peerLine = findClosedConnection(member.id, { startMs: lastLineMs, endMs }, logs);
     const exitLine = ownLine ?? peerLine ?? null;
     if (exitLine === null && restartLine === null) continue;
     // A filtered log can make the first lines of a startup look like a process of their own.
@@ -97,14 +97,9 @@ function findDowntimesOfMember(
     const timedLine = ownLine?.ms == null && !isOnlyLine ? peerLine : ownLine;
     const startMs = (timedLine ?? restartLine ?? exitLine)!.timeMs;
     // The log may end before a restart that the others saw.
-    const signs = [...observations.summaries.values()].map(({ contacts }) =>
-      findFirstAfterTime(contacts.get(member.id) ?? [], Math.max(startMs, lastLineMs)),
-    );
-    const hasReturned =
-      restartLine === null && observations.coverage.endedEarly.includes(member.id);
-    const returnMs = hasReturned
-      ? Math.min(...signs.map((sign) => sign?.timeMs ?? Infinity))
-      : endMs;
+    const sign = findFirstAfterTime(logs.listSignsOf(member.id), Math.max(startMs, lastLineMs));
+    const hasReturned = restartLine === null && logs.coverage.endedEarly.includes(member.id);
+    const returnMs = hasReturned && sign ? sign.timeMs : endMs;
     // If it logs on after a gap, that hides its restart.
     const gap = gaps.find((any) => startMs < any.endMs && any.endMs < lastLineMs);
     const exitMs = Math.max(startMs, gap?.startMs ?? lastLineMs);
@@ -237,12 +232,8 @@ export function findClosedConnection(
 }
 
 /** Returns the time of the last line up to `endMs` in which any member heard from this one. */
-export function findLastContactMs(member: string, endMs: number, logs: TimedObservations): number {
-  const lines = [...logs.summaries.values()].map(({ contacts }) =>
-    findLastUpToTime(contacts.get(member) ?? [], endMs),
-  );
-  return Math.max(...lines.map((line) => line?.timeMs ?? -Infinity));
-}
+export const findLastContactMs = (member: string, endMs: number, logs: TimedObservations): number =>
+  findLastUpToTime(logs.listSignsOf(member), endMs)?.timeMs ?? -Infinity;
 
 /**
  * Returns the members without a log whose connections had closed by `timeMs`, each with the line that

@@ -110,7 +110,7 @@ function findLeaderless(id: string, logs: LogAnalysis): LastState | null {
 }
 
 function findUnreachable(id: string, logs: LogAnalysis): LastState | null {
-  const lastLineMs = logs.summaries.get(id)?.events.at(-1)?.timeMs ?? -Infinity;
+  const lastLineMs = logs.summaries.get(id)?.lastMs ?? -Infinity;
   const warnedMs = placeWarnings(logs).findLast(({ writer }) => writer === id)?.timeMs ?? -Infinity;
   const startMs = Math.max(lastLineMs, warnedMs, findLastContactMs(id, Infinity, logs));
   const closed = findClosedConnection(id, { startMs, endMs: Infinity }, logs);

@@ -7,11 +7,9 @@
  * that is paused or cut off is down, because the others cannot tell the difference.
  */
 
-import type { InitialMemberSpec, Scenario } from "#model/cluster/scenarios.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import type { ScenarioFile, ScenarioFileMember } from "#traces/format/input-files.ts";
+import type { ScenarioFile } from "#traces/format/input-files.ts";
 import type { TraceMemberState } from "#traces/format/model-schema.ts";
-import { readScenario } from "#traces/format/record.ts";
 import { findLogEventAtOrAfter, type LogAnalysis, formatLogTimeOfDay } from "./analysis.ts";
 import { sliceByTime } from "#traces/logs/history/intervals.ts";
 import { findMinority, leavesNoQuorum } from "./contact.ts";
@@ -22,40 +20,29 @@ import { dropEpisodeStart, type LogEpisode } from "#checker/incident/reproductio
 import { listLoggedLastEntries } from "#checker/incident/reproduction/initial-state.ts";
 import { deriveScenario, type EpisodeModel } from "#checker/incident/reproduction/reproduce.ts";
 import type { Outage } from "./outages.ts";
+import { nameMembers } from "#traces/format/member-names.ts";
+
+type NamedScenario = Trace["scenarioSettings"];
+type NamedMember = NonNullable<NamedScenario["cluster"]>[number];
 
 export function createOutageScenario(
   trace: Trace,
   outage: Outage,
-  analysis: LogAnalysis,
+  logs: LogAnalysis,
 ): ScenarioFile {
-  const start = readScenario(trace);
-  const { cluster = [], voters } = start;
-  const startMs = findStartMs(outage, analysis);
-  const first = findFirstStep(trace, { ...outage, startMs }, analysis);
+  const { cluster = [], voters } = trace.scenarioSettings;
+  const startMs = findStartMs(outage, logs);
+  const first = findFirstStep(trace, { ...outage, startMs }, logs);
   const states = buildTraceTimeline(trace).steps[first]!.before as ReadonlyMap<
     string,
     TraceMemberState
   >;
-  const down = listMembersDown(states, outage, analysis);
-  const members = cluster.filter((_, i) => voters?.some((voter) => voter === i + 1) ?? true);
-  const ifMember = (name: string | null): string | null =>
-    members.some((member) => member.name === name) ? name : null;
+  const down = listMembersDown(states, outage, logs);
+  const members = cluster.filter(({ name }) => voters?.includes(name) ?? true);
 
-  const describeMember = (initial: InitialMemberSpec): ScenarioFileMember => {
-    const { name, id } = initial;
+  const advance = (initial: NamedMember): NamedMember => {
+    const { name } = initial;
     const state = states.get(name)!;
-    const { term, commit, role } = state;
-    const log = endLogAt(initial.log, state);
-    const persistent = {
-      name,
-      ...(id !== undefined && { id }),
-      term,
-      vote: ifMember(state.vote),
-      commit,
-      log,
-    };
-    if (down.has(name)) return { ...persistent, condition: "down" };
-    if (role === "leader") return { ...persistent, role };
     const latest = trace.steps
       .slice(0, first)
       .findLast(
@@ -64,15 +51,18 @@ export function createOutageScenario(
       );
     const hasJustRestarted =
       latest === undefined ? initial.condition === "restarted" : latest.action.kind === "restart";
-    if (hasJustRestarted || !state.up) return { ...persistent, condition: "restarted" };
-    return { ...persistent, lead: ifMember(state.lead) };
+    const role = state.role === "leader" ? "leader" : "follower";
+    const condition = role !== "leader" && (hasJustRestarted || !state.up) ? "restarted" : "up";
+    const { term, vote, lead, commit } = state;
+    const current = { term, vote, lead, commit, log: endLogAt(initial.log, state) };
+    return { ...initial, ...current, role, condition: down.has(name) ? "down" : condition };
   };
-  return buildScenarioFile(outage, start, members.map(describeMember), analysis);
+  return buildScenarioFile(outage, trace.scenarioSettings, members.map(advance), logs);
 }
 
 /** If the tick advance caused the campaign that deposed the leader, the outage began with the restart. */
-function findStartMs(outage: Outage, analysis: LogAnalysis): number {
-  const earlyMs = findAdvancedCampaign(outage.cause, outage, analysis)?.campaign.timeMs ?? Infinity;
+function findStartMs(outage: Outage, logs: LogAnalysis): number {
+  const earlyMs = findAdvancedCampaign(outage.cause, outage, logs)?.campaign.timeMs ?? Infinity;
   return Math.min(outage.startMs, earlyMs);
 }
 
@@ -83,9 +73,9 @@ function findStartMs(outage: Outage, analysis: LogAnalysis): number {
 export function readRejoinScenario(
   { episode, model }: { readonly episode: LogEpisode; readonly model: EpisodeModel },
   outage: Outage,
-  analysis: LogAnalysis,
+  logs: LogAnalysis,
 ): ScenarioFile | null {
-  const first = findLogEventAtOrAfter(analysis, findStartMs(outage, analysis));
+  const first = findLogEventAtOrAfter(logs, findStartMs(outage, logs));
   const rest = dropEpisodeStart(episode, first.position);
   const ends = listLoggedLastEntries(rest).filter(
     ({ term }) => term <= (outage.previous?.term ?? 0),
@@ -93,7 +83,7 @@ export function readRejoinScenario(
   const isDetermined = rest.members.every(
     ({ id, isVoter, lines }) =>
       isVoter &&
-      analysis.coverage.shows(id, outage) &&
+      logs.coverage.shows(id, outage) &&
       ends.some(({ owner }) => owner === id) &&
       lines?.every(({ restart }) => restart === undefined),
   );
@@ -102,28 +92,24 @@ export function readRejoinScenario(
   const cluster = start.cluster!;
   const leader = cluster.find(({ role }) => role === "leader");
   if (leader?.id !== outage.previous?.leader || leader?.term !== outage.previous?.term) return null;
-  const nameOf = (node: number) => cluster[node - 1]?.name ?? null;
-  const members = cluster.map(
-    ({ name, id, term, vote, lead, commit, log, role, condition }): ScenarioFileMember => {
-      const persistent = { name, id: id!, term, vote: nameOf(vote), commit, log };
-      if (condition !== "up") return { ...persistent, condition };
-      return role === "leader" ? { ...persistent, role } : { ...persistent, lead: nameOf(lead) };
-    },
-  );
-  return buildScenarioFile(outage, start, members, analysis);
+  const named = nameMembers(start, cluster);
+  return buildScenarioFile(outage, named, named.cluster!, logs);
 }
 
 function buildScenarioFile(
   outage: Outage,
-  start: Scenario,
-  cluster: ScenarioFileMember[],
-  analysis: LogAnalysis,
+  { tickMs, electionTick, memberOverrides = {} }: NamedScenario,
+  members: readonly NamedMember[],
+  logs: LogAnalysis,
 ): ScenarioFile {
-  const time = formatLogTimeOfDay(analysis, outage.startMs);
-  const { tickMs, electionTick, memberOverrides = {} } = start;
-  const overrides = Object.entries(memberOverrides)
-    .map(([node, rules]) => [start.cluster![Number(node) - 1]!.name, rules] as const)
-    .filter(([name]) => cluster.some((member) => member.name === name));
+  const time = formatLogTimeOfDay(logs, outage.startMs);
+  const ifMember = (name: string | null) => members.find((own) => own.name === name)?.name ?? null;
+  const overrides = Object.entries(memberOverrides).filter(([name]) => ifMember(name) !== null);
+  const cluster = members.map(({ name, id, term, vote, lead, commit, log, role, condition }) => {
+    const persistent = { name, ...(id && { id }), term, vote: ifMember(vote), commit, log };
+    if (condition !== "up") return { ...persistent, condition };
+    return role === "leader" ? { ...persistent, role } : { ...persistent, lead: ifMember(lead) };
+  });
   return {
     format: "quorate-scenario",
     version: 2,
@@ -163,9 +149,9 @@ function findFirstStep(
 function listMembersDown(
   states: ReadonlyMap<string, TraceMemberState>,
   outage: Outage,
-  analysis: LogAnalysis,
+  logs: LogAnalysis,
 ): ReadonlySet<string> {
-  const { downtimes, electionMs, maxTimeoutMs, failoverMs, history, nameOf } = analysis;
+  const { downtimes, electionMs, maxTimeoutMs, failoverMs, memberIds, nameOf } = logs;
   const { cause, startMs } = outage;
   // Members that fail together are not noticed at the same instant. One that fails before the first
   // election can be held takes no part in it.
@@ -174,16 +160,14 @@ function listMembersDown(
     ...downtimes
       .filter(({ exitMs, endMs }) => [startMs, onsetMs].some((ms) => exitMs <= ms && ms < endMs))
       .map(({ member }) => member),
-    ...findDisconnectedMembers(onsetMs, analysis).keys(),
+    ...findDisconnectedMembers(onsetMs, logs).keys(),
   ];
   const down = new Set(ids.map(nameOf));
   // If the logs explain why there was no quorum, the trace's partitions and pauses are not needed.
-  const isExplained = cause.kind === "quorumDown" || leavesNoQuorum(ids, analysis, startMs);
+  const isExplained = cause.kind === "quorumDown" || leavesNoQuorum(ids, logs, startMs);
   // They are only assumptions, which a member refutes by taking part in the first elections.
   const elections = { startMs, endMs: Math.min(outage.endMs, startMs + failoverMs) };
-  const heard = [...history.members, ...history.absent]
-    .filter(({ id }) => findMinority(id, elections, analysis).length === 0)
-    .map(({ id }) => nameOf(id));
+  const heard = memberIds.filter((id) => !findMinority(id, elections, logs)[0]).map(nameOf);
   for (const [name, { up, isolated, paused }] of states)
     if (!up || (!isExplained && (isolated || paused != null) && !heard.includes(name)))
       down.add(name);
@@ -195,10 +179,7 @@ function listMembersDown(
 }
 
 /** Extends or truncates a log so that its last entry has the given term and index. */
-function endLogAt(
-  log: InitialMemberSpec["log"],
-  { logTerm, index }: TraceMemberState,
-): ScenarioFileMember["log"] {
+function endLogAt(log: NamedMember["log"], { logTerm, index }: TraceMemberState) {
   const runs = log.filter(({ term, last }) => term < logTerm && last < index);
   return index === 0 ? [] : [...runs, { term: logTerm, last: index }];
 }

@@ -4,7 +4,7 @@ import { maxBy } from "es-toolkit";
 import type { LoggedOutage } from "#traces/logs/findings.ts";
 import { isIntervalOngoing, containsTime } from "#traces/logs/history/intervals.ts";
 import type { LogAnalysis } from "./analysis.ts";
-import { type Cause, createOutageContext, findCause } from "./causes.ts";
+import { type Cause, createOutageContext, findCause, type OutageContext } from "./causes.ts";
 import { showsWholeOutage } from "./certainty.ts";
 import { leavesNoQuorum } from "./contact.ts";
 import type { LeaderOutage } from "./leadership.ts";
@@ -13,7 +13,7 @@ import { listPhases, type Phase } from "./phases.ts";
 
 type OutageLength = Pick<LoggedOutage, "durationMs" | "maxDurationMs" | "ongoing">;
 
-export interface Outage extends LeaderOutage, OutageLength {
+export interface Outage extends LeaderOutage, OutageLength, Pick<OutageContext, "events"> {
   readonly cause: Cause;
   readonly phases: readonly Phase[];
 }
@@ -31,13 +31,14 @@ export const listReportedOutages = (whole: LogAnalysis): Outage[] =>
     const cause = findCause(context);
     const length = measureOutage(outage, logs);
     const maxDurationMs = showsWholeOutage(outage, cause.kind, logs) ? length.maxDurationMs : null;
-    return { ...outage, ...length, maxDurationMs, cause, phases: listPhases(cause, context) };
+    const phases = listPhases(cause, context);
+    return { ...outage, ...length, maxDurationMs, events: context.events, cause, phases };
   });
 
 /** Tests whether members had no leader only because they, or their logs, had just begun. */
-function isNormalStart(outage: LeaderOutage, analysis: LogAnalysis): boolean {
+function isNormalStart(outage: LeaderOutage, logs: LogAnalysis): boolean {
   const { previous, next, startMs } = outage;
-  const { leaderless, downtimes, lastMs, failoverMs, staleLogMs } = analysis;
+  const { leaderless, downtimes, lastMs, failoverMs, staleLogMs } = logs;
   const losses = leaderless.filter((loss) => containsTime(outage, loss.startMs));
   const exits = downtimes.filter(
     (down) => down.earliestStartMs > -Infinity && containsTime(outage, down.startMs),
@@ -50,8 +51,7 @@ function isNormalStart(outage: LeaderOutage, analysis: LogAnalysis): boolean {
       endMs - Math.min(...losses.map(({ campaigns }) => campaigns[0]?.timeMs ?? endMs));
     if (previous === null)
       return (
-        exits.length === 0 &&
-        (next === null ? waitedMs < analysis.electionMs : waitedMs < staleLogMs)
+        exits.length === 0 && (next === null ? waitedMs < logs.electionMs : waitedMs < staleLogMs)
       );
     const hasKeptLeader = !outage.isClusterWide && next?.term === previous.term;
     return hasKeptLeader && waitedMs < failoverMs && exits.every(({ exit }) => exit === "stopped");
@@ -65,12 +65,11 @@ function isNormalStart(outage: LeaderOutage, analysis: LogAnalysis): boolean {
     return false;
   // An excerpt that was cut from the middle of one election can only be about that election.
   const { line } = losses[0]!.first;
-  const { sources, members, absent } = analysis.history;
   const isExcerpt =
     line.source === "raft" &&
     line.parsed.kind !== "startingElection" &&
-    members.length + absent.length > 1 &&
-    sources.every(({ raft, noise }) => noise < raft) &&
+    logs.memberIds.length > 1 &&
+    logs.history.sources.every(({ raft, noise }) => noise < raft) &&
     lastMs < endMs + failoverMs;
   return endMs - startMs < failoverMs && !isExcerpt;
 }
@@ -117,7 +116,7 @@ function measureOutage(
     ongoing && leader.state === "unknown"
       ? leaderless.reduce(
           (latest, { member, endMs }) =>
-            Math.max(latest, Math.min(endMs, summaries.get(member)!.events.at(-1)!.timeMs)),
+            Math.max(latest, Math.min(endMs, summaries.get(member)!.lastMs)),
           outage.startMs,
         )
       : Infinity;
@@ -131,13 +130,13 @@ function measureOutage(
 }
 
 /** Returns the members whose logs show that they had no leader for the length of the outage. */
-export function listWitnesses(outage: LeaderOutage, analysis: LogAnalysis): string[] {
-  const { summaries, staleLogMs } = analysis;
-  const endMs = outage.startMs + measureOutage(outage, analysis).durationMs;
+export function listWitnesses(outage: LeaderOutage, logs: LogAnalysis): string[] {
+  const { summaries, staleLogMs } = logs;
+  const endMs = outage.startMs + measureOutage(outage, logs).durationMs;
   return outage.witnesses.filter((id) => {
-    const { events } = summaries.get(id)!;
+    const { events, lastMs } = summaries.get(id)!;
     const beginsInTime = events[0]!.timeMs <= outage.startMs + staleLogMs;
-    return beginsInTime && events.at(-1)!.timeMs >= endMs - staleLogMs;
+    return beginsInTime && lastMs >= endMs - staleLogMs;
   });
 }
 

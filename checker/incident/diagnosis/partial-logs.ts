@@ -35,16 +35,11 @@ function findCutLines({ history }: LogAnalysis, hasOutage: boolean): Shortfall |
 }
 
 function findFilter({ coverage, history }: LogAnalysis): Shortfall | null {
-  const topic = (["votes", "roles", "tallies", "higherTerms"] as const).find((any) =>
-    coverage.filteredTopics.includes(any),
-  );
-  if (topic === undefined) {
-    // A program that embeds only the Raft library has no lines of a server at all.
-    const isServer = history.members.some(({ server }) => server.length > 0);
-    if (!isServer || !coverage.lacksServerLines) return null;
-    return { sign: "noServerLines" };
-  }
-  return { sign: "filter", topic };
+  const [topic] = coverage.filteredTopics;
+  if (topic !== undefined) return { sign: "filter", topic };
+  // A program that embeds only the Raft library has no lines of a server at all.
+  const isServer = history.members.some(({ server }) => server.length > 0);
+  return isServer && coverage.lacksServerLines ? { sign: "noServerLines" } : null;
 }
 
 function findGap({ history, order }: LogAnalysis, hasOutage: boolean): Shortfall | null {
@@ -69,8 +64,8 @@ function findGap({ history, order }: LogAnalysis, hasOutage: boolean): Shortfall
 }
 
 /** Tests whether a running member of an established cluster has no leader when its log begins. */
-function beginsInElection({ outages, leaderless, history }: LogAnalysis): boolean {
-  if (history.members.length + history.absent.length < 2) return false;
+function beginsInElection({ outages, leaderless, history, memberIds }: LogAnalysis): boolean {
+  if (memberIds.length < 2) return false;
   if (outages[0]?.previous === null)
     return !outages[0].isBootstrap && leaderless[0]?.isStart === false;
   return history.members.every(

@@ -110,15 +110,15 @@ export function findAdvancedCampaign(
 
 /** Finds how the disruptive member came by its term: while it was cut off, or by the tick advance. */
 function* findRejoin(cause: Cause, context: OutageContext): Iterable<Phase> {
-  const { outage, events, downtimes, analysis } = context;
-  const advanced = findAdvancedCampaign(cause, outage, analysis);
-  const alone = listDisruptiveCampaigns(cause, analysis).findLast(
+  const { outage, events, downtimes, logs } = context;
+  const advanced = findAdvancedCampaign(cause, outage, logs);
+  const alone = listDisruptiveCampaigns(cause, logs).findLast(
     (campaign) =>
       campaign !== advanced?.campaign &&
-      campaign.timeMs + analysis.reactionMs < outage.startMs &&
+      campaign.timeMs + logs.reactionMs < outage.startMs &&
       campaign.term > (outage.previous?.term ?? Infinity),
   );
-  if (alone && findCutOffMembers(alone.member, alone.timeMs + analysis.reactionMs, analysis)[0]) {
+  if (alone && findCutOffMembers(alone.member, alone.timeMs + logs.reactionMs, logs)[0]) {
     // An exit with an error has a phase of its own, which quotes the error.
     const downtime = downtimes
       .filter(({ exit }) => exit !== "crashed" && exit !== "reportedByHost")
@@ -151,17 +151,17 @@ function findExits(context: OutageContext): Phase[] {
     const lines = listDowntimeLines(downtime);
     return { kind: "exit", member: downtime.member, downtime, lines };
   });
-  for (const { id } of context.analysis.history.absent) {
+  for (const { id } of context.logs.history.absent) {
     const line = findDisconnection(id, context);
     if (line !== undefined) phases.push({ kind: "disconnected", member: id, lines: [line] });
   }
   return phases;
 }
 
-function* findStepDowns({ events, outage, analysis }: OutageContext): Iterable<Phase> {
+function* findStepDowns({ events, outage, logs }: OutageContext): Iterable<Phase> {
   const { previous, next, endMs } = outage;
   // A leader that was out of contact steps down only after its successor has been elected.
-  const late = sliceByTime(analysis.electionEvents, endMs, next?.endMs ?? endMs).filter(
+  const late = sliceByTime(logs.electionEvents, endMs, next?.endMs ?? endMs).filter(
     (event) =>
       (event.kind === "deposed" || event.kind === "lostQuorum") &&
       event.member === previous?.leader &&
@@ -212,22 +212,19 @@ function findIgnoredVotes({ events }: OutageContext): Phase[] {
 }
 
 function findRejectedVotes(context: OutageContext): Phase[] {
-  const { events, downtimes, analysis } = context;
+  const { events, downtimes, logs } = context;
   const won = collectTerms("elected", events);
   // A rejection in a term that the candidate won decided nothing, and may come long afterwards.
   const rejected = filterElectionEventsByKind("rejected", events).filter(
     ({ candidate, event }) => !won.has(`${candidate} ${findRejection(event)?.term}`),
   );
   // A campaign lasts an election timeout, so it was over if the next is logged at about that time.
-  const campaigns = [
-    ...filterElectionEventsByKind("campaign", analysis.electionEvents),
-    ...rejected,
-  ];
+  const campaigns = [...filterElectionEventsByKind("campaign", logs.electionEvents), ...rejected];
   const isLate = ({ candidate, term, timeMs }: Vote): boolean =>
     campaigns.some(
       (next) =>
         (next.term ?? 0) > (term ?? Infinity) &&
-        next.timeMs < timeMs + analysis.roundTripMs &&
+        next.timeMs < timeMs + logs.roundTripMs &&
         ("candidate" in next ? next.candidate : next.member) === candidate,
     );
   const groups = groupToMap(
@@ -239,7 +236,7 @@ function findRejectedVotes(context: OutageContext): Phase[] {
     const phase = { member: candidate, votes, lines: linesOf(votes) };
     if (isLate(votes[0]!)) return { ...phase, kind: "lateRequests" };
     const lacking = [...uniq(votes.map(({ member }) => member)), ...listMembers(downtimes, timeMs)];
-    if (hasStaleLog && !isPreVote && leavesNoQuorum(lacking, analysis, timeMs)) {
+    if (hasStaleLog && !isPreVote && leavesNoQuorum(lacking, logs, timeMs)) {
       const resets = votes.filter((vote) => delaysVoter(vote, context));
       const turns = uniq(resets.map(({ term }) => term)).length;
       const first = listCampaigns(events).find(
@@ -259,8 +256,8 @@ const maxLinesInStep = 6;
  * Tests whether a rejected request cost time by resetting the voter's timer, as a new term does. It cost
  * none if a rival won that term, or if the voter was the leader, whose timer has to start anyway.
  */
-function delaysVoter({ member, term, timeMs }: Vote, { events, analysis }: OutageContext): boolean {
-  const before = sliceByTime(analysis.order.byMember.get(member)!, -Infinity, timeMs)
+function delaysVoter({ member, term, timeMs }: Vote, { events, logs }: OutageContext): boolean {
+  const before = sliceByTime(logs.order.byMember.get(member)!, -Infinity, timeMs)
     .slice(-maxLinesInStep, -1)
     .findLast(({ line }) => line.source === "raft" && line.parsed.source !== "node")?.line;
   const isFree = events.some(
@@ -275,7 +272,7 @@ const findRejection = ({ line }: HistoryEvent) =>
   line.source === "raft" && line.parsed.kind === "rejectedVote" ? line.parsed.fields : undefined;
 
 /** Finds the failed campaigns of members whose requests no voter rejects, or ignores for its lease. */
-function findFailedCampaigns({ events, outage, analysis }: OutageContext): Phase[] {
+function findFailedCampaigns({ events, outage, logs }: OutageContext): Phase[] {
   const refused = events.flatMap((event) =>
     event.kind === "rejected" || event.kind === "ignoredInLease" ? event.candidate : [],
   );
@@ -287,7 +284,7 @@ function findFailedCampaigns({ events, outage, analysis }: OutageContext): Phase
       ({ term }, i) => !won.has(`${member} ${term}`) || campaigns[i + 1]?.term === term,
     );
     if (refused.includes(member) || failed.length === 0) return [];
-    const isAnswered = [...analysis.summaries.get(member)!.contacts].some(
+    const isAnswered = [...logs.summaries.get(member)!.contacts].some(
       ([peer, lines]) =>
         peer !== member && sliceByTime(lines, failed[0]!.timeMs, outage.endMs).length > 0,
     );
@@ -299,26 +296,26 @@ function findFailedCampaigns({ events, outage, analysis }: OutageContext): Phase
       member,
       lines: linesOf(failed),
       isPreVote: failed.every(({ kind }) => kind === "preCampaign"),
-      hasGap: analysis.summaries.get(member)!.member.raft.some(({ followsGap }) => followsGap),
-      isAnswered: analysis.coverage.shows(member, period) ? isAnswered : null,
+      hasGap: logs.summaries.get(member)!.member.raft.some(({ followsGap }) => followsGap),
+      isAnswered: logs.coverage.shows(member, period) ? isAnswered : null,
     };
   });
 }
 
 /** Finds the elections that were won, except those whose winner a message deposed again. */
-function findElections({ events, outage, analysis }: OutageContext): Phase[] {
+function findElections({ events, outage, logs }: OutageContext): Phase[] {
   const deposed = collectTerms("deposed", events);
   const campaigns = filterElectionEventsByKind("campaign", events);
   const hasAllLogs =
-    analysis.hasAllLogs(outage.startMs) &&
+    logs.hasAllLogs(outage.startMs) &&
     outage.previous !== null &&
-    [...analysis.summaries.keys()].every((id) => analysis.coverage.shows(id, outage));
+    [...logs.summaries.keys()].every((id) => logs.coverage.shows(id, outage));
   return filterElectionEventsByKind("elected", events)
     .filter(({ member, term }) => !deposed.has(`${member} ${term}`))
     .map(({ member, term, event, timeMs }) => {
       const own = campaigns.find((other) => other.member === member && other.term === term);
       const hasTimedOut =
-        own !== undefined && own.by !== "transfer" && !analysis.coverage.isFiltered(member);
+        own !== undefined && own.by !== "transfer" && !logs.coverage.isFiltered(member);
       const isLast = member === outage.next?.leader && term === outage.next.term;
       const round = hasAllLogs && isLast ? sliceByTime(campaigns, -Infinity, timeMs).length : null;
       return { kind: "elected", member, term, hasTimedOut, round, lines: [event] };

@@ -2,7 +2,7 @@
 
 import { isEqual, compact } from "es-toolkit";
 
-import { latestKnownPatchVersions } from "#model/cluster/releases.ts";
+import { latestKnownPatchVersions, parseRelease } from "#model/cluster/releases.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 import type { OutageCause } from "#traces/logs/findings.ts";
 import type { RemedyId } from "#checker/reports/incident.ts";
@@ -99,19 +99,14 @@ const advancesTimer = ({ mayBeDisrupted, settings, scenario }: Situation): boole
 export const listRestarted = ({ cluster = [] }: ScenarioFile): string[] =>
   cluster.filter(({ condition }) => condition === "restarted").map(({ name }) => name);
 
-function parseVersion(version: string) {
-  const [major, minor, patch] = version.split(".");
-  return { minor: `${major}.${minor}`, patch: Number(patch) };
-}
-
 function findLatestPatch(version: string): string {
-  const { minor } = parseVersion(version);
+  const { minor } = parseRelease(version);
   return `etcd-${minor}.${latestKnownPatchVersions[minor]}`;
 }
 
 function lacksFlag(version: string): boolean {
-  const { minor, patch } = parseVersion(version);
-  return patch < (firstPatchWithFlag[minor] ?? 0);
+  const { minor, patch } = parseRelease(version);
+  return Number(patch) < (firstPatchWithFlag[minor] ?? 0);
 }
 
 /**
@@ -125,9 +120,9 @@ export function readServerSettings(
   logged: { readonly version: string | null; readonly skipsTickAdvance: boolean },
 ): Pick<Situation, "settings" | "version"> {
   const { preVote, restartTicks, wording } = rulesOf(variant);
-  const { minor, patch } = parseVersion(logged.version ?? "");
+  const { minor, patch } = parseRelease(logged.version ?? "");
   const isKnown =
-    patch <= (latestKnownPatchVersions[minor] ?? -1) &&
+    Number(patch) <= (latestKnownPatchVersions[minor] ?? -1) &&
     rulesOf(`etcd-${logged.version}`).wording === wording;
   const release = isKnown
     ? `etcd-${logged.version}`

@@ -13,7 +13,12 @@ import {
   filterElectionEventsByKind,
   type LogObservations,
 } from "#traces/logs/history/observations.ts";
-import { listReleases, processOf, selectProcess } from "#traces/logs/history/settings.ts";
+import {
+  listReleases,
+  processOf,
+  selectProcess,
+  detectSettings,
+} from "#traces/logs/history/settings.ts";
 import type { LoggedServerSettings, MemberHistory } from "#traces/logs/history/history.ts";
 import { toComparableVersion } from "#traces/logs/history/versions.ts";
 import { guessElectionMs } from "#traces/logs/history/timers.ts";
@@ -41,7 +46,7 @@ export function findElectionMs(period: TimeInterval, logs: LogObservations): num
     return processOf({ member, line: ran }).settings.electionMs ?? [];
   });
   if (logged.length > 0) return Math.min(...logged);
-  return guessElectionMs({ ...logs.history, members: listProcesses(period, logs) });
+  return guessElectionMs(listProcesses(period, logs));
 }
 
 /** Returns the process of each member in a period, without the lines that it wrote afterwards. */
@@ -60,11 +65,10 @@ export interface MemberSettings
 
 type NamedLogs = LogObservations & { readonly nameOf: (id: string) => string };
 
-const unknownSettings = { heartbeatMs: null, electionMs: null, preVote: null, tickAdvance: null };
+const withoutLog = detectSettings({ raft: [], server: [] });
 
 /** Returns the settings of each voter in an outage, with or without a log. */
 export function listMemberSettings(period: TimeInterval, logs: NamedLogs): MemberSettings[] {
-  const { members, absent } = logs.history;
   const processes = listProcesses(period, logs);
   const voters = [period.startMs, period.endMs].flatMap((ms) => logs.listVoters(ms) ?? []);
   const preCandidates = sliceByTime(logs.order.all, period.startMs, period.endMs)
@@ -73,14 +77,11 @@ export function listMemberSettings(period: TimeInterval, logs: NamedLogs): Membe
     .flatMap((own) =>
       "type" in own && "from" in own && own.type === "MsgPreVote" ? own.from : [],
     );
-  return [...members, ...absent]
-    .filter(({ id }) => voters.length === 0 || voters.includes(id))
-    .map(({ id }) => {
-      const {
-        version = null,
-        versionFrom = null,
-        settings = unknownSettings,
-      } = processes.find((process) => process.id === id) ?? {};
+  return logs.memberIds
+    .filter((id) => voters.length === 0 || voters.includes(id))
+    .map((id) => {
+      const { version, versionFrom, settings } =
+        processes.find((own) => own.id === id) ?? withoutLog;
       let hasPreVoteFlag = null;
       if ((toComparableVersion(version) ?? 0) >= 304) hasPreVoteFlag = true;
       else if (!listReleases(version).includes("3.4")) hasPreVoteFlag = false;

@@ -24,7 +24,6 @@ export interface BrokenLink {
 
 /** Returns the reports that concern two members, in chronological order. */
 const listReports = memoizeByObject((logs: LogAnalysis): BrokenLink[] => {
-  const ids = [...logs.history.members, ...logs.history.absent].map(({ id }) => id);
   const failures = placeWarnings(logs).flatMap((warning) => {
     const { failure, timeMs, writer, memberId } = warning;
     const member = memberId ?? writer;
@@ -33,7 +32,7 @@ const listReports = memoizeByObject((logs: LogAnalysis): BrokenLink[] => {
     return { ...failure, member, timeMs, warning };
   });
   const outgoing = failures.flatMap(({ peer, ...rest }) =>
-    peer !== null && ids.includes(peer) ? { ...rest, peer } : [],
+    peer !== null && logs.memberIds.includes(peer) ? { ...rest, peer } : [],
   );
   const urls = logs.serverEvents("memberMap").flatMap(({ line }) => line.event.names);
   const listMembersOnHost = (host: string | null) =>
@@ -54,9 +53,9 @@ const listReports = memoizeByObject((logs: LogAnalysis): BrokenLink[] => {
       (report) => report.peer === peer && report.timeMs > timeMs && !report.error.isPeerRunning,
     );
     // A peer that was heard between two rejections was not the one that was rejected.
-    const contacts = logs.summaries.get(member)!.contacts.get(peer) ?? [];
-    const wasHeard = sliceByTime(contacts, timeMs, group.at(-1)!.timeMs).length > 0;
-    const isLeaderless = listMembers(logs.leaderless, group.at(-1)!.timeMs).includes(member);
+    const lastMs = group.at(-1)!.timeMs;
+    const wasHeard = logs.summaries.get(member)!.listContacts(peer, timeMs, lastMs).length > 0;
+    const isLeaderless = listMembers(logs.leaderless, lastMs).includes(member);
     if (isContradicted || wasHeard || !isLeaderless || group.length < 2) return [];
     return group.map((report) => ({ ...report, peer }));
   });
@@ -74,13 +73,6 @@ const selectByPeer = (reports: readonly BrokenLink[]): BrokenLink[] =>
     minBy(sliceByTime(own, -Infinity, own[0]!.timeMs + 3 * probeIntervalMs), rankOf)!,
   );
 
-const listContacts = (
-  { member, peer }: BrokenLink,
-  fromMs: number,
-  toMs: number,
-  logs: LogAnalysis,
-) => sliceByTime(logs.summaries.get(member)!.contacts.get(peer) ?? [], fromMs, toMs);
-
 /**
  * Returns the links that kept one member from a quorum since an outage began, or none. For an outage
  * of the whole cluster, that member must be the leader, or no other may have heard from a peer.
@@ -89,14 +81,11 @@ export function findDecisiveLinks(outage: LeaderOutage, logs: LogAnalysis): Brok
   const { startMs, endMs, witnesses, previous, isClusterWide } = outage;
   const onsetMs = Math.min(startMs + logs.failoverMs, endMs);
   const reports = sliceByTime(listReports(logs), startMs - logs.warningMarginMs, endMs).filter(
-    (report) =>
-      listContacts(report, report.timeMs, startMs, logs).length === 0 &&
-      !listContacts(
-        report,
-        Math.min(onsetMs, report.timeMs),
-        Math.max(onsetMs, report.timeMs),
-        logs,
-      ).some(isRaftHistoryEvent),
+    ({ member, peer, timeMs }) => {
+      const own = logs.summaries.get(member)!;
+      const nearby = own.listContacts(peer, Math.min(onsetMs, timeMs), Math.max(onsetMs, timeMs));
+      return !own.listContacts(peer, timeMs, startMs)[0] && !nearby.some(isRaftHistoryEvent);
+    },
   );
   const down = listMembers(logs.downtimes, onsetMs);
   function isDecisive(member: string, links: readonly BrokenLink[]): boolean {
@@ -127,7 +116,7 @@ export function findDecisiveLinks(outage: LeaderOutage, logs: LogAnalysis): Brok
 /** Returns the latest reason for each peer that a member has not heard from since. */
 export const findLastBrokenLinks = memoizeByObject((logs: LogAnalysis): BrokenLink[] => {
   const open = listReports(logs).filter(
-    (report) => listContacts(report, report.timeMs, Infinity, logs).length === 0,
+    ({ member, peer, timeMs }) => !logs.summaries.get(member)!.listContacts(peer, timeMs)[0],
   );
   const lastMs = new Map(open.map(({ peer, timeMs }) => [peer, timeMs]));
   return selectByPeer(

@@ -63,41 +63,41 @@ export function describeIncident(
 const wholeLogs = { startMs: -Infinity, endMs: Infinity, previous: null };
 
 function describeFindings(diagnosis: Diagnosis): LogFindings {
-  const { logs, latest: analysis, outages, analyzed, states, shortfall, members } = diagnosis;
-  const { history, leader, nameOf } = analysis;
+  const { logs, latest, outages, analyzed, states, shortfall, members } = diagnosis;
+  const { history, leader, nameOf } = latest;
   const outage = analyzed === null ? null : outages[analyzed]!;
-  const end = describeEnd(analysis);
+  const end = describeEnd(latest);
   const { violations, doubt } = findInvariantViolationsInLogs(history);
-  const alarms = describeRaisedAlarms(analysis);
-  const failures = [...describeFailedStarts(diagnosis.failedStarts, analysis), ...alarms];
+  const alarms = describeRaisedAlarms(latest);
+  const failures = [...describeFailedStarts(diagnosis.failedStarts, latest), ...alarms];
   const [saving, repairs] = partition(
-    listAdvice(states, analysis),
+    listAdvice(states, latest),
     ({ kind }) => kind === "diverged",
   );
   const remedy = [
-    ...saving.map((advice) => describeAdvice(advice, analysis)),
+    ...saving.map((advice) => describeAdvice(advice, latest)),
     ...(outage?.cause.differences ?? []).map((own) => adviseOnDifference(own, members)),
     ...failures.map(({ advice }) => advice),
-    ...repairs.map((advice) => describeAdvice(advice, analysis)),
+    ...repairs.map((advice) => describeAdvice(advice, latest)),
   ];
   // Each fatal error is quoted once: in a failure, in the analyzed outage, or else in an exit.
   const quoted = new Set(failures.map(({ evidence }) => evidence[0]!.message));
   const described = outages.map((own) =>
-    describeOutage(own, analysis.during(own), own === outage ? quoted : undefined),
+    describeOutage(own, latest.during(own), own === outage ? quoted : undefined),
   );
   return {
     unread: compact([describeUnreadInput(history), doubt && `${doubt}.`]).join(" ") || null,
-    ...(shortfall && { partial: describePartialLogs(shortfall, analysis) }),
+    ...(shortfall && { partial: describePartialLogs(shortfall, latest) }),
     leader: end.state === "leads" ? nameOf(leader.member!) : null,
     end,
     files: history.sources.map(({ file }) => file),
     members: history.members.map(({ name, id, version }) => ({ name, id, version })),
-    states: [...states].map(([id, state]) => describeLastState(id, state, analysis)),
-    repairs: describeRepairs(analysis),
+    states: [...states].map(([id, state]) => describeLastState(id, state, latest)),
+    repairs: describeRepairs(latest),
     alarms: alarms.map(({ clause }) => clause),
     ...(failures.length > 0 && { failures }),
     remedy: uniq(compact(remedy)).join(" ") || null,
-    lapses: describeLapses(outages, analysis),
+    lapses: describeLapses(outages, latest),
     outages: described,
     downtimes: logs.downtimes.map((downtime) => reportDowntime(downtime, logs, quoted)),
     violations: violations.map(({ check, message, evidence }) => ({
@@ -105,29 +105,29 @@ function describeFindings(diagnosis: Diagnosis): LogFindings {
       message: `${check} is violated: ${message}`,
       evidence: evidence.map((line) => ({
         ...line,
-        message: replaceIdsWithNames(line.message, analysis),
+        message: replaceIdsWithNames(line.message, latest),
       })),
     })),
     warnings: quoteWarnings(groupWarnings(outage ?? wholeLogs, logs), logs),
-    notes: listNotes(outages, analysis),
+    notes: listNotes(outages, latest),
   };
 }
 
-function describeEnd(analysis: LogAnalysis): LogFindings["end"] {
-  const { leader, tenures, nameOf } = analysis;
+function describeEnd(logs: LogAnalysis): LogFindings["end"] {
+  const { leader, tenures, nameOf } = logs;
   const { state, term } = leader;
   const led = uniqBy(
-    analysis.groups.filter(({ isLed }) => isLed),
+    logs.groups.filter(({ isLed }) => isLed),
     (group) => group.claim?.leader ?? group,
   );
   if (led.length > 1) {
     const parts = led.map(({ claim, members }) => {
-      const others = analysis.formatNames(members.filter((id) => id !== claim?.leader));
+      const others = logs.formatNames(members.filter((id) => id !== claim?.leader));
       return claim
         ? `${nameOf(claim.leader)} leads ${others || "alone"}`
         : `${others} still had a leader`;
     });
-    const evidence = led.flatMap(({ claim }) => (claim ? citeLine(claim.event, analysis) : []));
+    const evidence = led.flatMap(({ claim }) => (claim ? citeLine(claim.event, logs) : []));
     return {
       state: "split",
       term: null,
@@ -144,21 +144,21 @@ function describeEnd(analysis: LogAnalysis): LogFindings["end"] {
   }
   const suffix = term === null ? "" : ` (term ${term})`;
   const name = nameOf(leader.member);
-  const message = analysis.summaries.has(leader.member)
+  const message = logs.summaries.has(leader.member)
     ? `${name} is the leader at the end of the logs${suffix}.`
     : `The last leader that the logs mention is ${name}${suffix}.`;
-  return { state, term, message, evidence: [citeLine(tenures.at(-1)!.first, analysis)] };
+  return { state, term, message, evidence: [citeLine(tenures.at(-1)!.first, logs)] };
 }
 
 /** @param quoted - If given, it collects the fatal errors, and each is quoted only once. */
-function describeOutage(outage: Outage, analysis: LogAnalysis, quoted?: Set<string>): LoggedOutage {
+function describeOutage(outage: Outage, logs: LogAnalysis, quoted?: Set<string>): LoggedOutage {
   const { startMs, previous, next, isClusterWide } = outage;
-  const { nameOf } = analysis;
-  const cause = describeCause(outage, analysis);
+  const { nameOf } = logs;
+  const cause = describeCause(outage, logs);
   if (cause.kind === "fatalError") quoted?.add(cause.evidence[0]!.message);
-  const began = findLogEventAtOrAfter(analysis, startMs);
+  const began = findLogEventAtOrAfter(logs, startMs);
   const [from = null, to] = [startMs, startMs + outage.durationMs].map((timeMs) =>
-    formatLogTimeOfDay(analysis, timeMs, startMs),
+    formatLogTimeOfDay(logs, timeMs, startMs),
   );
   const resolutionMs = began.line.timestamp?.resolutionMs;
   // A member that moves straight from one leader to the next does not show how long the change took.
@@ -167,21 +167,19 @@ function describeOutage(outage: Outage, analysis: LogAnalysis, quoted?: Set<stri
   // Without a known cause, the outage may have begun before any line shows it.
   const qualifier = cause.clause === null ? "at least " : qualifiers[cause.kind];
   // If no member starts again, the logs end with the exits and not with the outage.
-  const isFinal = cause.kind === "fatalError" && analysis.downtimes.every(isIntervalOngoing);
+  const isFinal = cause.kind === "fatalError" && logs.downtimes.every(isIntervalOngoing);
   const length =
     isMeasured && !isFinal
-      ? formatLength(outage, resolutionMs, analysis.maxTimeoutMs, qualifier)
+      ? formatLength(outage, resolutionMs, logs.maxTimeoutMs, qualifier)
       : null;
 
-  let message = isClusterWide ? "No stable leader" : describeSubject(outage, analysis);
+  let message = isClusterWide ? "No stable leader" : describeSubject(outage, logs);
   if (length !== null) message += ` for ${length}`;
-  if (from !== null && hasUnknownStart(outage, analysis.maxTimeoutMs)) message += ` (until ${to})`;
+  if (from !== null && hasUnknownStart(outage, logs.maxTimeoutMs)) message += ` (until ${to})`;
   else if (from !== null) message += from === to ? ` (at ${from})` : ` (${from} to ${to})`;
   return {
     message: `${message}.`,
-    evidence: [began, ...(next === null ? [] : [next.first])].map((line) =>
-      citeLine(line, analysis),
-    ),
+    evidence: compact([began, next?.first]).map((line) => citeLine(line, logs)),
     began: began.line.location,
     time: from,
     previousLeader: previous === null ? null : nameOf(previous.leader),
@@ -190,25 +188,25 @@ function describeOutage(outage: Outage, analysis: LogAnalysis, quoted?: Set<stri
     length,
     clusterWide: isClusterWide,
     cause,
-    events: describePhases(outage.phases, analysis, quoted),
+    events: describePhases(outage.phases, logs, quoted),
   };
 }
 
 /** Says who had no leader. With some logs missing, that is known only of the other members. */
-function describeSubject(outage: Outage, analysis: LogAnalysis): string {
+function describeSubject(outage: Outage, logs: LogAnalysis): string {
   if (outage.isClusterWide) return "no stable leader";
   const isDirect = outage.next !== null && outage.durationMs === 0;
-  const members = analysis.formatNames(listWitnesses(outage, analysis));
+  const members = logs.formatNames(listWitnesses(outage, logs));
   return `${members} ${isDirect ? "saw the leader change" : "had no stable leader"}`;
 }
 
 /** Says who still has no leader at the end of the logs. */
-function describePresentSubject(outage: Outage, analysis: LogAnalysis): string {
-  const hadLeader = analysis.tenures.some(({ startMs }) => startMs > outage.startMs);
+function describePresentSubject(outage: Outage, logs: LogAnalysis): string {
+  const hadLeader = logs.tenures.some(({ startMs }) => startMs > outage.startMs);
   const subject = hadLeader ? "no stable leader" : "no leader";
   if (outage.isClusterWide) return subject;
-  const members = listWitnesses(outage, analysis);
-  return `${analysis.formatNames(members)} ${members.length === 1 ? "has" : "have"} had ${subject}`;
+  const members = listWitnesses(outage, logs);
+  return `${logs.formatNames(members)} ${members.length === 1 ? "has" : "have"} had ${subject}`;
 }
 
 const hasUnknownStart = ({ durationMs, maxDurationMs }: Outage, maxErrorMs: number): boolean =>

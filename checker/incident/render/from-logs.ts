@@ -38,17 +38,17 @@ type NameOf = (id: string) => string;
  *
  * @param focusMs - If the logs are too long, the timeline begins shortly before this time.
  */
-export function buildLogTimeline(analysis: LogObservations, focusMs = 0): ExecutionTimeline {
-  const historyEvents = selectLines(analysis, focusMs);
-  const { history } = analysis;
+export function buildLogTimeline(logs: LogObservations, focusMs = 0): ExecutionTimeline {
+  const historyEvents = selectLines(logs, focusMs);
+  const { history } = logs;
   const names = new Map([...history.members, ...history.absent].map(({ id, name }) => [id, name]));
   const nameOf = (id: string): string => names.get(id) ?? id;
   const members = [...names.keys()].map((id) => ({ name: nameOf(id), id }));
   const shown = historyEvents.filter(isShown);
-  const ordered = orderStepsCausally(groupLines(shown), analysis.order.senderByLine);
+  const ordered = orderStepsCausally(groupLines(shown), logs.order.senderByLine);
   const ends = findProcessEnds(shown);
-  const states = inferFirstStates(historyEvents, analysis);
-  const atStart = selectInitialStates(states, shown, analysis);
+  const states = inferFirstStates(historyEvents, logs);
+  const atStart = selectInitialStates(states, shown, logs);
   for (const [id, state] of atStart) states.set(id, state);
   // A member that returns under a new ID keeps its name, and its column.
   const initial = new Map<string, PartialMemberState>();
@@ -67,9 +67,9 @@ export function buildLogTimeline(analysis: LogObservations, focusMs = 0): Execut
     // Coarse timestamps and uncorrected clock skew can contradict the causal order. Keep the causal
     // order, and clamp the time so that it never decreases.
     if (ms !== null) timeMs = Math.max(ms, timeMs ?? ms);
-    const own = applyStep(states.get(id) ?? {}, group, analysis, ends);
+    const own = applyStep(states.get(id) ?? {}, group, logs, ends);
     const raftEvents = group.flatMap(
-      ({ line }) => analysis.interpretations.get(line)?.electionEvent ?? [],
+      ({ line }) => logs.interpretations.get(line)?.electionEvent ?? [],
     );
     begun.add(id);
     const before = current;
@@ -120,7 +120,7 @@ export function buildLogTimeline(analysis: LogObservations, focusMs = 0): Execut
     arrows,
     tickMs: null,
     timerRules: [],
-    clockOwner: analysis.order.clocks.offsets.map(({ reference }) => nameOf(reference))[0],
+    clockOwner: logs.order.clocks.offsets.map(({ reference }) => nameOf(reference))[0],
     loop: null,
   };
 }

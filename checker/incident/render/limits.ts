@@ -13,7 +13,7 @@ export function describePartialLogs(shortfall: Shortfall, logs: LogAnalysis): Pa
   return { kind, message, command: formatJournalCommand(logs) };
 }
 
-const examples: Record<LineTopic, string> = {
+export const topicNames: Record<LineTopic, string> = {
   votes: "votes",
   tallies: "counts of votes",
   roles: 'lines such as "became follower"',
@@ -33,7 +33,7 @@ function describeShortfall(own: Shortfall, logs: LogAnalysis): [PartialLogs["kin
     case "noServerLines":
       return ["filtered", `${filtered} they have a start of Raft, but not of its server.`];
     case "filter":
-      return ["filtered", `${filtered} they have elections, but no ${examples[own.topic]}.`];
+      return ["filtered", `${filtered} they have elections, but no ${topicNames[own.topic]}.`];
     case "termJump":
       return ["gap", `${missing} how ${logs.nameOf(own.member)} reached term ${own.term}.`];
     case "missingTerms":
@@ -77,11 +77,11 @@ function formatJournalCommand({ order }: LogAnalysis): string {
 /** Smaller clock offsets can be an effect of timestamps with a resolution of one second. */
 const minNotedOffsetMs = 1000;
 
-export function listNotes(outages: readonly LeaderOutage[], analysis: LogAnalysis): string[] {
-  const { history, order, nameOf, formatNames } = analysis;
+export function listNotes(outages: readonly LeaderOutage[], logs: LogAnalysis): string[] {
+  const { history, order, nameOf, formatNames } = logs;
   const { otherClusterMembers = [], sources, unreadable = [], otherFiles = [] } = history;
   const notes: string[] = [];
-  const missing = listMissingLogs(outages, analysis);
+  const missing = listMissingLogs(outages, logs);
   const verb = unreadable.length > 0 ? "read" : "given";
   if (missing.length > 0)
     notes.push(`No log was ${verb} for ${formatNames(missing.map(({ id }) => id))}.`);

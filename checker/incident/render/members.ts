@@ -64,7 +64,7 @@ function describeSign(
       return `heard no leader, and campaigned${when()}${describeLag(last.lag)}`;
     case "loss": {
       const { loss, usesPreVote, lag } = last;
-      const endMs = logs.summaries.get(id)!.events.at(-1)!.timeMs;
+      const endMs = logs.summaries.get(id)!.lastMs;
       let text = logs.leader.state === "leads" ? "has not heard the leader" : "no leader";
       text += when(loss.isStart ? "since its start at" : "since");
       if (endMs < logs.lastMs - logs.staleLogMs)
@@ -94,19 +94,19 @@ function describeUnloggedRestart(id: string, logs: LogAnalysis): LogStatement | 
 /** @param quoted - The fatal errors that are not to be quoted again. */
 export function reportDowntime(
   downtime: MemberDowntime,
-  analysis: LogAnalysis,
+  logs: LogAnalysis,
   quoted: Set<string>,
 ): LoggedDowntime {
   const restart = isIntervalOngoing(downtime)
-    ? describeUnloggedRestart(downtime.member, analysis)
+    ? describeUnloggedRestart(downtime.member, logs)
     : null;
-  const lines = listDowntimeLines(downtime).map((line) => citeLine(line, analysis));
-  const described = describeDowntime(downtime, true, analysis, quoted);
+  const lines = listDowntimeLines(downtime).map((line) => citeLine(line, logs));
+  const described = describeDowntime(downtime, true, logs, quoted);
   return {
     ...described,
     message: described.message + (restart ? ` It ${restart.message}.` : ""),
     evidence: [...lines, ...(restart?.evidence ?? [])],
-    member: analysis.nameOf(downtime.member),
+    member: logs.nameOf(downtime.member),
     exit: downtime.exit,
     ongoing: isIntervalOngoing(downtime) && restart === null,
   };

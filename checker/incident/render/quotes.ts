@@ -21,12 +21,12 @@ import { formatList, formatCountWithNoun } from "#traces/util/format.ts";
 export const replaceIdsWithNames = (text: string, { nameOf }: LogAnalysis): string =>
   text.replaceAll(/\b[0-9a-f]{8,16}\b/g, nameOf);
 
-export function citeLine({ member, line }: HistoryEvent, analysis: LogAnalysis): CitedLogLine {
+export function citeLine({ member, line }: HistoryEvent, logs: LogAnalysis): CitedLogLine {
   // The text of a structured line lacks the fatal error, which is in a separate field.
   const text =
     line.source === "server" && line.event.kind === "panic" ? line.event.message : line.text;
   return {
-    message: sanitizeToSingleLine(replaceIdsWithNames(shortenMessage(text), analysis)),
+    message: sanitizeToSingleLine(replaceIdsWithNames(shortenMessage(text), logs)),
     member: member.name,
     ...line.location,
   };
@@ -35,10 +35,10 @@ export function citeLine({ member, line }: HistoryEvent, analysis: LogAnalysis):
 /** The maximum number of lines that a statement cites. The first ones and the last are kept. */
 const maxCitedLines = 8;
 
-export const citeLines = (lines: readonly HistoryEvent[], analysis: LogAnalysis): CitedLogLine[] =>
+export const citeLines = (lines: readonly HistoryEvent[], logs: LogAnalysis): CitedLogLine[] =>
   uniq(lines)
     .filter((_, i, all) => i < maxCitedLines - 1 || i === all.length - 1)
-    .map((line) => citeLine(line, analysis));
+    .map((line) => citeLine(line, logs));
 
 /** The predicate of a sentence about a member that exits in the given way. */
 export const exitPhrases: Readonly<Record<ProcessExitKind, string>> = {
@@ -51,15 +51,15 @@ export const exitPhrases: Readonly<Record<ProcessExitKind, string>> = {
 };
 
 /** Formats a time as " at 10:00:00", or as "" if the logs have no timestamps. */
-export function formatAtTime(timeMs: number, analysis: LogAnalysis, preposition = "at"): string {
-  const time = formatLogTimeOfDay(analysis, timeMs);
+export function formatAtTime(timeMs: number, logs: LogAnalysis, preposition = "at"): string {
+  const time = formatLogTimeOfDay(logs, timeMs);
   return time === null ? "" : ` ${preposition} ${time}`;
 }
 
 /** Formats when a member went down. An exit without a timestamp only follows the line before it. */
-export function formatExitTime({ exitLine, startMs }: MemberDowntime, analysis: LogAnalysis) {
+export function formatExitTime({ exitLine, startMs }: MemberDowntime, logs: LogAnalysis) {
   const preposition = exitLine?.ms === null && exitLine.timeMs === startMs ? "after" : "at";
-  return formatAtTime(startMs, analysis, isFailedAttempt(exitLine) ? "by" : preposition);
+  return formatAtTime(startMs, logs, isFailedAttempt(exitLine) ? "by" : preposition);
 }
 
 /**
@@ -71,31 +71,31 @@ export function formatExitTime({ exitLine, startMs }: MemberDowntime, analysis: 
 export function describeDowntime(
   downtime: MemberDowntime,
   showsExitTime: boolean,
-  analysis: LogAnalysis,
+  logs: LogAnalysis,
   quoted = new Set<string>(),
 ): { message: string; quotesError?: boolean } {
   const { member, exit, startMs, earliestStartMs, endMs, exitLine, restartLine } = downtime;
-  let text = `${analysis.nameOf(member)} ${exitPhrases[exit]}`;
+  let text = `${logs.nameOf(member)} ${exitPhrases[exit]}`;
   if (showsExitTime && (earliestStartMs === startMs || isFailedAttempt(exitLine)))
-    text += formatExitTime(downtime, analysis);
+    text += formatExitTime(downtime, logs);
   else if (isFailedAttempt(exitLine)) text += " by then";
   const hasError = exitLine !== null && (exit === "crashed" || exit === "reportedByHost");
-  const error = hasError ? citeLine(exitLine, analysis).message : null;
+  const error = hasError ? citeLine(exitLine, logs).message : null;
   const quotesError = error !== null && !quoted.has(error);
   if (quotesError) {
     text += ` ("${error}")`;
     quoted.add(error);
   }
   if (restartLine !== null)
-    text += `. It restarted${restartLine.ms === null ? "" : formatAtTime(endMs, analysis)}`;
+    text += `. It restarted${restartLine.ms === null ? "" : formatAtTime(endMs, logs)}`;
   return { message: `${text}.`, ...(quotesError && { quotesError }) };
 }
 
 export const citeWarning = (
   { text, member, location }: PlacedWarning,
-  analysis: LogAnalysis,
+  logs: LogAnalysis,
 ): CitedLogLine => ({
-  message: sanitizeToSingleLine(replaceIdsWithNames(text, analysis)),
+  message: sanitizeToSingleLine(replaceIdsWithNames(text, logs)),
   member,
   ...location,
 });

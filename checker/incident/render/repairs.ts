@@ -17,11 +17,7 @@ const phrases: Record<NonNullable<DataPeriod["data"]>, readonly [how: string, lo
   foreign: ["from other data", "may lack all earlier writes"],
 };
 
-export const describeRepairs = (logs: LogAnalysis): LogStatement[] =>
-  listRepairs(logs).map(({ message, evidence }) => ({ message: `${message}.`, evidence }));
-
-/** The messages end without a period. */
-function listRepairs(logs: LogAnalysis): LogStatement[] {
+export function describeRepairs(logs: LogAnalysis): LogStatement[] {
   const changes = sortBy(
     logs.periods.filter(({ data }) => data !== null),
     [({ sign }) => sign.position],
@@ -36,13 +32,13 @@ function listRepairs(logs: LogAnalysis): LogStatement[] {
       const [how, loss] = phrases[data!];
       const names = logs.formatNames(founders.map(({ first }) => first.member.id));
       const id = founders.some(hasOtherClusterId) ? ", under another cluster ID" : "";
-      const message = `${names} began a new history${formatAtTime(sign.timeMs, logs)}, ${how}${id}. It ${loss}`;
+      const message = `${names} began a new history${formatAtTime(sign.timeMs, logs)}, ${how}${id}. It ${loss}.`;
       const evidence = founders.map(({ sign }) => citeLine(sign, logs));
       return lineage === 0 ? [] : { message, evidence };
     },
   );
   for (const { sign, data } of uniqBy(changes.filter(hasLostLog), ({ first }) => first.member)) {
-    const message = `${logs.nameOf(sign.member.id)} lost its log: it restarted${formatAtTime(sign.timeMs, logs)} ${phrases[data!][0]}, in the same cluster`;
+    const message = `${logs.nameOf(sign.member.id)} lost its log: it restarted${formatAtTime(sign.timeMs, logs)} ${phrases[data!][0]}, in the same cluster.`;
     statements.push({ message, evidence: [citeLine(sign, logs)] });
   }
   return statements;
@@ -50,4 +46,4 @@ function listRepairs(logs: LogAnalysis): LogStatement[] {
 
 /** Returns the same statements as notes of a validation, which end without a period. */
 export const listRepairNotes = (history: LogHistory): string[] =>
-  listRepairs(analyzeLogHistory(history)).map(({ message }) => message);
+  describeRepairs(analyzeLogHistory(history)).map(({ message }) => message.slice(0, -1));

@@ -9,17 +9,10 @@ import { stopDescriptions } from "#checker/methods/reasons.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { maxClusterSize } from "#traces/format/model-schema.ts";
 import type { SourceLocation } from "#traces/logs/findings.ts";
-import type { LineTopic } from "#traces/logs/history/missing-lines.ts";
 import type { ResolvedTimers } from "#traces/logs/history/timers.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 import { formatAtTime } from "./quotes.ts";
-
-const lineExamples: Readonly<Record<LineTopic, string>> = {
-  votes: "sent MsgVote request",
-  roles: "became follower",
-  tallies: "has received 2 MsgVoteResp votes",
-  higherTerms: "received a message with higher term",
-};
+import { topicNames } from "./limits.ts";
 
 const earlyEnds = {
   logEnds: "before the election in which a log ends",
@@ -31,23 +24,23 @@ export function describeReproduction(reproduction: OutageReproduction, logs: Log
   const { trace, searched, isPartial, earlyEnd } = reproduction;
   if (searched === undefined) return `Not reproduced: ${describeObstacle(reproduction, logs)}.`;
   const { match, episode, model, maxSeconds } = searched;
+  const { timers, toleranceMs } = model;
   if (trace === null) {
     const retry = `. To search for longer, run again with --max-seconds=${10 * maxSeconds}`;
     const hint = match.stopReason === "states" || match.stopReason === "time" ? retry : "";
-    return `Not reproduced: ${describeFailure(match)}${describeGuess(model.timers)}${hint}.`;
+    return `Not reproduced: ${describeFailure(match)}${describeGuess(timers)}${hint}.`;
   }
   const isWhole = !isPartial && (earlyEnd === undefined || earlyEnd.reason === "recovered");
-  const first = listEpisodeLines(episode)[0]!.line;
-  const { timeMs } = logs.order.all.find(({ line }) => line === first)!;
+  const { timeMs } = logs.order.all[listEpisodeLines(episode)[0]!.position]!;
   const assumptions = listAssumedFaults(trace);
-  if (model.toleranceMs) assumptions.push(`timers fire up to ${model.toleranceMs} ms late`);
+  if (toleranceMs) assumptions.push(`timers fire up to ${toleranceMs} ms late`);
   return compact([
     `A ${trace.claim.kind === "counterexample" ? "counterexample" : "trace"} matches ${isWhole ? "all " : ""}${match.lines} election lines${formatAtTime(timeMs, logs, "since")}.`,
     isPartial &&
       `It covers only the part of the outage that begins at ${formatLocation(match.firstLine)}.`,
     earlyEnd && `It ends at ${formatLocation(earlyEnd.line)}, ${earlyEnds[earlyEnd.reason]}.`,
     assumptions.length > 0 && `It assumes that ${assumptions.join(", and that ")}.`,
-    model.timers.isGuessed && `The election timeout of ${formatTimers(model.timers)} is a guess.`,
+    timers.source === "guess" && `The election timeout of ${formatTimers(timers)} is a guess.`,
   ]).join(" ");
 }
 
@@ -58,7 +51,7 @@ function describeObstacle({ obstacle }: OutageReproduction, { coverage }: LogAna
     newHistory: "a member began a new history, which the model does not cover",
     firstStart: "the search does not cover campaigns that follow a member's first start",
     noElection: "the logs show no election in this outage",
-    filter: `lines such as "${lineExamples[coverage.filteredTopics[0]!]}" are missing. A trace needs unfiltered logs`,
+    filter: `a filter has removed ${topicNames[coverage.filteredTopics[0]!]} from the logs. A trace needs unfiltered logs`,
     unequalTicks: "the members have different heartbeat intervals, which the model does not cover",
   }[obstacle!];
 }

@@ -47,12 +47,10 @@ export function measureCoverage(
       .filter(({ events }) => events.length > 0)
       .map(({ member, events, claims, gaps }) => {
         const [first, last] = [events[0]!, events.at(-1)!];
-        const signs = summaries
-          .flatMap(({ contacts }) => contacts.get(member.id) ?? [])
-          .filter(isLoggedBySender);
+        const signs = summaries.flatMap((peer) => peer.listContacts(member.id));
         // A member with a leader logs nothing, so a log that begins with one also covers the time before.
         const beginsLate =
-          signs.some(({ timeMs }) => timeMs < first.timeMs - electionMs) ||
+          signs.some((sign) => isLoggedBySender(sign) && sign.timeMs < first.timeMs - electionMs) ||
           (claims[0]?.kind !== "initial" && !member.processes[0]?.begins);
         const log = {
           startMs: beginsLate ? first.timeMs : -Infinity,

@@ -10,8 +10,8 @@ import {
   type RaftHistoryEvent,
   type ServerHistoryEvent,
 } from "./causal-order.ts";
-import type { MemberHistory } from "./history.ts";
-import { isIntervalOngoing, type TimeInterval } from "./intervals.ts";
+import type { MemberHistory, LogHistory } from "./history.ts";
+import { isIntervalOngoing, type TimeInterval, sliceByTime } from "./intervals.ts";
 import { leaderOnlyLineKinds } from "./message-edges.ts";
 import {
   inferStateBeforeLine,
@@ -74,8 +74,8 @@ export interface LoggedLeaderClaim {
   readonly kind: "elected" | "followed" | "initial";
 }
 
-export interface ClusterFactsForMemberSummary {
-  readonly members: readonly MemberHistory[];
+interface ClusterFacts {
+  readonly history: LogHistory;
   /** The elections that appear in the winner's own log, each formatted as "TERM ID". */
   readonly wonTerms: ReadonlySet<string>;
   /** An output map, to which the summarizer adds the interpretation of each Raft line. */
@@ -83,8 +83,6 @@ export interface ClusterFactsForMemberSummary {
   readonly electionMs: number;
   /** The time of the last line in any log. */
   readonly lastMs: number;
-  /** Whether a pager has made Raft lines unreadable. */
-  readonly hasCutLines: boolean;
 }
 
 /**
@@ -117,7 +115,7 @@ export class MemberLogSummary {
   isVoter = true;
 
   readonly #lines: readonly ParsedRaftLine[];
-  readonly #context: ClusterFactsForMemberSummary;
+  readonly #context: ClusterFacts;
   /** Whether the line in which the member found a leader may be missing. In whole logs, silence is a pause. */
   readonly #mayHideLeaders: boolean;
   readonly #isFiltered: boolean;
@@ -127,18 +125,18 @@ export class MemberLogSummary {
   #startTerm = -1;
   #lastRaftEvent: HistoryEvent | null = null;
 
-  constructor(member: MemberHistory, context: ClusterFactsForMemberSummary) {
+  constructor(member: MemberHistory, context: ClusterFacts) {
     this.member = member;
     this.#lines = member.raft.map(({ parsed }) => parsed);
     this.#context = context;
-    const { members } = context;
+    const { members, sources } = context.history;
     const { topics, filtered } = detectFilter(members);
     this.#isFiltered = filtered.includes(member);
     const keepsLeaders =
       this.#lines.some(({ source }) => source === "node") &&
       members.some((any) => hasLineOfKind(any, "electedLeader"));
     const isCut =
-      context.hasCutLines ||
+      sources.some(({ cutLines }) => cutLines > 1) ||
       findUnloggedMessages(members).size > 0 ||
       members.some((any) => findTermJumps(any).size > 0);
     // A step-down for want of a quorum is a warning, but the next leader is named only in info lines.
@@ -157,8 +155,18 @@ export class MemberLogSummary {
     const hasOnlyVoted = this.#isFiltered && this.#openInterval?.campaigns.length === 0;
     if (this.#isSilentUntil(hasOnlyVoted ? Infinity : this.#context.lastMs))
       this.#skipGap(Infinity);
-    this.#closeIfSilent(this.events.at(-1)?.timeMs ?? 0);
+    this.#closeIfSilent(this.lastMs);
     return this;
+  }
+
+  /** The time of the member's last line. */
+  get lastMs(): number {
+    return this.events.at(-1)?.timeMs ?? -Infinity;
+  }
+
+  /** Returns the lines in which the member heard from a peer, with both times inclusive. */
+  listContacts(peer: string, fromMs = -Infinity, toMs = Infinity): HistoryEvent[] {
+    return sliceByTime(this.contacts.get(peer) ?? [], fromMs, toMs);
   }
 
   get #openInterval(): MemberLeaderlessInterval | null {
@@ -176,10 +184,8 @@ export class MemberLogSummary {
       if (this.#isFiltered && !this.#lines.some(isChange)) return;
       this.#state = inferInitialState(this.#lines, this.member.id);
       const { lead, term } = this.#state;
-      if (
-        lead != null &&
-        beginsWithDoubtfulLeader(this.member, { lead, term }, this.#context.members)
-      )
+      const { members } = this.#context.history;
+      if (lead != null && beginsWithDoubtfulLeader(this.member, { lead, term }, members))
         this.#state = { ...this.#state, lead: null };
       else if (lead != null)
         this.claims.push({ leader: lead, term: term || null, event, kind: "initial" });
@@ -196,7 +202,8 @@ export class MemberLogSummary {
     const { id } = this.member;
     if ("from" in parsed.fields && parsed.kind !== "changedLeader")
       this.#hearFrom(String(parsed.fields.from), event);
-    if (this.#followsGap(event)) this.#skipGap(event.timeMs);
+    const hasJumped = !this.#isFiltered && findTermJumps(this.member).has(event.line);
+    if (hasJumped || this.#isSilentUntil(event.timeMs)) this.#skipGap(event.timeMs);
     if (leaderOnlyLineKinds.has(parsed.kind)) this.#actAsLeader(event);
     if (parsed.kind === "startingElection") this.isVoter = true;
     if (parsed.kind === "startingElection" && !followsGap) this.#closeIfSilent(event.timeMs);
@@ -265,11 +272,6 @@ export class MemberLogSummary {
     return { electionEvent: { kind: "deposed", member, term, newTerm, by }, stateDelta };
   }
 
-  #followsGap({ line, timeMs }: RaftHistoryEvent): boolean {
-    const hasJumped = !this.#isFiltered && findTermJumps(this.member).has(line);
-    return hasJumped || this.#isSilentUntil(timeMs);
-  }
-
   /** Tests whether the member has stopped campaigning, so that it may have found a leader unseen. */
   #isSilentUntil(timeMs: number): boolean {
     if (!this.#mayHideLeaders || this.#openInterval === null) return false;
@@ -293,20 +295,12 @@ export class MemberLogSummary {
   }
 
   #record(electionEvent: ElectionEvent, event: HistoryEvent): void {
-    const { timeMs } = event;
-    this.electionEvents.push({ ...electionEvent, event, timeMs });
+    this.electionEvents.push({ ...electionEvent, event, timeMs: event.timeMs });
     if (electionEvent.kind !== "follows" || electionEvent.lead === null) return;
     // If the leader's own log does not show its election, infer the election from this follower.
     const { lead, term } = electionEvent;
     if (term > this.#startTerm && !this.#context.wonTerms.has(`${term} ${lead}`))
-      this.electionEvents.push({
-        kind: "elected",
-        member: lead,
-        term,
-        voters: null,
-        event,
-        timeMs,
-      });
+      this.#record({ kind: "elected", member: lead, term, voters: null }, event);
   }
 
   #loseLeader(event: HistoryEvent, leader: string | null, isStart = false): void {
@@ -368,7 +362,7 @@ export class MemberLogSummary {
 }
 
 const isChange = ({ source, kind }: ParsedRaftLine): boolean =>
-  source === "node" || roleChanges.has(kind);
+  source === "node" || kind === "newRaft" || kind.startsWith("became");
 
 /** Infers the state of a member that was already running when its log begins. */
 function inferInitialState(lines: readonly ParsedRaftLine[], id: string): PartialMemberState {
@@ -389,11 +383,3 @@ function inferInitialState(lines: readonly ParsedRaftLine[], id: string): Partia
     {},
   );
 }
-
-const roleChanges: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
-  "newRaft",
-  "becameFollower",
-  "becamePreCandidate",
-  "becameCandidate",
-  "becameLeader",
-]);

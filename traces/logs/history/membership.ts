@@ -2,11 +2,7 @@
 
 import { union } from "es-toolkit";
 
-import {
-  type CausallyOrderedEvents,
-  type HistoryEvent,
-  isRaftHistoryEvent,
-} from "./causal-order.ts";
+import { type HistoryEvent, isRaftHistoryEvent } from "./causal-order.ts";
 import type { MemberAlias, MemberHistory, MemberWithoutLog, RaftLogLine } from "./history.ts";
 import { findFirstAfterTime } from "./intervals.ts";
 
@@ -82,7 +78,7 @@ function completeCampaigns(lists: Map<object, readonly string[]>, all: readonly 
 /** A list of voters holds from the change of membership before it to the one after it. */
 export function createVoterLookup(
   members: readonly MemberHistory[],
-  { all }: CausallyOrderedEvents,
+  all: readonly HistoryEvent[],
 ): (timeMs: number) => string[] | null {
   const byLine = new Map<object, readonly string[]>(
     members.flatMap((m) => [...listLoggedVoters(m)]),

@@ -3,7 +3,7 @@
  * that response. These functions recognize the mistake if a filter or a cut has removed it.
  */
 
-import type { MemberHistory } from "./history.ts";
+import type { MemberHistory, LogHistory } from "./history.ts";
 import { toComparableVersion } from "./versions.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { processOf } from "./settings.ts";
@@ -30,10 +30,7 @@ const listElectedLeaders = memoizeByObject(
 export function namesDoubtfulSuccessor(
   member: MemberHistory,
   index: number,
-  {
-    members,
-    electionMs,
-  }: { readonly members: readonly MemberHistory[]; readonly electionMs: number },
+  { history, electionMs }: { readonly history: LogHistory; readonly electionMs: number },
 ): boolean {
   const { parsed, timestamp, process } = member.raft[index]!;
   if (parsed.kind !== "changedLeader" || parsed.fields.from !== member.id) return false;
@@ -41,7 +38,7 @@ export function namesDoubtfulSuccessor(
   if (!mayMistakeLeader(member, process) || step.some((line) => line.parsed.kind === "higherTerm"))
     return false;
   const { lead, term } = parsed.fields;
-  if (listElectedLeaders(members).has(`${term} ${lead}`)) return false;
+  if (listElectedLeaders(history.members).has(`${term} ${lead}`)) return false;
   const later = member.raft.find((line, i) => i > index && line.parsed.source === "node");
   if (later?.timestamp == null || timestamp === null) return true;
   // A member logs "elected leader" only if it has none, so it gave this one up some time before.

@@ -3,7 +3,7 @@
  * inferred from these observations.
  */
 
-import { uniqBy } from "es-toolkit";
+import { memoize, uniqBy } from "es-toolkit";
 
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import { groupToMap } from "#traces/util/group.ts";
@@ -30,6 +30,8 @@ import { hasCutRaftLines, measureCoverage, type LogCoverage } from "./coverage.t
 
 export interface LogObservations extends Lineages {
   readonly history: LogHistory;
+  /** The IDs of all members, with or without a log. */
+  readonly memberIds: readonly string[];
   /** The election timeout in milliseconds. It is a guess if no log states it. */
   readonly electionMs: number;
   /** Returns the IDs of the voters at a time, or null if no log lists them. */
@@ -42,6 +44,8 @@ export interface LogObservations extends Lineages {
   readonly lastMs: number;
   /** The summary of each member that has a log, keyed by member ID. */
   readonly summaries: ReadonlyMap<string, MemberLogSummary>;
+  /** Returns the lines, sorted by time, in which any member heard from this one. */
+  readonly listSignsOf: (member: string) => readonly HistoryEvent[];
   readonly interpretations: RaftLineInterpretations;
   /**
    * The election events of all members, sorted by time. The two lists below also cover all
@@ -65,7 +69,7 @@ type RaftEventOfKind<Kind> = HistoryEvent & {
 /** Orders the lines of all members, summarizes each member's log, and indexes the results. */
 export function collectLogObservations(
   history: LogHistory,
-  electionMs = inferElectionMs(history),
+  electionMs = inferElectionMs(history.members),
   order = computeCausalOrder(history),
 ): LogObservations {
   const index = groupToMap(order.all, ({ line }) =>
@@ -78,31 +82,30 @@ export function collectLogObservations(
   );
   const interpretations: RaftLineInterpretations = new Map();
   // A pager or a filter may keep only part of the lines that list the voters, which a leader is among.
-  const listLoggedVoters = createVoterLookup(history.members, order);
+  const listLoggedVoters = createVoterLookup(history.members, order.all);
   const lacksVoter =
     serverEvents("started").length + serverEvents("removed").length === 0 &&
     raftEvents("electedLeader").some(
       ({ line, timeMs }) => listLoggedVoters(timeMs)?.includes(line.parsed.fields.lead) === false,
     );
-  const known = [...history.members, ...history.absent].map(({ id }) => id);
+  const memberIds = [...history.members, ...history.absent].map(({ id }) => id);
   const listVoters =
     lacksVoter || history.sources.some(hasCutRaftLines)
-      ? () => (known.length > 2 ? known : null)
+      ? () => (memberIds.length > 2 ? memberIds : null)
       : listLoggedVoters;
   const lastMs = order.all.at(-1)?.timeMs ?? 0;
+  const facts = { history, wonTerms, interpretations, electionMs, lastMs };
   const summaries = history.members.map((member) =>
-    new MemberLogSummary(member, {
-      members: history.members,
-      wonTerms,
-      interpretations,
-      electionMs,
-      lastMs,
-      hasCutLines: history.sources.some(({ cutLines }) => cutLines > 1),
-    }).summarize(order.byMember.get(member.id) ?? []),
+    new MemberLogSummary(member, facts).summarize(order.byMember.get(member.id)!),
+  );
+  const listSignsOf = memoize((member: string) =>
+    summaries.flatMap((own) => own.listContacts(member)).sort((a, b) => a.timeMs - b.timeMs),
   );
 
   return {
     history,
+    memberIds,
+    listSignsOf,
     ...findLineages(history, order),
     listVoters,
     hasAllLogs: (timeMs) =>

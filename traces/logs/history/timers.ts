@@ -2,13 +2,15 @@
 
 import { mean, median, sortBy, uniq } from "es-toolkit";
 
-import type { LogHistory, MemberHistory, RaftLogLine } from "./history.ts";
+import type { MemberHistory, RaftLogLine } from "./history.ts";
 import type { LoggedElectionEvent } from "./member-summary.ts";
 import { maxElectionMs, processOf } from "./settings.ts";
 
+type Members = readonly MemberHistory[];
+
 /** Returns a timer of the member that logs the shortest election timeout. */
 const findLoggedTimerMs = (
-  members: readonly MemberHistory[],
+  members: Members,
   name: "heartbeatMs" | "electionMs",
 ): number | undefined =>
   sortBy(members, [({ settings }) => settings.electionMs ?? Infinity]).flatMap(
@@ -20,38 +22,19 @@ const findLoggedTimerMs = (
  * ignored a vote request. Each value is a lower bound on the election timeout in ticks. Values that
  * no valid configuration allows are dropped.
  */
-const listLoggedRemainingLeaseTicks = (members: readonly MemberHistory[]): readonly number[] =>
+const listLoggedRemainingLeaseTicks = (members: Members): readonly number[] =>
   members
-    .flatMap(({ raft }) =>
-      raft.flatMap(({ parsed }) =>
-        parsed.kind === "leaseNotExpired" ? [parsed.fields.remaining] : [],
-      ),
-    )
+    .flatMap(({ raft }) => raft)
+    .flatMap(({ parsed }) => (parsed.kind === "leaseNotExpired" ? parsed.fields.remaining : []))
     .filter((ticks) => ticks <= maxElectionMs);
 
-const findMaxLeaseTicks = (members: readonly MemberHistory[]): number =>
+const findMaxLeaseTicks = (members: Members): number =>
   listLoggedRemainingLeaseTicks(members).reduce((max, ticks) => Math.max(max, ticks), 0);
 
 /** etcd's defaults are an election timeout of 1000 ms and a heartbeat interval of 100 ms. */
 const defaultElectionTick = 10;
 export const defaultTickMs = 100;
 export const defaultElectionMs = defaultElectionTick * defaultTickMs;
-
-/**
- * Returns the election timeout in ticks, from the logged settings or else etcd's default. A "lease
- * is not expired" line reports a number of remaining ticks, which never exceeds the timeout, so the
- * result is at least the largest number reported.
- */
-function inferElectionTick({ members }: Pick<LogHistory, "members">): number {
-  const tickMs = findLoggedTimerMs(members, "heartbeatMs") ?? defaultTickMs;
-  const electionMs = findLoggedTimerMs(members, "electionMs") ?? defaultElectionTick * tickMs;
-  return Math.max(2, Math.floor(electionMs / tickMs), findMaxLeaseTicks(members));
-}
-
-interface TimerEvidence {
-  readonly history: LogHistory;
-  readonly electionEvents: readonly LoggedElectionEvent[];
-}
 
 const minSamples = 3;
 /**
@@ -67,9 +50,9 @@ const heartbeatStepMs = 50;
  * log line. A candidate that is not elected campaigns again after electionTick to 2 * electionTick
  * - 1 ticks, so the mean interval between its campaigns gives the length of a tick.
  */
-export function estimateTimers({ history, electionEvents }: TimerEvidence) {
-  const leases = listLoggedRemainingLeaseTicks(history.members);
-  const electionTick = findMaxLeaseTicks(history.members);
+export function estimateTimers(members: Members, electionEvents: readonly LoggedElectionEvent[]) {
+  const leases = listLoggedRemainingLeaseTicks(members);
+  const electionTick = findMaxLeaseTicks(members);
   const campaigns = electionEvents.flatMap((event) =>
     event.kind === "campaign" && event.by === "timeout" ? event : [],
   );
@@ -83,7 +66,7 @@ export function estimateTimers({ history, electionEvents }: TimerEvidence) {
   if (electionTick < 2 || Math.min(leases.length, intervals.length) < minSamples) return null;
   const tickMs = mean(intervals) / ((3 * electionTick - 1) / 2);
   const heartbeatMs = Math.max(1, Math.round(tickMs / heartbeatStepMs)) * heartbeatStepMs;
-  return { electionTick, heartbeatMs };
+  return { electionTick, tickMs: heartbeatMs, source: "estimate" } as const;
 }
 
 /** A heartbeat interval in milliseconds, and an election timeout in ticks. */
@@ -103,7 +86,7 @@ const timerResets = [
 ];
 
 /** Measures the timeouts between one campaign of a member and its next, each with its possible error. */
-function listTimeouts({ members }: LogHistory): { ms: number; errorMs: number }[] {
+function listTimeouts(members: Members): { ms: number; errorMs: number }[] {
   const ids = members.map(({ id }) => id);
   /** The campaigns of a member without a log show in the requests that the others receive. */
   function readCampaign({ kind, fields }: RaftLogLine["parsed"]) {
@@ -134,9 +117,9 @@ const usualTicksMs = [100, 500, 250, 200, 300, 400, 150, 50, 1000];
 const minElectionTick = 5;
 
 /** Lists the usual settings that fit most intervals between campaigns, the likeliest first. */
-function listFittingTimers(history: LogHistory, known: Partial<Timers> = {}): Timers[] {
-  const timeouts = listTimeouts(history);
-  const leaseTicks = findMaxLeaseTicks(history.members);
+function listFittingTimers(members: Members, known: Partial<Timers> = {}): ResolvedTimers[] {
+  const timeouts = listTimeouts(members);
+  const leaseTicks = findMaxLeaseTicks(members);
   const usualTicks = uniq(
     [defaultElectionTick, minElectionTick].map((ticks) => Math.max(ticks, leaseTicks)),
   );
@@ -165,37 +148,37 @@ function listFittingTimers(history: LogHistory, known: Partial<Timers> = {}): Ti
       ({ electionTick }) => (leaseTicks > 0 ? electionTick : 0),
       ({ tickMs, electionTick }) => Math.abs(1.5 * electionTick * tickMs - typicalMs),
     ],
-  );
+  ).map((timers) => ({ ...timers, source: "guess" }));
 }
 
 /** Returns the likeliest timers if the intervals between campaigns rule out etcd's defaults. */
-function findUnusualTimers(history: LogHistory, known: Partial<Timers> = {}): Timers | undefined {
-  const fitting = listFittingTimers(history, known);
+function findUnusualTimers(members: Members, known: Partial<Timers> = {}) {
+  const fitting = listFittingTimers(members, known);
   const fitsDefault = fitting.some(
     ({ tickMs, electionTick }) => tickMs * electionTick === defaultElectionMs,
   );
-  return fitsDefault || listTimeouts(history).length < 2 ? undefined : fitting[0];
+  return fitsDefault || listTimeouts(members).length < 2 ? undefined : fitting[0];
 }
 
 /** Returns the election timeout in milliseconds: the logged one, or else a guess. */
-export const inferElectionMs = (history: LogHistory): number =>
-  findLoggedTimerMs(history.members, "electionMs") ?? guessElectionMs(history);
+export const inferElectionMs = (members: Members): number =>
+  findLoggedTimerMs(members, "electionMs") ?? guessElectionMs(members);
 
 /** Returns an election timeout in milliseconds that fits the campaigns of processes that log none. */
-export function guessElectionMs(history: LogHistory): number {
-  const members = history.members.map((member) => ({
+export function guessElectionMs(members: Members): number {
+  const unstated = members.map((member) => ({
     ...member,
     raft: member.raft.filter((line) => processOf({ member, line }).settings.electionMs === null),
   }));
-  const unusual = findUnusualTimers({ ...history, members });
+  const unusual = findUnusualTimers(unstated);
   return unusual === undefined ? defaultElectionMs : unusual.tickMs * unusual.electionTick;
 }
 
 export interface ResolvedTimers extends Timers {
-  /** Where they come from, such as "from the logs". */
-  readonly source: string;
-  /** Whether they are merely one of the settings that fit the intervals between campaigns. */
-  readonly isGuessed?: boolean;
+  /** Where they come from. A "guess" is merely one of the settings that fit the intervals between campaigns. */
+  readonly source: "logs" | "options" | "estimate" | "guess" | "defaults";
+  /** Whether one of them is stated, so that `source` is that of the other. */
+  readonly isPartlyStated?: boolean;
   /** Unless they are stated, the other settings that are worth trying. */
   readonly alternatives?: readonly ResolvedTimers[];
 }
@@ -213,35 +196,31 @@ export interface TimerOptions {
  * available source: the options, the startup lines in the logs, an estimate from the logs, or
  * etcd's default.
  */
-export function resolveTimers(logs: TimerEvidence, options: TimerOptions): ResolvedTimers {
-  const loggedMs = findLoggedTimerMs(logs.history.members, "heartbeatMs");
-  const electionMs = findLoggedTimerMs(logs.history.members, "electionMs");
+export function resolveTimers(
+  members: Members,
+  events: readonly LoggedElectionEvent[],
+  options: TimerOptions,
+): ResolvedTimers {
+  const loggedMs = findLoggedTimerMs(members, "heartbeatMs");
+  const electionMs = findLoggedTimerMs(members, "electionMs");
   const loggedTicks = loggedMs && electionMs && Math.floor(electionMs / loggedMs);
   const tickMs = options.heartbeatInterval ?? loggedMs;
   const ticks = options.electionTick ?? loggedTicks;
   if (tickMs !== undefined && ticks !== undefined) {
     const isLogged = tickMs === loggedMs && ticks === loggedTicks;
-    return {
-      tickMs,
-      electionTick: Math.max(2, ticks),
-      source: isLogged ? "from the logs" : "set or overridden by options",
-    };
+    return { tickMs, electionTick: Math.max(2, ticks), source: isLogged ? "logs" : "options" };
   }
-  const estimated = estimateTimers(logs);
   const known = { ...(tickMs && { tickMs }), ...(ticks && { electionTick: ticks }) };
-  const unusual = findUnusualTimers(logs.history, known);
-  const first = {
-    tickMs: tickMs ?? estimated?.heartbeatMs ?? unusual?.tickMs ?? defaultTickMs,
-    electionTick:
-      ticks ?? estimated?.electionTick ?? unusual?.electionTick ?? inferElectionTick(logs.history),
-  };
-  const partly = tickMs === undefined && ticks === undefined ? "" : "partly ";
-  const guessed = `${partly}guessed from the intervals between campaigns`;
-  const alternatives = listFittingTimers(logs.history, known)
+  const isPartlyStated = tickMs !== undefined || ticks !== undefined;
+  const defaultTicks = Math.floor((electionMs ?? defaultElectionMs) / defaultTickMs);
+  // The ticks that remain of a lease never exceed the timeout.
+  const electionTick = Math.max(2, defaultTicks, findMaxLeaseTicks(members));
+  const defaults = { tickMs: defaultTickMs, electionTick, source: "defaults" } as const;
+  const inferred = estimateTimers(members, events) ?? findUnusualTimers(members, known) ?? defaults;
+  const first = { ...inferred, ...known, isPartlyStated };
+  const alternatives = listFittingTimers(members, known)
     .filter((other) => other.tickMs !== first.tickMs || other.electionTick !== first.electionTick)
     .slice(0, maxAlternatives)
-    .map((other) => ({ ...other, source: guessed, isGuessed: true }));
-  let source = unusual === undefined ? `${partly}assumed to be etcd's defaults` : guessed;
-  if (estimated !== null) source = `${partly}estimated from the logs`;
-  return { ...first, source, isGuessed: estimated === null && unusual !== undefined, alternatives };
+    .map((other) => ({ ...other, isPartlyStated }));
+  return { ...first, alternatives };
 }

@@ -13,11 +13,12 @@ import { test } from "vitest";
 import type { LogFindings } from "#traces/logs/findings.ts";
 import { analyzeLogHistory } from "#checker/incident/diagnosis/analysis.ts";
 import { filterElectionEventsByKind } from "#traces/logs/history/observations.ts";
-import { estimateTimers, resolveTimers } from "#traces/logs/history/timers.ts";
+import { estimateTimers, resolveTimers, type TimerOptions } from "#traces/logs/history/timers.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
 import { readHistoryFromTexts } from "#test/traces/logs/parse/fixtures.ts";
 import { describeIncident } from "#checker/incident/render/findings.ts";
+import { describeTimerSource } from "#checker/incident/render/results.ts";
 
 const incident = join(
   dirname(fileURLToPath(import.meta.url)),
@@ -71,9 +72,11 @@ test("finds every leadership change and campaign in the logs of etcd#9464", asyn
 });
 
 test("estimates the timers that the logs of etcd#9464 do not state", async () => {
-  assert.deepEqual(estimateTimers(analyzeLogHistory(await readLogHistoryOrThrow(incident))), {
+  const { history, electionEvents } = analyzeLogHistory(await readLogHistoryOrThrow(incident));
+  assert.deepEqual(estimateTimers(history.members, electionEvents), {
+    source: "estimate",
     electionTick: 5,
-    heartbeatMs: 300,
+    tickMs: 300,
   });
 });
 
@@ -172,9 +175,8 @@ test("prefers a member's long outage to a leadership transfer", async () => {
 
 test("does not present a timer from an option as an estimate", async () => {
   const logs = analyzeLogHistory(await readLogHistoryOrThrow(incident));
-  assert.equal(resolveTimers(logs, {}).source, "estimated from the logs");
-  assert.equal(
-    resolveTimers(logs, { heartbeatInterval: 250 }).source,
-    "partly estimated from the logs",
-  );
+  const describeSource = (options: TimerOptions) =>
+    describeTimerSource(resolveTimers(logs.history.members, logs.electionEvents, options));
+  assert.equal(describeSource({}), "estimated from the logs");
+  assert.equal(describeSource({ heartbeatInterval: 250 }), "partly estimated from the logs");
 });
