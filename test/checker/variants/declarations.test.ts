@@ -33,6 +33,7 @@ test.for<[object, RegExp]>([
   [{ inputs: { go: { values: [1, 0.5] } } }, /^inputs.go.values: expected/],
   [{ inputs: null }, /^inputs: expected an object/],
   [{ inputs: { tick: {} } }, /^inputs.tick: expected a name/],
+  [{ inputs: { restart: {} } }, /^inputs.restart: expected a name/],
   [{ inputs: { go: true } }, /^inputs.go: expected an object/],
   [{ inputs: { go: { peers: "any" } } }, /^inputs.go.peers: unknown field/],
   [{ inputs: { go: { peer: "up" } } }, /^inputs.go.peer: expected "any" or "down"/],
