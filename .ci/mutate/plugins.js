@@ -3,10 +3,11 @@
  * mutant, which takes far longer than the direct tests do. This one keeps them loaded.
  */
 
+import { readFileSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { performance } from "node:perf_hooks";
 
-import { partition } from "es-toolkit";
+import { sortBy } from "es-toolkit";
 import { vi } from "vitest";
 
 import { dependsOn, loadModule, unloadDependents } from "./loader.js";
@@ -14,6 +15,9 @@ import { defined } from "./vitest.js";
 
 /** Instrumented code reads the active mutant here, and counts which mutants each test reaches. */
 const instruments = (globalThis.__stryker__ ??= {});
+
+/** It is in Stryker's sandbox, and tells the other runners what the dry run has measured. */
+const durationsFile = "test-durations.json";
 
 const testsByFile = new Map();
 
@@ -45,6 +49,7 @@ class ResidentRunner {
       const status = failureMessage === undefined ? testStatus.success : testStatus.failed;
       tests.push({ ...test, status, failureMessage, timeSpentMs: performance.now() - startMs });
     }
+    writeFileSync(durationsFile, JSON.stringify(tests.map((test) => [test.id, test.timeSpentMs])));
     return { status: "complete", tests, mutantCoverage: instruments.mutantCoverage };
   }
 
@@ -61,20 +66,17 @@ class ResidentRunner {
   }
 
   async #runUntilFailure(files, ids) {
-    let nrOfTests = 0;
-    // Mutants come in the order of the source, so the last file to kill one is likely to kill the next.
-    for (const file of partition(files, (each) => each === this.lastKiller).flat()) {
-      const errorMessage = await findFailure(() => loadTests(file));
-      if (errorMessage !== undefined) return { status: "error", errorMessage };
-      for (const { id, run } of loadTests(file).filter((test) => ids?.has(test.id) ?? true)) {
-        nrOfTests += 1;
-        const failureMessage = await findFailure(run);
-        if (failureMessage === undefined) continue;
-        this.lastKiller = file;
-        return { status: "killed", killedBy: [id], failureMessage, nrOfTests };
-      }
+    const errorMessage = await findFailure(() => files.forEach(loadTests));
+    if (errorMessage !== undefined) return { status: "error", errorMessage };
+    const tests = files.flatMap(loadTests).filter(({ id }) => ids?.has(id) ?? true);
+    // Most mutants fail a test that takes a millisecond, so the fastest ones go first.
+    this.durations ??= new Map(JSON.parse(readFileSync(durationsFile, "utf8")));
+    for (const [i, { id, run }] of sortBy(tests, [({ id }) => this.durations.get(id)]).entries()) {
+      const failureMessage = await findFailure(run);
+      if (failureMessage !== undefined)
+        return { status: "killed", killedBy: [id], failureMessage, nrOfTests: i + 1 };
     }
-    return { status: "survived", nrOfTests };
+    return { status: "survived", nrOfTests: tests.length };
   }
 }
 
