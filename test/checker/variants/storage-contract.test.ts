@@ -42,7 +42,7 @@ function isValidWrite([write, durable = ["kept"]]: [unknown, string[]?]): boolea
   const module = withStorage({ step, durable, storage: { writes: () => [{}, write] } } as never);
   const node = { ...stored, disk: { synced: stored, torn: [], status: "idle" } };
   const [error] = attempt((): unknown =>
-    Reflect.apply(module.step, module, [node, {}, buildRules()]),
+    Reflect.apply(module.step.bind(module), null, [node, {}, buildRules()]),
   );
   if (error !== null) expect(error).toBeInstanceOf(HelperCallError);
   return error === null;

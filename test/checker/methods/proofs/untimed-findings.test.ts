@@ -311,7 +311,9 @@ async function describeFinding([name, facts]: [string, Partial<untimed.UntimedPr
   const [finding] = (
     await untimedProof.run({ ...task, properties: untimedProof.plan(task)[0]! }, new Limits())
   ).findings;
-  return finding ? [finding.verdict, ...Object.values(finding.worstCase ?? {})].join(" ") : "none";
+  return finding
+    ? [finding.verdict, finding.worstCase?.bound, finding.worstCase?.value].join(" ").trim()
+    : "none";
 }
 
 specify("the finding is", describeFinding, {

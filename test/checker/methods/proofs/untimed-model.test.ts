@@ -573,7 +573,7 @@ specify(
   },
 );
 
-test("states have the same number only if they are equal up to a renaming", () => {
+test("states share a number only if they are equal up to a renaming", () => {
   const [created, numberState] = [createModel({}), createStateNumbering(new Int32Array(3))];
   const toNumber = (situation: Situation) => numberState(buildState(situation, created));
   const nodes = [
@@ -601,6 +601,7 @@ test("states have the same number only if they are equal up to a renaming", () =
     heartbeats,
     answers,
     { messages: queue },
+    { messages: queue.slice(1) },
     { messages: queue.with(0, buildMessage("MsgAppResp", { from: 3 })) },
     ...[
       [2, 3],
