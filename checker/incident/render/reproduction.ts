@@ -31,7 +31,8 @@ export function describeReproduction(reproduction: OutageReproduction, logs: Log
     return `Not reproduced: ${describeFailure(match)}${describeGuess(timers)}${hint}.`;
   }
   const isWhole = !isPartial && (earlyEnd === undefined || earlyEnd.reason === "recovered");
-  const { timeMs } = logs.order.all[listEpisodeLines(episode)[0]!.position]!;
+  const first = listEpisodeLines(episode)[0]!.line;
+  const { timeMs } = logs.order.all.find(({ line }) => line === first)!;
   const assumptions = listAssumedFaults(trace);
   if (toleranceMs) assumptions.push(`timers fire up to ${toleranceMs} ms late`);
   return compact([
