@@ -67,18 +67,12 @@ export function analyzeLogHistory(history: LogHistory, timers: TimerOptions = {}
   const logs = interpret(statedMs ?? logged.electionMs);
 
   // A restart can change the timers, so each outage is taken from the interpretation with its own.
-  const electionMsOf = memoize(
-    (outage: LeaderOutage) => statedMs ?? findElectionMs(outage, logged),
-  );
+  const electionMsOf = memoize((own: LeaderOutage) => statedMs ?? findElectionMs(own, logged));
   const loggedMs = logged
     .serverEvents("setting")
     .flatMap((line) => processOf(line).settings.electionMs ?? []);
-  const timeouts = uniq([
-    logs.electionMs,
-    ...logs.outages.map((own) => electionMsOf(own)),
-    ...loggedMs,
-    defaultElectionMs,
-  ]);
+  const usedMs = logs.outages.map((own) => electionMsOf(own));
+  const timeouts = uniq([logs.electionMs, ...usedMs, ...loggedMs, defaultElectionMs]);
   const outages: LeaderOutage[] = [];
   const add = (found: readonly LeaderOutage[]) =>
     outages.push(...found.filter((own) => !outages.some((other) => intervalsOverlap(own, other))));

@@ -40,13 +40,19 @@ const findProcessLines = (
  * guessed from the campaigns up to the end of that period.
  */
 export function findElectionMs(period: TimeInterval, logs: LogObservations): number {
-  const logged = findProcessLines(period, logs).flatMap(({ member, line }) => {
+  const lines = findProcessLines(period, logs);
+  const logged = lines.flatMap(({ member, line }) => {
     // A process that failed before it ran Raft had no timers.
     const ran = member.raft.findLast(({ process }) => process <= line.process) ?? line;
     return processOf({ member, line: ran }).settings.electionMs ?? [];
   });
   if (logged.length > 0) return Math.min(...logged);
-  return guessElectionMs(listProcesses(period, logs));
+  const processes = lines.map((event) => {
+    const last = findLastUpToTime(logs.order.byMember.get(event.member.id)!, period.endMs)!;
+    const raft = processOf(event).raft.filter(({ order }) => order <= last.line.order);
+    return { ...event.member, raft };
+  });
+  return guessElectionMs(processes);
 }
 
 /** Returns the process of each member in a period, without the lines that it wrote afterwards. */

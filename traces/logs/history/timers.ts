@@ -4,7 +4,7 @@ import { mean, median, sortBy, uniq } from "es-toolkit";
 
 import type { MemberHistory, RaftLogLine } from "./history.ts";
 import type { LoggedElectionEvent } from "./member-summary.ts";
-import { maxElectionMs, processOf } from "./settings.ts";
+import { maxElectionMs } from "./settings.ts";
 
 type Members = readonly MemberHistory[];
 
@@ -24,8 +24,8 @@ const findLoggedTimerMs = (
  */
 const listLoggedRemainingLeaseTicks = (members: Members): readonly number[] =>
   members
-    .flatMap(({ raft }) => raft)
-    .flatMap(({ parsed }) => (parsed.kind === "leaseNotExpired" ? parsed.fields.remaining : []))
+    .flatMap(({ raft }) => raft.filter(({ parsed }) => parsed.kind === "leaseNotExpired"))
+    .flatMap(({ parsed }) => ("remaining" in parsed.fields ? parsed.fields.remaining : []))
     .filter((ticks) => ticks <= maxElectionMs);
 
 const findMaxLeaseTicks = (members: Members): number =>
@@ -75,15 +75,16 @@ interface Timers {
   readonly electionTick: number;
 }
 
-/** The lines that show that a member's election timer was reset between two of its campaigns. */
-const timerResets = [
+/** The lines that show that a member's election timer was reset. */
+const timerResets = new Set([
+  "startingElection",
   "higherTerm",
   "castVote",
   "becameLeader",
   "electedLeader",
   "changedLeader",
   "newRaft",
-];
+]);
 
 /** Measures the timeouts between one campaign of a member and its next, each with its possible error. */
 function listTimeouts(members: Members): { ms: number; errorMs: number }[] {
@@ -96,9 +97,7 @@ function listTimeouts(members: Members): { ms: number; errorMs: number }[] {
     return isRequest ? { candidate: fields.from, term: fields.messageTerm } : null;
   }
   return members.flatMap(({ raft }) => {
-    const lines = raft.filter(
-      ({ parsed: { kind } }) => kind === "startingElection" || timerResets.includes(kind),
-    );
+    const lines = raft.filter(({ parsed }) => timerResets.has(parsed.kind));
     return lines.slice(1).flatMap((next, i) => {
       const line = lines[i]!;
       const [first, second] = [readCampaign(line.parsed), readCampaign(next.parsed)];
@@ -154,9 +153,7 @@ function listFittingTimers(members: Members, known: Partial<Timers> = {}): Resol
 /** Returns the likeliest timers if the intervals between campaigns rule out etcd's defaults. */
 function findUnusualTimers(members: Members, known: Partial<Timers> = {}) {
   const fitting = listFittingTimers(members, known);
-  const fitsDefault = fitting.some(
-    ({ tickMs, electionTick }) => tickMs * electionTick === defaultElectionMs,
-  );
+  const fitsDefault = fitting.some((own) => own.tickMs * own.electionTick === defaultElectionMs);
   return fitsDefault || listTimeouts(members).length < 2 ? undefined : fitting[0];
 }
 
@@ -164,13 +161,9 @@ function findUnusualTimers(members: Members, known: Partial<Timers> = {}) {
 export const inferElectionMs = (members: Members): number =>
   findLoggedTimerMs(members, "electionMs") ?? guessElectionMs(members);
 
-/** Returns an election timeout in milliseconds that fits the campaigns of processes that log none. */
+/** Returns an election timeout in milliseconds that fits the members' campaigns. */
 export function guessElectionMs(members: Members): number {
-  const unstated = members.map((member) => ({
-    ...member,
-    raft: member.raft.filter((line) => processOf({ member, line }).settings.electionMs === null),
-  }));
-  const unusual = findUnusualTimers(unstated);
+  const unusual = findUnusualTimers(members);
   return unusual === undefined ? defaultElectionMs : unusual.tickMs * unusual.electionTick;
 }
 
