@@ -154,10 +154,12 @@ export function mayHideEarlierCause(
   const { startMs, endMs } = outage;
   const beforeMs = startMs - logs.electionMs;
   const { events, gaps } = logs.summaries.get(leader)!;
-  // The lease makes a leader ignore every vote request but that of a transfer's target.
+  // etcd's lease makes a leader ignore every vote request but that of a transfer's target.
   const showsBefore = events[0]!.timeMs < beforeMs && !logs.coverage.isFiltered(leader);
   const wasAway = listMembers(logs.leaderless, beforeMs).includes(sender);
-  if (type === "MsgVote" && (!showsBefore || gaps.length > 0) && !wasAway) return true;
+  const isEtcd = events.some((event) => event.timeMs < endMs && !isRaftHistoryEvent(event));
+  const mayLackTransfer = isEtcd || !showsBefore || gaps.some((gap) => gap.startMs < endMs);
+  if (type === "MsgVote" && mayLackTransfer && !wasAway) return true;
   if (showsBefore && !logs.coverage.lacksServerLines) return false;
   // The voters of a sender that wins at once had already missed the leader.
   if (outage.next?.leader === sender && endMs < startMs + logs.reactionMs) return true;

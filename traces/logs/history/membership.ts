@@ -58,16 +58,22 @@ export function listLoggedVoters({ id, raft }: MemberHistory): Map<RaftLogLine, 
 
 /**
  * A campaign names each voter in a line of its own, which may have been lost. So its list gains those that
- * log its request, and the earlier voters if the logs have the server's lines, which would report a removal.
+ * log its request. If the logs have the server's lines, which should report a removal, it also gains the
+ * earlier voters, except those that write no more lines and that the later lists omit too.
  */
 function completeCampaigns(lists: Map<object, readonly string[]>, all: readonly HistoryEvent[]) {
-  const hasServerLines = !all.every(isRaftHistoryEvent);
+  const events = all.filter(isRaftHistoryEvent);
+  const lastSeen = new Map<string, number>();
+  for (const [i, { line, member }] of events.entries())
+    for (const id of lists.get(line) ?? [member.id]) lastSeen.set(id, i);
+  const lastList = events.findLastIndex(({ line }) => lists.has(line));
   let latest: RaftLogLine | undefined;
-  for (const { line, member } of all.filter(isRaftHistoryEvent)) {
+  for (const [i, { line, member }] of events.entries()) {
     const [known, own] = [(latest && lists.get(latest)) ?? [], lists.get(line)];
     const { kind, fields } = line.parsed;
-    const continues = own?.some((id) => known.includes(id)) && hasServerLines;
-    if (kind === "sentVoteRequest" && continues) lists.set(line, union(own!, known));
+    const continues = own?.some((id) => known.includes(id)) && events.length < all.length;
+    const remaining = known.filter((id) => i === lastList || lastSeen.get(id)! > i);
+    if (kind === "sentVoteRequest" && continues) lists.set(line, union(own!, remaining));
     const candidate = latest?.parsed.kind === "sentVoteRequest" && latest.parsed.fields.node;
     if ("vote" in fields && fields.from === candidate)
       lists.set(latest!, union(known, [member.id]));
