@@ -103,3 +103,11 @@ test("every state goes on after a change of its log, even to a log that has been
   );
   expect(new Set(timedOut.map(({ vote }) => vote))).toEqual(new Set([0, 1, 2]));
 });
+
+test("a leader that passes a write on is suspicious, because the bound would count it once", () => {
+  const automaton = buildAutomaton(["leader MsgProp", alsoReply("MsgProp")], 2, 1);
+  const leader = eraseLogAndFlowControl(automaton.nodes[0]!);
+  expect(automaton.edgesFrom(leader, { kind: "propose" }).map(({ target }) => target)).toContain(
+    null,
+  );
+});
