@@ -2,7 +2,7 @@
 
 import { isEqual, uniq } from "es-toolkit";
 
-import type { CitedLogLine, LogFindings, OutageEvent } from "#traces/logs/findings.ts";
+import type { LogFindings, OutageEvent, SourceLocation } from "#traces/logs/findings.ts";
 import { groupToMap } from "#traces/util/group.ts";
 
 /** Of more lines than this in one file, only the first and the last are shown. */
@@ -49,7 +49,7 @@ export function formatEventTime({ time, until }: OutageEvent): string {
 
 /** Formats locations as "a.log:12,40 b.log:7", as "#1:12,40 #2:7", or without a file as "12,40". */
 export function formatCitations(
-  evidence: readonly CitedLogLine[],
+  evidence: readonly SourceLocation[],
   { files }: Pick<LogFindings, "files">,
   omitsFile = false,
 ): string {

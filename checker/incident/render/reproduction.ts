@@ -13,6 +13,7 @@ import type { ResolvedTimers } from "#traces/logs/history/timers.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 import { formatAtTime } from "./quotes.ts";
 import { topicNames } from "./limits.ts";
+import { formatCitations } from "./citations.ts";
 
 const earlyEnds = {
   logEnds: "before the election in which a log ends",
@@ -28,7 +29,7 @@ export function describeReproduction(reproduction: OutageReproduction, logs: Log
   if (trace === null) {
     const retry = `. To search for longer, run again with --max-seconds=${10 * maxSeconds}`;
     const hint = match.stopReason === "states" || match.stopReason === "time" ? retry : "";
-    return `Not reproduced: ${describeFailure(match)}${describeGuess(timers)}${hint}.`;
+    return `Not reproduced: ${describeFailure(match, logs)}${describeGuess(timers)}${hint}.`;
   }
   const isWhole = !isPartial && (earlyEnd === undefined || earlyEnd.reason === "recovered");
   const first = listEpisodeLines(episode)[0]!.line;
@@ -38,8 +39,8 @@ export function describeReproduction(reproduction: OutageReproduction, logs: Log
   return compact([
     `A ${trace.claim.kind === "counterexample" ? "counterexample" : "trace"} matches ${isWhole ? "all " : ""}${match.lines} election lines${formatAtTime(timeMs, logs, "since")}.`,
     isPartial &&
-      `It covers only the part of the outage that begins at ${formatLocation(match.firstLine)}.`,
-    earlyEnd && `It ends at ${formatLocation(earlyEnd.line)}, ${earlyEnds[earlyEnd.reason]}.`,
+      `It covers only the part of the outage that begins at ${formatLocation(match.firstLine, logs)}.`,
+    earlyEnd && `It ends at ${formatLocation(earlyEnd.line, logs)}, ${earlyEnds[earlyEnd.reason]}.`,
     assumptions.length > 0 && `It assumes that ${assumptions.join(", and that ")}.`,
     timers.source === "guess" && `The election timeout of ${formatTimers(timers)} is a guess.`,
   ]).join(" ");
@@ -57,7 +58,10 @@ function describeObstacle({ obstacle }: OutageReproduction, { coverage }: LogAna
   }[obstacle!];
 }
 
-const formatLocation = ({ file, line }: SourceLocation): string => `${file}:${line}`;
+function formatLocation(location: SourceLocation, { history }: LogAnalysis): string {
+  const files = history.sources.map(({ file }) => file);
+  return files.length === 1 ? `line ${location.line}` : formatCitations([location], { files });
+}
 
 const formatTimers = ({ electionTick, tickMs }: ResolvedTimers): string =>
   `${electionTick} × ${tickMs} ms`;
@@ -67,7 +71,7 @@ const describeGuess = (timers: ResolvedTimers): string =>
     ? ""
     : `. The logs do not state the timers, so the election timeout of ${formatTimers(timers)} is a guess: set it with --election-tick and --heartbeat-interval`;
 
-function describeFailure(match: EpisodeReproduction["match"]): string {
+function describeFailure(match: EpisodeReproduction["match"], logs: LogAnalysis): string {
   const { stopReason, matchedLines, lines, blockingLine } = match;
   const reason = {
     ...stopDescriptions,
@@ -75,9 +79,11 @@ function describeFailure(match: EpisodeReproduction["match"]): string {
     exhausted: "found no matching execution",
   }[stopReason!];
   if (matchedLines === 0 && blockingLine !== null)
-    return `the search ${reason}. No trace was found for the first election line, ${formatLocation(blockingLine)}`;
+    return `the search ${reason}. No trace was found for the first election line, ${formatLocation(blockingLine, logs)}`;
   const prefix = `the search ${reason}. The best trace matches ${matchedLines} of ${formatCountWithNoun(lines, "election line")}`;
-  return blockingLine === null ? prefix : `${prefix}, but not ${formatLocation(blockingLine)}`;
+  return blockingLine === null
+    ? prefix
+    : `${prefix}, but not ${formatLocation(blockingLine, logs)}`;
 }
 
 /** The faults that a trace may assume, with the predicates for one member and for several. */

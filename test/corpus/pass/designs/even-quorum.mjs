@@ -1,4 +1,5 @@
 // Flexible Paxos: half of the voters commit, a majority elects.
+// It passes only with fixed members: after a removal, one of two can commit what two of three lack.
 export const variant = {
   extends: "etcd-3.6",
   quorum: ({ purpose, ids, voters }) =>
