@@ -1,6 +1,6 @@
 // two-notices.mjs under a detector that reports every third tick: the other notices never reach it.
 import { ignore, update } from "quorate";
-import { variant as inner } from "../../pass/designs/two-notices.mjs";
+import { variant as inner } from "./two-notices.mjs";
 export const variant = {
   ...inner,
   own: { ...inner.own, pause: 0 },
