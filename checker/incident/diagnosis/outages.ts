@@ -10,6 +10,7 @@ import { leavesNoQuorum } from "./contact.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { listMembers, findDisconnectedMembers } from "./lifecycle.ts";
 import { listPhases, type Phase } from "./phases.ts";
+import { processOf } from "#traces/logs/history/settings.ts";
 
 type OutageLength = Pick<LoggedOutage, "durationMs" | "maxDurationMs" | "ongoing">;
 
@@ -30,6 +31,9 @@ export const listReportedOutages = (whole: LogAnalysis): Outage[] =>
     const context = createOutageContext(outage, logs);
     const cause = findCause(context);
     const length = measureOutage(outage, logs);
+    // The real timeout may be longer than its guess, so a short stall then needs a member that noticed it.
+    const isGuessed = cause.sign === "stall" && !processOf(cause.lines[0]!).settings.electionMs;
+    if (isGuessed && !outage.witnesses[0] && length.durationMs < logs.maxTimeoutMs) return [];
     const maxDurationMs = showsWholeOutage(outage, cause.kind, logs) ? length.maxDurationMs : null;
     const phases = listPhases(cause, context);
     return { ...outage, ...length, maxDurationMs, events: context.events, cause, phases };
