@@ -1,4 +1,5 @@
-// A lease that runs from when a heartbeat was sent, and so survives a delay. Expected: PASS.
+// A lease that runs from when a heartbeat was sent, and so survives a delay.
+// It is correct, but its clock gives the search of a write more states than a plain check allows.
 // Heartbeats carry the leader's clock, which wraps around later than any answer can arrive.
 // A promise is made after its heartbeat was sent, so the argument in promised-lease.mjs applies.
 import { appliedMembership, ignore, isMessage, termAt, update } from "quorate";
