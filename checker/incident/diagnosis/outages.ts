@@ -10,7 +10,6 @@ import { leavesNoQuorum } from "./contact.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { listMembers, findDisconnectedMembers } from "./lifecycle.ts";
 import { listPhases, type Phase } from "./phases.ts";
-import { processOf } from "#traces/logs/history/settings.ts";
 
 type OutageLength = Pick<LoggedOutage, "durationMs" | "maxDurationMs" | "ongoing">;
 
@@ -32,7 +31,7 @@ export const listReportedOutages = (whole: LogAnalysis): Outage[] =>
     const cause = findCause(context);
     const length = measureOutage(outage, logs);
     // The real timeout may be longer than its guess, so a short stall then needs a member that noticed it.
-    const isGuessed = cause.sign === "stall" && !processOf(cause.lines[0]!).settings.electionMs;
+    const isGuessed = cause.sign === "stall" && logs.getTimers(outage).alternatives !== undefined;
     if (isGuessed && !outage.witnesses[0] && length.durationMs < logs.maxTimeoutMs) return [];
     const maxDurationMs = showsWholeOutage(outage, cause.kind, logs) ? length.maxDurationMs : null;
     const phases = listPhases(cause, context);
