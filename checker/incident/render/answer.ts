@@ -68,6 +68,8 @@ const doubt = (reason: string): Conclusion => [
 
 function describeEffect({ effect, scenario }: Improvement, analysis: Diagnosis): Conclusion {
   const advice = adviseOnFlag(analysis.members);
+  const { differences = [] } = analysis.outages[analysis.analyzed!]!.cause;
+  const isAdvised = differences.some(({ setting }) => setting === "preVote");
   const size = scenario.cluster!.length;
   const absent = `${size - countRunning(scenario)} of ${size} members are down or cut off`;
   // The elections that follow the return of a quorum are not checked.
@@ -87,7 +89,7 @@ function describeEffect({ effect, scenario }: Improvement, analysis: Diagnosis):
     needless: deny("with or without it, the cluster needs an election, and always recovers"),
     unconfirmed: [
       "unknown",
-      `PreVote helps here, but has not passed every harder check. ${advice}`,
+      `PreVote helps here, but has not passed every harder check.${isAdvised ? "" : ` ${advice}`}`,
     ],
     undecided: doubt("the checks leave it open"),
     unknownState: doubt("the logs do not show the state at the start of the outage"),
