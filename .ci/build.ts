@@ -12,7 +12,7 @@ import type { Metafile } from "esbuild";
 
 import { hashSourceFiles } from "#checker/cli/sweep/store.ts";
 import { writeViewerBundles } from "#traces/render/html/page.tsx";
-import { bundleSources } from "#checker/cli/bundle.js";
+import { bundleSources } from "#checker/bundler/bundle.js";
 import { playgroundScript } from "#checker/playground/page.ts";
 
 const root = join(dirname(fileURLToPath(import.meta.url)), "..");

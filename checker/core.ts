@@ -8,8 +8,8 @@ export { defaultSearchConfig, overrideSearchConfig } from "#model/cluster/config
 export { builtInScenarios } from "#model/cluster/scenarios.ts";
 export { etcdVariants } from "#model/cluster/variants.ts";
 export { createCluster } from "#model/reductions/compose.ts";
-export { Limits } from "./explore/limits.ts";
-export { exploreStateGraph } from "./methods/exhaustive/finished-search.ts";
-export { analyzeProgressProperties } from "./methods/exhaustive/progress-analysis.ts";
-export { concretizeExecution, recordExecution } from "./methods/exhaustive/progress-path.ts";
-export { eventuallyStableLeader } from "./properties/progress-properties.ts";
+export { Limits } from "./core/explore/limits.ts";
+export { exploreStateGraph } from "./core/exhaustive/finished-search.ts";
+export { analyzeProgressProperties } from "./core/exhaustive/progress/progress-analysis.ts";
+export { concretizeExecution, recordExecution } from "./core/exhaustive/traces/progress-path.ts";
+export { eventuallyStableLeader } from "./core/properties/progress-properties.ts";

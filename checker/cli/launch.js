@@ -8,7 +8,7 @@ import { join } from "node:path";
 import process from "node:process";
 import { pathToFileURL } from "node:url";
 
-import { root, useBundle } from "./bundle-cache.js";
+import { root, useBundle } from "../bundler/bundle-cache.js";
 
 try {
   await import(pathToFileURL(join(await useBundle(), "cli.js")).href);

@@ -10,7 +10,7 @@ import type {
 } from "#checker/reports/linearizability.ts";
 import type { ClientHistory } from "./client-history.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import type { Limits } from "#checker/explore/limits.ts";
+import type { Limits } from "#checker/core/explore/limits.ts";
 import { dataTypes } from "./data-types.ts";
 import {
   LinearizationSearch,

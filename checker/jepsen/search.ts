@@ -21,7 +21,7 @@
 import { groupBy } from "es-toolkit";
 
 import type { ClientOperation } from "#checker/reports/linearizability.ts";
-import type { Limits, SearchStopReason } from "#checker/explore/limits.ts";
+import type { Limits, SearchStopReason } from "#checker/core/explore/limits.ts";
 import { isUpdate, type DataType, type Prospect, type SearchHints } from "./data-types.ts";
 
 /** The limits that the searches of one history share, and the states that they have visited. */

@@ -4,7 +4,7 @@
  */
 
 import type { PropertyResult } from "#checker/reports/check.ts";
-import type { MethodRun } from "./method.ts";
+import type { MethodRun } from "#checker/core/findings/method.ts";
 
 /** See variants/normalization-audit.ts and proofs/any-network/simulation-audit.ts. */
 export const comparesOnly = "the module only compares terms and indexes";

@@ -15,10 +15,10 @@ import { computeMaxElectionTimeout } from "#model/raft/election.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { diffStates, recordsAction } from "#traces/format/record.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
-import { findViolations, type Violation } from "#checker/judge/invariants.ts";
-import { readSetup } from "#checker/methods/exhaustive/concrete-steps.ts";
-import { linearizableReadsInvariant } from "#checker/properties/invariants.ts";
-import { safetyProperties } from "#checker/properties/properties.ts";
+import { findViolations, type Violation } from "#checker/core/judge/invariants.ts";
+import { readSetup } from "#checker/core/exhaustive/traces/concrete-steps.ts";
+import { linearizableReadsInvariant } from "#checker/core/properties/invariants.ts";
+import { safetyProperties } from "#checker/core/properties/properties.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { mayLoseWrites } from "#model/raft/disk.ts";
 

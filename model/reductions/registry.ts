@@ -67,7 +67,7 @@ const definitions = {
   },
   "partial order": {
     description: "Explores only one order of independent deliveries.",
-    // This option also disables checker/methods/exhaustive/delivery-order.ts.
+    // This option also disables checker/core/exhaustive/delivery-order.ts.
     option: "partial-order",
     argument: "partialOrder",
     isEnabled: ({ reductions }) => reductions.por,

@@ -1,6 +1,6 @@
 /**
  * Computes successors and canonical forms of single states, which defines what a step is. The fast
- * explorer does the same on interned states, in checker/explore/successor-batch.ts.
+ * explorer does the same on interned states, in checker/core/explore/successor-batch.ts.
  */
 
 import type {

@@ -6,7 +6,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { describeStepViolation } from "#checker/methods/exhaustive/invariant-search.ts";
+import { describeStepViolation } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import { buildModelSetup } from "#test/support/model.ts";
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import { listEnabledSteps } from "#model/cluster/path.ts";
@@ -14,8 +14,8 @@ import type { NodeId } from "#model/raft/ids.ts";
 import { addReadRequest, receiveReadAck } from "#model/raft/read-only.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { createCluster } from "#model/reductions/compose.ts";
-import { withInvariantReductions } from "#checker/methods/exhaustive/reductions.ts";
-import { linearizableReadsInvariant } from "#checker/properties/invariants.ts";
+import { withInvariantReductions } from "#checker/core/exhaustive/reductions.ts";
+import { linearizableReadsInvariant } from "#checker/core/properties/invariants.ts";
 import { buildModel } from "#checker/plan/options/setup.ts";
 
 const [voter, learner, leader] = [1, 2, 3] as [NodeId, NodeId, NodeId];

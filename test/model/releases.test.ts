@@ -8,17 +8,20 @@ import assert from "node:assert/strict";
 
 import { isEqual, range, uniqWith } from "es-toolkit";
 
-import { Limits } from "#checker/explore/limits.ts";
-import { withoutStateSpaceReductions } from "#checker/methods/exhaustive/reductions.ts";
-import { isViolated } from "#checker/methods/finding.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
+import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
+import { isViolated } from "#checker/core/findings/finding.ts";
 import { trapSearch } from "#checker/methods/recovery/trap-search.ts";
 import { RandomSearch } from "#checker/methods/sampling/random-search.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { buildModel, resolveVariant } from "#checker/plan/options/setup.ts";
-import { linearizableReadsInvariant } from "#checker/properties/invariants.ts";
-import { safetyProperties } from "#checker/properties/properties.ts";
-import { eventuallyRecovers } from "#checker/properties/recovery.ts";
-import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "#checker/variants/step-call.ts";
+import { linearizableReadsInvariant } from "#checker/core/properties/invariants.ts";
+import { safetyProperties } from "#checker/core/properties/properties.ts";
+import { eventuallyRecovers } from "#checker/core/properties/recovery.ts";
+import type {
+  ConcreteTimeoutStepFunction,
+  StepFunctionCall,
+} from "#checker/core/variant-steps/step-call.ts";
 import { latestKnownPatchVersions } from "#model/cluster/releases.ts";
 import { etcdVariants, type RaftVariant } from "#model/cluster/variants.ts";
 import { noIndex } from "#model/raft/ids.ts";

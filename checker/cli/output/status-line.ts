@@ -1,6 +1,6 @@
 /** Reports the progress of a command on standard error. */
 
-import type { ProgressReporter } from "#checker/explore/progress-reporter.ts";
+import type { ProgressReporter } from "#checker/core/explore/progress-reporter.ts";
 
 /** In a pipe, progress is only a sign of life after this long without any output. */
 const maxSilenceMs = 30_000;

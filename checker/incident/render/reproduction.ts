@@ -5,7 +5,7 @@ import type { LogAnalysis } from "#checker/incident/diagnosis/analysis.ts";
 import type { OutageReproduction } from "#checker/incident/diagnosis/outage-trace.ts";
 import { minTraceMembers, listEpisodeLines } from "#checker/incident/reproduction/episodes.ts";
 import type { EpisodeReproduction } from "#checker/incident/reproduction/reproduce.ts";
-import { stopDescriptions } from "#checker/methods/reasons.ts";
+import { stopDescriptions } from "#checker/core/findings/reasons.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { maxClusterSize } from "#traces/format/model-schema.ts";
 import type { SourceLocation } from "#traces/logs/findings.ts";

@@ -3,8 +3,8 @@
  * by ID.
  */
 
-import { PairCache } from "#checker/explore/caches.ts";
-import { Interner } from "#checker/explore/interner.ts";
+import { PairCache } from "#checker/core/explore/caches.ts";
+import { Interner } from "#checker/core/explore/interner.ts";
 
 /** Identifies a set within one `IntegerSetInterner`. */
 export type InternedSetId = number;

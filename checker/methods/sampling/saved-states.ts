@@ -9,11 +9,11 @@ import type { RaftStepResult } from "#model/raft/inputs.ts";
 import { lastIndex } from "#model/raft/log.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
-import { findFirstLogConflict } from "#checker/properties/invariants.ts";
-import type { StepFunctionCall } from "#checker/variants/step-call.ts";
-import { listDifferences } from "#checker/variants/differences.ts";
+import { findFirstLogConflict } from "#checker/core/properties/invariants.ts";
+import type { StepFunctionCall } from "#checker/core/variant-steps/step-call.ts";
+import { listDifferences } from "#checker/core/variant-steps/differences.ts";
 import type { Dice } from "#checker/methods/dice.ts";
-import { isRare, type Nemesis } from "./random.ts";
+import { isRare, type Nemesis } from "./nemesis.ts";
 
 /** Returns the last index up to which the logs of two members agree. */
 export function findLastCommonIndex({ log: a }: NodeState, { log: b }: NodeState): number {

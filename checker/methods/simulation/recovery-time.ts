@@ -7,14 +7,14 @@
 
 import { range, sumBy } from "es-toolkit";
 
-import { LimitReachedError, type Limits } from "#checker/explore/limits.ts";
-import type { RecoveryTimeProperty } from "#checker/properties/properties.ts";
-import { selectProperties, type Method, type MethodSearch } from "#checker/methods/method.ts";
+import { LimitReachedError, type Limits } from "#checker/core/explore/limits.ts";
+import type { RecoveryTimeProperty } from "#checker/core/properties/properties.ts";
+import { selectProperties, type Method, type MethodSearch } from "#checker/core/findings/method.ts";
 import { computeLatencyRange, copyRun, Simulator, type Run } from "./simulator.ts";
 import { isRarelyReached, minBatches, summarizeBatches, type Sample } from "./statistics.ts";
 import { Dice } from "#checker/methods/dice.ts";
-import { weaken } from "#checker/methods/finding.ts";
-import type { Reason } from "#checker/methods/reasons.ts";
+import { weaken } from "#checker/core/findings/finding.ts";
+import type { Reason } from "#checker/core/findings/reasons.ts";
 
 /** The larger number serves to tighten the upper bound of a chance that is too small to measure. */
 const [usualBatches, maxBatches] = [20, 40];

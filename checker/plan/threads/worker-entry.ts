@@ -1,7 +1,7 @@
 /**
  * Starts worker threads, from a source file under tsx or otherwise from a bundle, and watches them.
  *
- * An entry point is a file under `checker/` whose name ends in `-worker.ts`. `checker/cli/bundle.js` bundles
+ * An entry point is a file under `checker/` whose name ends in `-worker.ts`. `checker/bundler/bundle.js` bundles
  * each one next to the other entry points.
  */
 

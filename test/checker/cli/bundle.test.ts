@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { shareHiddenClasses } from "#checker/cli/bundle.js";
+import { shareHiddenClasses } from "#checker/bundler/bundle.js";
 
 test("only an object literal that begins with a spread gets an empty one", () => {
   const others = `const { ...rest } = a, list = [...a], text = "{ ...a }", later = { b, ...a };`;

@@ -8,7 +8,7 @@ import { parseClientHistory, type HistoryReadingOptions } from "#checker/jepsen/
 import { formatEdnValue, parseEdnValue } from "#checker/jepsen/edn.ts";
 import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
 import { formatHistoryVerdict } from "#checker/jepsen/render/linearizability.ts";
-import { Limits } from "#checker/explore/limits.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
 
 function summarize(text: string, options?: HistoryReadingOptions): string[] | string {
   const parsed = parseClientHistory("h", text, options);

@@ -5,7 +5,7 @@ import assert from "node:assert/strict";
 import fc from "fast-check";
 import { test } from "vitest";
 
-import { Limits } from "#checker/explore/limits.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
 import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
 import {
   dataTypeNames,

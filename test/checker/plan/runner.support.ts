@@ -3,12 +3,12 @@
 import { readFileSync } from "node:fs";
 import { setImmediate } from "node:timers/promises";
 
-import { claimViolation, weaken, type Finding } from "#checker/methods/finding.ts";
-import { isSampledScope } from "#checker/methods/method.ts";
+import { claimViolation, weaken, type Finding } from "#checker/core/findings/finding.ts";
+import { isSampledScope } from "#checker/core/findings/method.ts";
 import { describeUnstarted } from "#checker/plan/answer.ts";
 import type { TaskRunner } from "#checker/plan/check-state.ts";
 import type { PlannedTask } from "#checker/plan/planned-task.ts";
-import { withPremises } from "#checker/properties/implications.ts";
+import { withPremises } from "#checker/core/properties/implications.ts";
 import type { Trace } from "#traces/format/documents.ts";
 
 const anyTrace = JSON.parse(readFileSync("traces/examples/prevote.trace.json", "utf8")) as Trace;

@@ -6,13 +6,13 @@ import { countBy, omit } from "es-toolkit";
 import fc from "fast-check";
 import { expect } from "vitest";
 
-import { Limits } from "#checker/explore/limits.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
 import { check as runPlan } from "#checker/plan/check.ts";
 import { toCliArguments } from "#checker/plan/options/flags.ts";
 import type { ModelOptions } from "#checker/plan/options/schema.ts";
 import { resolveVariant } from "#checker/plan/options/setup.ts";
-import { verifyAndExportTrace } from "#checker/playground/export-trace.ts";
-import { progressProperties } from "#checker/properties/progress-properties.ts";
+import { verifyAndExportTrace } from "#checker/library/export-trace.ts";
+import { progressProperties } from "#checker/core/properties/progress-properties.ts";
 import { planForVariant } from "#checker/replay/other-variant.ts";
 import { verifyTrace } from "#checker/replay/verify.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";

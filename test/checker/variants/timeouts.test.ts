@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { callStepForAllTimeouts, listOutcomes } from "#checker/variants/timeouts.ts";
+import { callStepForAllTimeouts, listOutcomes } from "#checker/core/variant-steps/timeouts.ts";
 import { stepWithoutOutput } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { buildNode, buildRules, type FixtureOverrides } from "#test/support/builders.ts";

@@ -2,16 +2,16 @@
 
 import assert from "node:assert/strict";
 
-import { withoutStateSpaceReductions } from "#checker/methods/exhaustive/reductions.ts";
+import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
 import { resolveModelOptions } from "#checker/plan/options/setup.ts";
-import { viewMembershipAt } from "#checker/properties/membership.ts";
+import { viewMembershipAt } from "#checker/core/properties/membership.ts";
 import { overrideSearchConfig } from "#model/cluster/config.ts";
 import type { ObservableMemberState } from "#model/cluster/member.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import { selectReductions } from "#model/reductions/registry.ts";
-import { exploreWithTestDefaults } from "#test/checker/explore/search-helpers.ts";
+import { exploreWithTestDefaults } from "#test/checker/core/explore/search-helpers.ts";
 import { slowTest } from "#test/support/suite.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 

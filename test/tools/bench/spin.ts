@@ -11,16 +11,16 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { parseArgs } from "node:util";
 
-import { Limits } from "#checker/explore/limits.ts";
-import { exploreStateSpace } from "#checker/explore/explore.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
+import { exploreStateSpace } from "#checker/core/explore/explore.ts";
 import type { InvariantProperty } from "#model/system/transition-system.ts";
 import {
   parseElectionBenchmarkBounds,
   electionBenchmarkReferenceCounts,
   electionBenchmarkNames,
   type ElectionBenchmarkName,
-} from "#test/checker/explore/toys/rejoin-t-counts.ts";
-import { createElectionBenchmarkSystem } from "#test/checker/explore/toys/rejoin-t.ts";
+} from "#test/checker/core/explore/toys/rejoin-t-counts.ts";
+import { createElectionBenchmarkSystem } from "#test/checker/core/explore/toys/rejoin-t.ts";
 import { formatUsage, usageReporter } from "./usage.ts";
 
 interface Counts {

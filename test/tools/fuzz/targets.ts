@@ -9,7 +9,7 @@ import { gzipSync } from "node:zlib";
 import fc from "fast-check";
 
 import { runIncidentCommand } from "#checker/cli/commands/incident.ts";
-import { traceExporters, verifyAndExportTrace } from "#checker/playground/export-trace.ts";
+import { traceExporters, verifyAndExportTrace } from "#checker/library/export-trace.ts";
 import { runReplayCommand, readTraceFile } from "#checker/cli/commands/replay.ts";
 import { runValidateLogsCommand } from "#checker/cli/commands/validate.ts";
 import { escapeControlCharacters } from "#checker/cli/output/terminal.ts";

@@ -2,10 +2,10 @@
 
 import { expect } from "vitest";
 
-import { findViolations } from "#checker/judge/invariants.ts";
+import { findViolations } from "#checker/core/judge/invariants.ts";
 import { Dice } from "#checker/methods/dice.ts";
 import { findParties } from "#checker/playground/page.ts";
-import { safetyProperties } from "#checker/properties/properties.ts";
+import { safetyProperties } from "#checker/core/properties/properties.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { startPath } from "#model/cluster/path.ts";

@@ -5,7 +5,7 @@ import { range, uniqBy } from "es-toolkit";
 import { createNumbering, memoizeByObject } from "#model/memoize.ts";
 import { quorumSize } from "#model/raft/quorum.ts";
 import type { EveryField } from "#model/raft/update.ts";
-import type { Limits } from "#checker/explore/limits.ts";
+import type { Limits } from "#checker/core/explore/limits.ts";
 import { checkFacts } from "./facts.ts";
 import {
   demand,

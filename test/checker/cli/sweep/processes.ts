@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { useBundle } from "#checker/cli/bundle-cache.js";
+import { useBundle } from "#checker/bundler/bundle-cache.js";
 import { repositoryRoot } from "#test/support/repository.ts";
 
 // A child may be unable to build the bundle, as on a full disk.

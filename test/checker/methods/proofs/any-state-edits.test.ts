@@ -5,14 +5,14 @@
 
 import assert from "node:assert/strict";
 
-import { Limits } from "#checker/explore/limits.ts";
-import { exploreStateGraph } from "#checker/methods/exhaustive/finished-search.ts";
-import { analyzeProgressProperties } from "#checker/methods/exhaustive/progress-analysis.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
+import { exploreStateGraph } from "#checker/core/exhaustive/finished-search.ts";
+import { analyzeProgressProperties } from "#checker/core/exhaustive/progress/progress-analysis.ts";
 import { proveFromAnyState } from "#checker/methods/proofs/any-state/prove.ts";
-import { describeReason } from "#checker/methods/reasons.ts";
+import { describeReason } from "#checker/core/findings/reasons.ts";
 import type { ModelOptions } from "#checker/plan/options/schema.ts";
 import { buildModel } from "#checker/plan/options/setup.ts";
-import { eventuallyStableLeader } from "#checker/properties/progress-properties.ts";
+import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import { stepWithoutOutput, type RaftStepResult } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";

@@ -3,7 +3,7 @@
 import { range, uniq } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { LimitReachedError, Limits } from "#checker/explore/limits.ts";
+import { LimitReachedError, Limits } from "#checker/core/explore/limits.ts";
 import { checkFacts } from "#checker/methods/proofs/any-state/facts.ts";
 import { proveFromAnyState } from "#checker/methods/proofs/any-state/prove.ts";
 import {

@@ -1,6 +1,6 @@
 /** Edits the built-in step function, to show a proof what it must reject. */
 
-import { ProofFailure } from "#checker/methods/method.ts";
+import { ProofFailure } from "#checker/core/findings/method.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";

@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 
-import { Limits } from "#checker/explore/limits.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
 import {
   AbstractProtocol,
   maxVariedValues,
@@ -35,9 +35,15 @@ import {
   exploreSingleTerm,
   TermByTermSearch,
 } from "#checker/methods/proofs/any-network/term-search.ts";
-import { electionSafetyInvariant, termMonotonicInvariant } from "#checker/properties/invariants.ts";
-import { safetyProperties } from "#checker/properties/properties.ts";
-import { VariantModuleContractError, type StepFunctionCall } from "#checker/variants/step-call.ts";
+import {
+  electionSafetyInvariant,
+  termMonotonicInvariant,
+} from "#checker/core/properties/invariants.ts";
+import { safetyProperties } from "#checker/core/properties/properties.ts";
+import {
+  VariantModuleContractError,
+  type StepFunctionCall,
+} from "#checker/core/variant-steps/step-call.ts";
 import { asLogIndex } from "#model/raft/ids.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState, PeerProgress } from "#model/raft/node.ts";

@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 
-import { Limits } from "#checker/explore/limits.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
 import { proveWriteCommits } from "#checker/methods/proofs/untimed/client-write.ts";
 import * as graphs from "#checker/methods/proofs/untimed/graph.ts";
 import type {
@@ -16,7 +16,7 @@ import {
   electionSafetyInvariant,
   termMonotonicInvariant,
   type ClusterInvariant,
-} from "#checker/properties/invariants.ts";
+} from "#checker/core/properties/invariants.ts";
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
 import type { QuorumRule } from "#model/raft/rules.ts";
 import type { MemberSpecOverrides } from "#test/support/builders.ts";

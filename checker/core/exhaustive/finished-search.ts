@@ -1,0 +1,70 @@
+/** Describes a finished search of a scenario, for invariants and for progress properties. */
+
+import { clusterStateKey } from "#model/cluster/cluster.ts";
+import type { ClusterTransitionSystem, ClusterState } from "#model/cluster/system.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { selectReductions } from "#model/reductions/registry.ts";
+import type { ClusterSearchResult } from "./incompleteness.ts";
+import { withZeroCounts } from "#checker/core/explore/counters.ts";
+import { exploreStateSpace } from "#checker/core/explore/explore.ts";
+import type { Limits } from "#checker/core/explore/limits.ts";
+import { listCanonicalForms } from "#model/system/successors.ts";
+import type { ClusterStep } from "#model/cluster/path.ts";
+
+/** The outcome of a search, together with the model that was explored. */
+export interface FinishedSearch {
+  readonly setup: ModelSetup;
+  readonly cluster: ClusterTransitionSystem;
+  readonly explored: ClusterSearchResult;
+  /**
+   * If the search did not start in the scenario's initial state, the steps that lead from there to
+   * a state with the same members as the search's initial state.
+   */
+  readonly prefix?: readonly ClusterStep[];
+}
+
+/** Names a search in progress messages. */
+export const labelSearch = ({ variant, scenario }: ModelSetup): string =>
+  `${variant.name}, ${scenario.name}`;
+
+/** Explores all states of a model within the limits, and records the graph. It needs a state to start from. */
+export function exploreStateGraph(
+  cluster: Omit<ClusterTransitionSystem, "initial"> & {
+    readonly initial: readonly [ClusterState, ...ClusterState[]];
+  },
+  limits: Limits,
+  isDecided?: (soFar: ClusterSearchResult) => Promise<boolean>,
+): Promise<ClusterSearchResult> {
+  return exploreStateSpace(cluster, { properties: [], keepsGraph: true, limits, isDecided });
+}
+
+/** Returns the position in `initial` of a state whose canonical form is `canonical`. */
+export function findInitialStateIndex(
+  cluster: ClusterTransitionSystem,
+  initial: readonly ClusterState[],
+  canonical: ClusterState,
+): number {
+  const key = clusterStateKey(canonical);
+  return initial.findIndex((start) =>
+    listCanonicalForms(cluster, start).some((form) => clusterStateKey(form) === key),
+  );
+}
+
+/** Returns the statistics of a search, as a method reports them. */
+export function toMethodSearch({ setup, cluster, explored }: FinishedSearch) {
+  const { states, transitions, depth, frontier, stopReason } = explored;
+  const panicked = explored.flagStates((_, { panic }) => panic !== null).indexOf(1);
+  const members = panicked === -1 ? [] : explored.stateAt(panicked).localStates;
+  const [panic] = members.flatMap((member) => member.panic ?? []);
+  return {
+    states,
+    transitions,
+    depth,
+    frontier,
+    stopReason,
+    ...(panic !== undefined && { panic }),
+    reductions: selectReductions(setup),
+    boundHits: withZeroCounts(cluster.bounds, explored.boundHits),
+    actions: withZeroCounts(cluster.actionKinds, explored.actions),
+  };
+}

@@ -1,0 +1,60 @@
+/** Describes the ways in which a search of a cluster can miss executions. */
+
+import type { ClusterEnvironment } from "#model/cluster/environment.ts";
+import type { Member } from "#model/cluster/member.ts";
+import type { SearchResult } from "#checker/core/explore/explore.ts";
+
+/** The result of exploring the state space of a Raft cluster. */
+export type ClusterSearchResult = SearchResult<Member, ClusterEnvironment>;
+
+/** What the analyses of progress read. The path of a trace is such a graph too. */
+export type ExploredGraph = SearchExtent &
+  Pick<ClusterSearchResult, "graph" | "boundHits" | "stateAt" | "flagStates" | "flagStatesByKey">;
+
+/** How far a search got, and what stopped it. */
+interface SearchExtent extends Pick<
+  ClusterSearchResult,
+  "states" | "frontier" | "stopReason" | "memoryLimit"
+> {
+  /** The number of steps that each bound prevented. It is absent if the search has no bounds. */
+  readonly boundHits?: ClusterSearchResult["boundHits"];
+}
+
+/**
+ * The bounds that truncate a search, and can therefore exclude real executions. Any other bound
+ * defines the scenario or the network, so hitting it does not weaken a verdict.
+ */
+const truncatingBounds = ["capacity", "campaigns", "ownEntries", "largeGap"] as const;
+
+/** Why a graph does not decide a property. These are among the reasons that ../reasons.ts words. */
+export type SearchGap =
+  | { readonly kind: (typeof truncatingBounds)[number]; readonly hits: number }
+  | { readonly kind: "unstableReduction" | "timeDeadlock" }
+  | (Pick<SearchExtent, "states" | "frontier"> & {
+      readonly kind: "searchStopped";
+      readonly limit: NonNullable<SearchExtent["memoryLimit"]> | SearchExtent["stopReason"];
+    });
+
+/**
+ * Treats the bound on campaigns as part of the scope instead of a gap. A user's invariant can read
+ * the terms, so a livelock has no finite search, and it can hold only within `--max-campaigns`.
+ */
+export const withinCampaignBound = <Search extends Pick<SearchExtent, "boundHits">>(
+  search: Search,
+): Search => ({ ...search, boundHits: { ...search.boundHits, campaigns: 0 } });
+
+/** Lists each bound that excluded a step of a real execution. */
+export const explainBoundsHit = ({
+  boundHits = {},
+}: Pick<SearchExtent, "boundHits">): SearchGap[] =>
+  truncatingBounds
+    .map((kind) => ({ kind, hits: boundHits[kind] ?? 0 }))
+    .filter(({ hits }) => hits > 0);
+
+/** Lists the reasons why a search may have missed executions. It is empty if there are none. */
+export function explainIncompleteSearch(search: SearchExtent): SearchGap[] {
+  const { states, frontier, stopReason, memoryLimit } = search;
+  if (stopReason === null && frontier === 0) return explainBoundsHit(search);
+  const limit = memoryLimit ?? stopReason;
+  return [{ kind: "searchStopped", limit, states, frontier }, ...explainBoundsHit(search)];
+}

@@ -1,0 +1,322 @@
+/**
+ * Rules that a single step can be seen to obey, and from which the invariants follow for whole
+ * histories. A search that finds them obeyed in every step need not remember the past. They are
+ * stronger than the invariants, so to break one is no violation.
+ *
+ * ## Soundness
+ *
+ * This is the proof of Raft §5.2 to §5.4. It assumes that the search has also run each invariant's
+ * `checkState` and `checkTransition`.
+ *
+ * - VoteOncePerTerm. Every vote is the one recorded for the present term, a record never changes, and
+ *   no term returns.
+ * - LeaderAppendOnly. A member leads a term only once, so single steps cover all of its reign.
+ * - ElectionSafety. A leader has the votes of a majority of the initial voters, and two majorities
+ *   share a voter. If the initial state shows that a term was led, no majority is free to vote in it.
+ * - LogMatching. Only the one leader of a term creates its entries, each at a new index. Every other
+ *   log or message copies an entry together with its predecessor.
+ * - LeaderCompleteness. An entry is first committed by a leader, with one of its own term, once a
+ *   majority has acknowledged that. Take the first later term whose leader lacks it. One of its voters
+ *   had acknowledged the entry, and has kept it, since only a leader's conflicting entry replaces one.
+ *   That voter grants its vote only to a log that is as up to date, which then has the entry too.
+ * - StateMachineSafety and CommittedEntriesSurvive. A member commits or replaces entries only as the
+ *   leader of its term has them, and that leader has all that was committed before. Neither argument
+ *   reads an old commit index, so a restart may forget it.
+ */
+
+import { hasFalseAcknowledgment, mayBeDamaged } from "#model/cluster/damage.ts";
+import type { Scenario } from "#model/cluster/scenarios.ts";
+import { noNode, type NodeId } from "#model/raft/ids.ts";
+import { isLogAtLeastAsUpToDate, lastIndex, lastTerm, termAt } from "#model/raft/log.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { LogEntryRun, NodeState, RaftLog } from "#model/raft/node.ts";
+import { quorumSize } from "#model/raft/quorum.ts";
+import * as invariants from "#checker/core/properties/invariants.ts";
+import {
+  findFirstLogConflict,
+  findMissingEntry,
+  listVotes,
+} from "#checker/core/properties/invariants.ts";
+
+/** One member's step, which may also be a crash or a compaction. */
+export interface NodeStep {
+  readonly before: NodeState;
+  readonly received: Message | undefined;
+  readonly after: NodeState;
+  readonly sent: readonly Message[];
+}
+
+/** Something that a search has tested, and on which an argument may rest. */
+export interface Assumption {
+  /** A clause that says what happens if it is false. */
+  readonly otherwise: string;
+}
+
+export interface StepRule extends Assumption {
+  /** @param voters - The initial voters, even if the membership has changed since. */
+  readonly isObeyed: (step: NodeStep, voters: readonly NodeId[]) => boolean;
+}
+
+export const becomesLeader = ({ before, after }: Pick<NodeStep, "before" | "after">): boolean =>
+  after.role === "leader" && (before.role !== "leader" || before.term !== after.term);
+
+/** Tests whether a member leads its new term at either end of a step. */
+const actsAsLeader = ({ before, after }: NodeStep): boolean =>
+  after.role === "leader" || (before.role === "leader" && before.term === after.term);
+
+const isMajority = (voters: readonly NodeId[], isCounted: (id: NodeId) => boolean): boolean =>
+  voters.filter(isCounted).length >= quorumSize(voters.length);
+
+const carriesEntries = ({ type }: Message): boolean => type === "MsgApp" || type === "MsgSnap";
+
+/** Returns the part of its sender's log that a message names. */
+const toLog = ({ logTerm, index, entries }: Message): RaftLog => ({
+  base: { term: logTerm, last: index },
+  runs: entries,
+});
+
+const isPartOf = (log: RaftLog, message: Message): boolean =>
+  log.base.last <= message.index && findMissingEntry(log, toLog(message)) === null;
+
+/** Returns the message of a step if it has the member's new term. */
+const findCurrentMessage = ({ received, after }: NodeStep): Message | undefined =>
+  received?.term === after.term ? received : undefined;
+
+const isAcceptance = (message: Message | undefined, type: Message["type"]): message is Message =>
+  message?.type === type && !message.reject;
+
+/** Returns the index up to which an append or a snapshot shows that a log is its leader's, or 0. */
+function findVerifiedIndex(step: NodeStep): number {
+  const message = findCurrentMessage(step);
+  if (message === undefined || !carriesEntries(message)) return 0;
+  const [offered, { log }] = [toLog(message), step.after];
+  const end = Math.min(lastIndex(offered), lastIndex(log));
+  const overlaps = end >= Math.max(message.index, log.base.last);
+  return overlaps && findFirstLogConflict(log, offered, end) === undefined ? end : 0;
+}
+
+/** Returns the index up to which a member has acknowledged a leader's log in its present term. */
+function findAcknowledgedIndex(step: NodeStep, id: NodeId): number {
+  const { before, after } = step;
+  if (id === after.id) return lastIndex(after.log);
+  const wasLeader = before.role === "leader" && before.term === after.term;
+  const known = wasLeader ? (before.progress.find((peer) => peer.id === id)?.match ?? 0) : 0;
+  const message = findCurrentMessage(step);
+  const isNew = isAcceptance(message, "MsgAppResp") && message.from === id;
+  return isNew ? Math.max(known, message.index) : known;
+}
+
+export const keepsTerm: StepRule = {
+  otherwise: "a term decreases",
+  isObeyed: ({ before, after }) => after.term >= before.term,
+};
+
+export const recordsVotes: StepRule = {
+  otherwise: "a member does not keep a record of its vote",
+  isObeyed(step) {
+    const { term, vote } = step.after;
+    const isKept = term !== step.before.term || [noNode, vote].includes(step.before.vote);
+    return isKept && listVotes(step).every((cast) => cast.term === term && cast.vote === vote);
+  },
+};
+
+export const campaignsOnce: StepRule = {
+  otherwise: "a member becomes a candidate or a leader without a new term",
+  isObeyed: ({ before, after: { term, role } }) =>
+    term > before.term ||
+    (role !== "candidate" && role !== "leader") ||
+    before.role === role ||
+    before.role === "candidate",
+};
+
+export const needsMajorityOfVotes: StepRule = {
+  otherwise: "a member leads without the votes of a majority of the initial voters",
+  isObeyed(step, voters) {
+    const { before, after } = step;
+    if (after.role !== "candidate" && !becomesLeader(step)) return true;
+    const tally = before.role === "candidate" && before.term === after.term ? before.votes : [];
+    const message = findCurrentMessage(step);
+    const hasVoted = (id: NodeId): boolean =>
+      (id === after.id && id === after.vote) ||
+      (isAcceptance(message, "MsgVoteResp") && message.from === id) ||
+      tally.some(({ from, granted }) => from === id && granted);
+    if (after.role === "leader") return isMajority(voters, hasVoted);
+    return after.votes.every(({ from, granted }) => !granted || hasVoted(from));
+  },
+};
+
+/** An initial state need not record the votes that have elected a leader. */
+export const refusesLedTerm: StepRule = {
+  otherwise: "a member may vote in a term of which it has had an entry",
+  isObeyed(step) {
+    const { before, after } = step;
+    if (after.term !== before.term || lastTerm(before.log) !== before.term) return true;
+    return lastTerm(after.log) === after.term && listVotes(step).length === 0;
+  },
+};
+
+export const copiesEntries: StepRule = {
+  otherwise: "an entry is neither appended by its leader nor copied from another log",
+  isObeyed(step) {
+    const { before, received, after, sent } = step;
+    const { log } = after;
+    if (sent.some((message) => carriesEntries(message) && !isPartOf(log, message))) return false;
+    if (log === before.log) return true;
+    const isExtended = findMissingEntry(log, before.log) === null;
+    if (log.base.last < before.log.base.last) return false;
+    if (!isExtended && (after.role === "leader" || after.role === "candidate")) return false;
+    const first = findMissingEntry(before.log, log);
+    if (first === null) return true;
+    const isOwn = ({ term, last }: LogEntryRun): boolean => last < first || term === after.term;
+    if (actsAsLeader(step)) return isExtended && log.base.last < first && log.runs.every(isOwn);
+    if (received === undefined || !carriesEntries(received)) return false;
+    const hasPredecessor = received.index <= Math.max(first - 1, log.base.last);
+    return hasPredecessor && findMissingEntry(toLog(received), log) === null;
+  },
+};
+
+export const followsLeader: StepRule = {
+  otherwise: "a member drops entries that its leader has not replaced",
+  isObeyed(step) {
+    const { before, after, sent } = step;
+    const isFromLeader = ({ term }: Message): boolean => term === after.term && actsAsLeader(step);
+    if (sent.some((message) => carriesEntries(message) && !isFromLeader(message))) return false;
+    if (after.log === before.log) return true;
+    // With `copiesEntries`, a log that gains an entry is then a prefix of its leader's.
+    if (findMissingEntry(before.log, after.log) !== null)
+      return actsAsLeader(step) || findCurrentMessage(step) !== undefined;
+    return findMissingEntry(after.log, before.log) === null;
+  },
+};
+
+export const votesForLaterLog: StepRule = {
+  otherwise: "a member votes for a candidate whose log may be behind its own",
+  isObeyed(step) {
+    const { log } = step.after;
+    const request = findCurrentMessage(step);
+    return step.sent.every((message) => {
+      if (message.type === "MsgVote") return isPartOf(log, message);
+      if (!isAcceptance(message, "MsgVoteResp")) return true;
+      const isRequested = request?.type === "MsgVote" && request.from === message.to;
+      return isRequested && isLogAtLeastAsUpToDate(log, request.logTerm, request.index);
+    });
+  },
+};
+
+export const reportsTruly: StepRule = {
+  otherwise: "a member claims more than it knows to be replicated or committed",
+  isObeyed(step) {
+    const { after, sent } = step;
+    const isTrue = ({ type, to, term, index, commit, reject }: Message): boolean => {
+      if (type === "MsgAppResp" && !reject && index > 0)
+        return term === after.term && index <= Math.max(after.commit, findVerifiedIndex(step));
+      if (type === "MsgHeartbeat" && commit > 0)
+        return (
+          term === after.term && commit <= Math.min(after.commit, findAcknowledgedIndex(step, to))
+        );
+      return type === "MsgSnap"
+        ? index <= after.commit
+        : type !== "MsgApp" || commit <= after.commit;
+    };
+    const peers = after.role === "leader" ? after.progress : [];
+    return (
+      sent.every(isTrue) && peers.every(({ id, match }) => match <= findAcknowledgedIndex(step, id))
+    );
+  },
+};
+
+export const commitsByMajority: StepRule = {
+  otherwise: "a member commits an entry that no majority of the initial voters has acknowledged",
+  isObeyed(step, voters) {
+    const { commit, log, term } = step.after;
+    if (commit <= step.before.commit) return true;
+    if (actsAsLeader(step)) {
+      const hasEntry = (id: NodeId): boolean => findAcknowledgedIndex(step, id) >= commit;
+      return termAt(log, commit) === term && isMajority(voters, hasEntry);
+    }
+    const message = findCurrentMessage(step);
+    if (message?.type === "MsgHeartbeat") return commit <= message.commit;
+    const isAnnounced = message?.type === "MsgSnap" || commit <= (message?.commit ?? 0);
+    return isAnnounced && commit <= findVerifiedIndex(step);
+  },
+};
+
+export const keepsCommitIndex: StepRule = {
+  otherwise: "a member forgets its commit index",
+  isObeyed: ({ before, after }) => after.commit >= Math.max(before.commit, after.log.base.last),
+};
+
+const startsIntact: Assumption = { otherwise: "the initial state may lack Raft's invariants" };
+
+const oneLeader = [
+  keepsTerm,
+  campaignsOnce,
+  recordsVotes,
+  needsMajorityOfVotes,
+  refusesLedTerm,
+  startsIntact,
+];
+const wholeProof = [
+  ...oneLeader,
+  copiesEntries,
+  followsLeader,
+  votesForLaterLog,
+  reportsTruly,
+  commitsByMajority,
+];
+
+const stepRules = [...wholeProof, keepsCommitIndex].filter(
+  (premise): premise is StepRule => "isObeyed" in premise,
+);
+
+/** For an invariant with a history, the lists of premises of which each one implies it. */
+const argumentsByInvariant = new Map<
+  invariants.ClusterInvariant,
+  readonly (readonly Assumption[])[]
+>([
+  [invariants.voteOncePerTermInvariant, [[keepsTerm, recordsVotes]]],
+  [invariants.leaderAppendOnlyInvariant, [[keepsTerm, campaignsOnce]]],
+  [invariants.electionSafetyInvariant, [oneLeader]],
+  [invariants.logMatchingInvariant, [[...oneLeader, copiesEntries]]],
+  [invariants.leaderCompletenessInvariant, [wholeProof]],
+  [invariants.stateMachineSafetyInvariant, [wholeProof]],
+  [invariants.committedEntriesSurviveInvariant, [wholeProof, [keepsCommitIndex]]],
+]);
+
+/** Tests the steps of a search against the rules. */
+export class StepRuleMonitor {
+  readonly #voters: readonly NodeId[];
+  readonly #broken = new Set<Assumption>();
+
+  constructor(scenario: Scenario, initial: readonly NodeState[]) {
+    this.#voters =
+      scenario.voters ?? initial[0]!.log.base.membership?.voters ?? initial.map(({ id }) => id);
+    // A leader's record of its followers may be given, or an older leader may yet falsify it.
+    const isRecordDoubtful =
+      scenario.cluster?.some(({ progress }) => progress !== undefined) === true ||
+      initial.filter(({ role }) => role === "leader").length > 1 ||
+      hasFalseAcknowledgment(initial);
+    if (mayBeDamaged(scenario)) this.#broken.add(startsIntact);
+    if (scenario.cluster?.some(({ commit }, i) => commit > initial[i]!.commit))
+      this.#broken.add(keepsCommitIndex);
+    if (isRecordDoubtful) this.#broken.add(reportsTruly);
+  }
+
+  check(step: NodeStep): void {
+    for (const rule of stepRules) if (!rule.isObeyed(step, this.#voters)) this.#broken.add(rule);
+  }
+
+  /** Returns the first of some premises that is known to be false. */
+  findBroken(premises: readonly Assumption[]): Assumption | undefined {
+    return premises.find((premise) => this.#broken.has(premise));
+  }
+
+  /** Says why the steps so far do not imply an invariant for histories, or returns null if they do. */
+  explainDoubt(invariant: invariants.ClusterInvariant): string | null {
+    if (invariant.history === undefined) return null;
+    const known = argumentsByInvariant.get(invariant);
+    if (known === undefined) return "no argument covers its history";
+    const broken = known.map((each) => this.findBroken(each));
+    return broken.includes(undefined) ? null : broken[0]!.otherwise;
+  }
+}

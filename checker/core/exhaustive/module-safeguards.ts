@@ -1,0 +1,36 @@
+/** Ensures that searches remain sound when the variant is a user-supplied module. */
+
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { mayCopyTerms } from "#model/cluster/variant-modules.ts";
+import type { MethodOutcome } from "#checker/core/findings/method.ts";
+import { withoutTermNormalization } from "./reductions.ts";
+import { listReasons, weaken, type Finding } from "#checker/core/findings/finding.ts";
+import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
+
+/**
+ * Runs `search`. If a variant module violates an assumption of term normalization (the reduction
+ * that renumbers terms and log indexes), `search` is called again, and lets it copy old terms. If that fails
+ * too, it runs without normalization and with a bound on campaigns. Such a search cannot see a livelock, so
+ * it must decide progress for a check to pass.
+ */
+export async function searchWithModuleSafeguards(
+  setup: ModelSetup,
+  search: (setup: ModelSetup) => Promise<MethodOutcome>,
+): Promise<MethodOutcome> {
+  try {
+    return await search(setup);
+  } catch (error) {
+    if (!(error instanceof TermNormalizationError)) throw error;
+    if (!mayCopyTerms(setup))
+      return searchWithModuleSafeguards({ ...setup, copiesTerms: true }, search);
+    const searchConfig = withoutTermNormalization(setup.searchConfig);
+    const { findings, searches } = await search({ ...setup, searchConfig });
+    const note = `term normalization is disabled, because ${error.reason}`;
+    const gap = { kind: "notNormalized", cause: error.reason } as const;
+    const explain = (finding: Finding): Finding =>
+      finding.verdict === "unknown" && finding.property.kind === "progress"
+        ? weaken(finding, [gap, ...listReasons(finding)])
+        : { ...finding, notes: [note, ...(finding.notes ?? [])] };
+    return { findings: findings.map(explain), searches };
+  }
+}

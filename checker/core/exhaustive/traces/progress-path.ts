@@ -1,0 +1,155 @@
+/** Turns a path or a lasso of a state graph into an execution of the unreduced model. */
+
+import { memoize } from "es-toolkit";
+
+import { overrideSearchConfig, type SearchConfig } from "#model/cluster/config.ts";
+import { memberKey } from "#model/cluster/member.ts";
+import { startPath, type ClusterStep, type Path, listEnabledSteps } from "#model/cluster/path.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { stepNode } from "#model/raft/step.ts";
+import type { Trace, TraceClaim } from "#traces/format/documents.ts";
+import { recordTrace } from "#traces/format/record.ts";
+import { createUnreducedStateMachine } from "./concretize.ts";
+import { findShortestPath, type GraphPath, findEdgeSource } from "#checker/core/graph/paths.ts";
+import type { WorstCasePathOrLasso } from "#checker/core/exhaustive/progress/progress-analysis.ts";
+import type { FinishedSearch } from "#checker/core/exhaustive/finished-search.ts";
+import { repeatForever } from "#checker/core/judge/cycle.ts";
+import { clusterStateKey } from "#model/cluster/cluster.ts";
+import { canonicalizeState } from "#model/system/successors.ts";
+
+/** Disables abstraction, which a trace is recorded without. */
+export const withoutAbstraction = (searchConfig: SearchConfig): SearchConfig =>
+  overrideSearchConfig(searchConfig, { abstraction: "none" });
+
+const noConcretePath = "cannot concretize the path";
+const maxWarmUpIterations = 8;
+
+/**
+ * Returns the concrete execution along consecutive paths of a search's graph, or null if there is
+ * none. An abstract state and its concrete state list their steps in the same order, so steps are
+ * matched by position.
+ */
+function concretizeSearchPath(
+  { cluster, explored }: FinishedSearch,
+  paths: readonly GraphPath[],
+): Path | null {
+  const graph = explored.graph!;
+  // A lasso repeats the edges of its cycle, and finding a position is the expensive part.
+  const findPosition = memoize((edge: number) => {
+    const source = explored.stateAt(findEdgeSource(graph, edge));
+    const target = clusterStateKey(explored.stateAt(graph.targets[edge]!));
+    const followsEdge = ({ edgeLabels, after }: ClusterStep): boolean =>
+      edgeLabels === graph.edgeLabels[edge] &&
+      clusterStateKey(canonicalizeState(cluster, after)) === target;
+    for (const member of cluster.rules.members) {
+      const position = listEnabledSteps(cluster, source, member).findIndex(followsEdge);
+      if (position !== -1) return { member, position };
+    }
+    return undefined;
+  });
+  const path = startPath(cluster);
+  for (const edge of paths.flatMap(({ edges }) => edges)) {
+    const place = findPosition(edge);
+    const step = place && path.listEnabled(place.member)[place.position];
+    if (step === undefined) return null;
+    path.push(step);
+  }
+  return path;
+}
+
+/** Returns the concrete execution along a shortest path to a state, or null if there is none. */
+export const concretizePathTo = (search: FinishedSearch, target: number): Path | null =>
+  concretizeSearchPath(search, [
+    findShortestPath(search.explored.graph!, (state) => state === target)!,
+  ]);
+
+/** A path of the model without abstraction, in which traces are replayed. */
+export interface ConcreteExecution {
+  readonly setup: ModelSetup;
+  readonly cluster: ClusterTransitionSystem;
+  readonly path: Path;
+  /** For a lasso, the first of the two iterations of its cycle that end the path. */
+  readonly cycle?: NonNullable<TraceClaim["cycle"]>;
+}
+
+/** Returns the execution that follows a path or a lasso, or null if term normalization made that spurious. */
+export function concretizeExecution(
+  search: FinishedSearch,
+  execution: WorstCasePathOrLasso,
+): ConcreteExecution | null {
+  const setup = { ...search.setup, searchConfig: withoutAbstraction(search.setup.searchConfig) };
+  const cluster = createCluster(setup, stepNode);
+  const mayBeSpurious = (search.explored.boundHits["largeGap"] ?? 0) > 0;
+  const handleSpuriousPath = (problem: string): null => {
+    if (mayBeSpurious) return null;
+    throw new Error(`${cluster.name}: ${problem}`);
+  };
+  const concretize = (paths: readonly GraphPath[]): Path | null => {
+    const found = concretizeSearchPath(search, paths);
+    if (found === null) return null;
+    const repeated = repeatSteps(cluster, [...(search.prefix ?? []), ...found.steps]);
+    if (repeated === null) throw new Error(`${cluster.name}: cannot repeat a step`);
+    return repeated;
+  };
+  if (execution.kind === "witness") {
+    const path = concretize([execution.path]);
+    return path === null ? handleSpuriousPath(noConcretePath) : { setup, cluster, path };
+  }
+  const { canonicalKey } = createUnreducedStateMachine(cluster);
+  const { stem, cycle } = execution.lasso;
+  // Values that the abstraction hides may still change during the first iterations of the cycle.
+  // Add warm-up iterations until an iteration starts and ends in the same concrete state.
+  for (let warmUp = 0; warmUp < maxWarmUpIterations; warmUp += 1) {
+    const path = concretize([stem, ...Array.from({ length: warmUp + 2 }, () => cycle)]);
+    if (path === null) return handleSpuriousPath(noConcretePath);
+    const { steps, states } = path;
+    const start = steps.length - 2 * cycle.edges.length;
+    const end = steps.length - cycle.edges.length;
+    if (canonicalKey(states[start]!) !== canonicalKey(states[end]!)) continue;
+    // The judge will ask this too. But a search that learns it now can go on with exact gaps.
+    const iterations = [steps.slice(start, end), steps.slice(end)] as const;
+    if (mayBeSpurious && repeatForever(setup, iterations).outcome !== "endless") return null;
+    return { setup, cluster, path, cycle: { start, end } };
+  }
+  return handleSpuriousPath(`the cycle does not close in ${maxWarmUpIterations} iterations`);
+}
+
+/**
+ * Records an execution as a trace.
+ *
+ * @param subject - The property and, for a path to a worst case, its count. A path without a count
+ *   or a cycle ends in a deadlock.
+ */
+export function recordExecution(
+  { setup, cluster, path, cycle }: ConcreteExecution,
+  subject: Omit<TraceClaim, "kind" | "cycle">,
+  reason: string,
+): Trace {
+  const claim: TraceClaim =
+    cycle === undefined
+      ? { kind: subject.count === undefined ? "deadlock" : "witness", ...subject }
+      : { kind: "lasso", ...subject, cycle };
+  return recordTrace({ ...setup, reason, claim }, createUnreducedStateMachine(cluster), path.steps);
+}
+
+/**
+ * Takes the same steps in another model, whose shared state may differ, as in its budgets. Returns
+ * null if that model lacks one of them.
+ */
+export function repeatSteps(
+  cluster: ClusterTransitionSystem,
+  steps: readonly ClusterStep[],
+): Path | null {
+  const describe = ({ action, after }: ClusterStep): string =>
+    JSON.stringify([action, after.localStates.map(memberKey)]);
+  const path = startPath(cluster);
+  for (const original of steps) {
+    const { kind, member } = original.action;
+    const wanted = describe(original);
+    if (!path.take((step) => step.action.kind === kind && describe(step) === wanted, member))
+      return null;
+  }
+  return path;
+}

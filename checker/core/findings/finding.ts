@@ -1,0 +1,161 @@
+/** Defines what a method can find out about a property. */
+
+import type { Trace } from "#traces/format/documents.ts";
+import type {
+  PropertyResult,
+  RecoveryTimeEstimate,
+  ViolationCause,
+} from "#checker/reports/check.ts";
+import { pickDefined } from "#traces/util/pick-defined.ts";
+import type { Property } from "#checker/core/properties/properties.ts";
+import { allowsPass, isSuspicion, type Reason, type Vacuity } from "./reasons.ts";
+
+/**
+ * What a search or a proof found out about one property. Only an unknown finding can have reasons for
+ * doubt, so "holds" cannot be built beside a gap or a suspicion.
+ */
+export type Finding = Violated | Holds | Unknown | Vacuous | Estimated;
+
+interface AnyFinding {
+  readonly property: Property;
+  /** The counterexample, an execution that attains the worst case, or one in which time stops. */
+  readonly trace?: Trace;
+  /**
+   * A counterexample for each other invariant that the method's trace violates, the most harmful
+   * first. Only the judge sets it.
+   */
+  readonly alsoViolates?: readonly Trace[];
+  /** Whether the search has also shown that a leader lasts, which the property presupposes. */
+  readonly includesPremise?: boolean;
+  /** What the variant's base does. No method sets it; see plan/base.ts. */
+  readonly base?: NonNullable<PropertyResult["base"]>;
+  /** Remarks that do not affect the verdict. */
+  readonly notes?: readonly string[];
+}
+
+/** A real execution violates the property. It counts only once the judge has confirmed it. */
+export interface Violated extends AnyFinding {
+  readonly verdict: "violated";
+  /** Describes how. */
+  readonly violation: string;
+  readonly trace: Trace;
+  readonly worstCase?: WorstCase<"exact" | "atLeast">;
+  /** Why no leader becomes stable, if that is the violation. */
+  readonly cause?: ViolationCause;
+  /** The members whose panic has left no majority, if that explains a livelock. */
+  readonly panicked?: readonly string[];
+  /** For a violation from a generated start: that start in words. */
+  readonly start?: string;
+}
+
+/** Every execution in the scope was covered, and none violates the property. */
+interface Holds extends AnyFinding {
+  readonly verdict: "holds";
+  readonly worstCase?: WorstCase<"exact" | "atMost">;
+  readonly reasons?: never;
+}
+
+/** A violation may have been missed. The main reason comes first. */
+interface Unknown extends AnyFinding {
+  readonly verdict: "unknown";
+  readonly reasons: readonly [Reason, ...Reason[]];
+  readonly worstCase?: WorstCase<"atLeast">;
+  /** What an unfinished simulation has measured. */
+  readonly estimate?: RecoveryTimeEstimate;
+}
+
+/** Every execution in the scope was covered, but none exercises the property. */
+interface Vacuous extends AnyFinding {
+  readonly verdict: "vacuous";
+  readonly vacuity: Vacuity;
+  readonly worstCase?: never;
+  readonly reasons?: never;
+}
+
+/** The property asks for a statistic, and the sample for it was taken in full. */
+interface Estimated extends AnyFinding {
+  readonly verdict: "estimated";
+  readonly estimate: RecoveryTimeEstimate;
+  readonly worstCase?: never;
+  readonly reasons?: never;
+}
+
+/** The largest value of a metric. Part of a graph gives "atLeast", and a proof may give "atMost". */
+interface WorstCase<Bound> {
+  readonly bound: Bound;
+  readonly value: number | "unbounded";
+  /**
+   * The largest values with at most 1, 2, … collisions, if timeouts are assumed to be fair. `value`
+   * then covers the executions with no collision.
+   */
+  readonly withCollisions?: readonly number[];
+}
+
+/** Returns the violation that a counterexample claims. */
+export const claimViolation = (property: Property, trace: Trace): Violated => ({
+  property,
+  verdict: "violated",
+  violation: trace.reason,
+  trace,
+});
+
+export const leaveUnknown = (property: Property, ...reasons: [Reason, ...Reason[]]): Finding => ({
+  property,
+  verdict: "unknown",
+  reasons,
+});
+
+export const isViolated = (finding: Finding | undefined): finding is Violated =>
+  finding?.verdict === "violated";
+
+/** Tests whether every execution in the scope was covered without a violation. */
+export const coversScope = ({ verdict }: Finding): boolean =>
+  verdict === "holds" || verdict === "vacuous";
+
+export const listReasons = (finding: Finding): readonly Reason[] =>
+  finding.verdict === "unknown" ? finding.reasons : [];
+
+export const hasReason = (finding: Finding, ...kinds: readonly Reason["kind"][]): boolean =>
+  listReasons(finding).some(({ kind }) => kinds.includes(kind));
+
+/** Tests whether a proof or a run suggests a violation that no counterexample has confirmed. */
+export const isSuspected = (finding: Finding): boolean => listReasons(finding).some(isSuspicion);
+
+const copyCommonFields = (finding: Finding): AnyFinding => ({
+  property: finding.property,
+  ...pickDefined(finding, ["trace", "alsoViolates", "includesPremise", "base", "notes"]),
+});
+
+/**
+ * Returns what remains of a finding if executions may have been missed. A violation stays one, any other
+ * finding becomes unknown, and a worst case becomes a lower bound.
+ *
+ * @param reasons - They replace those of the finding, apart from its gaps and suspicions. If there are
+ *   none, the finding is returned as it is.
+ */
+export function weaken(finding: Finding, reasons: readonly Reason[]): Finding {
+  const [first, ...others] = reasons;
+  if (first === undefined) return finding;
+  const { worstCase } = finding;
+  const isAttained = worstCase !== undefined && worstCase.bound !== "atMost";
+  const lowerBound = isAttained && ({ worstCase: { ...worstCase, bound: "atLeast" } } as const);
+  if (isViolated(finding)) return { ...finding, ...lowerBound };
+  const kept = listReasons(finding).filter((old) => !allowsPass(old) && !reasons.includes(old));
+  return {
+    ...copyCommonFields(finding),
+    verdict: "unknown",
+    reasons: [first, ...others, ...kept],
+    ...lowerBound,
+    ...("estimate" in finding && { estimate: finding.estimate }),
+  };
+}
+
+/** Like {@link weaken}, but keeps all earlier reasons, in first place. */
+export const addReasons = (finding: Finding, reasons: readonly Reason[]): Finding =>
+  weaken(finding, [...listReasons(finding), ...reasons]);
+
+/** Turns "holds" into "vacuous", unless `vacuity` is null. Any other finding stays as it is. */
+export const markVacuous = (finding: Finding, vacuity: Vacuity | null): Finding =>
+  finding.verdict === "holds" && vacuity !== null
+    ? { ...copyCommonFields(finding), verdict: "vacuous", vacuity }
+    : finding;

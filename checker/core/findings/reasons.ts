@@ -1,0 +1,289 @@
+/**
+ * Lists every reason why a property can stay undecided: its data, its wording, and whether a check can
+ * pass beside it. Reasons are plain data, so they can be compared, and sent to another thread.
+ */
+
+import type { MethodName } from "#checker/reports/check.ts";
+import {
+  formatDuration,
+  formatTimesOccurred,
+  formatWithThousandsSeparators,
+} from "#traces/util/format.ts";
+import { timeDeadlockText } from "#checker/core/properties/progress-properties.ts";
+
+/** The names of the methods in reports. */
+export const methodTitles: Readonly<Record<MethodName, string>> = {
+  "random-search": "random search",
+  "trap-search": "search for traps",
+  "generated-starts": "search from generated starts",
+  "term-by-term": "term-by-term proof",
+  "absent-member": "absent-member proof",
+  "round-bound": "proof with relaxed timers",
+  "any-state": "any-state proof",
+  "fixed-timeouts": "search with fixed timeouts",
+  "fixed-timeouts-faults": "search with fixed timeouts",
+  untimed: "proof without tick counters",
+  "stricter-network": "search on a stricter network",
+  "exact-invariants": "exhaustive search",
+  "exact-progress": "exhaustive search",
+  "exact-eventually": "exhaustive search",
+  simulation: "simulation",
+  repetition: "repetition of a trace",
+};
+
+export const stopDescriptions = {
+  states: "reached --max-states",
+  frontier: "is too large to run unless --scenario and --property ask for it",
+  time: "reached the time limit",
+  interrupted: "was interrupted",
+  memory: "reached the memory limit",
+  machine: "reached the memory limit (half of this machine's memory)",
+  heap: "reached the memory limit of the JavaScript heap, which can be raised with NODE_OPTIONS=--max-old-space-size=MB",
+};
+
+type Limit = keyof typeof stopDescriptions;
+
+/** Returns a function that defines reasons of one severity. The parameter of `describe` is their data. */
+const defineSeverity =
+  (severity: "shortfall" | "gap" | "suspicion") =>
+  <Data>(describe: (data: Data) => string) => ({ severity, describe });
+
+/** The method could do no more. A check can pass all the same, but only if the task may give up. */
+const shortfall = defineSeverity("shortfall");
+/** Something that the check promises was not examined, so it cannot pass. */
+const gap = defineSeverity("gap");
+/** There are signs of a violation, but no counterexample. The check cannot pass. */
+const suspicion = defineSeverity("suspicion");
+
+const reasons = {
+  // Any method
+  notStarted: gap(() => "the check was stopped before this search began"),
+  stillRunning: gap<{ method: MethodName }>(
+    ({ method }) => `the ${methodTitles[method]} was still running when it had to be ended`,
+  ),
+  methodStopped: shortfall<{ method: MethodName; limit: Limit }>(
+    ({ method, limit }) => `the ${methodTitles[method]} ${stopDescriptions[limit]}`,
+  ),
+  searchStopped: shortfall(describeStoppedSearch),
+  undecided: shortfall<{ method: MethodName }>(
+    ({ method }) => `the ${methodTitles[method]} could not decide this`,
+  ),
+
+  // The judge
+  rejected: suspicion(describeRejection),
+  rejectedDeadlock: shortfall(describeRejection),
+
+  // The bounds of a model
+  capacity: shortfall<{ hits: number }>(
+    ({ hits }) =>
+      `a channel was full ${formatTimesOccurred(hits)}; increase --capacity to search further`,
+  ),
+  campaigns: shortfall<{ hits: number }>(
+    ({ hits }) =>
+      `the limit on campaigns was reached ${formatTimesOccurred(hits)}; increase --max-campaigns to search further`,
+  ),
+  ownEntries: shortfall(
+    () => "a leader appends entries of its own, which cannot be told from a client's write",
+  ),
+  largeGap: shortfall<{ hits: number }>(
+    ({ hits }) =>
+      `term normalization may have merged distinct states with widely diverging logs (${formatTimesOccurred(hits)}); ` +
+      "use --no-reduction term-normalization with --max-campaigns to keep these states separate",
+  ),
+  timerBudgets: shortfall<{ expiries: number; heartbeats: number }>(
+    ({ expiries, heartbeats }) =>
+      `this result covers only executions within the limits --expiries ${expiries} and --heartbeats ${heartbeats}. ` +
+      "A search with --network sync or --delay N does not limit timeouts or heartbeats, so it may find violations beyond these limits",
+  ),
+
+  // Searches for violations of invariants
+  renumbered: shortfall(
+    () => "it was tested on renumbered states, which cannot show that it holds",
+  ),
+  moreCampaigns: shortfall<{ searched: number }>(
+    ({ searched }) => `no violation within ${searched} campaigns, but more are possible`,
+  ),
+  unconfirmedState: gap(
+    () => "it needs a search of histories, because a state seems to violate it",
+  ),
+  unrecordedVote: shortfall<{ type: string }>(
+    ({ type }) =>
+      `a candidate counts ${type} as a vote, but its sender may not have stored that in node.vote`,
+  ),
+  needsHistories: shortfall<{ doubt: string }>(
+    ({ doubt }) => `it needs a search of histories, because ${doubt}`,
+  ),
+
+  // Searches for progress
+  untimed: shortfall(() => "that needs bounded clock skew"),
+  stricterNetwork: shortfall(() => "only a stricter network was searched"),
+  notNormalized: gap<{ cause: string }>(
+    ({ cause }) => `the search cannot find a livelock in which terms grow, because ${cause}`,
+  ),
+  timeDeadlock: gap(() => timeDeadlockText),
+  soloCampaigns: shortfall(
+    () =>
+      "only the limit soloCampaigns ends the campaigns of a member whose partition cannot heal; increase --heals",
+  ),
+  timelessCycle: gap(
+    () =>
+      "time can stop forever, for example because members exchange messages indefinitely, or a module refuses a membership change",
+  ),
+  unstableReduction: shortfall(
+    () =>
+      "these rules break the assumptions of the stable-leader reduction; use --no-reduction abstraction",
+  ),
+  spuriousWorstCase: shortfall(() => "no real execution attains the worst case that was found"),
+  spuriousPath: gap(() => "the search found a path that no real execution follows"),
+  spuriousWrite: suspicion(
+    () => "a write may never be committed, but no concrete execution was found",
+  ),
+  unrecordedWrite: suspicion<{ invariant: string }>(
+    ({ invariant }) => `a write seems to violate ${invariant}, but no trace could be recorded`,
+  ),
+  unconfirmedLasso: gap(() => "the concrete states do not confirm the lasso that was found"),
+  leaderWithoutMajority: shortfall(
+    () => "a leader stays in office without a majority, and no write was checked in that case",
+  ),
+
+  // Proofs
+  proofFailed: shortfall<{ method: MethodName; failure: string }>(
+    ({ method, failure }) => `the ${methodTitles[method]} gave up, because ${failure}`,
+  ),
+  overApproximated: shortfall<{ method: MethodName }>(
+    ({ method }) =>
+      `the ${methodTitles[method]} covers more executions than can occur, and not all of them satisfy this`,
+  ),
+  otherInvariantViolated: shortfall(() => "another invariant is violated"),
+  notRuledOut: suspicion<{ hazard: string }>(
+    ({ hazard }) => `the proof cannot rule out that ${hazard}; no such execution was found`,
+  ),
+  dependsOnSuspected: shortfall<{ names: readonly string[] }>(
+    ({ names }) => `depends on invariants that may be violated: ${names.join(", ")}`,
+  ),
+  uncoveredHistory: shortfall(() => "the proof does not cover its history"),
+  brokenAssumption: shortfall<{ details: string }>(({ details }) => details),
+  auditStopped: shortfall<StoppedSearch>(
+    (search) => `${describeStoppedSearch(search)} while it tested its assumptions`,
+  ),
+  changesLongerLogs: shortfall<{ steps: readonly string[] }>(
+    ({ steps }) =>
+      `the module was seen to change a step (${steps.join(", ")}) only for longer logs than the proof searched; raise --max-entries`,
+  ),
+  sampledOwnState: shortfall<{ limit: number }>(
+    ({ limit }) =>
+      `the module's own state takes more than ${limit} values, so the proof could only sample them; ` +
+      "add --scenario to search a scenario",
+  ),
+  mayBeVacuous: shortfall(
+    () =>
+      "no violation exists, but no random execution exercises the property, so it may be vacuous",
+  ),
+
+  // Samples
+  sampled: shortfall(() => "a sample cannot show that a property holds"),
+  endedEarly: shortfall(() => "the search ended early, because another property is violated"),
+  noAnsweredRead: gap(() => "no execution within the module's timing answered a read"),
+  unconfirmedSample: suspicion(
+    () =>
+      "a random execution seems to violate it, but not in the exact model; it may read a field that samples only approximate, such as inbox",
+  ),
+  keptLosingLeader: suspicion<{ members: number; down: number }>(
+    ({ members, down }) =>
+      `after random faults, a cluster of ${members} with ${down} down kept losing its leader, but no search from a small initial state reproduced that`,
+  ),
+  unsettledStart: suspicion<{ start: string; timeouts: number }>(
+    ({ start, timeouts }) =>
+      `with ${start}, random runs did not settle in ${timeouts} election timeouts, and the search was incomplete`,
+  ),
+  unrecordedTrap: suspicion(
+    () =>
+      "the cluster reached a state from which it cannot recover, but no trace could be recorded",
+  ),
+  undecidedTrap: suspicion<{ members: number; task: string; timeouts: number }>(
+    ({ members, task, timeouts }) =>
+      `after random faults, a cluster of ${members} did not ${task} in ${timeouts} election timeouts, ` +
+      "and the search for a way out is too large; try fewer --members or a smaller --election-tick",
+  ),
+  unrecoveredRuns: shortfall<{ count: number; runs: number; horizonMs: number }>(
+    ({ count, runs, horizonMs }) =>
+      `${[count, runs].map(formatWithThousandsSeparators).join(" of ")} runs had no stable leader after ` +
+      `${formatDuration(horizonMs)} (slow runs are sampled more often, so this ratio is not a chance); ` +
+      "unless the latency is too high for the timeout, check StableLeaderReachable to see whether the cluster is stuck",
+  ),
+  otherActions: shortfall(() => "these actions do not violate it, but others may"),
+  trapTooLarge: suspicion(
+    () => "there are too many states to decide whether the cluster can recover",
+  ),
+
+  // The change that a custom variant makes
+  unreachedCode: gap<{ locations: string }>(
+    ({ locations }) =>
+      `a statement, branch or operand at ${locations} never ran; ` +
+      "check it in a scenario, or exempt its line with /* c8 ignore next */",
+  ),
+  unchangedSteps: gap<{ differsElsewhere: boolean }>(
+    ({ differsElsewhere }) =>
+      vacuityDescriptions.unchanged + (differsElsewhere ? " while safety was searched" : ""),
+  ),
+  unchangedRules: gap<{ base: string }>(
+    ({ base }) => `no sampled step differed from that of ${base}`,
+  ),
+};
+
+type Reasons = typeof reasons;
+
+/** Why a violation may have been missed: the `kind` of an entry above, with that entry's data. */
+export type Reason = {
+  [Kind in keyof Reasons]: Parameters<Reasons[Kind]["describe"]>[0] & {
+    readonly kind: Kind;
+    /** Whether it is about the stable leader that the property presupposes. */
+    readonly concernsPremise?: true;
+  };
+}[keyof Reasons];
+
+export const isSuspicion = ({ kind }: Reason): boolean => reasons[kind].severity === "suspicion";
+
+/** Tests whether a task that may give up can do so for this reason. */
+export const allowsPass = ({ kind }: Reason): boolean => reasons[kind].severity === "shortfall";
+
+/** Returns a clause without a capital letter or a final period. */
+export function describeReason(reason: Reason): string {
+  const text = (reasons[reason.kind].describe as (data: Reason) => string)(reason);
+  return reason.concernsPremise ? `no stable leader was shown: ${text}` : text;
+}
+
+interface StoppedSearch {
+  /** It is null if the search stopped at a counterexample. */
+  readonly limit: Limit | null;
+  readonly states?: number;
+  readonly frontier?: number;
+}
+
+function describeStoppedSearch({ limit, states = 0, frontier = 0 }: StoppedSearch): string {
+  const cause = limit === null ? "stopped at a counterexample" : stopDescriptions[limit];
+  // Earlier methods may have used up the time, and the size of this search would then mislead.
+  if (states <= 1) return `the search ${cause}`;
+  const [found, unexplored] = [states, frontier].map(formatWithThousandsSeparators);
+  // A search can be stopped while it analyzes a complete graph.
+  if (frontier === 0) return `the search ${cause} after finding ${found} states`;
+  return `the search ${cause} (${found} states found, ${unexplored} unexplored)`;
+}
+
+function describeRejection(rejection: { objection: string; wasViolation: boolean }): string {
+  return (
+    (rejection.wasViolation ? "a search proposed a violation, but " : "") + rejection.objection
+  );
+}
+
+/** Why no execution that was covered exercises a property. */
+export const vacuityDescriptions = {
+  noStep: "no member ever takes a step",
+  noRelevantState: "no reachable state exercises the property",
+  noRelevantRead: "no read can coincide with a change of term",
+  onAnyNetwork: "no execution on any network exercises the property",
+  noStableLeader: "no leader ever becomes stable",
+  unchanged: "no checked step of the module differed from the built-in one",
+};
+
+export type Vacuity = keyof typeof vacuityDescriptions;

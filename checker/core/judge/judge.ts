@@ -1,0 +1,125 @@
+/**
+ * The judge decides whether one concrete execution shows what is claimed of it. Searches and proofs
+ * renumber, merge and abstract states, so they only propose. Every counterexample comes here before it
+ * is reported, and so does every saved trace that is replayed or exported.
+ *
+ * The judge uses the model's steps and the definitions of the properties, and nothing else. An import
+ * rule keeps it from the reductions and the methods, so that it cannot repeat their mistakes.
+ */
+
+import { sortBy } from "es-toolkit";
+
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import { findRegisteredModule } from "#model/cluster/variant-modules.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { findTimingConflict } from "#model/cluster/timing.ts";
+import type { TraceClaim } from "#traces/format/documents.ts";
+import {
+  countsStepDowns,
+  isWorstCase,
+  type Property,
+  rankByHarm,
+  safetyProperties,
+} from "#checker/core/properties/properties.ts";
+import { recoveryGoals } from "#checker/core/properties/recovery.ts";
+import { judgeDeadlock, judgeLasso, judgeTrap, judgeWitness } from "./progress.ts";
+import { findViolations, type Violation } from "./invariants.ts";
+import { createConcreteCluster } from "./concrete-cluster.ts";
+import { doubt, refute, type Execution, type Ruling } from "./ruling.ts";
+import { linearizableReadsInvariant } from "#checker/core/properties/invariants.ts";
+
+/**
+ * Derives a claim anew from an execution. It reads only the kind, property, goal and cycle of `claim`.
+ *
+ * @param property - The property that the claim names, or null if it is a user's and its file was not
+ *   given. Only what does not depend on its definition is judged then.
+ */
+export function judge(execution: Execution, claim: TraceClaim, property: Property | null): Ruling {
+  const { kind, property: name } = claim;
+  if (kind === "walk") {
+    const reason = "the execution claims no result";
+    return { outcome: "confirmed", claim: { kind, property: name }, reason, isViolation: false };
+  }
+  const mismatch = findKindMismatch(claim, property);
+  if (mismatch !== null) return refute(mismatch);
+  const conflict = findTimingConflict(execution.setup, name);
+  if (conflict !== null) return refute(conflict);
+  if (property !== null && countsStepDowns(property) && mayHandOver(execution))
+    return doubt("a leader resigns with a message that may hand over, depending on node.own");
+  if (property?.kind === "recovery" || property?.kind === "recoveryTime")
+    return judgeTrap(
+      execution,
+      name,
+      recoveryGoals.find((goal) => goal.name === claim.goal)!,
+    );
+  if (property !== null && "checkState" in property) {
+    const [found] = findViolations(execution.cluster, execution.path, [property]);
+    if (found === undefined) return refute(`none violates ${name}`);
+    return { outcome: "confirmed", ...restate(found, claim, execution), isViolation: true };
+  }
+  if (kind === "counterexample") {
+    const { length } = execution.path.steps;
+    const last = { kind, property: name, step: length === 0 ? null : length - 1 };
+    return { outcome: "confirmed", claim: last, reason: "", isViolation: true };
+  }
+  if (!measuresTime(execution.setup))
+    return refute(`there is no ${kind}: its clocks cannot measure time`);
+  if (kind === "lasso") return judgeLasso(execution, claim, property);
+  if (kind === "deadlock") return judgeDeadlock(execution, claim, property);
+  return property !== null && isWorstCase(property)
+    ? judgeWitness(execution, property)
+    : refute(`the execution does not violate ${name}`);
+}
+
+/** The model tries the message of a leader that resigns only on a follower with the initial `own`. */
+function mayHandOver({ cluster, path }: Execution): boolean {
+  const { own = {}, messages = {} } = findRegisteredModule(cluster.rules.module) ?? {};
+  return path.steps.some(({ action, before, sent, edgeLabels }) => {
+    if (Object.keys(own).length === 0 || !(edgeLabels & edgeLabelFlags.stepDown)) return false;
+    const leader = before.localStates[action.member - 1]!.node;
+    return sent.some(({ type, term }) => type in messages && term === leader.term);
+  });
+}
+
+/** Lists the built-in invariants that an execution violates besides its claim, the most harmful first. */
+export function findOtherViolations(execution: Execution, claim: TraceClaim): Violation[] {
+  const invariants = [...safetyProperties, linearizableReadsInvariant];
+  const others = invariants.filter(
+    ({ name }) => name !== claim.property && findTimingConflict(execution.setup, name) === null,
+  );
+  const found = findViolations(createConcreteCluster(execution.setup), execution.path, others);
+  return sortBy(found, [({ invariant }) => rankByHarm(invariant)]).map((violation) => ({
+    ...violation,
+    ...restate(violation, claim, execution),
+  }));
+}
+
+/**
+ * Adds the goal of a trap to a violation that occurs after the faults have stopped. The steps that are
+ * enabled then depend on that goal, so a replay needs it.
+ */
+function restate({ claim, reason }: Violation, { goal }: TraceClaim, { path }: Execution) {
+  const steps = path.steps.slice(0, (claim.step ?? -1) + 1);
+  const isAfterFaults = goal && steps.some(({ action }) => action.kind === "stopFaults");
+  return { claim: isAfterFaults ? { ...claim, goal } : claim, reason };
+}
+
+const measuresTime = ({ searchConfig: { network } }: ModelSetup): boolean =>
+  network.skew !== "async" && network.skew !== 0 && network.timers !== "free";
+
+/** Says why no trace of its kind can concern the property that a trace names, or returns null. */
+export function findKindMismatch(claim: TraceClaim, property: Property | null): string | null {
+  const { kind, property: name, propertyFile } = claim;
+  if (kind === "walk") return null;
+  if (property === null && propertyFile === undefined)
+    return `"${name}" is not a property; "quorate list properties" shows them`;
+  return canViolate(claim, property) ? null : `a ${kind} cannot violate ${name}`;
+}
+
+/** A property that is null is a user's, which is either an invariant or about progress. */
+function canViolate({ kind, goal }: TraceClaim, property: Property | null): boolean {
+  if (kind === "counterexample") return property === null || "checkState" in property;
+  if (kind === "trap") return property?.kind === "recovery" && goal !== undefined;
+  if (goal !== undefined) return false;
+  return property === null || property.kind === "progress" || property.kind === "eventually";
+}

@@ -1,0 +1,69 @@
+/** What a search knows about a variant module. checker/variants/load.ts compiles and registers it. */
+
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import {
+  findRegisteredModule,
+  type VariantModuleTransitions,
+} from "#model/cluster/variant-modules.ts";
+import type { AdaptedUserProperty } from "#checker/core/properties/user-property.ts";
+import type { VariantSteps } from "./step-call.ts";
+import type { RaftVariant } from "#model/cluster/variants.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import { stepNodeUnfrozen } from "#model/raft/step.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import { safetyProperties } from "#checker/core/properties/properties.ts";
+import { listChangedRules, undoChangedRules } from "./base-rules.ts";
+
+/** The invariants that a module claims, and the starts that it allows. */
+export interface Design {
+  readonly invariants: readonly AdaptedUserProperty[];
+  readonly allowsStart: ((setup: ModelSetup) => boolean) | undefined;
+}
+
+export interface LoadedModule extends VariantModuleTransitions {
+  readonly steps: VariantSteps;
+  readonly design: Design;
+}
+
+/** Returns the module that has been loaded on this thread under a hash (`rules.module`), if any. */
+export function findLoadedModule(hash: string | undefined): LoadedModule | undefined {
+  const registered = findRegisteredModule(hash);
+  // A page registers only transitions.
+  return registered && "steps" in registered ? (registered as LoadedModule) : undefined;
+}
+
+/** Lists the invariants of a loaded module. Any other variant has none. */
+export const listModuleInvariants = ({ rules }: Pick<RaftVariant, "rules">) =>
+  findLoadedModule(rules.module)?.design.invariants ?? [];
+
+/** Lists the invariants of `safety`, and then a module's own. */
+export const listAllInvariants = (variant: RaftVariant) => [
+  ...safetyProperties,
+  ...listModuleInvariants(variant),
+];
+
+/** What some calls of a module's step function have exercised. */
+export interface ModuleCoverage {
+  /** The statements that ran, as a union of their bits (see instrument.ts). */
+  statements: bigint;
+  /** Whether some step had another result than the built-in step. */
+  differs: boolean;
+  /** Whether some step logged fewer or more lines than the built-in step, and kept no state of its own. */
+  changesLogLines?: boolean;
+}
+
+/** Returns the forms of a variant's step function. Its module, if it has one, must be loaded. */
+export function getVariantSteps(variant: RaftVariant): VariantSteps {
+  const { module } = variant.rules;
+  const steps =
+    module !== undefined
+      ? findLoadedModule(module)!.steps
+      : {
+          checked: stepNodeUnfrozen,
+          unchecked: stepNodeUnfrozen,
+          base: variant.base === undefined ? null : stepNodeUnfrozen,
+        };
+  if (listChangedRules(variant).length === 0) return steps;
+  const toBaseRules = memoizeByObject((rules: RaftRules) => undoChangedRules(rules, variant));
+  return { ...steps, base: (node, input, rules) => steps.base!(node, input, toBaseRules(rules)) };
+}

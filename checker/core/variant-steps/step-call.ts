@@ -1,0 +1,128 @@
+/** Types and helpers for recording and comparing calls to the step function of a variant module. */
+
+import { messageKey, nodeStateKey } from "#model/cluster/member.ts";
+import type { InputWithoutTimeoutDraws, RaftStepResult } from "#model/raft/inputs.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import { findJsonDifference } from "#traces/util/json-diff.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { isPlainDataEqual } from "#traces/util/plain-data.ts";
+
+/** An input whose random election timeouts have been chosen. */
+export type InputWithChosenTimeouts = InputWithoutTimeoutDraws & {
+  readonly draws: readonly number[];
+};
+
+/**
+ * A step function whose election timeouts are concrete values, rather than the ranges that the
+ * explorer uses (see timeouts.ts).
+ */
+export type ConcreteTimeoutStepFunction = (
+  node: NodeState,
+  input: InputWithChosenTimeouts,
+  rules: RaftRules,
+) => RaftStepResult;
+
+/** The step function of a variant in two forms, and the one from which it is derived. */
+export interface VariantSteps {
+  readonly checked: ConcreteTimeoutStepFunction;
+  /** Computes the same steps, but may omit the checks of a module's contract. */
+  readonly unchecked: ConcreteTimeoutStepFunction;
+  /** The step of the variant's base, or null if there is none with which to compare it. */
+  readonly base: ConcreteTimeoutStepFunction | null;
+  /**
+   * Repeats the calls of a trace on a newly loaded copy of a module, which is what `replay` will run.
+   *
+   * @throws VariantModuleContractError if a result differs.
+   */
+  readonly assertPure?: (calls: readonly StepFunctionCall[]) => void;
+}
+
+/** Runs a search with the fastest steps that a variant has, and repeats it if they were not good enough. */
+export async function searchWithFastSteps<Outcome>(
+  steps: VariantSteps,
+  search: (steps: VariantSteps) => Promise<Outcome>,
+): Promise<Outcome> {
+  try {
+    return await search(steps);
+  } catch (error) {
+    if (error instanceof UsageError || steps.unchecked === steps.checked) throw error;
+    // A module may have returned a malformed result. Checking every step locates it.
+    return search({ ...steps, unchecked: steps.checked });
+  }
+}
+
+/** One call of a `ConcreteTimeoutStepFunction` and its result. */
+export interface StepFunctionCall {
+  readonly node: NodeState;
+  readonly input: InputWithChosenTimeouts;
+  readonly rules: RaftRules;
+  readonly result: RaftStepResult;
+}
+
+/**
+ * Thrown when a variant module violates the contract of its step function. The message includes the
+ * module's file, the input and the member's state.
+ */
+export class VariantModuleContractError extends UsageError {
+  constructor(
+    file: string,
+    problem: string,
+    { node, input }: Pick<StepFunctionCall, "node" | "input">,
+    /** What the step has thrown, if anything. */
+    override readonly cause?: unknown,
+  ) {
+    super(
+      `${file}: ${problem}`,
+      `  input: ${JSON.stringify(input)}`,
+      `  node:  ${JSON.stringify(node)}`,
+    );
+  }
+}
+
+/** Thrown if a scenario begins just after a restart, and cannot show what a module does in that step. */
+export class UnsupportedModuleError extends UsageError {}
+
+/**
+ * Returns a key for comparing step results. Two results have the same key if and only if a search
+ * cannot distinguish them. The key omits the text of log lines and panic messages.
+ */
+export function stepResultKey({ node, sent, events, panic, readStates }: RaftStepResult): string {
+  if (panic !== null) return "panic";
+  const kinds = events.map(({ kind }) => kind).join();
+  return `${nodeStateKey(node)}|${sent.map(messageKey).join()}|${kinds}|${JSON.stringify(readStates)}`;
+}
+
+/** Tests whether two results have the same {@link stepResultKey}, usually without computing it. */
+export function isSameStepResult(a: RaftStepResult, b: RaftStepResult): boolean {
+  const isIdentical =
+    a.panic === b.panic &&
+    a.events.length === b.events.length &&
+    a.events.every(({ kind }, i) => kind === b.events[i]!.kind) &&
+    isPlainDataEqual([a.node, a.sent, a.readStates], [b.node, b.sent, b.readStates]);
+  return isIdentical || stepResultKey(a) === stepResultKey(b);
+}
+
+/** Describes the first field in which two values differ, such as "node.term is 3 instead of 2". */
+export function describeFirstDifference(actual: object, expected: object): string {
+  const difference = findJsonDifference(actual, expected);
+  if (difference === null) return "the results differ";
+  const [left, right] = [difference.left, difference.right].map(
+    (value) => JSON.stringify(value) ?? "absent",
+  );
+  return `${difference.path.replace(/^\./, "")} is ${left} instead of ${right}`;
+}
+
+/**
+ * Thrown when a module violates an assumption of term normalization. The caller may repeat the
+ * search without that reduction.
+ */
+export class TermNormalizationError extends VariantModuleContractError {
+  /** A description of the violation, such as "the module decreases the term". */
+  readonly reason: string;
+
+  constructor(file: string, reason: string, call: StepFunctionCall) {
+    super(file, `this search requires term normalization, but ${reason}`, call);
+    this.reason = reason;
+  }
+}

@@ -1,0 +1,77 @@
+/** Converts a verified trace to other formats. */
+
+import type { ClusterState } from "#model/cluster/system.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { serializeQuorateDocument } from "#traces/format/write.ts";
+import { getByName } from "#traces/util/suggest.ts";
+import { verifyTrace } from "#checker/replay/verify.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { findModuleScript } from "#checker/variants/load.ts";
+import { withEvents } from "#traces/render/counterexample.ts";
+import { formatTraceAsLogLines } from "#traces/render/text-export.ts";
+import { formatTraceAsItf } from "#traces/render/itf.ts";
+
+interface ExportOptions {
+  /** Where the result will be saved, if that is known. */
+  readonly directory?: string | undefined;
+  /** Whether a page holds the trace's module and every file that it imports, so that it can branch. */
+  readonly withCode?: boolean;
+  /** Receives a sentence if only the steps of the trace could be verified. */
+  readonly onUnverified?: (text: string) => void;
+}
+
+export interface TraceExporter {
+  readonly name: string;
+  readonly description: string;
+  readonly write: (
+    trace: Trace,
+    states: readonly ClusterState[],
+    options: ExportOptions,
+  ) => Promise<string> | string;
+}
+
+/** The output formats. The renderer of pages is loaded on demand. */
+export const traceExporters: readonly TraceExporter[] = [
+  { name: "log", description: "etcd's log lines", write: formatTraceAsLogLines },
+  {
+    name: "html",
+    description: "a self-contained, interactive HTML report",
+    write: async (trace, _states, { withCode }) => {
+      const pages = await import("#checker/playground/page.ts");
+      const script = withCode ? findModuleScript(trace.rules.module) : null;
+      return pages.renderTracePage(trace, {}, script);
+    },
+  },
+  {
+    name: "itf",
+    description: "the Informal Trace Format of Apalache and Quint",
+    write: formatTraceAsItf,
+  },
+  {
+    name: "json",
+    description: "the trace in JSON",
+    write: (trace, _states, { directory }) =>
+      serializeQuorateDocument(withEvents(trace), directory),
+  },
+];
+
+/**
+ * Verifies a trace and converts it to one of the formats in {@link traceExporters}.
+ *
+ * @throws UsageError if the format is unknown or the trace does not replay.
+ */
+export async function verifyAndExportTrace(
+  trace: Trace,
+  format: string,
+  where = "the trace",
+  options: ExportOptions = {},
+): Promise<string> {
+  const exporter = getByName("format", format, traceExporters);
+  const found = verifyTrace(trace);
+  if (!found.ok) throw new UsageError(`${where}: ${found.error}`);
+  // The wording in the file is not verified, so it must not be shown as a result.
+  const { unverified, variant, path } = found;
+  const reason = `${unverified ? `not verified, because ${unverified}: ` : ""}${found.reason}`;
+  if (unverified) options.onUnverified?.(`the claim was not verified, because ${unverified}.`);
+  return await exporter.write({ ...trace, reason, variant }, path.states, options);
+}

@@ -1,0 +1,106 @@
+/** Each method must decide an invariant for histories, or decline. */
+
+import assert from "node:assert/strict";
+
+import { replay } from "#checker/api.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
+import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
+import type { Method } from "#checker/core/findings/method.ts";
+import { termByTermProof } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";
+import { untimedProof } from "#checker/methods/proofs/untimed/untimed-proof.ts";
+import { randomSearch } from "#checker/methods/sampling/safety-sample.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import { resolveProperties } from "#checker/plan/options/user-files.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { writeModule } from "#test/checker/variants/modules.support.ts";
+import { findCase } from "#test/support/corpus.ts";
+import { tryProof } from "#test/support/proofs.ts";
+import { slowTest } from "#test/support/suite.ts";
+
+const volatileCommit = findCase("volatile-commit.variant.mjs");
+
+/** Runs one method, and returns its verdict on each property with the sizes of its searches. */
+async function decide(method: Method, variant: string, names: string, options: ModelOptions = {}) {
+  const properties = resolveProperties(names.split(","));
+  const [task] = resolvePlan(variant, options, properties);
+  const scope = {
+    ...task!.scope,
+    ...(options.scenario === undefined && { maxEntries: options.maxEntries ?? 1, effort: 0.2 }),
+  };
+  const outcome = await tryProof(method.run({ ...task!, scope }, new Limits()));
+  for (const { trace } of outcome?.findings ?? [])
+    assert.ok(trace === undefined || replay(trace).ok);
+  const verdicts = properties.map((asked) => {
+    const finding = outcome?.findings.find(({ property }) => property === asked);
+    return finding === undefined ? "unknown" : finding.verdict;
+  });
+  return { verdicts: [...new Set(verdicts)].join(), searches: outcome?.searches.length };
+}
+
+const leaderCrash = { scenario: "leader-crash", electionTick: 3, proposals: 0 };
+const commitProperties = "StateMachineSafety,LeaderCompleteness,CommittedEntriesSurvive";
+
+/** Modules whose violation no single state or step shows. */
+const brokenModules: [string, string, ModelOptions][] = [
+  ["amnesia.mjs", commitProperties, { scenario: findCase("committed-pair.json") }],
+  ["take-over.mjs", "ElectionSafety", leaderCrash],
+  ["late-voted-take-over.mjs", "ElectionSafety", leaderCrash],
+  ["rewrite.mjs", "LeaderAppendOnly,LogMatching", { scenario: findCase("led-pair.json") }],
+  ["unrecorded-vote.mjs", "VoteOncePerTerm", { scenario: findCase("three-equal.json"), delay: 1 }],
+];
+
+for (const [name, properties, options] of brokenModules) {
+  slowTest(`the exact search refutes ${name}, and no proof accepts it`, async () => {
+    const variant = findCase(name);
+    assert.equal(
+      (await decide(invariantSearch, variant, properties, options)).verdicts,
+      "violated",
+    );
+    assert.equal((await decide(untimedProof, variant, properties, options)).verdicts, "unknown");
+    // That module loses nothing from a log of one entry.
+    const maxEntries = name === "amnesia.mjs" ? 2 : 1;
+    const proof = await decide(termByTermProof, variant, properties, { maxEntries });
+    assert.doesNotMatch(proof.verdicts, /holds/);
+  });
+}
+
+slowTest.for([
+  ["amnesia.mjs", "StateMachineSafety"],
+  ["rewrite.mjs", "LeaderAppendOnly"],
+  ["rewrite.mjs", "LogMatching"],
+  ["unrecorded-vote.mjs", "VoteOncePerTerm"],
+] as const)("a sample refutes %s for %s", async ([name, property]) => {
+  assert.equal((await decide(randomSearch, findCase(name), property)).verdicts, "violated");
+});
+
+slowTest(
+  "a restart may forget the commit index, and no method needs a history to see that",
+  async () => {
+    const options = {
+      scenario: findCase("committed-pair.json"),
+      preVote: true,
+      crashes: 1,
+      restarts: 1,
+    };
+    for (const method of [invariantSearch, termByTermProof]) {
+      const scope = method === termByTermProof ? {} : options;
+      const outcome = await decide(method, volatileCommit, commitProperties, scope);
+      assert.deepEqual(outcome, { verdicts: "holds", searches: 1 }, method.name);
+    }
+  },
+);
+
+slowTest("a rule that is broken without harm is no violation", async () => {
+  // This member does not record the votes that it grants, but a pair has only one other candidate.
+  const variant =
+    writeModule(`if (input.message?.type === "MsgVote" && r.node.vote !== node.id && r.node.term > node.term)
+    return set({ vote: 0, lead: input.message.from })`);
+  const options = {
+    scenario: findCase("committed-pair.json"),
+    crashes: 0,
+    restarts: 0,
+    preVote: true,
+  };
+  const outcome = await decide(invariantSearch, variant, "VoteOncePerTerm", options);
+  assert.deepEqual(outcome, { verdicts: "holds", searches: 2 });
+});

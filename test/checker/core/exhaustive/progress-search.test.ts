@@ -1,0 +1,147 @@
+/**
+ * Tests that the liveness search stops at the first lasso, and that its analysis respects the
+ * search limits.
+ */
+
+import assert from "node:assert/strict";
+
+import { test } from "vitest";
+
+import { replay } from "#checker/api.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
+import { silentProgressReporter } from "#checker/core/explore/progress-reporter.ts";
+import { exploreStateGraph } from "#checker/core/exhaustive/finished-search.ts";
+import { continueWithFixedTimeouts } from "#checker/core/exhaustive/progress/progress-continuation.ts";
+import { searchProgress } from "#checker/core/exhaustive/progress/progress-search.ts";
+import { findProgressProperty } from "#checker/core/properties/properties.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { check } from "#test/support/api.ts";
+import { buildModelSetup } from "#test/support/model.ts";
+import { slowTest } from "#test/support/suite.ts";
+
+slowTest("the cycle of a counterexample shows the leader being lost", async () => {
+  const { traces } = await check(
+    {
+      variant: "etcd-3.5",
+      scenario: "leader-crash",
+      electionTick: 2,
+      crashes: 0,
+      restarts: 0,
+      proposals: 0,
+    },
+    { properties: ["EventuallyStableLeader"] },
+  );
+  const trace = traces["EventuallyStableLeader"]!;
+  const cycle = trace.steps.slice(trace.claim.cycle?.start);
+  assert.ok(
+    cycle.some(({ changes }) =>
+      Object.values(changes.members).some((member) => member.role?.[0] === "leader"),
+    ),
+  );
+  assert.ok(replay(trace).ok);
+});
+
+for (const reason of ["time", "interrupted"]) {
+  test(`reports unknown if the final analysis is stopped (${reason})`, async () => {
+    const setup = buildModelSetup("etcd-3.4+prevote", {
+      scenario: "partition",
+      electionTick: 4,
+      searchConfig: { delay: "sync" },
+    });
+    let analyses = 0;
+    const properties = ["EventuallyStableLeader", "StableLeaderReachable"];
+    const { findings, searches } = await searchProgress(
+      { setup, properties: properties.map((name) => findProgressProperty(name)!) },
+      new Limits({
+        deadlineMs: 1000,
+        progress: { ...silentProgressReporter, note: () => (analyses += 1) },
+        nowMs: () => (reason === "time" && analyses > 1 ? 1000 : 0),
+        isInterrupted: () => reason === "interrupted" && analyses > 1,
+      }),
+    );
+    assert.deepEqual([searches[0]?.frontier, searches[0]?.stopReason], [0, reason]);
+    assert.deepEqual(
+      findings.map(({ verdict }) => verdict),
+      ["unknown", "unknown"],
+    );
+  });
+}
+
+test("a scope is not complete if only a sample of it was searched", async () => {
+  const { tasks, results, explorations } = await check(
+    { variant: "etcd-3.4", electionTick: 3, loss: 1, noReduction: ["symmetry"] },
+    { properties: ["EventuallyStableLeader"], maxStates: 300 },
+  );
+  assert.equal(results[0]?.basis?.kind, "sample");
+  assert.ok(explorations.every(({ stopReason }) => stopReason === null));
+  assert.deepEqual([results[0]?.verdict, tasks[0]?.complete], ["violated", false]);
+});
+
+test("the continuation finds nothing if there is no state to continue from", async () => {
+  const setup = buildModelSetup("etcd-3.5", { scenario: "partition" });
+  const cluster = createCluster(setup);
+  // Each of these states has a leader.
+  const explored = await exploreStateGraph(cluster, new Limits({ maxStates: 5 }));
+  const properties = [findProgressProperty("EventuallyFollowed")!];
+  const search = { setup, cluster, explored };
+  assert.deepEqual(await continueWithFixedTimeouts(search, 0, properties, new Limits()), []);
+});
+
+test("the continuation finds a lasso beyond the frontier, unless the deadlock is fixed", async () => {
+  const properties = [findProgressProperty("EventuallyFollowed")!];
+  for (const [variant, expected] of [
+    ["checker/examples/bugs/etcd-8501.json", ["violated"]],
+    ["etcd-3.4+prevote", []],
+  ] as const) {
+    const setup = buildModelSetup(variant, {
+      scenario: "checker/examples/bugs/longest-log-lowest-term.scenario.json",
+      searchConfig: { delay: "sync" },
+    });
+    const limits = new Limits({ maxStates: 10 });
+    const { findings: alone } = await searchProgress({ setup, properties }, limits);
+    assert.deepEqual(
+      alone.map(({ verdict }) => verdict),
+      ["unknown"],
+    );
+    const cluster = createCluster(setup);
+    const search = { setup, cluster, explored: await exploreStateGraph(cluster, limits) };
+    const findings = await continueWithFixedTimeouts(search, 0, properties, new Limits());
+    assert.deepEqual(
+      findings.map(({ verdict }) => verdict),
+      expected,
+    );
+    for (const { trace } of findings) assert.ok(trace?.claim.kind === "lasso" && replay(trace).ok);
+  }
+});
+
+slowTest("the liveness search stops at the first lasso", async () => {
+  const { findings, searches } = await searchProgress(
+    {
+      setup: buildModelSetup("etcd-3.1.4", {
+        electionTick: 8,
+        searchConfig: { delay: "sync", abstraction: "progress" },
+      }),
+      properties: [findProgressProperty("EventuallyStableLeader")!],
+    },
+    new Limits(),
+  );
+  assert.deepEqual(
+    searches.map(({ frontier, stopReason }) => [frontier! > 0, stopReason]),
+    [[true, null]],
+  );
+  const { trace } = findings[0]!;
+  assert.equal(trace?.claim.kind, "lasso");
+  assert.ok(replay(trace).ok);
+});
+
+slowTest("a restart that the budget still allows need not happen", async () => {
+  const { results, traces } = await check(
+    { variant: "etcd-3.5", scenario: "leader-crash", electionTick: 3, proposals: 0 },
+    { properties: ["EventuallyStableLeader", "TimeToStableLeader"] },
+  );
+  assert.deepEqual(
+    results.map(({ verdict }) => verdict),
+    ["holds", "holds"],
+  );
+  assert.ok(replay(traces["TimeToStableLeader"]!).ok);
+});
