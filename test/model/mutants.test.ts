@@ -85,7 +85,7 @@ function assertCounterexample(
 }
 
 test("every invariant except NoPanic catches some mutant", () => {
-  const caught = new Set(mutantVariants.map(({ caughtBy }) => caughtBy));
+  const caught = new Set<string>(mutantVariants.map(({ caughtBy }) => caughtBy));
   const uncaught = safetyProperties.filter(({ name }) => !caught.has(name)).map(({ name }) => name);
   assert.deepEqual(uncaught, ["NoPanic"]);
 });

@@ -3,6 +3,7 @@
  * step, or by two facts of one history, however far apart they are.
  */
 
+import type { SafetyInvariantName } from "#checker/core/properties/properties.ts";
 import { findDescendants, type Edge, type Graph } from "./graph.ts";
 import {
   committedLogOf,
@@ -194,7 +195,7 @@ const isReadStale: Pattern = ({ states, edges }) =>
     return isStale(first) || served.some((edge) => later.has(edge.from));
   });
 
-export const invariants: Readonly<Record<string, Invariant>> = {
+export const invariants: Record<SafetyInvariantName | "LinearizableReads", Invariant> = {
   ElectionSafety: {
     isViolated: someTwoFacts(leaders, leaders, (a, b) => a.term === b.term && a.id !== b.id),
     // A leader must be "a voter in its own view", but one that is being removed may be elected.

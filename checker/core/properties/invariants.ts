@@ -53,6 +53,19 @@ export interface ClusterInvariant extends InvariantProperty<
   readonly bound?: { readonly counter: "campaigns" | "stepDowns"; readonly max: number };
 }
 
+const defined: ClusterInvariant[] = [];
+
+/** The invariants that must hold on any network, in the order of their definitions below. */
+export const safetyProperties: readonly ClusterInvariant[] = defined;
+
+function defineSafetyInvariant<Name extends string>(
+  definition: Omit<ClusterInvariant, "kind" | "name"> & { name: Name; hazard: string },
+): ClusterInvariant & { readonly kind: "safety"; readonly name: Name } {
+  const invariant = { kind: "safety", ...definition } as const;
+  defined.push(invariant);
+  return invariant;
+}
+
 const isLeader = ({ role, up }: ObservableMemberState): boolean => up && role === "leader";
 
 const viewDisk = (member: ObservableMemberState): ObservableMemberState =>
@@ -147,8 +160,7 @@ function noteLeader(step: ObservedStep): LogInTerm[] {
 }
 
 /** Remembers who has led each term, also according to the followers in the initial state. */
-export const electionSafetyInvariant: ClusterInvariant = {
-  kind: "safety",
+export const electionSafetyInvariant = defineSafetyInvariant({
   name: "ElectionSafety",
   hazard: "two members lead in one term",
   description: "At most one member ever leads a given term, and it is a voter in its own view.",
@@ -168,7 +180,7 @@ export const electionSafetyInvariant: ClusterInvariant = {
     return { reason, parties: [asLeader(after)] };
   },
   relevant: ({ localStates }) => localStates.some(isLeader),
-};
+});
 
 function describeChangeByLeader(earlier: LogInTerm, later: LogInTerm): Breach | null {
   const lost = isSameReign(earlier, later) ? describeLostEntries(earlier.log, later.log) : null;
@@ -184,8 +196,7 @@ function describeChangeByLeader(earlier: LogInTerm, later: LogInTerm): Breach | 
 }
 
 /** Remembers the last log of each leader, which may step down and lead the same term again. */
-export const leaderAppendOnlyInvariant: ClusterInvariant = {
-  kind: "safety",
+export const leaderAppendOnlyInvariant = defineSafetyInvariant({
   name: "LeaderAppendOnly",
   hazard: "a leader changes its own entries",
   description: "A leader has every entry that it has had as the leader of that term.",
@@ -202,7 +213,7 @@ export const leaderAppendOnlyInvariant: ClusterInvariant = {
     localStates.some(
       (member) => isLeader(member) && lastEntryIndexOfLog(member.log) > baseIndexOf(member.log),
     ),
-};
+});
 
 /** Describes the entries up to index `to` that a log has lost or changed, from `index` on, or returns null. */
 function describeLostEntries(before: RaftLog, after: RaftLog, to = Infinity) {
@@ -260,8 +271,7 @@ function describeReusedIndex(earlier: LogInTerm, later: ExtendedLog): Breach | n
 }
 
 /** Remembers every log that no later one contains. */
-export const logMatchingInvariant: ClusterInvariant = {
-  kind: "safety",
+export const logMatchingInvariant = defineSafetyInvariant({
   name: "LogMatching",
   hazard: "two logs differ at or before an entry with the same index and term",
   description:
@@ -281,7 +291,7 @@ export const logMatchingInvariant: ClusterInvariant = {
       const compactedUpTo = Math.max(baseIndexOf(a.log), baseIndexOf(b.log));
       return findLogOverlap(a.log, b.log, compactedUpTo + 1, Infinity, "sameTerm") !== undefined;
     }),
-};
+});
 
 /** A commit, or the last log of a leader that still leads its term or has stopped doing so. */
 interface CommitOrLeader {
@@ -327,8 +337,7 @@ function describeIncompleteLeader(
  * Remembers the last log of each leader, and the term in which each entry was committed: that of the
  * first member to commit it. A leader of a later term may have come and gone before that commit.
  */
-export const leaderCompletenessInvariant: ClusterInvariant = {
-  kind: "safety",
+export const leaderCompletenessInvariant = defineSafetyInvariant({
   name: "LeaderCompleteness",
   hazard: "a new leader lacks a committed entry",
   description:
@@ -360,7 +369,7 @@ export const leaderCompletenessInvariant: ClusterInvariant = {
       (leader, { term, commit }) =>
         isLeader(leader) && term <= leader.term && commit > baseIndexOf(leader.log),
     ),
-};
+});
 
 function describeConflictingCommits(a: CommittedLog, b: CommittedLog): Breach | null {
   const conflict = findFirstLogConflict(a.log, b.log, Math.min(a.commit, b.commit));
@@ -372,8 +381,7 @@ function describeConflictingCommits(a: CommittedLog, b: CommittedLog): Breach | 
 }
 
 /** Remembers every entry that has been committed. A member applies all that it commits. */
-export const stateMachineSafetyInvariant: ClusterInvariant = {
-  kind: "safety",
+export const stateMachineSafetyInvariant = defineSafetyInvariant({
   name: "StateMachineSafety",
   hazard: "two members commit different entries at one index",
   description: "No two different entries are ever committed at the same index.",
@@ -393,7 +401,7 @@ export const stateMachineSafetyInvariant: ClusterInvariant = {
       const compactedUpTo = Math.max(baseIndexOf(a.log), baseIndexOf(b.log));
       return Math.min(a.commit, b.commit) > compactedUpTo;
     }),
-};
+});
 
 type Vote = Pick<ObservableMemberState, "id" | "term" | "vote">;
 
@@ -437,8 +445,7 @@ function describeChangedVote(earlier: Vote, { id: member, term, vote }: Vote): B
 }
 
 /** Remembers every vote that has been cast, whether or not the member has recorded it. */
-export const voteOncePerTermInvariant: ClusterInvariant = {
-  kind: "safety",
+export const voteOncePerTermInvariant = defineSafetyInvariant({
   name: "VoteOncePerTerm",
   hazard: "a member changes its vote within a term",
   description:
@@ -465,10 +472,9 @@ export const voteOncePerTermInvariant: ClusterInvariant = {
     before.vote === noVote ? null : describeChangedVote(before, after),
   ),
   relevant: ({ localStates }) => localStates.some(({ vote }) => vote !== noVote),
-};
+});
 
-export const termMonotonicInvariant: ClusterInvariant = {
-  kind: "safety",
+export const termMonotonicInvariant = defineSafetyInvariant({
   name: "TermMonotonic",
   hazard: "a member returns to an earlier term",
   description: "A member's term never decreases.",
@@ -485,10 +491,9 @@ export const termMonotonicInvariant: ClusterInvariant = {
     };
   }),
   relevant: ({ localStates }) => localStates.some(({ term }) => term > 0),
-};
+});
 
-export const commitMonotonicInvariant: ClusterInvariant = {
-  kind: "safety",
+export const commitMonotonicInvariant = defineSafetyInvariant({
   name: "CommitMonotonic",
   hazard: "a member lowers its commit index",
   description: "A member's commit index never decreases, except in a restart.",
@@ -503,7 +508,7 @@ export const commitMonotonicInvariant: ClusterInvariant = {
     };
   },
   relevant: ({ localStates }) => localStates.some(({ commit }) => commit > 0),
-};
+});
 
 function describeLostCommit(earlier: CommittedLog, later: CommittedLog): Breach | null {
   if (earlier.id !== later.id) return null;
@@ -517,8 +522,7 @@ function describeLostCommit(earlier: CommittedLog, later: CommittedLog): Breach 
 }
 
 /** Remembers each member's log with its highest commit index, which a restart may forget. */
-export const committedEntriesSurviveInvariant: ClusterInvariant = {
-  kind: "safety",
+export const committedEntriesSurviveInvariant = defineSafetyInvariant({
   name: "CommittedEntriesSurvive",
   hazard: "a member loses an entry that it has committed",
   description: "A member never removes or changes an entry that it has ever known to be committed.",
@@ -536,10 +540,9 @@ export const committedEntriesSurviveInvariant: ClusterInvariant = {
   checkState: null,
   checkTransition: checkOnDisk(describeLostCommit),
   relevant: ({ localStates }) => localStates.some(({ commit, log }) => commit > baseIndexOf(log)),
-};
+});
 
-export const noPanicInvariant: ClusterInvariant = {
-  kind: "safety",
+export const noPanicInvariant = defineSafetyInvariant({
   name: "NoPanic",
   hazard: "a member panics",
   description: "The library never panics.",
@@ -552,7 +555,7 @@ export const noPanicInvariant: ClusterInvariant = {
   },
   checkTransition: null,
   relevant: ({ localStates }) => localStates.some(({ up }) => up),
-};
+});
 
 /**
  * The log orders all writes, so this invariant and those above imply that a client history is

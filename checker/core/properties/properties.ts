@@ -16,19 +16,11 @@ import {
 import { eventuallyRecovers, type RecoveryProperty } from "./recovery.ts";
 import type { UserLivenessProperty } from "./user-property.ts";
 
-/** The invariants that must hold on any network. */
-export const safetyProperties: readonly ClusterInvariant[] = [
-  invariants.electionSafetyInvariant,
-  invariants.leaderAppendOnlyInvariant,
-  invariants.logMatchingInvariant,
-  invariants.leaderCompletenessInvariant,
-  invariants.stateMachineSafetyInvariant,
-  invariants.voteOncePerTermInvariant,
-  invariants.termMonotonicInvariant,
-  invariants.commitMonotonicInvariant,
-  invariants.committedEntriesSurviveInvariant,
-  invariants.noPanicInvariant,
-];
+export const { safetyProperties } = invariants;
+
+/** A table with these keys does not compile until it has a row for a new invariant. */
+export type SafetyInvariantName = Extract<Definition, { kind: "safety" }>["name"];
+type Definition = (typeof invariants)[keyof typeof invariants];
 
 /** The invariants whose violation a client can see: two leaders, a lost write or a stale read. */
 export const visibleHarms: readonly ClusterInvariant[] = [

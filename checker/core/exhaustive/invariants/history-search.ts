@@ -135,7 +135,7 @@ const premisesOfOrder = [
   rules.keepsCommitIndex,
 ];
 
-const followFromOrder = [
+const followFromOrder: readonly ClusterInvariant[] = [
   invariants.electionSafetyInvariant,
   invariants.logMatchingInvariant,
   invariants.leaderCompletenessInvariant,

@@ -25,6 +25,7 @@ import {
   buildFixtureSetup,
   buildInFlightMessage,
   buildNodeMembershipFields,
+  buildLog,
 } from "#test/support/builders.ts";
 import { findCase } from "#test/support/corpus.ts";
 import {
@@ -773,7 +774,7 @@ test("each other invariant that an execution violates is listed once, the most h
   const stale = { processIndex: 0, index: 2, floor: 3 };
   const staleRead = { shared: { clients: { committed: 3, floors: [], stale } } };
   const steps = [
-    { at: 3, term: 4, commit: 2 },
+    { at: 3, term: 4, commit: 2, log: buildLog("444") },
     panicked,
     stopFaults,
     staleRead,

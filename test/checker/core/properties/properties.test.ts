@@ -76,10 +76,7 @@ test("every property in the catalog has a description and can be looked up by na
     expectation: "boundedTime",
   });
   assert.equal(findProgressProperty("TimeToStableLeader:7")?.getLimit?.(300), 7);
-  assert.deepEqual(
-    safetyProperties.map(({ kind }) => kind),
-    Array(10).fill("safety"),
-  );
+  assert.deepEqual(new Set(safetyProperties.map(({ kind }) => kind)), new Set(["safety"]));
   assert.equal(linearizableReadsInvariant.kind, "reads");
 });
 

@@ -1,5 +1,5 @@
 /**
- * Compares each invariant, on random walks, with a reference implementation that follows the
+ * Compares invariants, on random walks, with a reference implementation that follows the
  * definition in the Raft paper. Also tests a few behaviors of the cluster model directly, because
  * no property would detect a regression in them.
  */
@@ -13,7 +13,7 @@ import { test } from "vitest";
 
 import { computeSuccessors } from "#model/system/successors.ts";
 import { describeStepViolation } from "#checker/core/exhaustive/invariants/invariant-search.ts";
-import { safetyProperties } from "#checker/core/properties/properties.ts";
+import { findInvariant, type SafetyInvariantName } from "#checker/core/properties/properties.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
 import { overrideSearchConfig } from "#model/cluster/config.ts";
 import type { Member } from "#model/cluster/member.ts";
@@ -88,7 +88,8 @@ const onDisk = (member: Member): Member => ({
 const someStepOnDisk: typeof someStep = (predicate) =>
   someStep((previous, current) => predicate(onDisk(previous), onDisk(current)));
 
-const referenceInvariants: Readonly<Record<string, ViolationCheck>> = {
+/** What a single step shows. test/reference has the reference for whole histories, which is mandatory. */
+const referenceInvariants: Partial<Record<SafetyInvariantName, ViolationCheck>> = {
   ElectionSafety: (_, state) => {
     const terms = state.localStates.filter(isLeader).map(({ node }) => node.term);
     return new Set(terms).size < terms.length;
@@ -138,9 +139,10 @@ const runs = 80;
 
 slowTest("each invariant agrees with its reference implementation on random walks", (context) => {
   const assertAgreement = (system: ClusterTransitionSystem, before: State, after: State): void => {
-    for (const property of safetyProperties) {
-      const isViolated = describeStepViolation(system, property, before, after) !== null;
-      assert.equal(referenceInvariants[property.name]?.(before, after), isViolated, property.name);
+    for (const [name, isViolation] of Object.entries(referenceInvariants)) {
+      const isViolated =
+        describeStepViolation(system, findInvariant(name)!, before, after) !== null;
+      assert.equal(isViolation(before, after), isViolated, name);
     }
   };
   const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });
@@ -205,10 +207,11 @@ test("each invariant agrees with its reference implementation on logs that diffe
       };
       const localStates = before.localStates.map((m) => (isLeader(m) ? replaceLog(m, changed) : m));
       const after = { ...initial, localStates };
-      for (const property of safetyProperties) {
-        const isViolated = describeStepViolation(system, property, before, after) !== null;
-        assert.equal(referenceInvariants[property.name]!(before, after), isViolated, property.name);
-        if (isViolated) violated.add(property.name);
+      for (const [name, isViolation] of Object.entries(referenceInvariants)) {
+        const isViolated =
+          describeStepViolation(system, findInvariant(name)!, before, after) !== null;
+        assert.equal(isViolation(before, after), isViolated, name);
+        if (isViolated) violated.add(name);
       }
     }
   }
