@@ -1,9 +1,9 @@
 /**
  * The bounds on clocks and messages that a module assumes for its reads and its own invariants.
  *
- * Those properties are claimed only of the executions that keep the bounds. A model has no others if
- * its network is within them, so that is the one test: the plan asks about such a property in no other
- * model, and the judge confirms its violation in no other. All other properties ignore the bounds.
+ * A lease, for example, is safe only while clocks stay close, so a stale read under more skew is no bug.
+ * The plan therefore checks these properties, and the judge confirms their violations, only in a model
+ * whose network cannot exceed the bounds. All other properties must hold whatever the timing is.
  */
 
 import type { VersionRules } from "#model/raft/rules.ts";

@@ -106,9 +106,9 @@ export class SavedStates {
 
   /** Considers a state of some kind, as one member sees it: by default, the last to act. */
   add(nemesis: Nemesis, kind: string, viewer?: NodeState): void {
-    const { nodes, length, history } = nemesis.execution;
-    if (history === null || length > maxActions) return;
-    const { action } = history;
+    const { nodes, length, lastTaken } = nemesis.execution;
+    if (lastTaken === null || length > maxActions) return;
+    const { action } = lastTaken;
     const own = viewer ?? nodes[action.member - 1]!;
     const sender = action.kind === "deliver" ? nodes[action.message.from - 1] : own;
     const groups = this.#kinds.get(kind) ?? new Map<number, Group>();

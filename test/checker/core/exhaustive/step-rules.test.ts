@@ -593,7 +593,7 @@ slowTest(
     const cases = ["amnesia.mjs", "rewrite.mjs"];
     for (const name of [...listCases("fail/unsafe"), ...cases]) {
       for (const nemesis of sample(findCase(name), getTestSeed(context), 5000)) {
-        const { violations } = nemesis.execution.past;
+        const { violations } = nemesis.execution.history;
         for (const invariant of withHistory.filter(({ history }) => violations.has(history!))) {
           violated.add(invariant.name);
           // The argument for some invariants leaves a single step to the search.
