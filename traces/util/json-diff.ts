@@ -13,46 +13,42 @@ interface JsonDifference {
 
 /**
  * Tests two JSON values for deep equality. Key order is ignored, and a property whose value is
- * undefined is treated as missing.
+ * undefined is treated as missing. On members' states, es-toolkit's `isEqual` takes five times as long.
  */
-export const isJsonEqual = (left: unknown, right: unknown): boolean =>
-  findJsonDifference(left, right) === null;
+export function isJsonEqual(left: unknown, right: unknown): boolean {
+  if (left === right) return true;
+  if (Array.isArray(left) && Array.isArray(right))
+    return left.length === right.length && left.every((item, i) => isJsonEqual(item, right[i]));
+  if (!isObject(left) || !isObject(right)) return false;
+  let unmatched = 0;
+  for (const key in left) {
+    const value = left[key];
+    if (value !== right[key] && !isJsonEqual(value, ownField(right, key))) return false;
+    if (value !== undefined) unmatched += 1;
+  }
+  for (const key in right) if (right[key] !== undefined) unmatched -= 1;
+  return unmatched === 0;
+}
 
 /**
  * Returns the first difference, or null if the values are equal. Object keys are compared in the
  * order in which they appear in `right`.
  */
 export function findJsonDifference(left: unknown, right: unknown): JsonDifference | null {
-  if (left === right) return null;
-  if (Array.isArray(left) && Array.isArray(right)) return findArrayDifference(left, right);
-  if (isObject(left) && isObject(right)) return findObjectDifference(left, right);
+  if (isJsonEqual(left, right)) return null;
+  const areArrays = Array.isArray(left) && Array.isArray(right);
+  if (areArrays || (isObject(left) && isObject(right))) {
+    const [a, b] = [left, right] as [Fields, Fields];
+    for (const key of Object.keys({ ...b, ...a })) {
+      const difference = findJsonDifference(ownField(a, key), ownField(b, key));
+      const segment = areArrays ? `[${key}]` : formatJsonPathSegment(key);
+      if (difference !== null) return { ...difference, path: segment + difference.path };
+    }
+  }
   return { path: "", left, right };
 }
 
-function findArrayDifference(
-  left: readonly unknown[],
-  right: readonly unknown[],
-): JsonDifference | null {
-  const length = Math.max(left.length, right.length);
-  for (let i = 0; i < length; i += 1) {
-    const difference = findJsonDifference(left[i], right[i]);
-    if (difference !== null) return { ...difference, path: `[${i}]${difference.path}` };
-  }
-  return null;
-}
-
 type Fields = Readonly<Record<string, unknown>>;
-
-function findObjectDifference(left: Fields, right: Fields): JsonDifference | null {
-  const keys = Object.keys(right);
-  for (const key of Object.keys(left)) if (!Object.hasOwn(right, key)) keys.push(key);
-  for (const key of keys) {
-    const difference = findJsonDifference(ownField(left, key), ownField(right, key));
-    if (difference !== null)
-      return { ...difference, path: `${formatJsonPathSegment(key)}${difference.path}` };
-  }
-  return null;
-}
 
 const ownField = (fields: Fields, key: string): unknown =>
   Object.hasOwn(fields, key) ? fields[key] : undefined;

@@ -16,7 +16,7 @@ import {
   formatMessageFields,
   formatValue,
 } from "#traces/render/values.ts";
-import { isPlainDataEqual } from "#traces/util/plain-data.ts";
+import { isJsonEqual } from "#traces/util/json-diff.ts";
 import type {
   ConcreteTimeoutStepFunction,
   InputWithChosenTimeouts,
@@ -53,8 +53,8 @@ export function listDifferences(result: RaftStepResult, base: RaftStepResult): s
   if (result === base) return [];
   const fields = result.node === base.node ? [] : nodeFields;
   return [
-    ...outputs.filter((name) => !isPlainDataEqual(result[name], base[name])),
-    ...fields.filter((name) => !isPlainDataEqual(result.node[name], base.node[name])),
+    ...outputs.filter((name) => !isJsonEqual(result[name], base[name])),
+    ...fields.filter((name) => !isJsonEqual(result.node[name], base.node[name])),
   ];
 }
 
@@ -76,7 +76,7 @@ function describeSync(before: NodeState, after: NodeState): string {
   if (after.disk!.status !== "awaited") return "goes on";
   const durable = Object.keys(after.disk!.synced.own ?? {});
   const [old, stored] = [toStoredState(before, durable), toStoredState(after, durable)];
-  return isPlainDataEqual(old, stored)
+  return isJsonEqual(old, stored)
     ? "waits for the disk first"
     : "acts before it waits for the disk";
 }
@@ -110,7 +110,7 @@ function labelParts(
 }
 
 const listDifferingKeys = (a: Record<string, unknown>, b: Record<string, unknown>): string[] =>
-  union(Object.keys(a), Object.keys(b)).filter((key) => !isPlainDataEqual(a[key], b[key]));
+  union(Object.keys(a), Object.keys(b)).filter((key) => !isJsonEqual(a[key], b[key]));
 
 /** Formats a value, or only its differing fields if both values have fields. */
 function formatAgainst(value: unknown, other: unknown): string {
@@ -128,7 +128,7 @@ function changesOwnStateThatMatters(
   later: readonly StepFunctionCall[],
   step: ConcreteTimeoutStepFunction,
 ): boolean {
-  if (isPlainDataEqual(own, result.node.own)) return false;
+  if (isJsonEqual(own, result.node.own)) return false;
   return later.some((call) => {
     if (call.node.id !== id) return false;
     const node = { ...omit(call.node, ["own"]), ...(own && { own }) };
@@ -216,7 +216,7 @@ export function findStepCall(
       result.node.role === role &&
       result.node.term === term &&
       result.node.disk?.status === disk?.status &&
-      isPlainDataEqual(result.sent, sent),
+      isJsonEqual(result.sent, sent),
   );
   // A module may act on a timeout without any message. Only its state then tells the calls apart.
   const initialOwn = findRegisteredModule(rules.module)?.own ?? {};

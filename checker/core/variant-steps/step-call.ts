@@ -4,9 +4,8 @@ import { messageKey, nodeStateKey } from "#model/cluster/member.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
-import { findJsonDifference } from "#traces/util/json-diff.ts";
+import { findJsonDifference, isJsonEqual } from "#traces/util/json-diff.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { isPlainDataEqual } from "#traces/util/plain-data.ts";
 
 /** An input whose random election timeouts have been chosen. */
 export type InputWithChosenTimeouts = InputWithoutTimeoutDraws & {
@@ -99,7 +98,7 @@ export function isSameStepResult(a: RaftStepResult, b: RaftStepResult): boolean 
     a.panic === b.panic &&
     a.events.length === b.events.length &&
     a.events.every(({ kind }, i) => kind === b.events[i]!.kind) &&
-    isPlainDataEqual([a.node, a.sent, a.readStates], [b.node, b.sent, b.readStates]);
+    isJsonEqual([a.node, a.sent, a.readStates], [b.node, b.sent, b.readStates]);
   return isIdentical || stepResultKey(a) === stepResultKey(b);
 }
 
