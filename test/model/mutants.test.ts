@@ -20,7 +20,7 @@ import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { etcdVariants } from "#model/cluster/variants.ts";
 import { createCluster } from "#model/reductions/compose.ts";
-import { computeReducedSuccessors } from "#checker/core/explore/plain-search.ts";
+import { computeReducedSuccessors } from "#test/checker/core/explore/plain-search.ts";
 import { exploreWithTestDefaults } from "#test/checker/core/explore/search-helpers.ts";
 import { check } from "#test/support/api.ts";
 import { buildModelSetup } from "#test/support/model.ts";

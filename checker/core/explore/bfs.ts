@@ -1,6 +1,6 @@
 /**
  * Breadth-first search. States are numbered in order of discovery, so the search needs no queue:
- * the frontier consists of the states whose number is at least `expanded`. plain-search.ts
+ * the frontier consists of the states whose number is at least `expanded`. The tests' plain-search.ts
  * defines the result, and is the one to read first.
  */
 

@@ -21,7 +21,10 @@ import { createCluster } from "#model/reductions/compose.ts";
 import { buildModelSetup, type ModelSetupOptions } from "#test/support/model.ts";
 import { assertForRandomSetups } from "#test/support/random-config.ts";
 import { selectBySuite, slowTest } from "#test/support/suite.ts";
-import { computeReducedSuccessors, runPlainSearch } from "#checker/core/explore/plain-search.ts";
+import {
+  computeReducedSuccessors,
+  runPlainSearch,
+} from "#test/checker/core/explore/plain-search.ts";
 import { exploreWithTestDefaults, listOutgoingEdges, pickSearchCounts } from "./search-helpers.ts";
 
 type ClusterResult = SearchResult<Member, ClusterEnvironment>;

@@ -7,7 +7,7 @@ import assert from "node:assert/strict";
 
 import { test } from "vitest";
 
-import { runPlainSearch } from "#checker/core/explore/plain-search.ts";
+import { runPlainSearch } from "#test/checker/core/explore/plain-search.ts";
 import type { InvariantProperty } from "#model/system/transition-system.ts";
 import { selectBySuite, slowTest } from "#test/support/suite.ts";
 import { pickSearchCounts, exploreWithTestDefaults } from "./search-helpers.ts";

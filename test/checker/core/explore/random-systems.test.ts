@@ -18,7 +18,7 @@ import {
   runPlainSearch,
   computeReducedSuccessors,
   type PlainSearchResult,
-} from "#checker/core/explore/plain-search.ts";
+} from "#test/checker/core/explore/plain-search.ts";
 import { pickSearchCounts, listOutgoingEdges, exploreWithTestDefaults } from "./search-helpers.ts";
 import {
   createSystemFromTables,

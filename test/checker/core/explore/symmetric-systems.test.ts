@@ -12,7 +12,7 @@ import { canonicalizeState, applyRelabeling } from "#model/system/successors.ts"
 import type { InvariantProperty } from "#model/system/transition-system.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 import { selectBySuite } from "#test/support/suite.ts";
-import { runPlainSearch, globalStateKey } from "#checker/core/explore/plain-search.ts";
+import { runPlainSearch, globalStateKey } from "#test/checker/core/explore/plain-search.ts";
 import { exploreWithTestDefaults, pickSearchCounts } from "./search-helpers.ts";
 import {
   createSymmetricSystem,
