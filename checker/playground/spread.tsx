@@ -1,9 +1,10 @@
 /** Runs on from a branch many times, with and without PreVote, and compares the recovery times. */
 
-import { compact, delay, differenceBy, range, sortBy } from "es-toolkit";
+import { compact, delay, differenceBy, sortBy } from "es-toolkit";
 import { useLayoutEffect, useState } from "preact/hooks";
 
 import { Prose } from "#traces/render/html/page-helpers.tsx";
+import { TailPlot, type Curve } from "#traces/render/html/tail-plot.tsx";
 import { formatDuration } from "#traces/util/format.ts";
 import { extendBranch, getTip, listViolations, type Branch } from "./branch.ts";
 import { describeFailure } from "./controls.tsx";
@@ -114,29 +115,21 @@ export function Spread({ start, onPick, onClose }: SpreadProps) {
             {seed !== undefined && (
               <button onClick={() => onPick(from, seed)}>{`Show ${violated}`}</button>
             )}
-            {longest > 0 && <Histogram times={listTimes(runs)} longest={longest} />}
           </div>
         );
       })}
+      {longest > 0 && (
+        <figure>
+          <figcaption>The chance that it takes longer than…</figcaption>
+          <TailPlot curves={samples.map(buildCurve)} />
+        </figure>
+      )}
     </section>
   );
 }
 
-function Histogram({ times, longest }: { readonly times: number[]; readonly longest: number }) {
-  const bins = 20;
-  const findBin = (ms: number): number => Math.min(bins - 1, Math.floor((bins * ms) / longest));
-  const counts = range(bins).map((bin) => times.filter((ms) => findBin(ms) === bin).length);
-  return (
-    <div class="histogram" aria-hidden="true">
-      <span>0 s</span>
-      {counts.map((count, bin) => (
-        <i
-          key={bin}
-          title={`${count} of ${runCount}`}
-          style={{ height: `${(100 * count) / Math.max(...counts)}%` }}
-        />
-      ))}
-      <span>{formatTime(longest)}</span>
-    </div>
-  );
+/** Returns the share of the runs that last at least as long as each one that recovered. */
+function buildCurve({ from, runs }: { from: Position; runs: readonly Run[] }): Curve {
+  const points = listTimes(runs).map((ms, i) => [ms, (runCount - i) / runCount] as const);
+  return { label: getTip(from.branch).setup.variant.name, points: [[0, 1], ...points] };
 }

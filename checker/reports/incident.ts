@@ -15,6 +15,8 @@ import {
   text,
   textOrNull,
 } from "#traces/logs/findings.ts";
+import { recoveryTimeEstimateSchema } from "./check.ts";
+import { stateSpaceSchema } from "./state-space.ts";
 
 /** A cell of a table. `status` is absent for a measurement, as opposed to a verdict. */
 const cell = strictObject({ text, status: Type.Optional(stringEnum("pass", "fail", "unknown")) });
@@ -48,12 +50,23 @@ const remedyRow = strictObject({
   /** The simulated time to a stable leader: its mean, and its 99th percentile. */
   mean: Type.Optional(cell),
   p99: Type.Optional(cell),
+  /** The figures behind the report's plot and pictures, as in the report of `check`. */
+  recovery: Type.Optional(recoveryTimeEstimateSchema),
+  stateSpace: Type.Optional(stateSpaceSchema),
 });
 export type RemedyRow = InferReadonly<typeof remedyRow>;
 export type RemedyId = RemedyRow["id"];
 
 /** Why an outage was long. `findings` state which rules each loop needs. */
 const why = strictObject({ summary: text, findings: Type.Array(text) });
+
+/** A part of the stated cause, and the simulated outage without it. It mattered if the mean falls by a fifth. */
+const causeFactor = strictObject({
+  id: stringEnum("term", "log"),
+  mattered: Type.Boolean(),
+  recovery: recoveryTimeEstimateSchema,
+});
+export type CauseFactorId = InferReadonly<typeof causeFactor>["id"];
 
 /** The results of checking the model from the state at the start of an outage. */
 const improvement = strictObject({
@@ -66,6 +79,8 @@ const improvement = strictObject({
   variant: text,
   /** It is absent unless that variant can livelock, and the logs show a loop. */
   why: Type.Optional(why),
+  /** If a member's higher term or stale log is blamed, which of them mattered. */
+  causeTest: Type.Optional(strictObject({ summary: text, factors: Type.Array(causeFactor) })),
   /** The remedies that apply. */
   rows: Type.Array(remedyRow),
   /** If that variant can livelock, what it does without each rule that the logs show at work. */

@@ -10,6 +10,7 @@ import type {
   SearchStatistics,
   SkipReason,
 } from "#checker/reports/check.ts";
+import type { StateSpace } from "#checker/reports/state-space.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
@@ -95,6 +96,8 @@ export interface Task<Asked extends Property = Property, Kind = Scope["kind"]> {
   readonly needsOnlyVerdicts?: boolean;
   /** Whether one lasso may stand for all the properties that it refutes, even if one has a shorter. */
   readonly sharesLasso?: boolean;
+  /** Whether a complete search for progress also folds its graph, for a picture. */
+  readonly foldsStates?: boolean;
 }
 
 /** A way to decide properties. */
@@ -140,6 +143,8 @@ export interface MethodRun {
   /** At most one finding per property. A method may omit a property that it could not decide. */
   readonly findings: readonly Finding[];
   readonly searches: readonly MethodSearch[];
+  /** The folded graph, and a confirmed counterexample for each of its loops. */
+  readonly folded?: { readonly stateSpace: StateSpace; readonly loopTraces: readonly Trace[] };
   readonly method: MethodName;
   readonly kind: MethodKind;
   /** The names of the properties that the method was given. */
@@ -156,7 +161,7 @@ export interface MethodRun {
 }
 
 /** The part of a run that the method itself returns. */
-export type MethodOutcome = Pick<MethodRun, "findings" | "searches">;
+export type MethodOutcome = Pick<MethodRun, "findings" | "searches" | "folded">;
 
 /** The size of a search that a method ran, and why it stopped. */
 export type MethodSearch = Omit<SearchStatistics, "variant" | "taskId" | "scope" | "method">;

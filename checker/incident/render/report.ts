@@ -8,14 +8,20 @@ import type { IncidentReport } from "#checker/reports/incident.ts";
 import type { IncidentReportTrace } from "./incident-report.tsx";
 import { livelocks, liveness, recovers } from "#checker/incident/diagnosis/checks.ts";
 import { adviseOnPreVote } from "./answer.ts";
-import { describeImprovement, findDecisiveCheck, nameLivelock, nameScenario } from "./results.ts";
+import {
+  describeImprovement,
+  findDecisiveCheck,
+  nameLivelock,
+  nameLoop,
+  nameScenario,
+} from "./results.ts";
 import type { LogPageData } from "#traces/render/html/page-data.ts";
 import type { IncidentAnalysis } from "./findings.ts";
 import { buildLogTimeline } from "./from-logs.ts";
 import { describeReproduction } from "./reproduction.ts";
 
 export const isReportFileName = (name: string): boolean =>
-  /^((index|logs)\.html|(outage|five-members)\.scenario\.json|(incident|prevote|livelock(-[a-z-]+)?|outage-\d+)\.(html|trace\.json))$/.test(
+  /^((index|logs)\.html|(outage|five-members)\.scenario\.json|(incident|prevote|(livelock|loop)(-[a-z-]+)?|outage-\d+)\.(html|trace\.json))$/.test(
     name,
   );
 
@@ -52,6 +58,9 @@ export function buildIncidentReport(
   };
 }
 
+const titleLivelock = ({ variant }: { variant: string }) =>
+  `Livelock in ${variant.replace("etcd-", "etcd ")}`;
+
 /** Lists the traces of the outages, the worst case with PreVote and the livelocks, if found. */
 export function listIncidentTraces(analysis: IncidentAnalysis): IncidentReportTrace[] {
   const { analyzed, reproductions, model } = analysis;
@@ -70,9 +79,12 @@ export function listIncidentTraces(analysis: IncidentAnalysis): IncidentReportTr
   for (const check of checks.filter(livelocks)) {
     const { StepDowns, [liveness]: lasso } = check.result.traces;
     const trace = StepDowns?.claim.kind === "lasso" ? StepDowns : lasso!;
-    const title = `Livelock in ${trace.variant.replace("etcd-", "etcd ")}`;
+    const title = titleLivelock(trace);
     traces.push({ name: nameLivelock(check, model), title, trace, isDrawn: false });
   }
+  for (const row of model.rows)
+    for (const [i, trace] of (row.progress.result.loopTraces ?? []).entries())
+      traces.push({ name: nameLoop(row, i), title: titleLivelock(trace), trace, isDrawn: false });
   return traces;
 }
 

@@ -8,7 +8,7 @@
 
 import { clamp, mean, sumBy } from "es-toolkit";
 
-import type { Estimate, RecoveryTimeEstimate } from "#checker/reports/check.ts";
+import { tailEndRuns, type Estimate, type RecoveryTimeEstimate } from "#checker/reports/check.ts";
 
 /** The end of one run. The weights of a batch add up to 1. */
 export interface Sample {
@@ -38,9 +38,11 @@ export function summarizeBatches(
     const ticks = Math.ceil(ms / tickMs);
     if (ms < Infinity) byTick.set(ticks, (byTick.get(ticks) ?? 0) + weight / batches.length);
   }
+  const endMs = sorted.slice(0, 1 - tailEndRuns).findLast(({ ms }) => ms < Infinity)?.ms;
   return {
     tickMs,
     distribution: [...byTick].map(([ticks, probability]) => [ticks, Math.min(1, probability)]),
+    ...(endMs && { tailEnd: { ms: endMs, chance: estimateChance(batches, endMs).value } }),
     meanMs: estimateIfRecovered("ms"),
     medianMs: estimateQuantile(batches, sorted, 0.5),
     p90Ms: estimateQuantile(batches, sorted, 0.9),

@@ -248,16 +248,17 @@ describe("a teacher's lessons", () => {
         conclusion,
         /In etcd-3.1.4, .* 9 election rounds[^]*prevote, .* 1 election round/,
       );
-      await page.waitForSelector(".histogram");
+      await page.waitForSelector(".tail-plot");
       const samples = await page.locator(".spread > div").allInnerTexts();
       const [without, withPreVote] = samples.map((text) =>
         Number(/longest ([\d.]+)\ss/.exec(text)![1]),
       );
       assert.ok(2 * withPreVote! < without!);
-      assert.deepEqual(
-        await page.locator(".histogram span:last-child").allInnerTexts(),
-        Array(2).fill(`${without}\u00a0s`),
+      // Both curves share an axis, and each ends at its longest run.
+      const [long, short] = await page.$$eval("polyline.curve", (all) =>
+        all.map((each) => (each as SVGPolylineElement).getBBox().width),
       );
+      assert.ok(Math.abs(short! / long! - withPreVote! / without!) < 0.02);
       await assertAccessible(page);
       await saveAndReplay(page);
     });
@@ -305,7 +306,7 @@ describe("a teacher's lessons", () => {
         await pressKeys(page, "n");
         await assertInView(page, ".row:has-text('pre-vote') .description");
         await conclude(page);
-        await page.waitForSelector(".histogram");
+        await page.waitForSelector(".tail-plot");
         const box = (await page.locator(".timeline").boundingBox())!;
         assert.ok(Math.min(box.height, height - box.y) > 0.6 * height);
       });
@@ -384,11 +385,11 @@ describe("a teacher's lessons", () => {
     });
   });
 
-  test("a comparison has a histogram for each variant, and shows its longest run", async () => {
+  test("a comparison has a curve for each variant, and shows its longest run", async () => {
     await withPage(await writePage("raft-basic --members 5"), {}, async ({ page }) => {
       await pressKeys(page, "1c s");
       await waitForText(page, ".row", /is elected/);
-      assert.equal(await page.locator(".histogram").count(), 2);
+      assert.equal(await page.locator(".tail-plot polyline").count(), 2);
       await assertInView(page, "[aria-current] .description");
       await pressButton(page, "Close");
       assert.equal(await page.locator(".spread").count(), 0);

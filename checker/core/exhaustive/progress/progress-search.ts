@@ -37,6 +37,7 @@ import {
   type ProgressProperty,
 } from "#checker/core/properties/progress-properties.ts";
 import { followJointRequests } from "./client-write.ts";
+import { foldStateSpace } from "./fold.ts";
 import { orderDeliveries } from "#checker/core/exhaustive/delivery-order.ts";
 import {
   exploreStateGraph,
@@ -244,16 +245,18 @@ export async function searchProgress(
     ? []
     : analyzeGraph(search, { properties: proved, collisions });
   const findings = [...own, ...retested.filter(isViolated)];
+  const picture = task.foldsStates && analysis.fold();
   const index = findings.findIndex(({ property }) => submitsWrite(property));
   const mayContinue = explored.stopReason === null || explored.stopReason === "states";
   if (index === -1 || !mayContinue || listRefuted(findings).includes(eventuallyCommitted.name))
-    return { findings, searches };
+    return { findings, searches, ...picture };
   // This search is wide even in a small model, because it starts in many states.
   const wide = limits.with({ maxFrontier: Infinity });
   const write = await searchClientWrite({ ...search, writeInvariants }, findings[index]!, wide);
   return {
     findings: findings.toSpliced(index, 1, ...write.findings),
     searches: [...searches, ...write.searches],
+    ...picture,
   };
 }
 
@@ -286,7 +289,9 @@ export const findCollisionLabels = (
  */
 class IncrementalAnalysis {
   #findings: readonly Finding[] | undefined;
-  #checkpoint = firstCheckpointStates;
+  #checkpoint: number;
+  /** The search that was analyzed last. The lassos that were recorded for it are cached. */
+  #analyzed: FinishedSearch | undefined;
   #continuedStates = 0;
   #abortReason: BreadthFirstStopReason | null = null;
   /** The lassos that lie beyond the frontier, and so in no analysis of the graph. */
@@ -296,7 +301,10 @@ class IncrementalAnalysis {
     readonly task: ProgressTask,
     readonly cluster: ClusterTransitionSystem,
     readonly limits: Limits,
-  ) {}
+  ) {
+    // Only a complete graph has a picture, which is worth a longer wait.
+    this.#checkpoint = (task.foldsStates ? 2.5 : 1) * firstCheckpointStates;
+  }
 
   /** Does the work that is due at this size. Returns whether every property is refuted. */
   async update(explored: ClusterSearchResult, announce?: Announce): Promise<boolean> {
@@ -327,6 +335,17 @@ class IncrementalAnalysis {
     return { explored, findings: this.#findings!.map((finding) => weaken(finding, reasons)) };
   }
 
+  /** Folds the final graph. A limit costs only the picture. */
+  fold(): Pick<MethodOutcome, "folded"> {
+    try {
+      this.limits.throwIfReached();
+      return foldStateSpace(this.#analyzed!);
+    } catch (error) {
+      if (error instanceof LimitReachedError) return {};
+      throw error;
+    }
+  }
+
   /** Updates the findings. Returns false if a limit aborted the analysis. */
   #analyze(explored: ClusterSearchResult): boolean {
     const { task, cluster, limits } = this;
@@ -340,6 +359,7 @@ class IncrementalAnalysis {
       const graph = explored.graph && { ...explored.graph, throwIfAborted };
       const search = { setup: task.setup, cluster, explored: { ...explored, graph } };
       this.#setFindings(analyzeGraph(search, task));
+      this.#analyzed = search;
       return true;
     } catch (error) {
       if (!(error instanceof LimitReachedError)) throw error;

@@ -1,0 +1,47 @@
+/** Plots the simulated recovery times of the rows of a comparison. */
+
+import { chunk, range, sumBy, uniq } from "es-toolkit";
+import type { ComponentProps } from "preact";
+
+import { tailEndRuns, type RecoveryTimeEstimate } from "#checker/reports/check.ts";
+import { maxCurves, TailPlot, type Curve } from "#traces/render/html/tail-plot.tsx";
+import { formatDuration } from "#traces/util/format.ts";
+
+interface RecoveryPlotProps extends Pick<ComponentProps<typeof TailPlot>, "mark"> {
+  readonly rows: readonly { label: string; recovery?: RecoveryTimeEstimate | undefined }[];
+}
+
+/** Returns the chance of a longer outage at each tick, as far as the sample reaches. */
+export function buildCurve(label: string, estimate: RecoveryTimeEstimate): Curve {
+  const { distribution, tickMs, unrecovered, horizonMs, tailEnd } = estimate;
+  if (unrecovered.value > 0)
+    label += ` (${distribution[0] ? "some" : "all"} runs were given up after ${formatDuration(horizonMs)})`;
+  else if (tailEnd === undefined) label += ` (fewer than ${tailEndRuns} runs had an outage)`;
+  if (tailEnd === undefined) return { label, points: [] };
+  const points = range(Math.ceil(tailEnd.ms / tickMs)).map((tick) => {
+    const later = sumBy(distribution, ([ticks, share]) => (ticks > tick ? share : 0));
+    return [tick * tickMs, later + unrecovered.value] as const;
+  });
+  return { label, points: [...points, [tailEnd.ms, tailEnd.chance]] };
+}
+
+export function RecoveryPlot({ rows, mark }: RecoveryPlotProps) {
+  const curves = rows.flatMap(({ label, recovery }) =>
+    recovery ? buildCurve(label, recovery) : [],
+  );
+  if (curves.length === 0) return null;
+  const latencies = uniq(rows.flatMap(({ recovery }) => recovery?.latencyMs ?? []));
+  return (
+    <section class="recovery">
+      <h2>The chance that the outage lasts longer than…</h2>
+      {chunk(curves, maxCurves).map((some) => (
+        <TailPlot curves={some} mark={mark} />
+      ))}
+      <p class="bounds">
+        A curve ends where only {tailEndRuns} simulated runs are left, so longer outages are not
+        ruled out. Messages take about {latencies.join(" or ")} ms. Votes can therefore split, and a
+        run can need more rounds than the worst case with instant messages.
+      </p>
+    </section>
+  );
+}

@@ -1,0 +1,237 @@
+/** Draws the folded state spaces of the rows of a comparison, side by side. */
+
+import { Graph, layout } from "@dagrejs/dagre";
+import { compact, sortBy, sumBy, uniq } from "es-toolkit";
+
+import type { StateArrow, StateBox, StateSpace } from "#checker/reports/state-space.ts";
+import { Prose } from "#traces/render/html/page-helpers.tsx";
+import { formatList } from "#traces/util/format.ts";
+
+interface StateSpacesProps {
+  /** Each loop must name the page of its counterexample. */
+  readonly rows: readonly { label: string; stateSpace?: StateSpace | undefined }[];
+  /** The loops that the page has numbered elsewhere, in order. Those of the same kind keep their numbers. */
+  readonly namedLoops?: readonly { readonly deposes: boolean }[];
+}
+
+const leaderTitles = { none: "No leader", atRisk: "Leader at risk", stable: "Stable leader" };
+
+const describeBox = ({ leader, isStaleAhead, isMemberAway }: StateBox): string[] =>
+  compact([
+    leaderTitles[leader],
+    isStaleAhead && "a stale member is ahead",
+    isMemberAway && "a member is away",
+  ]);
+
+function describeArrow(event: StateArrow["event"], from: StateBox, to: StateBox): string[] {
+  if (event === "fault" || event === "repair") return [event];
+  if (event === "stepDown") return ["deposed"];
+  if (event === "election") return to.isStaleAhead ? ["another", "is elected"] : ["elected"];
+  if (to.leader === "stable") return ["risk ends"];
+  if (from.leader !== to.leader) return ["quorum", "is lost"];
+  if (event === "campaign") return [to.isStaleAhead ? "stale one" : "another", "campaigns"];
+  return to.isStaleAhead ? ["its log", "falls behind"] : ["its term", "spreads"];
+}
+
+const formatStates = (count: number) =>
+  `${count.toLocaleString("en")} state${count === 1 ? "" : "s"}`;
+
+/** Words a state space. Equal boxes, arrows and loops of different rows get equal IDs. */
+function describeStateSpace(space: StateSpace) {
+  const boxes = space.boxes.map((box, i) => ({
+    ...box,
+    id: describeBox(box).join(", "),
+    lines: [...describeBox(box), (i === 0 ? "start · " : "") + formatStates(box.states)],
+  }));
+  const arrows = space.arrows.map(({ from, to, event }) => ({
+    id: { v: boxes[from]!.id, w: boxes[to]!.id, name: event },
+    lines: describeArrow(event, boxes[from]!, boxes[to]!),
+  }));
+  const loops = space.loops.map((loop) => ({
+    ...loop,
+    id: loop.arrows
+      .map((i) => JSON.stringify(arrows[i]!.id))
+      .sort()
+      .join(),
+    deposes: loop.arrows.some((i) => space.arrows[i]!.event === "stepDown"),
+    elects: loop.arrows.some((i) => space.arrows[i]!.event === "election"),
+  }));
+  return { boxes, arrows, loops };
+}
+type Drawing = ReturnType<typeof describeStateSpace>;
+
+/** Sizes in pixels. Without a browser, the width of text can only be estimated. */
+const [lineHeight, letterWidth] = [15, 6.4];
+type Point = { x: number; y: number };
+type Size = { width: number; height: number };
+type Place = Size & Point;
+type ArrowId = Drawing["arrows"][number]["id"];
+
+/** The part of dagre's graph that is used here. Its own types do not resolve under Node's rules for modules. */
+interface Layout {
+  setGraph(options: Record<string, number>): void;
+  setNode(id: string, size: Size): void;
+  setEdge(id: ArrowId, label: Size & { labelpos: "c" }): void;
+  graph(): Size;
+  node(id: string): Place | undefined;
+  edge(id: ArrowId): Place & { points: Point[] };
+  edgeCount(): number;
+}
+
+/** Lays out the union of some drawings, so that a box has the same place in each. */
+function layOut(drawings: readonly Drawing[]): Layout {
+  const graph = new (Graph as new (options: object) => Layout)({ multigraph: true });
+  graph.setGraph({ nodesep: 14, edgesep: 14, ranksep: 56, marginx: 4, marginy: 4 });
+  const measure = (lines: readonly string[]) =>
+    letterWidth * Math.max(...lines.map(({ length }) => length));
+  for (const { id, lines } of drawings.flatMap(({ boxes }) => boxes))
+    graph.setNode(id, {
+      width: Math.max(graph.node(id)?.width ?? 120, measure(lines) + 22),
+      height: lineHeight * lines.length + 16,
+    });
+  // A label has room for one more line, which names its loops.
+  for (const { id, lines } of drawings.flatMap(({ arrows }) => arrows))
+    graph.setEdge(id, {
+      width: measure(lines),
+      height: lineHeight * (lines.length + 1),
+      labelpos: "c",
+    });
+  (layout as (graph: Layout) => void)(graph);
+  return graph;
+}
+
+export function StateSpaces({ rows, namedLoops = [] }: StateSpacesProps) {
+  const drawings = rows.flatMap(({ label, stateSpace }) =>
+    stateSpace ? { label, ...describeStateSpace(stateSpace) } : [],
+  );
+  if (drawings.length === 0) return null;
+  const loops = drawings.flatMap((drawing) => drawing.loops);
+  const named = namedLoops.map(({ deposes }) => loops.find((loop) => loop.deposes === deposes)?.id);
+  const loopIds = [
+    ...named,
+    ...uniq(loops.map(({ id }) => id)).filter((id) => !named.includes(id)),
+  ];
+  // Unless one drawing contains all the others, their union would make each harder to read.
+  const union = layOut(drawings);
+  const isShared = drawings.some(({ arrows }) => arrows.length === union.edgeCount());
+  const omitted = rows.filter(({ stateSpace }) => !stateSpace).map(({ label }) => label);
+  return (
+    <section class="state-spaces">
+      <h2>All states of the search</h2>
+      <p class="bounds">
+        Each state is in one box; the counts are not chances. The <b>thick arrows</b> form loops
+        that can repeat forever. A member is <i>stale</i> if its log is too old to win an election,
+        and <i>ahead</i> if its term is higher than that of any member that could win.
+      </p>
+      <div>
+        {drawings.map((drawing) => (
+          <Picture {...drawing} loopIds={loopIds} graph={isShared ? union : layOut([drawing])} />
+        ))}
+      </div>
+      {omitted.length > 0 && (
+        <p class="bounds">
+          <Prose
+            text={`Not drawn: ${formatList(omitted)}. A picture needs a complete search that folds into a few boxes and shows the verdict.`}
+          />
+        </p>
+      )}
+    </section>
+  );
+}
+
+interface PictureProps extends Drawing {
+  readonly label: string;
+  readonly graph: Layout;
+  /** The loops of all rows, in the order of their numbers. */
+  readonly loopIds: readonly (string | undefined)[];
+}
+
+function Picture({ label, boxes, arrows, loops, graph, loopIds }: PictureProps) {
+  const numbered = sortBy(
+    loops.map((loop) => ({ ...loop, number: loopIds.indexOf(loop.id) + 1 })),
+    ["number"],
+  );
+  const { width, height } = graph.graph();
+  const inWords = arrows.map(({ id, lines }) => `From “${id.v}” to “${id.w}”: ${lines.join(" ")}.`);
+  return (
+    <figure>
+      <h3>
+        <Prose text={label} />{" "}
+        <span class="muted">{formatStates(sumBy(boxes, ({ states }) => states))}</span>
+      </h3>
+      <div class="table-scroll" tabindex={0}>
+        <svg
+          viewBox={`0 0 ${width} ${height}`}
+          style={{ "--width": `${width}px` }}
+          role="img"
+          aria-label={inWords.join(" ") || boxes[0]!.id}
+        >
+          {arrows.map(({ id, lines }, i) => {
+            const numbers = numbered
+              .filter((loop) => loop.arrows.includes(i))
+              .map(({ number }) => number);
+            const text = numbers.length > 0 ? [...lines, `loop ${numbers.join(", ")}`] : lines;
+            return (
+              <g class={numbers.length > 0 ? "transition repeats" : "transition"}>
+                <Arrow route={graph.edge(id).points} />
+                <Label {...graph.edge(id)} height={lineHeight * text.length + 2} lines={text} />
+              </g>
+            );
+          })}
+          {boxes.map(({ id, leader, lines }) => (
+            <g class={`box ${leader}`}>
+              <Label {...graph.node(id)!} lines={lines} />
+            </g>
+          ))}
+        </svg>
+      </div>
+      <figcaption>
+        {loops.length === 0 && (
+          <p class="holds">
+            <b>No loop:</b> a leader always becomes stable.
+          </p>
+        )}
+        {numbered.map(({ number, elects, html }) => (
+          <p class="violated">
+            <a href={encodeURIComponent(html!)}>
+              <b>Loop {number}:</b>{" "}
+              {elects ? "each new leader steps down." : "nobody wins an election."}
+            </a>
+          </p>
+        ))}
+      </figcaption>
+    </figure>
+  );
+}
+
+const Label = ({ x, y, width, height, lines }: Place & { lines: readonly string[] }) => (
+  <g transform={`translate(${x} ${y})`}>
+    <rect x={-width / 2} y={-height / 2} width={width} height={height} rx="7" />
+    {lines.map((line, i) => (
+      <text y={lineHeight * (i - (lines.length - 1) / 2)}>{line}</text>
+    ))}
+  </g>
+);
+
+/** Draws a line with rounded corners, and a tip at its last point. */
+function Arrow({ route }: { route: readonly Point[] }) {
+  // An inner point lies in a row of labels or boxes. The line crosses that row straight, to miss its neighbors.
+  const dy = 1.3 * lineHeight * Math.sign(route.at(-1)!.y - route[0]!.y);
+  const inner = route.slice(1, -1).flatMap(({ x, y }) => [-dy, dy].map((by) => ({ x, y: y + by })));
+  const points = [route[0]!, ...inner, route.at(-1)!];
+  const [first, previous, last] = [points[0]!, points.at(-2)!, points.at(-1)!];
+  const bends = points.slice(1, -1).map(({ x, y }, i) => {
+    const toward = (other: Point) => `${(x + other.x) / 2} ${(y + other.y) / 2}`;
+    return `L${toward(points[i]!)}Q${x} ${y} ${toward(points[i + 2]!)}`;
+  });
+  const degrees = (Math.atan2(last.y - previous.y, last.x - previous.x) * 180) / Math.PI;
+  return (
+    <>
+      <path d={`M${first.x} ${first.y}${bends.join("")}L${last.x} ${last.y}`} />
+      <polygon
+        points="2,0 -10,5 -10,-5"
+        transform={`translate(${last.x} ${last.y}) rotate(${degrees})`}
+      />
+    </>
+  );
+}

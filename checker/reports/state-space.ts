@@ -1,0 +1,47 @@
+/** Defines the schema of a folded state space: all states of a search, sorted into a few boxes. */
+
+import Type from "typebox";
+
+import {
+  countSchema,
+  nameSchema,
+  strictObject,
+  stringEnum,
+  type InferReadonly,
+} from "#traces/format/shared-types.ts";
+
+export const stateSpaceSchema = strictObject({
+  /** Each state is in one box. The first box has the initial state. */
+  boxes: Type.Array(
+    strictObject({
+      /** A leader is at risk if it can lose its office or its quorum without a further fault. */
+      leader: stringEnum("none", "atRisk", "stable"),
+      /** Whether no leader is stable, and only members whose logs are too old to win have the highest term. */
+      isStaleAhead: Type.Boolean(),
+      /** Whether a member is down or cut off. */
+      isMemberAway: Type.Boolean(),
+      states: countSchema,
+    }),
+  ),
+  /** The steps from one box to another, which are given by their indexes. */
+  arrows: Type.Array(
+    strictObject({
+      from: countSchema,
+      to: countSchema,
+      event: stringEnum("fault", "repair", "election", "stepDown", "campaign", "other"),
+    }),
+  ),
+  /** Confirmed livelocks. No livelock repeats an arrow that is in none of them. */
+  loops: Type.Array(
+    strictObject({
+      /** The indexes of the arrows that its cycle takes, in ascending order. */
+      arrows: Type.Array(countSchema),
+      /** The names of the files of its counterexample, if they were written. */
+      trace: Type.Optional(nameSchema),
+      html: Type.Optional(nameSchema),
+    }),
+  ),
+});
+export type StateSpace = InferReadonly<typeof stateSpaceSchema>;
+export type StateBox = StateSpace["boxes"][number];
+export type StateArrow = StateSpace["arrows"][number];
