@@ -68,6 +68,7 @@ export async function bundleSources(options) {
  * In Node 20, an object literal that begins with a spread gets a hidden class of its own, as soon as it
  * has a further field or is frozen. A check would create 100,000 of them, and all code that reads states
  * would slow down. An empty spread in front avoids that, and changes neither a result nor a line number.
+ * Without this pass, `npm run incident` takes about a tenth longer.
  *
  * @param {string} code
  */

@@ -17,6 +17,28 @@ import { withFullStateObservation } from "./properties/user-property.ts";
 import { recoveryGoals } from "./properties/recovery.ts";
 import { createUnreducedStateMachine } from "./exhaustive/traces/concretize.ts";
 import { withStopOfFaults } from "./exhaustive/progress/trap.ts";
+import { pickDefined } from "#traces/util/pick-defined.ts";
+import type { Assignment } from "./assignments.ts";
+import type { Limits } from "./explore/limits.ts";
+import type { MethodOutcome, MethodRun } from "./findings/method.ts";
+
+/** Returns the record of a method's run, in which the judge has ruled on every trace. */
+export async function confirmRun(
+  { method, task }: Assignment,
+  proposed: MethodOutcome,
+  limits: Limits,
+): Promise<MethodRun> {
+  const findings: Finding[] = [];
+  for (const finding of proposed.findings) {
+    // Other threads may be waiting for this one to hand them a task.
+    await limits.yieldIfDue();
+    findings.push(confirmFinding(finding));
+  }
+  limits.progress.done();
+  const examined = task.properties.map(({ name }) => name);
+  const traits = { method: method.name, ...pickDefined(method, ["kind", "moduleAssumption"]) };
+  return { ...traits, examined, coverage: null, ...proposed, findings };
+}
 
 /** A trace whose steps are those of the model, and what the judge makes of them. */
 interface JudgedTrace {

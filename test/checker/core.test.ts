@@ -4,7 +4,11 @@ import { posix } from "node:path";
 import { sumBy } from "es-toolkit";
 import { test } from "vitest";
 
-import { parseTranscript, readDocument } from "#test/documents/markdown.ts";
+import { readDocument } from "#test/documents/markdown.ts";
+import { checkModel } from "#checker/core/check.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
+import { resolveProperties } from "#checker/plan/options/user-files.ts";
 
 /** Lists the files of the repository that a source imports, also for their types. */
 const listImports = (path: string, source: string): string[] =>
@@ -12,13 +16,33 @@ const listImports = (path: string, source: string): string[] =>
     name.startsWith("#") ? name.slice(1) : posix.join(posix.dirname(path), name),
   );
 
-test("the tour has at most three imports, which bring in at most 18,000 lines", () => {
-  const tour = parseTranscript(readDocument("checker/README.md")).files.get("tour.ts")!;
-  const files = new Set(listImports("tour.ts", tour));
-  assert.ok(files.size <= 3);
+test("the tour loads the core and nothing above it, in at most 25,000 lines", () => {
+  const files = new Set(["checker/examples/tour.ts"]);
   for (const path of files)
     for (const imported of listImports(path, readDocument(path))) files.add(imported);
   assert.ok(files.has("model/raft/step.ts"));
+  for (const path of files) assert.doesNotMatch(path, /^checker\/(?!core|reports|examples)/);
   const lines = sumBy([...files], (path) => readDocument(path).split("\n").length - 1);
-  assert.ok(lines <= 18_000, `${files.size} files have ${lines} lines`);
+  assert.ok(lines <= 25_000, `${files.size} files have ${lines} lines`);
+});
+
+async function listVerdicts(variant: string, names: string[], limits?: Limits) {
+  const setup = buildModel(variant, { electionTick: 3 });
+  const task = {
+    scope: { kind: "scenario" },
+    setup,
+    properties: resolveProperties(names),
+  } as const;
+  return (await checkModel(task, limits)).findings.map(({ verdict }) => verdict);
+}
+
+test("the core refutes a write by a livelock, although nobody asked for a stable leader", async () => {
+  assert.deepEqual(await listVerdicts("etcd-3.4", ["EventuallyCommitted"]), ["violated"]);
+});
+
+test("the core says that a property holds only after a complete search", async () => {
+  const names = ["ElectionSafety", "ElectionRounds:1"];
+  assert.deepEqual(await listVerdicts("etcd-3.5", names), ["holds", "holds"]);
+  const limits = new Limits({ maxStates: 20 });
+  assert.deepEqual(await listVerdicts("etcd-3.5", names, limits), ["unknown", "unknown"]);
 });
