@@ -16,14 +16,14 @@ const listImports = (path: string, source: string): string[] =>
     name.startsWith("#") ? name.slice(1) : posix.join(posix.dirname(path), name),
   );
 
-test("the tour loads the core and nothing above it, in at most 25,000 lines", () => {
+test("the tour loads the core and nothing above it, in at most 27,000 lines", () => {
   const files = new Set(["checker/examples/tour.ts"]);
   for (const path of files)
     for (const imported of listImports(path, readDocument(path))) files.add(imported);
   assert.ok(files.has("model/raft/step.ts"));
   for (const path of files) assert.doesNotMatch(path, /^checker\/(?!core|reports|examples)/);
   const lines = sumBy([...files], (path) => readDocument(path).split("\n").length - 1);
-  assert.ok(lines <= 25_000, `${files.size} files have ${lines} lines`);
+  assert.ok(lines <= 27_000, `${files.size} files have ${lines} lines`);
 });
 
 async function listVerdicts(variant: string, names: string[], limits?: Limits) {

@@ -1,9 +1,11 @@
 /** Declares and parses the options that several commands share. */
 
+import { existsSync } from "node:fs";
+
 import { InvalidArgumentError, Option, type Command } from "commander";
 import Type from "typebox";
 
-import type { Scenario } from "#model/cluster/scenarios.ts";
+import { rangePattern, type ParameterValue } from "#checker/plan/comparison.ts";
 import { optionGroups, toFlagName } from "#checker/plan/options/flags.ts";
 import { parseDurationMs } from "#traces/util/duration.ts";
 import { modelOptionSchemas } from "#checker/plan/options/schema.ts";
@@ -75,13 +77,23 @@ const timeParsers: Readonly<Record<string, (text: string) => number | string>> =
   heartbeatInterval: parseWholeMilliseconds,
   electionTimeout: parseWholeMilliseconds,
   latency: (text) => (/^0(\.0+)?(m?s)?$/.test(text) ? 0 : (parseDurationMs(text, "ms") ?? text)),
-  maxSeconds: parseDurationSeconds,
 };
+
+/** Returns a parser for an option of which each value makes a row. It leaves a range such as 3..5 as it is. */
+export const collectRowValues =
+  (parse: (text: string) => ParameterValue) =>
+  (text: string, previous: readonly ParameterValue[] = []): ParameterValue[] => {
+    // The name of a file may have a comma.
+    const items = existsSync(text) ? [text] : collectRepeatedOption(text);
+    return [...previous, ...items.map((item) => (rangePattern.test(item) ? item : parse(item)))];
+  };
 
 /** The form of a flag's argument follows from the schema of its option, unless it is a time. */
 function addFlags(command: Command, name: string, help: string): Command {
   const [flag, negation] = [`--${toFlagName(name)}`, `--no-${toFlagName(name)}`];
-  if (name in timeParsers) return command.option(`${flag} <time>`, help, timeParsers[name]!);
+  if (name in timeParsers)
+    return command.option(`${flag} <time>`, help, collectRowValues(timeParsers[name]!));
+  if (name === "maxSeconds") return command.option(`${flag} <time>`, help, parseDurationSeconds);
   if (name === "maxStates") return command.option(`${flag} <n>`, help, createIntegerParser(1));
   if (name === "preVote")
     return command.option(flag, `enable ${help}`).option(negation, `disable ${help}`);
@@ -90,7 +102,8 @@ function addFlags(command: Command, name: string, help: string): Command {
     return command.option(negation, help).setOptionValue(name, undefined);
   const schema = modelOptionSchemas[name as keyof typeof modelOptionSchemas];
   if (Type.IsBoolean(schema)) return command.option(flag, help);
-  if (name === "scenario" || "enum" in schema) return command.option(`${flag} <name>`, help);
+  if (name === "scenario" || "enum" in schema)
+    return command.option(`${flag} <name>`, help, collectRowValues(String));
   if (Type.IsArray(schema)) {
     const option = new Option(`${flag} <list>`, help).argParser(collectRepeatedOption);
     // Commander would take --no-reduction for the negation of a switch.
@@ -98,7 +111,11 @@ function addFlags(command: Command, name: string, help: string): Command {
     return command.addOption(option);
   }
   const parseCount = (text: string) => (/^\d+$/.test(text) ? Number(text) : text);
-  return command.option(`${name === "members" ? "--nodes, " : ""}${flag} <n>`, help, parseCount);
+  return command.option(
+    `${name === "members" ? "--nodes, " : ""}${flag} <n>`,
+    help,
+    collectRowValues(parseCount),
+  );
 }
 
 /** Adds the options that supply what logs may not state. */
@@ -110,18 +127,3 @@ export const addLogOptions = (command: Command): Command =>
       collectRepeatedOption,
     )
     .setOptionValue("member", []);
-
-/** etcd's server does not start with a shorter election timeout. */
-export const minServerElectionTick = 5;
-
-/** Lists what may surprise a user who gave the scenario's election timeout as a time. */
-export function listTimeoutNotes(givenMs: unknown, { electionTick, tickMs }: Scenario): string[] {
-  if (typeof givenMs !== "number") return [];
-  const timeout = `an election timeout of ${givenMs} ms`;
-  const notes: string[] = [];
-  if (givenMs !== electionTick * tickMs)
-    notes.push(`${timeout} is rounded down to ${electionTick} ticks of ${tickMs} ms.`);
-  if (electionTick < minServerElectionTick)
-    notes.push(`etcd's server refuses ${timeout} (< ${minServerElectionTick} × ${tickMs} ms).`);
-  return notes;
-}

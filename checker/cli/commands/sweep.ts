@@ -6,12 +6,12 @@
 import { availableParallelism } from "node:os";
 
 import { Option, type Command } from "commander";
-import { compact, groupBy, intersection, sumBy, uniq, uniqBy } from "es-toolkit";
+import { at, sumBy, uniq, uniqBy, without } from "es-toolkit";
 
 import { serializeQuorateDocument } from "#traces/format/write.ts";
-import type { SweepReport, SweepCell, SweepParameterName } from "#checker/cli/sweep/schema.ts";
+import type { SweepReport, SweepCell } from "#checker/cli/sweep/schema.ts";
 import { formatChance, formatEstimate } from "#checker/reports/estimate.ts";
-import { formatCountWithNoun, wrapText } from "#traces/util/format.ts";
+import { formatCountWithNoun } from "#traces/util/format.ts";
 import { resolveVariant } from "#checker/plan/options/setup.ts";
 import { createThreadPoolExecutor, type JobOutcome } from "#checker/cli/sweep/executor.ts";
 import { readSweepPlan, type SweepJob } from "#checker/cli/sweep/plan.ts";
@@ -22,28 +22,29 @@ import {
   addQuietOption,
   createFormatOption,
   createIntegerParser,
-  listTimeoutNotes,
-  minServerElectionTick,
   type CommandContext,
 } from "./options.ts";
 import { createInterruptSignal, createProgressReporter } from "#checker/cli/output/supervisor.ts";
+import { formatCsvTable, type TextTable } from "#checker/cli/output/table.ts";
+import { applyLabel, labelRows, listVariedParameters } from "#checker/plan/comparison.ts";
+import { listTimeoutNotes } from "#checker/plan/options/timers.ts";
+import { exitCodes } from "#checker/plan/verdict.ts";
+import { isOnlyEstimated, summarizeCheck } from "#checker/plan/summary.ts";
+import { formatVerdict, joinParagraphs } from "#checker/cli/output/check-report.ts";
 import {
-  formatCsvTable,
-  formatSplitTable,
-  type Cell,
-  type TextTable,
-} from "#checker/cli/output/table.ts";
-import { exitCodes, decideVerdict } from "#checker/plan/verdict.ts";
-import { summarizeCheck, type TaskResult } from "#checker/cli/output/summary.ts";
-import { describeCell } from "#checker/cli/output/check-report.ts";
+  formatComparison,
+  tabulateComparison,
+  type ComparedCheck,
+  type ComparisonCell,
+} from "#checker/cli/output/comparison.ts";
+import { describeSkipped } from "#checker/cli/output/headline.ts";
 import {
-  toVerdictCell,
   describeResult,
-  formatAssumptions,
   listQualifications,
   notePowerLosses,
 } from "#checker/cli/output/result-text.ts";
-import { summarySeparator } from "#checker/reports/check.ts";
+import { labelSeparator, type CheckReport } from "#checker/reports/check.ts";
+import { groupToMap } from "#traces/util/group.ts";
 
 interface SweepCommandOptions {
   readonly jobs?: number;
@@ -116,39 +117,33 @@ async function runWorkerCommand(options: SweepCommandOptions): Promise<void> {
 async function runSweepCommand(
   path: string,
   options: SweepCommandOptions,
-  { out, note }: CommandContext,
+  { out }: CommandContext,
 ): Promise<number> {
   if (options.variant !== undefined)
     throw new UsageError("--variant has no effect without --worker. List variants in the plan.");
   if (options.jobs !== undefined && options.queue !== undefined)
     throw new UsageError("--jobs has no effect with a queue. Give it to each worker instead.");
-  const { report, hasUsageError } = await runSweepJobs(path, options, note);
+  const { report, labels, hasUsageError } = await runSweepJobs(path, options);
   const formatters = {
     json: () => serializeQuorateDocument(report).trimEnd(),
-    csv: () => formatCsvTable(buildSweepTable(report, true)),
-    text: () =>
-      [
-        ...formatSplitTable(buildSweepTable(report, false), listVariedParameters(report).length),
-        "",
-        ...formatAssumptions(report.cells.flatMap(({ result }) => result?.results ?? [])),
-        ...formatSweepBounds(report),
-        ...formatFooter(report),
-      ].join("\n"),
+    csv: () => formatCsvTable(buildCsvTable(report.cells, labels)),
+    text: () => formatSweep(report, labels).join("\n"),
   };
   out(formatters[options.format]());
   if (hasUsageError) return 2;
-  const codes = report.cells.map(({ result }) => (result === null ? 3 : exitCodes[result.verdict]));
-  return [1, 3].find((code) => codes.some((found) => found === code)) ?? 0;
+  return exitCodes[decideSweep(report)];
+}
+
+function decideSweep({ cells }: SweepReport): CheckReport["verdict"] {
+  const verdicts = cells.map(({ result }) => result?.verdict ?? "unknown");
+  return (["fail", "unknown"] as const).find((each) => verdicts.includes(each)) ?? "pass";
 }
 
 async function runSweepJobs(
   path: string,
   { jobs = availableParallelism(), queue, store: directory, quiet }: SweepCommandOptions,
-  note: CommandContext["note"],
-): Promise<{ report: SweepReport; hasUsageError: boolean }> {
+): Promise<{ report: SweepReport; labels: string[]; hasUsageError: boolean }> {
   const { plan, cells } = loadUserFile("sweep plan", () => readSweepPlan(path));
-  for (const { parameters, tasks } of cells)
-    listTimeoutNotes(parameters.electionTimeout, tasks[0]!.setup.scenario).forEach(note);
   const sourceVersion = getQuorateSourceHash();
   const store = openResultCache(directory, sourceVersion);
   const startMs = performance.now();
@@ -188,84 +183,77 @@ async function runSweepJobs(
     })),
     run: { uncachedJobs: missing.length, elapsedMs: Math.round(performance.now() - startMs) },
   };
-  return { report, hasUsageError };
-}
-
-function formatFooter({ cells, run = {} }: SweepReport): readonly string[] {
-  const failures = new Set(cells.flatMap(({ error = [] }) => error));
-  const seconds = (Number(run["elapsedMs"]) / 1000).toFixed(1);
-  return [
-    ...[...failures].map((message) => `A job failed: ${message}`),
-    `The sweep of ${formatCountWithNoun(new Set(cells.map(({ id }) => id)).size, "job")} (${run["uncachedJobs"]} not cached) took ${seconds} s.`,
-  ];
-}
-
-/**
- * Lists the parameters whose values differ between the cells of a sweep. A cell is one combination
- * of parameter values. The properties are left out, because each has a column of its own.
- */
-function listVariedParameters({ cells }: SweepReport): SweepParameterName[] {
-  const names = cells.flatMap(({ parameters }) => Object.keys(parameters) as SweepParameterName[]);
-  return uniq(names).filter(
-    (name) =>
-      name !== "property" && new Set(cells.map(({ parameters }) => parameters[name])).size > 1,
+  const variants = cells.map(({ tasks }) => tasks[0]!.setup.variant.name);
+  const labels = labelRows(
+    cells.map(({ parameters }) => parameters),
+    variants,
   );
+  return { report, labels, hasUsageError };
 }
 
-/** Formats, for each scope, the bounds that its rows share. The others follow from the parameters. */
-function formatSweepBounds({ cells }: SweepReport): string[] {
-  const tasks = cells
-    .flatMap(({ result }) => result?.tasks ?? [])
-    .filter(({ kind }) => kind !== "everydayFault");
-  const groups = groupBy(
-    tasks,
-    (task) => `${task.kind === "latency" ? "Simulation of" : "Bounds of"} ${task.label}`,
-  );
-  return Object.entries(groups).flatMap(([title, group]) => {
-    const shared = group
-      .map(({ assumptions }) => assumptions.summary.split(summarySeparator))
-      .reduce(intersection);
-    return wrapText(`${title}: ${shared.join(summarySeparator)}`, "", "  ");
+/** Lists the checks that have a result, each under the label of its row. */
+const listChecks = (cells: readonly SweepCell[], labels: readonly string[]): ComparedCheck[] =>
+  cells.flatMap(({ result }, i) => {
+    const report = result && applyLabel(result, labels[i]!);
+    return report ? { ...summarizeCheck(report).variants[0]!, report } : [];
   });
-}
 
-/** Builds a table with one row for each combination of the parameters. */
-function buildSweepTable(report: SweepReport, isCsv: boolean): TextTable {
-  const varied = listVariedParameters(report);
-  const listValues = ({ parameters }: SweepCell) =>
-    varied.map((name) => String(parameters[name] ?? ""));
-  const groups = Object.values(groupBy(report.cells, (cell) => JSON.stringify(listValues(cell))));
-  const measurements = groups.map(
-    (cells) => new Map([...listMeasurements(cells, isCsv), ...listTimeoutCaveats(cells[0]!)]),
-  );
-  const measures = uniq(measurements.flatMap((row) => [...row.keys()]));
-  return {
-    head: [...varied, ...measures, ...(isCsv ? ["states"] : [])],
-    rows: groups.map((cells, i) => [
-      ...listValues(renameVariant(cells[0]!)),
-      ...measures.map((name) => measurements[i]!.get(name) ?? ""),
-      ...(isCsv ? [formatStates(cells)] : []),
-    ]),
-  };
-}
-
-/** Returns a column for a row whose timeout is not one with which etcd would run. */
-function listTimeoutCaveats({ parameters, result }: SweepCell): [string, string][] {
-  const scenario = result?.tasks[0]?.scenarioSettings;
-  if (scenario === undefined || typeof parameters.electionTimeout !== "number") return [];
-  const usedMs = scenario.electionTick * scenario.tickMs;
-  const caveats = compact([
-    scenario.electionTick < minServerElectionTick && "etcd refuses it",
-    usedMs !== parameters.electionTimeout && `run as ${usedMs} ms`,
+function formatSweep(report: SweepReport, labels: readonly string[]): string[] {
+  const { cells, run = {} } = report;
+  const checks = listChecks(cells, labels);
+  const missing = cells.flatMap(({ result, error }, i) => {
+    if (result !== null) return [];
+    return `${labels[i]}: ${error === undefined ? "not run" : `the job failed: ${error}`}`;
+  });
+  const verdict = decideSweep(report);
+  const count = cells.filter(({ result }) => (result?.verdict ?? "unknown") === verdict).length;
+  const outcome = { pass: "passed", fail: "found a violation", unknown: "stayed undecided" };
+  const answer = `${count} of ${formatCountWithNoun(cells.length, "check")} ${outcome[verdict]}.`;
+  const isEstimate = verdict === "pass" && checks.every(isOnlyEstimated);
+  const jobs = formatCountWithNoun(uniqBy(cells, ({ id }) => id).length, "job");
+  const seconds = (Number(run["elapsedMs"]) / 1000).toFixed(1);
+  return joinParagraphs([
+    isEstimate
+      ? ["Estimated time until a leader is stable."]
+      : formatVerdict(
+          { verdict },
+          answer + describeSkipped(checks.flatMap(({ results }) => results)),
+        ),
+    ...formatComparison(checks),
+    [...missing, `The sweep of ${jobs} (${run["uncachedJobs"]} not cached) took ${seconds} s.`],
   ]);
-  return caveats.length === 0 ? [] : [["timeout", caveats.join("; ")]];
 }
 
-/** Names the variant as `check` does if a parameter overrides its PreVote. */
-function renameVariant(cell: SweepCell): SweepCell {
-  const variant = cell.result?.results[0]?.variant;
-  if (variant === undefined || cell.parameters.preVote === undefined) return cell;
-  return { ...cell, parameters: { ...cell.parameters, variant } };
+/** Returns the table of the comparison, with a column for each parameter and each figure. */
+function buildCsvTable(cells: readonly SweepCell[], labels: readonly string[]): TextTable {
+  const varied = without(
+    listVariedParameters(cells.map(({ parameters }) => parameters)),
+    "property",
+  );
+  const rows = [...groupToMap([...cells.keys()], (i) => labels[i]!)].map(([label, indexes]) => {
+    const own = at(cells, indexes);
+    const { titles, rows } = tabulateComparison(listChecks(own, at(labels, indexes)));
+    const { parameters, result } = own[0]!;
+    const named =
+      parameters.preVote === undefined
+        ? parameters
+        : { ...parameters, variant: label.split(labelSeparator)[0] };
+    const row = new Map([
+      ...varied.map((name): [string, string] => [name, String(named[name] ?? "")]),
+      ...titles.flatMap((title, i) => listCsvFields(title, rows[0]!.cells[i]!)),
+    ]);
+    const scenario = result?.tasks[0]?.scenarioSettings;
+    const caveats = scenario ? listTimeoutNotes(parameters.electionTimeout, scenario) : [];
+    if (caveats.length > 0) row.set("timeout", caveats.join("; "));
+    const missing = own.find((cell) => cell.result === null);
+    if (missing) row.set("job", missing.error === undefined ? "not run" : "failed");
+    return { row, states: formatStates(own) };
+  });
+  const names = uniq(rows.flatMap(({ row }) => [...row.keys()]));
+  return {
+    head: [...names, "states"],
+    rows: rows.map(({ row, states }) => [...names.map((name) => row.get(name) ?? ""), states]),
+  };
 }
 
 /** Counts the states of the searches. A sample has steps instead. */
@@ -281,40 +269,18 @@ function formatStates(cells: readonly SweepCell[]): string {
   return isStopped ? `${states} (incomplete)` : String(states);
 }
 
-/** Returns the columns of one row. If several of its checks have a column, that shows the worst result. */
-function listMeasurements(cells: readonly SweepCell[], isCsv: boolean): [string, Cell][] {
-  const rows = cells.flatMap(({ result }) =>
-    result ? summarizeCheck(result).variants[0]!.rows : [],
-  );
-  const measured = Object.values(groupBy(rows, ({ title }) => title)).flatMap((group) => {
-    const title = group[0]!.topic === "safety" ? "safety" : group[0]!.title;
-    const answered = group.filter(describeCell);
-    const { culprit } = decideVerdict(answered.map(({ evidence }) => evidence[0]!));
-    const row = answered.find(({ evidence }) => evidence[0] === culprit) ?? answered.at(-1);
-    if (row === undefined) return [[title, "not checked"] satisfies [string, Cell]];
-    if (row.topic === "property" && !row.evidence[0]!.optional)
-      return listResultCells(row.evidence[0]!, isCsv);
-    const cell = describeCell(row)!;
-    const text = [cell.text, ...notePowerLosses(row.evidence[0]!)].join("; ");
-    return [[title, { ...cell, text }] satisfies [string, Cell]];
-  });
-  const missing = cells.find(({ result }) => result === null);
-  if (missing === undefined) return measured;
-  const failure = { text: "failed", verdict: "violated" } as const;
-  return [...measured, ["job", missing.error === undefined ? "not run" : failure]];
-}
-
-/** Returns the title and text of each column of a result. In CSV, a value without conditions stands alone. */
-function listResultCells(result: TaskResult, isCsv: boolean): [string, Cell][] {
+/** Returns the titles and texts of a cell. A value without conditions stands alone. */
+function listCsvFields(title: string, { text, result }: ComparisonCell): [string, string][] {
+  if (result?.property !== title || result.optional) {
+    const conditions = result ? notePowerLosses(result) : [];
+    return [[title === "Safety" ? "safety" : title, [text, ...conditions].join("; ")]];
+  }
   const { property, verdict, worst, recovery } = result;
   const isPlain = listQualifications(result).length === 0 && !result.assumes;
-  if (isCsv && isPlain && verdict === "holds" && worst !== undefined)
-    return [[property, String(worst)]];
-  if (recovery !== undefined && recovery.unrecovered.value > 0) {
-    const text = `${verdict}, ${formatChance(recovery.unrecovered)} do not recover`;
-    return [[property, { verdict, text }]];
-  }
-  if (verdict !== "estimated") return [[property, toVerdictCell(result, describeResult(result))]];
+  if (isPlain && verdict === "holds" && worst !== undefined) return [[property, String(worst)]];
+  if (recovery !== undefined && recovery.unrecovered.value > 0)
+    return [[property, `${verdict}, ${formatChance(recovery.unrecovered)} do not recover`]];
+  if (verdict !== "estimated") return [[property, describeResult(result)]];
   const { atLeast, meanMs, p99Ms } = recovery!;
   if (atLeast[0] !== undefined) return [[property, formatChance(atLeast[0].chance)]];
   return [

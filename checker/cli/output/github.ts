@@ -5,7 +5,7 @@ import { stripVTControlCharacters } from "node:util";
 import type { CheckReport } from "#checker/reports/check.ts";
 import { formatTaskBounds } from "./bounds.ts";
 import { listObstacles, isInconclusiveVerdict } from "#checker/plan/verdict.ts";
-import { summarizeCheck, type TaskResult } from "./summary.ts";
+import { summarizeCheck, type TaskResult } from "#checker/plan/summary.ts";
 import { formatCheckReport } from "./check-report.ts";
 import { describeResult } from "./result-text.ts";
 

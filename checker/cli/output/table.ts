@@ -22,15 +22,18 @@ export interface TextTable {
 
 const columnGap = "  ";
 
-const measureColumns = ({ head, rows }: TextTable): number[] =>
-  head.map((title, i) => Math.max(title.length, ...rows.map((row) => textOf(row[i] ?? "").length)));
+/** A row with one cell is a heading, which may be wider than its column. */
+function measureColumns({ head, rows }: TextTable): number[] {
+  const measured = [head, ...rows.filter(({ length }) => length > 1)];
+  return head.map((_, i) => Math.max(...measured.map((row) => textOf(row[i] ?? "").length)));
+}
 
 /** Formats a table with aligned columns, coloring the verdicts if the output is a terminal. */
 export function formatTerminalTable(table: TextTable): string[] {
   const widths = measureColumns(table);
   const formatRow = (cells: readonly Cell[], paint: (cell: Cell) => string): string =>
     cells
-      .map((cell, i) => paint(cell) + " ".repeat(widths[i]! - textOf(cell).length))
+      .map((cell, i) => paint(cell) + "".padEnd(widths[i]! - textOf(cell).length))
       .join(columnGap)
       .trimEnd();
   return [

@@ -6,11 +6,7 @@
 import { mapValues } from "es-toolkit";
 import Type, { type TSchema } from "typebox";
 
-import {
-  searchLimitOptionSchemas,
-  scalarOptionSchemas,
-  type SearchLimitOptions,
-} from "#checker/plan/options/schema.ts";
+import { searchLimitOptionSchemas, type SearchLimitOptions } from "#checker/plan/options/schema.ts";
 import { checkReportSchema } from "#checker/reports/check.ts";
 import {
   partialObject,
@@ -22,32 +18,35 @@ import {
   type InferReadonly,
   withOptionalHeader,
 } from "#traces/format/shared-types.ts";
+import {
+  isListOption,
+  rangePattern,
+  rowOptionSchemas,
+  type ParameterName,
+  type ParameterValue,
+} from "#checker/plan/comparison.ts";
+
+const listSchema = Type.String({
+  description: "a comma-separated list",
+  minLength: 1,
+  maxLength: 1000,
+});
 
 /** The parameters that a plan may set, named after the command-line options. */
 const parameterSchemas = {
-  ...scalarOptionSchemas,
+  ...mapValues(rowOptionSchemas, (schema, name) => (isListOption(name) ? listSchema : schema)),
   variant: nameSchema,
   scenario: nameSchema,
-  property: Type.String({
-    description: "a comma-separated list of properties",
-    minLength: 1,
-    maxLength: 1000,
-  }),
-  noReduction: Type.String({ description: "a comma-separated list of reductions", maxLength: 100 }),
 };
-
-export type SweepParameterName = keyof typeof parameterSchemas;
-export type SweepParameterValue = string | number | boolean;
 
 const cellParameters = Type.Unsafe<
   Partial<
-    Record<SweepParameterName, SweepParameterValue> &
-      Record<"variant" | "scenario" | "property" | "noReduction", string>
+    Record<ParameterName, ParameterValue> & Record<"variant" | "scenario" | "property", string>
   >
 >(partialObject(parameterSchemas));
 export type SweepParameters = InferReadonly<typeof cellParameters>;
 
-const range = Type.String({ pattern: "^\\d{1,9}\\.\\.\\d{1,9}$" });
+const range = Type.String({ pattern: rangePattern.source });
 
 /** Extends a numeric schema to accept an inclusive range such as "3..20". */
 const allowRanges = (field: TSchema): TSchema => {
@@ -58,18 +57,16 @@ const allowRanges = (field: TSchema): TSchema => {
 };
 
 const mapParameters = (schemaOf: (field: TSchema) => TSchema) =>
-  partialObject(mapValues(parameterSchemas, (field) => schemaOf(field!)));
+  partialObject(mapValues(parameterSchemas, (field) => schemaOf(field)));
 
-const axes = Type.Unsafe<Partial<Record<SweepParameterName, SweepParameterValue[]>>>(
+const axes = Type.Unsafe<Partial<Record<ParameterName, ParameterValue[]>>>(
   mapParameters((field) =>
     Type.Array(allowRanges(field), { description: "a non-empty array", minItems: 1 }),
   ),
 );
 
 /** Matches the cells in which each listed parameter has one of the given values. */
-const cellFilter = Type.Unsafe<
-  Partial<Record<SweepParameterName, SweepParameterValue | SweepParameterValue[]>>
->(
+const cellFilter = Type.Unsafe<Partial<Record<ParameterName, ParameterValue | ParameterValue[]>>>(
   mapParameters((field) =>
     Type.Union([allowRanges(field), Type.Array(allowRanges(field))], {
       description: "a value, or an array of values",

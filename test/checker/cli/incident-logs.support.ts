@@ -19,7 +19,9 @@ export function runIncident(
 ) {
   const directory = createTempDirectory(context);
   for (const { name, text } of logs) writeFileSync(join(directory, name), text);
-  const options = ["--out", createTempDirectory(context), "--quiet"];
+  const options = ["--quiet"];
+  if (!flags.includes("--out") && !flags.includes("--no-out"))
+    options.push("--out", createTempDirectory(context));
   return runQuorate("incident", directory, ...options, ...flags);
 }
 

@@ -243,7 +243,8 @@ async function fuzzReport(random: SeededRandom): Promise<string | null> {
   };
   const report = {
     format: "quorate-report",
-    version: 3,
+    version: 4,
+    summary: [],
     traceDirectory: text(),
     tasks: [],
     explorations: [],

@@ -83,7 +83,8 @@ const exploration = fc.record(
 
 const report: fc.Arbitrary<CheckReport> = fc.record({
   format: fc.constant("quorate-report"),
-  version: fc.constant(3),
+  version: fc.constant(4),
+  summary: fc.constant([]),
   verdict: fc.constantFrom("pass", "fail", "unknown"),
   tasks: fc.constant([]),
   results: fc.array(result, { maxLength: 3 }),

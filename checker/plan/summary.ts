@@ -1,19 +1,22 @@
 /** Groups the results of a check into the rows that every format shows. */
 
-import { sortBy, uniq } from "es-toolkit";
+import { sortBy, sumBy, uniq } from "es-toolkit";
 
-import type { TaskSummary, CheckReport, PropertyResult } from "#checker/reports/check.ts";
+import {
+  summarizedFields,
+  type CheckReport,
+  type PropertyResult,
+  type PropertySummary,
+  type RowSummary,
+  type TaskSummary,
+} from "#checker/reports/check.ts";
 import { groupToMap } from "#traces/util/group.ts";
+import { pickDefined } from "#traces/util/pick-defined.ts";
 import { isSampledScope } from "#checker/core/findings/method.ts";
 import { linearizableReadsInvariant } from "#checker/core/properties/invariants.ts";
 import { findProperty, safetyProperties } from "#checker/core/properties/properties.ts";
-import { isEverydayFault } from "#checker/plan/everyday-faults.ts";
-import {
-  decideVerdict,
-  isSafetyResult,
-  listObstacles,
-  sortByImportance,
-} from "#checker/plan/verdict.ts";
+import { isEverydayFault } from "./everyday-faults.ts";
+import { decideVerdict, isSafetyResult, listObstacles, sortByImportance } from "./verdict.ts";
 
 /** A result, and what the report says about its task, unless it was not checked. */
 export interface TaskResult extends PropertyResult {
@@ -104,7 +107,7 @@ export const isTimedSample = ({ task }: Pick<TaskResult, "task">): boolean =>
 export const isSharedWithBase = ({ base }: PropertyResult): boolean => base?.verdict === "violated";
 
 /** Tests whether all that was asked for is an estimate, which neither passes nor fails. */
-export const isOnlyEstimated = ({ verdict, results }: CheckSummary): boolean =>
+export const isOnlyEstimated = ({ verdict, results }: Omit<CheckSummary, "variants">): boolean =>
   verdict === "pass" && results.every((each) => each.verdict === "estimated" || isSkipped(each));
 
 function listRows(results: readonly TaskResult[]): SummaryRow[] {
@@ -132,19 +135,91 @@ function listRows(results: readonly TaskResult[]): SummaryRow[] {
   }
   const groups = groupToMap(results, (result) => classify(result).title);
   const rows = [...groups.values()].map((group): SummaryRow => {
-    const row = { ...classify(group[0]!), results: group };
-    const [first] = sortByImportance(group.filter((result) => obstacles.includes(result)));
-    if (first?.verdict === "violated") return { ...row, evidence: [first] };
-    const rest = selectSupport(selectOnePerTask(group).filter(saysSomething)).filter(
-      (result) => !first || (row.topic !== "everydayFaults" && !isSameTask(result, first)),
-    );
-    return { ...row, evidence: first && saysSomething(first) ? [first, ...rest] : rest };
+    return { ...classify(group[0]!), results: group, evidence: selectEvidence(group, obstacles) };
   });
   const requested = results.filter(({ role }) => role !== "added");
   return sortBy(rows, [
     ({ topic }) => topics.indexOf(topic),
     (row) => [...requested, ...results].findIndex((result) => row.results.includes(result)),
   ]);
+}
+
+const isOfEverydayFault = ({ taskId }: TaskResult): boolean => isEverydayFault({ id: taskId });
+
+function selectEvidence(group: readonly TaskResult[], obstacles: readonly TaskResult[]) {
+  const [first] = sortByImportance(group.filter((result) => obstacles.includes(result)));
+  if (first?.verdict === "violated") return [first];
+  const rest = selectSupport(selectOnePerTask(group).filter(saysSomething)).filter(
+    (result) => !first || (!isOfEverydayFault(first) && !isSameTask(result, first)),
+  );
+  return first && saysSomething(first) ? [first, ...rest] : rest;
+}
+
+/**
+ * Returns the one result that can stand for a row, if any. A bare verdict cannot say that it is from a
+ * faster network than the options ask for, so only a violation counts in that case.
+ */
+export function findVerdict({
+  evidence: [first],
+  results,
+}: Pick<SummaryRow, "evidence" | "results">) {
+  const isOutOfReach = ({ notChecked }: TaskResult) =>
+    notChecked === "untimed" || notChecked === "tooLarge";
+  const isMilder = first?.task?.without !== undefined || results.some(isOutOfReach);
+  return isMilder && first?.verdict !== "violated" ? undefined : first;
+}
+
+type Checked = Pick<CheckReport, "results" | "tasks" | "explorations">;
+
+/** Reduces the check of one variant to one verdict for each property. */
+export function summarizeRow(checked: Checked): RowSummary {
+  const { verdict, culprit, results } = summarizeCheck(checked);
+  const obstacles = listObstacles(results);
+  const properties = [...groupToMap(results, ({ property }) => property)].map(
+    ([name, group]) => [name, summarizeProperty(group, obstacles)] as const,
+  );
+  return {
+    label: results[0]!.variant,
+    verdict,
+    ...(culprit && { culprit: culprit.property }),
+    states: countSearchedStates(checked),
+    properties: Object.fromEntries(properties),
+  };
+}
+
+function summarizeProperty(
+  all: readonly TaskResult[],
+  obstacles: readonly TaskResult[],
+): PropertySummary {
+  // To hold after one everyday fault says little about a property that has a search of its own.
+  const own = all.filter((each) => !isOfEverydayFault(each) || obstacles.includes(each));
+  const results = own.length > 0 ? own : all;
+  const [obstacle] = sortByImportance(results.filter((each) => obstacles.includes(each)));
+  const best = obstacle ?? findVerdict({ results, evidence: selectEvidence(results, obstacles) });
+  if (best === undefined) {
+    const omitted = results.find(({ notChecked }) => notChecked) ?? results[0]!;
+    return { verdict: "not checked", scope: omitted.scope, ...pickDefined(omitted, ["reason"]) };
+  }
+  const { basis, task, trace, optional, verdict } = best;
+  const isSample = basis?.kind === "sample";
+  return {
+    verdict: optional && isSample && task?.kind !== "latency" ? "none found" : verdict,
+    ...pickDefined(best, summarizedFields),
+    scope: best.scope,
+    ...(basis && { basis: basis.kind }),
+    ...(basis && !isSample && { states: basis.states }),
+    ...(task && { bounds: task.assumptions.summary }),
+    ...(verdict === "violated" && trace && { counterexample: trace }),
+  };
+}
+
+/** Adds up the states of the exhaustive searches on which some results rest. */
+export function countSearchedStates({ results, explorations }: Omit<Checked, "tasks">): number {
+  const exhaustive = results.filter(({ basis }) => basis?.kind === "exhaustive");
+  const searches = explorations.filter((search) =>
+    exhaustive.some((each) => isSameTask(each, search) && each.method === search.method),
+  );
+  return sumBy(searches, ({ states }) => states);
 }
 
 const selectOnePerTask = (group: readonly TaskResult[]): TaskResult[] =>

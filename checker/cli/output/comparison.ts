@@ -1,0 +1,250 @@
+/** Formats a comparison, of `check` or of `sweep`: one table, and what its cells rest on. */
+
+import { compact, difference, intersection, uniq, uniqBy } from "es-toolkit";
+
+import { isSampledScope } from "#checker/core/findings/method.ts";
+import {
+  countSearchedStates,
+  findVerdict,
+  type SummaryRow,
+  type TaskResult,
+  type VariantSummary,
+} from "#checker/plan/summary.ts";
+import { decideVerdict } from "#checker/plan/verdict.ts";
+import { labelSeparator, summarySeparator, type CheckReport } from "#checker/reports/check.ts";
+import { formatEstimatedTime } from "#checker/reports/estimate.ts";
+import {
+  endSentence,
+  formatList,
+  formatWithThousandsSeparators,
+  wrapText,
+} from "#traces/util/format.ts";
+import { groupToMap } from "#traces/util/group.ts";
+import { explainCulprit, nameRows } from "./headline.ts";
+import {
+  describeEvidence,
+  formatAssumptions,
+  listQualifications,
+  notePowerLosses,
+} from "./result-text.ts";
+import {
+  describeRow,
+  formatFooter,
+  hasEvidence,
+  listNotes,
+  listOmissions,
+  selectShown,
+  survivesFaults,
+} from "./row-text.ts";
+import { formatSplitTable, type VerdictCell } from "./table.ts";
+
+/** A check, and the report that has its searches. The checks of a sweep that have one name share a row. */
+export type ComparedCheck = VariantSummary & { readonly report: CheckReport };
+
+export interface ComparisonCell extends VerdictCell {
+  /** The result that the cell shows. It is absent if the property was not checked. */
+  readonly result?: TaskResult;
+}
+
+const getTitle = ({ topic, title }: SummaryRow): string => (topic === "safety" ? "Safety" : title);
+
+/** Returns the table as data. The samples that found nothing have no column. */
+export function tabulateComparison(checks: readonly VariantSummary[]) {
+  const all = checks.flatMap(({ rows }) => rows).filter(hasEvidence);
+  const titles = uniq(all.filter(({ topic }) => topic !== "samples").map(getTitle));
+  const rows = [...groupToMap(checks, ({ name }) => name)].map(([label, group]) => {
+    const answers = group.flatMap((check) => check.rows);
+    return { label, cells: titles.map((title) => selectCell(answers, title)) };
+  });
+  return { titles, rows };
+}
+
+/** If several checks of a row have a column, its cell shows the worst result. */
+function selectCell(rows: readonly SummaryRow[], title: string): ComparisonCell {
+  let own = rows.filter((row) => getTitle(row) === title);
+  if (own.length === 0)
+    own = rows.filter(
+      ({ topic, results }) =>
+        topic === "samples" && results.some(({ property }) => property === title),
+    );
+  const answered = own.filter(findVerdict);
+  const { culprit } = decideVerdict(answered.map(({ evidence }) => evidence[0]!));
+  const row = answered.find(({ evidence }) => evidence[0] === culprit) ?? answered.at(-1);
+  if (row === undefined) return { text: own.length > 0 ? "not checked" : "-" };
+  const result = row.evidence[0]!;
+  if (result.verdict !== "estimated" || result.recovery!.atLeast.length > 0)
+    return { ...describeRow(row), result };
+  const { meanMs, p99Ms } = result.recovery!;
+  return { text: [meanMs, p99Ms].map((ms) => formatEstimatedTime(ms, 2)).join(" / "), result };
+}
+
+/** Returns the paragraphs that follow the answer. */
+export function formatComparison(checks: readonly ComparedCheck[]): string[][] {
+  const rows = checks.flatMap((check) => check.rows);
+  const cited = rows.flatMap((row) => (survivesFaults(row) ? row.results : row.evidence));
+  // The answer says all about a livelock in the scenario. Of other equal outcomes, one is explained.
+  const culprits = uniqBy(
+    compact(checks.map(({ culprit }) => culprit)),
+    ({ property, verdict, taskId }) => [property, verdict, taskId].join(),
+  ).filter(({ cause, task }) => cause !== "livelock" || task?.kind !== "scenario");
+  return [
+    [...formatTable(checks), ...formatAssumptions(cited)],
+    culprits.flatMap((each) => wrapText(endSentence(explainCulprit(each)), "", "  ")),
+    Object.entries(describeComparison(checks)).flatMap((section) => formatFooter(...section)),
+  ];
+}
+
+function formatTable(checks: readonly VariantSummary[]): string[] {
+  const { titles, rows } = tabulateComparison(checks);
+  if (titles.length === 0) return [];
+  // A title takes two lines, so that the usual ones fit in 80 columns.
+  const split = titles.map((title) => {
+    if (title === "RecoveryTime") return [title, "mean / 99 %"];
+    return /^([A-Z][a-z]{3,})(?: |(?=[A-Z]))(.{6,})$/.exec(title)?.slice(1) ?? ["", title];
+  });
+  const [head, second] = [0, 1].map((line) => ["", ...split.map((lines) => lines[line]!)]);
+  // For the same reason, a row shows only the end of its label, and the rest stands above it.
+  const labels = rows.map(({ label }) => label.split(labelSeparator));
+  const groups = labels.map((parts) => parts.slice(0, -1).join(labelSeparator));
+  const body = rows.flatMap(({ cells }, i) => {
+    const row = [`  ${labels[i]!.at(-1)}`, ...cells];
+    const beginsGroup = groups[i] !== groups[i - 1] && groups.some((each) => each !== groups[0]);
+    return beginsGroup ? [[groups[i]!], row] : [row];
+  });
+  const lines = formatSplitTable({ head: head!, rows: [second!, ...body] }, 1);
+  return lines[0] === "" ? lines.slice(1) : lines;
+}
+
+/** Returns what the cells rest on, as lists of phrases under their titles. */
+export function describeComparison(checks: readonly ComparedCheck[]): Record<string, string[]> {
+  const rows = checks.flatMap((check) => check.rows).filter(findVerdict);
+  const shown = rows.flatMap((row) =>
+    selectShown(row).map((result) => ({ ...result, title: getTitle(row) })),
+  );
+  const inScenario = shown.filter(({ task }) => task?.kind === "scenario");
+  const name = (some: readonly { variant: string }[]) =>
+    formatList(
+      nameRows(
+        some.map(({ variant }) => variant),
+        checks,
+      ),
+    );
+  const everyRow = name(checks.map((check) => ({ variant: check.name })));
+  /** Says each text once, after the columns and rows to which it applies. */
+  const attribute = (entries: readonly { variant: string; title?: string; text: string }[]) =>
+    [...groupToMap(entries, ({ text }) => text)].flatMap(([text, group]) => {
+      const columns = [...groupToMap(group, ({ title }) => title)];
+      return [...groupToMap(columns, ([, cells]) => name(cells))].map(([names, same]) => {
+        const titles = formatList(compact(same.map(([title]) => title)));
+        const subject = compact([titles, names !== everyRow && names]).join(" of ");
+        return compact([subject, text]).join(": ");
+      });
+    });
+  /** Lists the bounds of a result, apart from those of its row's scenario. */
+  const listOwnBounds = (result: TaskResult) =>
+    difference(
+      listBounds(result),
+      inScenario.filter(({ variant }) => variant === result.variant).flatMap(listBounds),
+    );
+  const proofs = shown.filter(
+    ({ verdict, basis }) => verdict === "holds" && basis!.kind === "proof",
+  );
+  const sampled = rows.filter(
+    (row) =>
+      survivesFaults(row) || (row.evidence[0]!.optional && isSampledScope(row.evidence[0]!.task!)),
+  );
+  const simulations = shown.filter(({ task }) => task?.kind === "latency");
+  const notes = checks.flatMap(({ rows, culprit, report }) =>
+    rows.filter(hasEvidence).flatMap((row) => listNotes(row, culprit, report)),
+  );
+  const conditions = shown.flatMap((each) =>
+    [...listQualifications(each), ...notePowerLosses(each)].map((text) => ({ ...each, text })),
+  );
+  return {
+    Checked: [
+      ...attribute(
+        separateSharedBounds(inScenario, (each) => [nameScenario(each), ...listBounds(each)]),
+      ),
+      ...describeSearches(checks, name),
+    ],
+    Proved: attribute(
+      proofs.map((each) => {
+        const where =
+          each.task!.kind === "scenario" ? "in the scenario" : describeEvidence(each, "");
+        return { ...each, text: [where, ...listOwnBounds(each)].join(summarySeparator) };
+      }),
+    ),
+    Tested: attribute(
+      sampled.map((row) => {
+        const { text, bases } = describeRow(row);
+        return {
+          variant: row.evidence[0]!.variant,
+          title: getTitle(row),
+          text: `${text} ${bases.join("; ")}`,
+        };
+      }),
+    ),
+    Times: attribute(
+      separateSharedBounds(simulations, (each) => ["simulated", ...listOwnBounds(each)]),
+    ),
+    Omitted: attribute(checks.flatMap(listOmissions)),
+    Note: attribute([...conditions, ...notes]),
+  };
+}
+
+/** Names the scenario of a result, unless the label of its row does. */
+function nameScenario({ variant, task }: TaskResult): string {
+  const isInLabel = variant
+    .split(labelSeparator)
+    .slice(1)
+    .some((part) => task!.label.includes(part));
+  return isInLabel && !task!.without ? "the row's scenario" : `the scenario ${task!.label}`;
+}
+
+const listBounds = ({ task }: TaskResult): string[] =>
+  task!.assumptions.summary.split(summarySeparator);
+
+/** A footer has a phrase for each of this many rows at most. */
+const maxDetailedRows = 6;
+
+/** Returns for each result the bounds that all of them have, and then its other bounds. */
+function separateSharedBounds(
+  results: readonly TaskResult[],
+  list: (result: TaskResult) => string[],
+) {
+  if (results.length === 0) return [];
+  const shared = results.map(list).reduce(intersection);
+  const describe = (select: typeof list) =>
+    results
+      .map((each) => ({ variant: each.variant, text: select(each).join(summarySeparator) }))
+      .filter(({ text }) => text !== "");
+  const own = describe((each) => difference(list(each), shared));
+  if (uniqBy(own, ({ text }) => text).length > maxDetailedRows)
+    return describe(() => [...shared, "--json has the other bounds of each row"]);
+  return [...describe(() => shared), ...own];
+}
+
+/** Says in which rows a search has covered the whole scenario, and how many states they took. */
+function describeSearches(
+  checks: readonly ComparedCheck[],
+  name: (rows: { variant: string }[]) => string,
+): string[] {
+  const isComplete = ({ task, basis, verdict }: TaskResult) =>
+    task?.kind === "scenario" &&
+    !task.without &&
+    basis?.kind === "exhaustive" &&
+    !basis.isPartial &&
+    verdict !== "unknown";
+  const searched = checks.filter(({ results }) => results.some(isComplete));
+  if (searched.length === 0) return [];
+  const counts = searched.map(({ results, report }) =>
+    countSearchedStates({ ...report, results: results.filter(isComplete) }),
+  );
+  const sizes =
+    counts.length > maxDetailedRows
+      ? `up to ${formatWithThousandsSeparators(Math.max(...counts))}`
+      : formatList(counts.map(formatWithThousandsSeparators));
+  const subject =
+    searched.length < checks.length ? `${name(searched.map(({ results }) => results[0]!))}: ` : "";
+  return [`${subject}every interleaving (${sizes} states)`];
+}

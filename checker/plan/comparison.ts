@@ -1,0 +1,158 @@
+/**
+ * Turns options into the rows of a comparison, and each row into a plan. The command, scripts and sweeps
+ * all come through here, so an option means the same in each.
+ */
+
+import { basename } from "node:path";
+
+import { cartesianProduct, difference, intersection, mapValues, range, uniq } from "es-toolkit";
+import Type, { type TSchema } from "typebox";
+
+import type { UserProperty } from "#checker/core/properties/user-property.ts";
+import { labelSeparator, type CheckReport } from "#checker/reports/check.ts";
+import type { RaftVariant } from "#model/cluster/variants.ts";
+import { toPlainLine } from "#traces/util/format.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { toFlagName } from "./options/flags.ts";
+import { modelOptionSchemas, selectionSchemas, type ModelOptions } from "./options/schema.ts";
+import { loadProperties } from "./options/user-files.ts";
+import { resolvePlan } from "./plan.ts";
+import type { Plan } from "./planned-task.ts";
+
+/** What one check asks, apart from its limits. */
+export interface Question extends ModelOptions {
+  readonly variant: string | RaftVariant;
+  readonly properties?: readonly (string | UserProperty)[];
+  readonly maxRounds?: number;
+  readonly skip?: readonly string[];
+}
+
+/** @throws UsageError as `resolvePlan` does. */
+export function planQuestion(question: Question, isCompared = false): Plan {
+  const { variant, properties = [], maxRounds, skip, ...model } = question;
+  return resolvePlan(variant, model, loadProperties(properties, maxRounds), skip, isCompared);
+}
+
+const { properties: property, ...otherSelections } = selectionSchemas;
+
+/** The options in which rows can differ, besides the variant. They are named after their flags. */
+export const rowOptionSchemas = { ...modelOptionSchemas, ...otherSelections, property };
+
+export type ParameterName = keyof typeof rowOptionSchemas | "variant";
+export type ParameterValue = string | number | boolean;
+
+/** The options of one row. As on the command line, commas separate the items of a list. */
+export type RowParameters = Readonly<Partial<Record<ParameterName, ParameterValue>>>;
+
+export const isListOption = (name: string): boolean =>
+  Type.IsArray(Reflect.get(rowOptionSchemas, name) as TSchema);
+
+/** The values are validated when the question is planned. */
+export function toQuestion(parameters: RowParameters) {
+  const { property: properties = [], ...rest } = mapValues(parameters, (value, name) =>
+    isListOption(name) ? String(value).split(",") : value,
+  );
+  return { ...rest, properties } as unknown as Question & { readonly variant: string };
+}
+
+/** All rows are planned in advance, so this limit bounds memory use. */
+const maxRows = 100_000;
+
+function assertAffordable(count: number, where: string): void {
+  if (count <= maxRows) return;
+  const [asked, limit] = [count, maxRows].map((each) => each.toLocaleString("en"));
+  throw new UsageError(`${where}: ${asked} cells exceed the limit of ${limit}. Use fewer values.`);
+}
+
+/** Returns every combination of the values, of which the first parameter's vary slowest. */
+export function expandMatrix(
+  matrix: Readonly<Partial<Record<ParameterName, readonly ParameterValue[]>>>,
+): RowParameters[] {
+  const axes = Object.entries(matrix).map(([name, values]) =>
+    uniq(values.flatMap(name === "set" ? expandChanges : expandRange)).map(
+      (value) => [name, value] as const,
+    ),
+  );
+  return combine(axes, "matrix").map((entries) => Object.fromEntries(entries));
+}
+
+function combine<Value>(axes: readonly Value[][], where: string): Value[][] {
+  assertAffordable(
+    axes.reduce((product, { length }) => product * length, 1),
+    where,
+  );
+  return cartesianProduct(...axes);
+}
+
+export const rangePattern = /^(\d{1,9})\.\.(\d{1,9})$/;
+
+/** Expands a range such as "3..20". Any other value is returned as a one-element list. */
+export function expandRange(value: ParameterValue): ParameterValue[] {
+  const [, from, to] = rangePattern.exec(String(value))?.map(Number) ?? [];
+  if (from === undefined || to === undefined) return [value];
+  if (to < from)
+    throw new UsageError(`"${value}": the end of a range must not be less than its start.`);
+  assertAffordable(to - from + 1, `"${value}"`);
+  return range(from, to + 1);
+}
+
+/** Expands "a.term=1,2,b.index=5" into "a.term=1,b.index=5" and "a.term=2,b.index=5". */
+function expandChanges(text: ParameterValue): string[] {
+  const byField = new Map<string, string[]>();
+  let field = "";
+  for (const item of String(text).split(",")) {
+    const valueStart = item.indexOf("=") + 1;
+    if (valueStart > 0) field = item.slice(0, valueStart);
+    const changes = expandRange(item.slice(valueStart)).map((value) => `${field}${value}`);
+    byField.set(field, [...(byField.get(field) ?? []), ...changes]);
+  }
+  return combine([...byField.values()], "--set").map((changes) => changes.join());
+}
+
+/** Lists the parameters whose values differ between some rows. */
+export const listVariedParameters = (rows: readonly RowParameters[]): ParameterName[] =>
+  uniq(rows.flatMap((row) => Object.keys(row) as ParameterName[])).filter((name) =>
+    rows.some((row) => row[name] !== rows[0]![name]),
+  );
+
+/**
+ * Names each row by its variant and what else sets it apart, as in "etcd-3.4 / members=5".
+ *
+ * @param variants - The name of each row's variant, once the options are applied.
+ */
+export function labelRows(rows: readonly RowParameters[], variants: readonly string[]): string[] {
+  const varied = listVariedParameters(rows);
+  const parts = rows.map((row) => varied.flatMap((name) => describeParameter(name, row[name])));
+  const shared = parts.reduce(intersection);
+  const label = (names: readonly unknown[], shorten: (part: string) => string = String) =>
+    parts.map((own, i) => [names[i], ...difference(own, shared).map(shorten)].join(labelSeparator));
+  // Only if names are ambiguous do the labels have the paths of the files.
+  const short = label(variants, (part) => basename(part));
+  const long = label(rows.map(({ variant }) => variant));
+  return (uniq(short).length < uniq(long).length ? long : short).map((each) => toPlainLine(each));
+}
+
+function describeParameter(name: ParameterName, value: ParameterValue | undefined): string[] {
+  // Each property has a column of its own.
+  if (value === undefined || name === "variant" || name === "property") return [];
+  if (name === "set") return String(value).split(",");
+  if (name === "scenario") return [String(value)];
+  if (name === "electionTimeout") return [`timeout=${Number(value) / 1000}s`];
+  if (name === "heartbeatInterval") return [`heartbeat=${value}ms`];
+  return [`${toFlagName(name)}=${value}${name === "latency" ? "ms" : ""}`];
+}
+
+/** Puts a row's label in the `variant` field, by which a report joins its results, tasks and searches. */
+export function applyLabel<Checked extends Pick<CheckReport, "results" | "tasks" | "explorations">>(
+  checked: Checked,
+  variant: string,
+): Checked {
+  const label = <Entry>(entries: readonly Entry[]) => entries.map((each) => ({ ...each, variant }));
+  const { results, tasks, explorations } = checked;
+  return {
+    ...checked,
+    results: label(results),
+    tasks: label(tasks),
+    explorations: label(explorations),
+  };
+}
