@@ -1,0 +1,191 @@
+/** The library's functions that analyze what real servers and their clients recorded. */
+
+import type { Trace } from "#traces/format/documents.ts";
+import type { LogValidationReport } from "#checker/reports/validation.ts";
+import type { ScenarioFile } from "#traces/format/input-files.ts";
+import {
+  searchLimitOptionSchemas,
+  modelOptionSchemas,
+  type SearchLimitOptions,
+} from "#checker/plan/options/schema.ts";
+import type { IncidentReport } from "#checker/reports/incident.ts";
+import type { LogHistory, MemberAlias } from "#traces/logs/history/history.ts";
+import { dataTypeNames, type LinearizabilityReport } from "#checker/reports/linearizability.ts";
+import { classifyFiles, isSkippedFile, readClientHistory } from "#checker/jepsen/client-files.ts";
+import type { HistoryReadingOptions } from "#checker/jepsen/client-history.ts";
+import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
+import { readHistoryFromFiles } from "#traces/logs/parse/read-logs.ts";
+import { answerTask } from "#checker/plan/answer.ts";
+import { defaultMaxSeconds, startLimits } from "#checker/plan/default-limits.ts";
+import { createOptionsValidator } from "#checker/plan/options/options-validator.ts";
+import {
+  checkIncident,
+  type IncidentOptions as OutageOptions,
+} from "#checker/incident/diagnosis/incident.ts";
+import { buildIncidentReport, listIncidentTraces } from "#checker/incident/render/report.ts";
+import { validateLogs } from "#checker/incident/invariants/validate.ts";
+import { listRepairNotes } from "#checker/incident/render/repairs.ts";
+import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";
+import { withEvents } from "#traces/render/counterexample.ts";
+import type { LogSource } from "#traces/logs/files/sources.ts";
+import { describeIncident } from "#checker/incident/render/findings.ts";
+import { stringSchema } from "./arguments.ts";
+
+/** How to read server logs. */
+export interface LogOptions {
+  /** Names for the members that the logs identify only by ID. */
+  readonly members?: readonly MemberAlias[];
+  /** The election timeout in ticks, if the logs do not state it. */
+  readonly electionTick?: number;
+  /** The time limit in seconds. What is not decided by then is "unknown". Default: 60. */
+  readonly maxSeconds?: number;
+}
+
+function assertLogSources(sources: readonly LogSource[], caller: string): void {
+  const items = {
+    type: ["string", "object"],
+    required: ["name"],
+    properties: { name: stringSchema, text: stringSchema },
+  };
+  createOptionsValidator(caller, { sources: { type: "array", items } }, ["sources"])({ sources });
+  const i = sources.findIndex(
+    (source) => typeof source !== "string" && !("text" in source || "chunks" in source),
+  );
+  if (i >= 0) throw new UsageError(`${caller}: sources[${i}]: missing required field "text".`);
+}
+
+const logOptionSchemas = {
+  members: {
+    type: "array",
+    items: { type: "object", required: ["name", "id"], additionalProperties: stringSchema },
+  },
+  electionTick: modelOptionSchemas.electionTick,
+  maxSeconds: searchLimitOptionSchemas.maxSeconds,
+};
+
+async function readLogs(
+  caller: string,
+  sources: readonly LogSource[],
+  { members = [] }: LogOptions,
+): Promise<LogHistory> {
+  assertLogSources(sources, caller);
+  return unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
+}
+
+/** The options of {@link incident}. `heartbeatInterval` is in milliseconds. */
+export interface IncidentOptions extends LogOptions, OutageOptions {}
+
+/** The result of {@link incident}. */
+export interface IncidentResult {
+  /** What `quorate incident --no-out --format json` prints. */
+  readonly report: IncidentReport;
+  /**
+   * The traces that were found: "incident" for the analyzed outage, "outage-N" for the others,
+   * "prevote" for the worst case with PreVote, "livelock", and "livelock-ID" for the other rows.
+   */
+  readonly traces: Readonly<Record<string, Trace>>;
+  /** The state at the start of the outage, for {@link check}, or null if it is unknown. */
+  readonly scenario: ScenarioFile | null;
+}
+
+const validateIncidentOptions = createOptionsValidator("options", {
+  ...logOptionSchemas,
+  outage: { type: "integer", minimum: 1 },
+  heartbeatInterval: modelOptionSchemas.heartbeatInterval,
+});
+
+/**
+ * Finds out why a cluster had no leader, and what would have helped, like `quorate
+ * incident`.
+ *
+ * @param sources - The logs of one cluster: paths of files or directories, or `{ name, text }` objects.
+ * @throws {@link UsageError} if an option is invalid, or the sources are unreadable or are not logs.
+ * @example
+ * ```ts
+ * const { report, traces } = await incident(["logs/"]);
+ * console.log(report.title, report.improvement?.conclusion, traces["incident"]?.steps.length);
+ * ```
+ */
+export async function incident(
+  sources: readonly LogSource[],
+  options: IncidentOptions = {},
+): Promise<IncidentResult> {
+  const settings = validateIncidentOptions(options);
+  const described = describeIncident(await readLogs("incident", sources, settings), settings);
+  const limits = startLimits({ maxSeconds: settings.maxSeconds ?? defaultMaxSeconds });
+  const analysis = await checkIncident(described, settings, [answerTask], limits);
+  return {
+    report: buildIncidentReport(analysis, null),
+    traces: Object.fromEntries(
+      listIncidentTraces(analysis).map(({ name, trace }) => [name, withEvents(trace)]),
+    ),
+    scenario: analysis.model?.scenario ?? null,
+  };
+}
+
+/** The options of {@link validate}. */
+export type ValidateOptions = Pick<LogOptions, "members">;
+
+const validateValidationOptions = createOptionsValidator("options", {
+  members: logOptionSchemas.members,
+});
+
+/**
+ * Checks Raft's invariants on the lines of server logs, like `quorate validate`.
+ *
+ * @param sources - As for {@link incident}.
+ * @returns The report, in which each violation has the lines that prove it.
+ * @throws {@link UsageError} if an option is invalid, or the sources are unreadable or are not logs.
+ * @example
+ * ```ts
+ * const { verdict, violations } = await validate(["logs/"]);
+ * ```
+ */
+export async function validate(
+  sources: readonly LogSource[],
+  options: ValidateOptions = {},
+): Promise<LogValidationReport> {
+  const history = await readLogs("validate", sources, validateValidationOptions(options));
+  const report = validateLogs(history);
+  return { ...report, notes: [...listRepairNotes(history), ...report.notes] };
+}
+
+/**
+ * Checks whether Jepsen histories are linearizable, like `quorate validate`.
+ *
+ * @param sources - Paths of files or directories, or `{ name, text }` objects. Each holds a history
+ *   in EDN, JSON or Jepsen's text log.
+ * @param options - How to read each history, and its limits. The default is 60 seconds.
+ * @returns A verdict for each history. A violation is a result, not an error.
+ * @throws {@link UsageError} if a history cannot be read, is malformed, or has an operation that
+ *   its data type lacks.
+ * @example
+ * ```ts
+ * const { histories } = await validateHistories(["history.edn"]);
+ * console.log(histories[0].verdict, histories[0].violations[0]?.possibleValues);
+ * ```
+ */
+export async function validateHistories(
+  sources: readonly LogSource[],
+  options: SearchLimitOptions & HistoryReadingOptions = {},
+): Promise<LinearizabilityReport> {
+  assertLogSources(sources, "validateHistories");
+  const settings = validateHistoryOptions(options);
+  const files = await classifyFiles(sources);
+  const skipped = files.filter(isSkippedFile).map(({ name }) => name);
+  if (skipped.length === files.length) throw new UsageError("sources: found no Jepsen history.");
+  const histories = [];
+  for (const file of files) {
+    if (isSkippedFile(file)) continue;
+    const history = await readClientHistory(file, settings);
+    histories.push(checkLinearizability(history, startLimits(settings)));
+  }
+  return { format: "quorate-linearizability", version: 2, histories, skipped };
+}
+
+const validateHistoryOptions = createOptionsValidator("options", {
+  ...searchLimitOptionSchemas,
+  dataType: { enum: dataTypeNames },
+  independent: { type: "boolean" },
+  initialValue: stringSchema,
+});
