@@ -10,6 +10,7 @@ import { findModuleScript } from "#checker/variants/load.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import { formatTraceAsLogLines } from "#traces/render/text-export.ts";
 import { formatTraceAsItf } from "#traces/render/itf.ts";
+import { quorateVersion } from "#traces/util/version.ts";
 
 interface ExportOptions {
   /** Where the result will be saved, if that is known. */
@@ -32,7 +33,7 @@ export interface TraceExporter {
 
 /** The output formats. The renderer of pages is loaded on demand. */
 export const traceExporters: readonly TraceExporter[] = [
-  { name: "log", description: "etcd's log lines", write: formatTraceAsLogLines },
+  { name: "log", description: "etcd's log lines", write: (trace) => `# quorate ${quorateVersion}\n${formatTraceAsLogLines(trace)}` },
   {
     name: "html",
     description: "a self-contained, interactive HTML report",

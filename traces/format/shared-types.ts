@@ -38,6 +38,8 @@ export const createDocumentSchema = <
       $schema: Type.Optional(Type.String()),
       format: Type.Literal(format),
       version: Type.Literal(version),
+      /** The release that wrote the document. */
+      quorateVersion: Type.Optional(nameSchema),
       ...fields,
     },
     {

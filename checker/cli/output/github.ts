@@ -8,6 +8,7 @@ import { listObstacles, isInconclusiveVerdict } from "#checker/plan/verdict.ts";
 import { summarizeCheck, type TaskResult } from "#checker/plan/summary.ts";
 import { formatCheckReport } from "./check-report.ts";
 import { describeResult } from "./result-text.ts";
+import { quorateVersion } from "#traces/util/version.ts";
 
 /**
  * Returns an error annotation for each violation, a warning for each other verdict that keeps the
@@ -19,6 +20,7 @@ export function formatGithubAnnotations(report: CheckReport): string {
   const paragraphs = [
     formatCheckReport(report, () => undefined, false),
     ...formatTaskBounds(report),
+    [`quorate ${quorateVersion}`],
   ];
   const notice = stripVTControlCharacters(paragraphs.map((lines) => lines.join("\n")).join("\n\n"));
   const unreached = report.tasks.flatMap((task) => task.unreached ?? []);

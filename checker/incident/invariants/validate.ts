@@ -6,6 +6,7 @@ import type { LogValidationReport } from "#checker/reports/validation.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { findInvariantViolationsInLogs, logInvariantNames } from "./log-invariants.ts";
+import { quorateVersion } from "#traces/util/version.ts";
 
 /** Counts the lines that an invariant can judge: those that state a term, or the loss of a log. */
 export const countLinesToValidate = ({ members }: LogHistory): number =>
@@ -41,7 +42,7 @@ export function validateLogs(history: LogHistory): LogValidationReport {
   const withoutViolation = notes.length > 0 ? "unknown" : "consistent";
   return {
     format: "quorate-validation",
-    version: 3,
+    version: 3, quorateVersion,
     verdict: violations.length > 0 ? "violated" : withoutViolation,
     invariants: logInvariantNames,
     lines,

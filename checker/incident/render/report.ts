@@ -19,6 +19,7 @@ import type { LogPageData } from "#traces/render/html/page-data.ts";
 import type { IncidentAnalysis } from "./findings.ts";
 import { buildLogTimeline } from "./from-logs.ts";
 import { describeReproduction } from "./reproduction.ts";
+import { quorateVersion } from "#traces/util/version.ts";
 
 export const isReportFileName = (name: string): boolean =>
   /^((index|logs)\.html|(outage|five-members)\.scenario\.json|(incident|prevote|(livelock|loop)(-[a-z-]+)?|outage-\d+)\.(html|trace\.json))$/.test(
@@ -41,7 +42,7 @@ export function buildIncidentReport(
     exists && directory !== null ? join(directory, name) : null;
   return {
     format: "quorate-incident",
-    version: 5,
+    version: 5, quorateVersion,
     title,
     ...findings,
     notes: modelError === undefined ? findings.notes : [...findings.notes, refusal],

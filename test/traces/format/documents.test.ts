@@ -15,6 +15,7 @@ import { parseTraceDocument } from "#traces/format/read.ts";
 import { serializeQuorateDocument, type QuorateDocument } from "#traces/format/write.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 import { parseByFormat } from "./schemas.ts";
+import { quorateVersion } from "#traces/util/version.ts";
 
 const count = fc.maxSafeNat();
 /** Generates names. It excludes "__proto__", which the parser rejects as a key. */
@@ -108,7 +109,7 @@ const variantFile: fc.Arbitrary<VariantFile & QuorateDocument> = fc.record({
 
 function assertRoundTrip(context: TestContext, arbitrary: fc.Arbitrary<QuorateDocument>): void {
   const roundTrips = fc.property(arbitrary, (document) => {
-    const value: unknown = JSON.parse(JSON.stringify(document));
+    const value: unknown = JSON.parse(JSON.stringify({ ...document, quorateVersion }));
     assert.deepEqual(parseByFormat(document.format, serializeQuorateDocument(document)), {
       ok: true,
       value,

@@ -8,7 +8,7 @@ import { pathToFileURL } from "node:url";
 import { Ajv2020 } from "ajv/dist/2020.js";
 import { test } from "vitest";
 
-import { schemasByFormat } from "./schemas.ts";
+import { schemasByFormat, toPublishedSchema } from "./schemas.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
@@ -20,7 +20,7 @@ test("the schema files are current", async () => {
   for (const schema of Object.values(schemasByFormat)) {
     const name = (schema as { $id?: string }).$id!;
     const path = join(directory, name);
-    const json = JSON.stringify(schema);
+    const json = JSON.stringify(toPublishedSchema(schema));
     if (process.env["UPDATE"] === "1") {
       const { format } = await import("prettier");
       writeFileSync(path, await format(json, { parser: "json", printWidth: 160 }));

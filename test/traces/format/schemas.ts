@@ -1,6 +1,8 @@
 /** Lists every format of document, for the tests that apply to all of them. */
 
-import { traceSchema } from "#traces/format/documents.ts";
+import { isPlainObject, mapValues, omit } from "es-toolkit";
+
+import { definingTraceFields, traceSchema } from "#traces/format/documents.ts";
 import { parseDocument, parseTraceDocument, type DocumentSchema } from "#traces/format/read.ts";
 import type { Result } from "#traces/util/result.ts";
 import { checkReportSchema } from "#checker/reports/check.ts";
@@ -26,3 +28,19 @@ export const parseByFormat = (format: string, text: string): Result<unknown> =>
   format === "quorate-trace"
     ? parseTraceDocument(text)
     : parseDocument(schemasByFormat[format]!, text);
+
+/**
+ * Returns a schema as traces/schema has it. The sources list every field that this release writes, but
+ * the published schema of an output must also accept those of later releases. That of a hand-written
+ * file, which may omit `format`, stays strict.
+ */
+export function toPublishedSchema(schema: DocumentSchema): unknown {
+  const strictFields = schema === traceSchema ? definingTraceFields : [];
+  function allowNewFields(part: unknown, name?: PropertyKey): unknown {
+    if (Array.isArray(part)) return part.map(allowNewFields);
+    if (!isPlainObject(part) || strictFields.includes(String(name))) return part;
+    const isStrict = part["additionalProperties"] === false;
+    return mapValues(isStrict ? omit(part, ["additionalProperties"]) : part, allowNewFields);
+  }
+  return schema.required.includes("format") ? allowNewFields(schema) : schema;
+}

@@ -6,11 +6,12 @@ import { test } from "vitest";
 
 import { readTraceFile, runReplayCommand } from "#checker/cli/commands/replay.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import { formatCounterexample } from "#traces/render/counterexample.ts";
+import { formatCounterexample, withEvents } from "#traces/render/counterexample.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
 import { renderTracePage } from "#checker/playground/page.ts";
 import { summarizeStepRanges } from "#traces/render/summarize.ts";
 import { formatLog, formatValue } from "#traces/render/values.ts";
+import { getTraceTimeline } from "#traces/render/html/page-data.ts";
 
 const path = "traces/examples/livelock.trace.json";
 const livelock = readTraceFile(path);
@@ -20,6 +21,19 @@ test("a cycle appears once, without its earlier repetitions", () => {
   assert.ok(lines.length <= 18 && lines.every(({ length }) => length <= 80), lines.join("\n"));
   assert.match(lines.join("\n"), /repeats every 3.0 s, 2 terms higher/);
   assert.equal(lines.filter((line) => line.includes("is elected")).length, 2);
+});
+
+test("the table, replay, the page and the file give a cycle one position", async () => {
+  const { start, end } = livelock.claim.cycle!;
+  const lines: string[] = [];
+  runReplayCommand(path, (line) => lines.push(line));
+  const positions = [...lines, await renderTracePage(livelock)]
+    .join()
+    .match(/cycle of steps \d+ to \d+/g);
+  assert.deepEqual(positions, Array(3).fill(`cycle of steps ${start + 1} to ${end}`));
+  assert.deepEqual(getTraceTimeline(livelock).loop, { from: start, length: end - start });
+  for (const { stepNumber, repeats = false } of withEvents(livelock).events!)
+    assert.equal(repeats, stepNumber > start && stepNumber <= end);
 });
 
 test("the legend says what a cell holds", () => {

@@ -1,18 +1,15 @@
 /** Tests what a page reads from a trace: timers, the sides of a partition, and the cycle. */
 
 import assert from "node:assert/strict";
-import { readFileSync } from "node:fs";
 
 import { test } from "vitest";
 
-import type { Trace } from "#traces/format/documents.ts";
 import type { PartialMemberState } from "#traces/format/election-events.ts";
-import { formatCounterexample } from "#traces/render/counterexample.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
-import { presentTrace } from "#traces/render/html/page-data.ts";
 import { findSides } from "#traces/render/partition.ts";
 import { readTimers } from "#traces/render/timers.ts";
 import { incidentTrace } from "#test/checker/playground/traces.ts";
+import type { Trace } from "#traces/format/documents.ts";
 
 /** Reads the timers of the follower mn-0 in a changed start of the incident. */
 function readStart(fields: object, settings: Partial<Trace> = {}) {
@@ -82,15 +79,4 @@ test.for<[PartialMemberState, string, number]>([
 ])("if b has %j, the sides are %s, with %i other broken links", ([b, expected, count]) => {
   const { sides, links } = findSides(new Map(Object.entries({ a: {}, b, c: {} })));
   assert.deepEqual([sides.map((side) => side.join("")).join("|"), links.length], [expected, count]);
-});
-
-test("a page numbers and words the cycle as the terminal does", () => {
-  const file = new URL("../../../traces/examples/livelock.trace.json", import.meta.url);
-  const trace = JSON.parse(readFileSync(file, "utf8")) as Trace;
-  const [, heading, table] = /---- +(.*)([^]*)/.exec(formatCounterexample(trace).join("\n"))!;
-  const steps = table!.match(/(?<=^ *)\d+/gm)!;
-  const { timeline, cycleTexts } = presentTrace(trace);
-  assert.equal(cycleTexts[0], `The cycle of steps ${steps[0]} to ${steps.at(-1)} ${heading}:`);
-  assert.match(cycleTexts[1]!, /is elected.*deposes/);
-  assert.ok(timeline.loop!.from < Number(steps[0]));
 });

@@ -25,7 +25,7 @@ type Defaults<Fields, Context extends unknown[]> = {
 const none = () => undefined;
 const listNames = ({ cluster }: ScenarioFile) => cluster!.map(({ name }) => name);
 
-const fileDefaults: Omit<Defaults<ScenarioFile, [ScenarioFile]>, "$schema"> = {
+const fileDefaults: Omit<Defaults<ScenarioFile, [ScenarioFile]>, "$schema" | "quorateVersion"> = {
   ...{ format: none, version: none, name: none, description: none, cluster: none, term: none },
   ...{ properties: none, pauseTicks: none, unlimitedFaults: none, appliesLate: none },
   extends: () => "rejoin",
