@@ -33,7 +33,11 @@ export interface TraceExporter {
 
 /** The output formats. The renderer of pages is loaded on demand. */
 export const traceExporters: readonly TraceExporter[] = [
-  { name: "log", description: "etcd's log lines", write: (trace) => `# quorate ${quorateVersion}\n${formatTraceAsLogLines(trace)}` },
+  {
+    name: "log",
+    description: "etcd's log lines",
+    write: (trace) => `# quorate ${quorateVersion}\n${formatTraceAsLogLines(trace)}`,
+  },
   {
     name: "html",
     description: "a self-contained, interactive HTML report",

@@ -106,6 +106,7 @@ async function runWorkerCommand(options: SweepCommandOptions): Promise<void> {
     { url, sourceVersion: getQuorateSourceHash(), log: createLogger(quiet) },
     jobs,
     createInterruptSignal(0),
+    variant.map((name) => resolveVariant(name).rules.module!),
   );
 }
 
@@ -188,7 +189,9 @@ async function runSweepJobs(
     cells.map(({ parameters }) => parameters),
     variants,
   );
-  return { report, labels, hasUsageError };
+  const failure = store.findFailure();
+  if (failure !== null) note(failure);
+  return { report, labels, hasUsageError: hasUsageError || failure !== null };
 }
 
 /** Lists the checks that have a result, each under the label of its row. */
@@ -201,9 +204,10 @@ const listChecks = (cells: readonly SweepCell[], labels: readonly string[]): Com
 function formatSweep(report: SweepReport, labels: readonly string[]): string[] {
   const { cells, run = {} } = report;
   const checks = listChecks(cells, labels);
-  const missing = cells.flatMap(({ result, error }, i) => {
-    if (result !== null) return [];
-    return `${labels[i]}: ${error === undefined ? "not run" : `the job failed: ${error}`}`;
+  const unanswered = [...cells.keys()].filter((i) => cells[i]!.result === null);
+  const missing = [...groupToMap(unanswered, (i) => cells[i]!.error)].flatMap(([error, indexes]) => {
+    const names = [...new Set(at(labels, indexes))].join(";\n");
+    return `${names}: ${error === undefined ? "not run" : `the job failed: ${error}`}`;
   });
   const verdict = decideSweep(report);
   const count = cells.filter(({ result }) => (result?.verdict ?? "unknown") === verdict).length;

@@ -27,7 +27,13 @@ export type JobExecutor = (
 ) => Promise<void>;
 
 /** Runs a job of a sweep. A failure is an outcome, so that the other jobs can continue. */
-export async function runSweepJob(
+export const runSweepJob = (pool: WorkerPool, job: SweepJob, signal: AbortSignal) =>
+  pool.gate.run<JobOutcome>(
+    async (first) => (first && signal.aborted ? first : await attemptJob(pool, job, signal)),
+    ({ result }) => result?.explorations.some(({ stopReason }) => stopReason === "memory") === true,
+  );
+
+async function attemptJob(
   pool: WorkerPool,
   { tasks, limits: asked }: SweepJob,
   signal: AbortSignal,
@@ -47,14 +53,13 @@ export async function runSweepJob(
 }
 
 /**
- * Creates an executor with `count` threads. If `signal` is aborted, running checks return partial
+ * Creates an executor with up to `count` threads. If `signal` is aborted, running checks return partial
  * results, and no further job is started.
  */
 export const createThreadPoolExecutor =
   (count: number): JobExecutor =>
   async (jobs, onOutcome, signal) => {
-    const size = Math.min(count, jobs.length);
-    const pool = new WorkerPool(size);
+    const pool = new WorkerPool(Math.min(count, jobs.length));
     const waiting = jobs.values();
     const drainJobs = async (): Promise<void> => {
       for (const job of waiting) {
@@ -62,5 +67,5 @@ export const createThreadPoolExecutor =
         onOutcome(job, await runSweepJob(pool, job, signal));
       }
     };
-    await Promise.all(Array.from({ length: size }, drainJobs)).finally(() => pool.close());
+    await Promise.all(Array.from({ length: pool.size }, drainJobs)).finally(() => pool.close());
   };

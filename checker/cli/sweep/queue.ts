@@ -36,6 +36,9 @@ const retention = { removeOnComplete: { age: secondsPerDay }, removeOnFail: { ag
 const maxQueuedJobs = 500;
 const pollIntervalMs = 250;
 
+const isRedisFull = (error: unknown): boolean => String(error).includes("OOM command not allowed");
+const fullRedis = "Redis is out of memory. Raise its maxmemory, and run the sweep again.";
+
 /**
  * Creates an executor that submits jobs to the Redis queue. It resubmits lost jobs, so it survives
  * Redis restarts.
@@ -46,6 +49,7 @@ export const createRedisQueueExecutor =
     const { Queue } = await loadBullMq(url);
     const queue = new Queue<SweepJob, JobOutcome>(sourceVersion, connectionOptions(url));
     logConnectionChanges(queue, log);
+    const pending = new Set(jobs);
     let hasNoWorker = false;
     /**
      * The jobs that this sweep has observed in an unfinished state. If a finished job is not in
@@ -55,10 +59,6 @@ export const createRedisQueueExecutor =
     const seenUnfinished = new Set<SweepJob>();
     const poll = async (waiting: readonly SweepJob[]): Promise<readonly SweepJob[]> => {
       const queued = await Promise.all(waiting.map(({ id }) => queue.getJob(id)));
-      const missing = waiting.filter((_, i) => queued[i] === undefined);
-      await queue.addBulk(
-        missing.map((data) => ({ name: "job", data, opts: { ...retention, jobId: data.id } })),
-      );
       const done: SweepJob[] = [];
       for (const [i, job] of waiting.entries()) {
         const queuedJob = queued[i];
@@ -71,8 +71,16 @@ export const createRedisQueueExecutor =
           if (!seenUnfinished.has(job)) continue;
         }
         done.push(job);
+        pending.delete(job);
         onOutcome(job, outcome);
       }
+      // Writing comes last, so that a full Redis has first handed over the finished jobs.
+      const missing = waiting.filter((_, i) => queued[i] === undefined);
+      await queue.addBulk(
+        missing.map((data) => ({ name: "job", data, opts: { ...retention, jobId: data.id } })),
+      );
+      // If Redis has filled up since, the workers are stuck, and only a write reveals that.
+      if (done.length === 0) await queue.getBackend().setQueueMeta({ polledMs: Date.now() });
       const hadNoWorker = hasNoWorker;
       hasNoWorker = done.length === 0 && (await queue.getWorkersCount()) === 0;
       if (hasNoWorker && !hadNoWorker)
@@ -82,15 +90,17 @@ export const createRedisQueueExecutor =
       return done;
     };
     const runAll = async (): Promise<void> => {
-      const pending = new Set(jobs);
       while (pending.size > 0 && !signal.aborted) {
         const done = await poll([...pending].slice(0, maxQueuedJobs));
-        for (const job of done) pending.delete(job);
         if (done.length === 0) await sleep(pollIntervalMs);
       }
     };
     try {
       await Promise.race([runAll(), once(signal, "abort")]);
+    } catch (error) {
+      if (!isRedisFull(error)) throw error;
+      for (const job of pending)
+        onOutcome(job, { result: null, error: fullRedis, isUsageError: true });
     } finally {
       await Promise.race([queue.close(), sleep(closeTimeoutMs)]);
       await queue.disconnect();
@@ -121,24 +131,37 @@ export function validateJobOutcome(
 
 /**
  * Runs queued jobs until `signal` is aborted. Unfinished jobs are then reassigned to other workers.
+ *
+ * @param modules - The hashes of the loaded modules. The worker's name shows them to the others.
  */
 export async function runRedisQueueWorker(
   { url, sourceVersion, log }: QueueOptions,
   threadCount: number,
   signal: AbortSignal,
+  modules: readonly string[],
 ): Promise<void> {
-  const { Worker } = await loadBullMq(url);
+  const { DelayedError, Queue, Worker } = await loadBullMq(url);
   const pool = new WorkerPool(threadCount);
-  const processJob = async ({ data }: BullMQ.Job<SweepJob, JobOutcome>): Promise<JobOutcome> => {
-    const outcome = await runSweepJob(pool, data, signal);
+  const queue = new Queue(sourceVersion, connectionOptions(url)).on("error", () => undefined);
+  async function isForAnotherWorker({ tasks }: SweepJob): Promise<boolean> {
+    const { module } = tasks[0]!.setup.variant.rules;
+    if (module === undefined || modules.includes(module)) return false;
+    return (await queue.getWorkers()).some(({ rawname }) => rawname?.includes(module));
+  }
+  const processJob: BullMQ.Processor<SweepJob, JobOutcome> = async (job, token) => {
+    if (await isForAnotherWorker(job.data)) {
+      await job.moveToDelayed(Date.now() + pollIntervalMs, token);
+      throw new DelayedError();
+    }
+    const outcome = await runSweepJob(pool, job.data, signal);
     // If the shutdown interrupted the job, never report its result. The job's lock then expires,
     // and BullMQ reassigns the job.
     return signal.aborted ? new Promise(() => undefined) : outcome;
   };
   const worker = new Worker<SweepJob, JobOutcome>(sourceVersion, processJob, {
     ...connectionOptions(url),
-    name: `${hostname()}:${process.pid}`,
-    concurrency: threadCount,
+    name: [hostname(), process.pid, ...modules].join(":"),
+    concurrency: pool.size,
     // Searches run on worker threads, so the main thread is free to renew the locks.
     lockDuration: 15_000,
     stalledInterval: 5_000,
@@ -147,7 +170,7 @@ export async function runRedisQueueWorker(
   logConnectionChanges(worker, log);
   if (!signal.aborted) await once(signal, "abort");
   await pool.close();
-  await Promise.race([worker.close(true), sleep(closeTimeoutMs)]);
+  await Promise.race([Promise.all([worker.close(true), queue.close()]), sleep(closeTimeoutMs)]);
 }
 
 /** The time limit for closing a connection, in case Redis is unreachable. */
@@ -166,7 +189,8 @@ const connectionOptions = (url: string) => ({
 function logConnectionChanges(client: BullMQ.QueueBase, log: (text: string) => void): void {
   let isDisconnected = false;
   client.on("error", ({ message }: Error) => {
-    if (!isDisconnected) log(`Redis is unreachable (${message}); retrying`);
+    if (!isDisconnected)
+      log(isRedisFull(message) ? fullRedis : `Redis is unreachable (${message}); retrying`);
     isDisconnected = true;
   });
   client.getBackend().on("ready", () => {

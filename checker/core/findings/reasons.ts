@@ -37,7 +37,7 @@ export const stopDescriptions = {
   time: "reached the time limit",
   interrupted: "was interrupted",
   memory: "reached the memory limit",
-  machine: "reached the memory limit (half of this machine's memory)",
+  machine: "reached the memory limit",
   heap: "reached the memory limit of the JavaScript heap, which can be raised with NODE_OPTIONS=--max-old-space-size=MB",
 };
 

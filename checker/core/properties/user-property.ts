@@ -29,6 +29,7 @@ import {
 } from "./purity.ts";
 import type { ClusterInvariant } from "./invariants.ts";
 import { UnknownFieldError, rejectUnknownFields, toStrictView } from "./strict-view.ts";
+import { callUserCode } from "./user-calls.ts";
 
 /**
  * A user-defined invariant or, if it has `eventually`, a liveness property. An invariant's checks
@@ -267,7 +268,7 @@ export function adaptUserInvariant(
 export function createGuardedCalls(name: string, origin: string, module?: PropertySource) {
   const callGuarded = (functionName: string, call: () => unknown): unknown => {
     try {
-      const result = module?.runCall ? module.runCall(call) : call();
+      const result = callUserCode(origin, () => (module?.runCall ? module.runCall(call) : call()));
       // An unhandled rejection would end the thread before the result is rejected.
       if (result instanceof Promise) result.catch(() => undefined);
       return result;

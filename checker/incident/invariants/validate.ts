@@ -42,7 +42,8 @@ export function validateLogs(history: LogHistory): LogValidationReport {
   const withoutViolation = notes.length > 0 ? "unknown" : "consistent";
   return {
     format: "quorate-validation",
-    version: 3, quorateVersion,
+    version: 3,
+    quorateVersion,
     verdict: violations.length > 0 ? "violated" : withoutViolation,
     invariants: logInvariantNames,
     lines,

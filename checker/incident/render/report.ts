@@ -42,7 +42,8 @@ export function buildIncidentReport(
     exists && directory !== null ? join(directory, name) : null;
   return {
     format: "quorate-incident",
-    version: 5, quorateVersion,
+    version: 5,
+    quorateVersion,
     title,
     ...findings,
     notes: modelError === undefined ? findings.notes : [...findings.notes, refusal],

@@ -52,7 +52,9 @@ export function formatHistoryVerdict(result: LinearizabilityResult): string {
   if (verdict === "not-linearizable") return `${file} is not linearizable`;
   if (stopReason === null) return `${file} is unknown, because no operation has a result to check`;
   if (stopReason === "interrupted") return `${file} is unknown, because the search was interrupted`;
-  const limit = { states: "--max-states", time: "--max-seconds", memory: "memory" }[stopReason];
+  const limit = { states: "--max-states", time: "--max-seconds", memory: "--max-memory" }[
+    stopReason
+  ];
   return `${file} is unknown, because the search reached the ${limit} limit`;
 }
 

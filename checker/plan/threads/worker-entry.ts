@@ -5,27 +5,65 @@
  * each one next to the other entry points.
  */
 
-import { totalmem } from "node:os";
 import { basename, join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { getEnvironmentData, Worker, type WorkerOptions } from "node:worker_threads";
 
+import { observeNextThread } from "#checker/core/properties/user-calls.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { measureMemoryMb, readMemoryLimitMb } from "./memory-limit.ts";
+
 type WorkerName = `${string}-worker`;
 
-/** Returns half of the memory of the machine or its container. A search stops at that size. */
-export const computeMemoryLimitBytes = (): number =>
-  Math.min(process.constrainedMemory() || Infinity, totalmem()) / 2;
+/** V8 may abort the whole process when a heap is full, so our own limits must come first. */
+const heapReserveMb = 256;
 
 /**
- * Starts a thread without Node's default heap limit of at most 4 GB. The young generation is
- * enlarged because a search creates many short-lived objects.
+ * Starts a thread without Node's default heap limit of at most 4 GB. If memory allows, the young
+ * generation is enlarged, because a search creates many short-lived objects.
  */
 export function startWorker(name: WorkerName, options: WorkerOptions = {}): Worker {
+  const limitMb = readMemoryLimitMb();
   const resourceLimits = {
-    maxOldGenerationSizeMb: Math.floor(computeMemoryLimitBytes() / 2 ** 20),
-    maxYoungGenerationSizeMb: 192,
+    maxOldGenerationSizeMb: limitMb + heapReserveMb,
+    maxYoungGenerationSizeMb: Math.min(192, Math.floor(limitMb / 12)),
   };
-  return new Worker(resolveWorkerUrl(name), { ...options, resourceLimits });
+  const readCall = observeNextThread();
+  const worker = new Worker(resolveWorkerUrl(name), { ...options, resourceLimits });
+  watchUserCalls(worker, readCall, limitMb);
+  return worker;
+}
+
+/** The time that one call of a user's code may take. A debugger or a test may need more. */
+const maxCallMs = Number(process.env["QUORATE_MAX_CALL_MS"]) || 10_000;
+
+/** Ends a thread with a `UsageError` if one call of a user's code runs or allocates without end. */
+function watchUserCalls(
+  worker: Worker,
+  readCall: ReturnType<typeof observeNextThread>,
+  limitMb: number,
+): void {
+  let watched = { id: 0, startMb: 0, elapsedMs: 0 };
+  const timer = setInterval(() => {
+    const call = readCall();
+    if (call === null) return;
+    if (call.id !== watched.id) watched = { id: call.id, startMb: measureMemoryMb(), elapsedMs: 0 };
+    // Unlike a clock, this leaves out the time for which the process was suspended.
+    watched.elapsedMs += msBetweenWatches;
+    // Other threads allocate too, but they do not double a large process during one call.
+    const allowedMb = Math.round(Math.min(limitMb / 4, Math.max(512, watched.startMb)));
+    const isGrowing = measureMemoryMb() - watched.startMb > allowedMb;
+    if (!isGrowing && watched.elapsedMs < maxCallMs) return;
+    clearInterval(timer);
+    void worker.terminate();
+    const excess = isGrowing
+      ? `the memory in use grew by ${allowedMb} MB`
+      : `${maxCallMs / 1000} s passed`;
+    const problem = `${excess} during one call of its code. Look for an endless loop.`;
+    if (worker.listenerCount("error") > 0)
+      worker.emit("error", new UsageError(`${call.file}: ${problem}`));
+  }, msBetweenWatches).unref();
+  worker.on("exit", () => clearInterval(timer));
 }
 
 /** The time that a command has to stop by itself. A debugger or a test may need more. */

@@ -132,3 +132,31 @@ slowTest(
     assert.fail("the mutant's violation was never reported");
   },
 );
+
+const hoardingModule = hangingModule.replace(
+  "for (;;);",
+  "for (const all = []; ; ) all.push(Array(1e4).fill(1));",
+);
+
+slowTest.for([
+  ["hangs", "1", hangingModule, { QUORATE_MAX_CALL_MS: "1000" }, "1 s passed"],
+  ["hangs", "2", hangingModule, { QUORATE_MAX_CALL_MS: "1000" }, "1 s passed"],
+  ["fills the memory", "1", hoardingModule, { QUORATE_MAX_MEMORY: "256MB" }, "grew by 64 MB"],
+  ["fills the memory", "2", hoardingModule, { QUORATE_MAX_MEMORY: "800MB" }, "grew by 200 MB"],
+] as const)(
+  "a module that %s gets one error, and the other verdict stands, with --jobs %s",
+  async ([, jobs, code, env, problem], context) => {
+    const variants = ["etcd-3.6", saveFile(context, "loop.mjs", code)];
+    const options = "--property ElectionRounds --max-seconds 1h --no-out --quiet --json".split(" ");
+    const { ended, out, err } = spawnQuorate(
+      ["check", ...variants, ...options, "--jobs", jobs],
+      env,
+    );
+    assert.equal(await ended, 2);
+    assert.match(
+      err(),
+      new RegExp(`^(hanging\n)*quorate: .*loop\\.mjs: .*${problem} during one call.*\n$`),
+    );
+    assert.equal((JSON.parse(out()) as CheckReport).results[0]!.verdict, "holds");
+  },
+);

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { Redis } from "ioredis";
-import { test } from "vitest";
+import { test, type TestContext } from "vitest";
 
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import {
@@ -17,6 +17,8 @@ import {
   pollUntil,
 } from "#test/checker/cli/sweep/processes.ts";
 import { requireProgram } from "#test/support/programs.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
 
 requireProgram("redis-server", "redis-server");
 
@@ -151,4 +153,64 @@ test("reassigns the job of a worker that is killed", async (context) => {
   start("--worker", "--jobs", "1");
   assert.equal(await sweep.ended, 3, sweep.err());
   assert.match(sweep.out(), /^TimeToStableLeader,states\nunknown,\d+ \(incomplete\)\n$/);
+});
+
+/** Starts Redis, and returns functions that start workers and sweeps of small jobs. */
+async function startQueue(context: TestContext) {
+  const directory = createTempDirectory(context);
+  const redis = await startRedisServer(directory, []);
+  const client = new Redis(redis.url);
+  context.onTestFinished(redis.kill);
+  context.onTestFinished(() => client.disconnect());
+  function start(...args: readonly string[]) {
+    const process = spawnQuorate(["sweep", ...args], { QUORATE_QUEUE: redis.url });
+    context.onTestFinished(() => void process.child.kill("SIGKILL"));
+    return process;
+  }
+  function startSweep(variant: string, ticks: string) {
+    const store = createTempDirectory(context);
+    const matrix = { variant: [variant], electionTick: [ticks], property: ["ElectionRounds"] };
+    writeFileSync(join(store, "plan.json"), JSON.stringify({ matrix, limits: { maxStates: 200 } }));
+    return start(join(store, "plan.json"), "--store", store);
+  }
+  const startWorker = (...args: string[]) => start("--worker", "--jobs", "1", ...args);
+  return { client, startSweep, startWorker };
+}
+
+test("a full Redis gets one message, and hands over the jobs that have finished", async (context) => {
+  const { client, startSweep, startWorker } = await startQueue(context);
+  startWorker();
+  await startSweep("etcd-3.6", "2..3").ended;
+  await client.config("SET", "maxmemory", "1");
+  const { ended, out, err } = startSweep("etcd-3.6", "2..5");
+  assert.equal(await ended, 2, err());
+  assert.equal((out() + err()).match(/Redis is out of memory/g)?.length, 1);
+  assert.deepEqual(out().match(/\d(?=;$|: the job failed)/gm), ["4", "5"]);
+});
+
+test("a sweep does not wait forever if Redis fills up after its jobs were queued", async (context) => {
+  const { client, startSweep } = await startQueue(context);
+  const { ended, out, err } = startSweep("etcd-3.6", "2..3");
+  await pollUntil("the jobs to be queued", 120, () => err().includes("waiting for a worker"));
+  await client.config("SET", "maxmemory", "1");
+  assert.equal(await ended, 2);
+  assert.match(out(), /Redis is out of memory/);
+});
+
+test("a module's jobs go to the worker that has it, and fail only if none does", async (context) => {
+  const { client, startSweep, startWorker } = await startQueue(context);
+  const module = join(repositoryRoot, "checker/examples/variants/keep-timer.variant.ts");
+  startWorker();
+  const unserved = startSweep(module, "2..3");
+  assert.equal(await unserved.ended, 2);
+  assert.match(unserved.out(), /is not loaded/);
+  startWorker("--variant", module);
+  await pollUntil(
+    "both workers",
+    120,
+    async () => String(await client.client("LIST")).split(":w:").length > 2,
+  );
+  const { ended, out } = startSweep(module, "3..8");
+  assert.equal(await ended, 3);
+  assert.doesNotMatch(out(), /failed/);
 });

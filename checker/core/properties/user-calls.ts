@@ -1,0 +1,40 @@
+/**
+ * Shows the thread that started this one when a user's code is running. Only another thread can end a
+ * call that never returns (see worker-entry.ts).
+ */
+
+import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
+
+const dataKey = "quorate user calls";
+
+/** `count` grows when a call begins and when it ends, so it is odd during one. `file` is in UTF-8. */
+const createRecord = () => ({
+  count: new Int32Array(new SharedArrayBuffer(4)),
+  file: new Uint8Array(new SharedArrayBuffer(1024)),
+});
+
+const record = (getEnvironmentData(dataKey) ?? createRecord()) as ReturnType<typeof createRecord>;
+let recordedFile = "";
+
+/** Calls code from the user's `file`. A nested call counts as part of the outer one. */
+export function callUserCode<Value>(file: string, call: () => Value): Value {
+  if (record.count[0]! & 1) return call();
+  if (file !== recordedFile) new TextEncoder().encodeInto(file, record.file.fill(0));
+  recordedFile = file;
+  record.count[0]! += 1;
+  try {
+    return call();
+  } finally {
+    record.count[0]! += 1;
+  }
+}
+
+/** Returns a function that reads the current call, if any, of the next thread to be started. */
+export function observeNextThread(): () => { id: number; file: string } | null {
+  const { count, file } = createRecord();
+  setEnvironmentData(dataKey, { count, file });
+  return () => {
+    const id = Atomics.load(count, 0);
+    return id & 1 ? { id, file: Buffer.from(file).toString().replaceAll("\0", "") } : null;
+  };
+}

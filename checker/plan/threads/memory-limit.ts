@@ -1,0 +1,40 @@
+/** The memory that all threads of a process may use together. */
+
+import { totalmem } from "node:os";
+import { setFlagsFromString } from "node:v8";
+import { runInNewContext } from "node:vm";
+
+import { UsageError } from "#traces/util/usage-error.ts";
+
+export const bytesPerMb = 2 ** 20;
+
+/** Node and quorate's own code take about half of this. */
+const minLimitMb = 200;
+
+/**
+ * Returns the limit in QUORATE_MAX_MEMORY, which `--max-memory` sets, or else half of the memory of
+ * the machine or its container.
+ *
+ * @throws UsageError if that variable is malformed.
+ */
+export function readMemoryLimitMb(): number {
+  const given = process.env["QUORATE_MAX_MEMORY"];
+  if (given === undefined)
+    return Math.floor(
+      Math.min(process.constrainedMemory() || Infinity, totalmem()) / 2 / bytesPerMb,
+    );
+  const [, amount, unit] = /^(\d+(?:\.\d+)?) ?(?:([mg])i?b?)?$/.exec(given.toLowerCase()) ?? [];
+  const limitMb = Math.floor(Number(amount) * (unit === "g" ? 1024 : 1));
+  if (limitMb >= minLimitMb) return limitMb;
+  throw new UsageError(
+    `--max-memory or QUORATE_MAX_MEMORY: expected at least ${minLimitMb}MB, such as 800MB or 4GB, got "${given}".`,
+  );
+}
+
+export const measureMemoryMb = (): number => process.memoryUsage.rss() / bytesPerMb;
+
+/** Frees this thread's garbage. The second collection waits until the first has released its buffers. */
+export function collectGarbage(): void {
+  setFlagsFromString("--expose-gc");
+  runInNewContext("gc(); gc()");
+}
