@@ -1,6 +1,7 @@
 /**
  * Builds the package in `dist/`: Node bundles, browser scripts, type declarations, JSON Schemas and
- * the licenses of the bundled packages. `npm pack` runs this as `prepack`.
+ * the licenses of the bundled packages. `npm pack` runs this as `prepack`, and prepare.js does
+ * for an installation from git.
  */
 
 import { execFileSync } from "node:child_process";
@@ -62,7 +63,7 @@ function writeLicenses(dist: string, { inputs }: Metafile): void {
 const compiler = join(root, "node_modules/typescript-7/bin/tsc");
 
 /** Rebuilds `dist/` from the sources. */
-export async function buildPackage(dist = join(root, "dist")): Promise<void> {
+async function buildPackage(dist: string): Promise<void> {
   if (existsSync(dist)) rmSync(dist, { recursive: true });
   writeLicenses(dist, await bundleEntryPoints(dist));
   // Ship the sample log as a file, because `quorate incident` reads it at run time.
@@ -85,4 +86,4 @@ export async function buildPackage(dist = join(root, "dist")): Promise<void> {
   cpSync(join(root, "traces/schema"), join(dist, "schema"), { recursive: true });
 }
 
-if (process.argv[1] === fileURLToPath(import.meta.url)) await buildPackage();
+await buildPackage(join(root, "dist"));
