@@ -28,7 +28,12 @@ slowTest("npm ci --omit=dev installs every library that the command bundles", as
   const lock = readFileSync(join(root, "package-lock.json"), "utf8");
   const { packages } = JSON.parse(lock) as { packages: Record<string, { dev?: boolean }> };
   const { inputs } = await bundleSources({ outdir: createTempDirectory(context) });
-  const names = new Set(Object.keys(inputs).join("\n").match(/^node_modules\/(@[^/]+\/)?[^/]+/gm));
+  const names = new Set(
+    Object.keys(inputs)
+      .join("\n")
+      .match(/^node_modules\/(@[^/]+\/)?[^/]+/gm),
+  );
   assert.ok(names.has("node_modules/commander"));
-  for (const name of names) assert.ok(!packages[name]!.dev, `add ${name} to .ci/bundled/package.json`);
+  for (const name of names)
+    assert.ok(!packages[name]!.dev, `add ${name} to .ci/bundled/package.json`);
 });

@@ -23,6 +23,23 @@ jobs:
       - uses: actions/checkout@v4
       - run: .ci/run fast
 
+  # This job has not run yet. Once it has passed, make it required, and update compatibility.md.
+  other-systems:
+    continue-on-error: true
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-latest, macos-latest]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 22
+      - run: .ci/run fast
+        shell: bash
+
   slow:
     runs-on: ubuntu-latest
     strategy:

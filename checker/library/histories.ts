@@ -30,6 +30,7 @@ import { withEvents } from "#traces/render/counterexample.ts";
 import type { LogSource } from "#traces/logs/files/sources.ts";
 import { describeIncident } from "#checker/incident/render/findings.ts";
 import { stringSchema } from "./arguments.ts";
+import { quorateVersion } from "#traces/util/version.ts";
 
 /** How to read server logs. */
 export interface LogOptions {
@@ -180,7 +181,7 @@ export async function validateHistories(
     const history = await readClientHistory(file, settings);
     histories.push(checkLinearizability(history, startLimits(settings)));
   }
-  return { format: "quorate-linearizability", version: 2, histories, skipped };
+  return { format: "quorate-linearizability", version: 2, quorateVersion, histories, skipped };
 }
 
 const validateHistoryOptions = createOptionsValidator("options", {

@@ -1,7 +1,7 @@
 /** Reads the repository's Markdown documents, and the commands and files that they show. */
 
 import { readFileSync, readdirSync } from "node:fs";
-import { join } from "node:path";
+import { join, sep } from "node:path";
 
 import { escapeRegExp } from "es-toolkit";
 
@@ -12,7 +12,7 @@ export const documentPaths: readonly string[] = [
   ...readdirSync(repositoryRoot),
   ...["model", "checker", "traces", "test"].flatMap((directory) =>
     readdirSync(join(repositoryRoot, directory), { recursive: true, encoding: "utf8" }).map(
-      (path) => join(directory, path),
+      (path) => join(directory, path).replaceAll(sep, "/"),
     ),
   ),
 ].filter((path) => path.endsWith(".md") && !path.includes("node_modules"));

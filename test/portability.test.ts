@@ -1,0 +1,102 @@
+/** Imitates the line endings and paths of Windows, and tests that outputs suit another machine. */
+
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, join, posix, win32 } from "node:path";
+import { inflateRawSync } from "node:zlib";
+
+import { expect, test } from "vitest";
+
+import { parseTrace } from "#checker/api.ts";
+import { compileModule } from "#checker/variants/compile.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
+import { parseTranscript, readDocument } from "#test/documents/markdown.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { slowTest } from "#test/support/suite.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { saveReportFiles } from "#traces/format/write.ts";
+import { toSharedPath } from "#traces/util/shared-path.ts";
+
+const toCrlf = (text: string): string => text.replaceAll("\n", "\r\n");
+const module = parseTranscript(readDocument("README.md")).files.get("forget-vote.mjs")!;
+
+slowTest(
+  "a checkout with core.autocrlf has no CRLF, and only names that Windows allows",
+  (context) => {
+    const [store, checkout] = [createTempDirectory(context), createTempDirectory(context)];
+    execFileSync("git", ["init", "--quiet", "--bare", store]);
+    const git = (cwd: string, ...args: string[]) =>
+      execFileSync("git", ["--git-dir", store, "--work-tree", ".", ...args], {
+        cwd,
+        encoding: "utf8",
+      });
+    git(repositoryRoot, "add", ".");
+    git(checkout, "-c", "core.autocrlf=true", "checkout-index", "--all");
+    expect(new Set(git(checkout, "ls-files", "--eol").match(/ w\/\w*lf/g))).toEqual(
+      new Set([" w/lf"]),
+    );
+    const names = git(checkout, "ls-files").toLowerCase().split("\n");
+    expect(
+      names.filter((name) => /[<>:"|?*\\]|(^|\/)(aux|con|nul|prn)(\.|\/|$)/.test(name)),
+    ).toEqual([]);
+    expect(new Set(names).size).toBe(names.length);
+  },
+);
+
+test.for([
+  [String.raw`C:\Users\ann\raft\out\a.json`, "out/a.json"],
+  [String.raw`c:\users\ann\raft\a.json`, "a.json"],
+  [String.raw`C:\Users\ann\secret\a.json`, "a.json"],
+  [String.raw`D:\secret\a.json`, "a.json"],
+  [String.raw`\\server\secret\a.json`, "a.json"],
+  ["/home/ann/raft/out/a.json", "out/a.json"],
+  ["/home/ann/secret/a.json", "a.json"],
+] as const)("%s is shared as %s", ([file, expected]) => {
+  const shared = file.startsWith("/")
+    ? toSharedPath(file, "/home/ann/raft", posix)
+    : toSharedPath(file, String.raw`C:\Users\ann\raft`, win32);
+  expect(shared).toBe(expected);
+});
+
+slowTest(
+  "CRLF changes neither a trace, nor a module's hash, nor what a log shows",
+  async (context) => {
+    const directory = createTempDirectory(context);
+    function save(name: string, text: string): string {
+      writeFileSync(join(directory, name), text);
+      return join(directory, name);
+    }
+    const trace = readDocument("traces/examples/prevote.trace.json");
+    expect(parseTrace(toCrlf(trace))).toEqual(parseTrace(trace));
+    const path = save("a.json", toCrlf(trace));
+    expect(saveReportFiles(directory, new Map([["a.json", trace]]))).toEqual([path]);
+    const hash = (text: string) => compileModule(save("a.mjs", text)).hash;
+    expect(hash(toCrlf(module))).toBe(hash(module));
+    const log = readDocument("traces/examples/incident.txt");
+    const validate = (text: string) => runQuorate("validate", save("a.log", text));
+    expect(await validate(toCrlf(log))).toEqual(await validate(log));
+  },
+);
+
+slowTest("a check's report, trace and page do not say where its inputs are", async (context) => {
+  const [inputs, outputs] = [createTempDirectory(context), createTempDirectory(context)];
+  const files = Object.entries({
+    "m.mjs": module.replace("    return", '    if (input.kind === "readIndex") return result;\n$&'),
+    "s.json": readDocument("checker/examples/leader-down.json"),
+    "p.mjs": `export const property = { name: "P", description: "Nobody campaigns.",
+      checkState: ({ members }) => members.some(({ role }) => role === "candidate") ? "no" : null };`,
+  });
+  for (const [name, text] of files) writeFileSync(join(inputs, name), text);
+  const [variant, scenario, property] = files.map(([name]) => join(inputs, name));
+  const { out } = await runQuorate(
+    ...["check", variant!, "--scenario", scenario!, "--property", `${property},NoPanic`],
+    ...["--election-tick", "3", "--out", outputs, "--json"],
+  );
+  expect(out).toContain("m.mjs:6");
+  const saved = readdirSync(outputs)
+    .map((name) => readFileSync(join(outputs, name), "utf8"))
+    .join();
+  const data = String(inflateRawSync(Buffer.from(/id="data">([^<]+)/.exec(saved)![1]!, "base64")));
+  expect((out + saved + data).includes(basename(inputs))).toBe(false);
+  expect((saved + data).includes(basename(outputs))).toBe(false);
+});
