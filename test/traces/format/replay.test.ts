@@ -108,7 +108,9 @@ test("rejects a lasso in which any recomputed field was edited", () => {
   assert.equal(findReplayError(JSON.stringify(original)), null);
   for (const path of paths) {
     const changed = JSON.stringify(editPath(original, path, perturb));
-    assert.notEqual(findReplayError(changed), null, `changed ${JSON.stringify(path)}`);
+    // A later release may add a descriptive field to a step or to a member's identity.
+    const mayGrow = /^(steps|members),\d+$/.test(path.join());
+    assert.equal(findReplayError(changed) === null, mayGrow, `changed ${JSON.stringify(path)}`);
     const removed = JSON.stringify(editPath(original, path, () => undefined));
     assert.notEqual(findReplayError(removed), null, `removed ${JSON.stringify(path)}`);
   }

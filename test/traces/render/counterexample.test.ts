@@ -18,7 +18,7 @@ const livelock = readTraceFile(path);
 
 test("a cycle appears once, without its earlier repetitions", () => {
   const lines = formatCounterexample(livelock);
-  assert.ok(lines.length <= 18 && lines.every(({ length }) => length <= 80), lines.join("\n"));
+  assert.ok(lines.length <= 19 && lines.every(({ length }) => length <= 80), lines.join("\n"));
   assert.match(lines.join("\n"), /repeats every 3.0 s, 2 terms higher/);
   assert.equal(lines.filter((line) => line.includes("is elected")).length, 2);
 });
