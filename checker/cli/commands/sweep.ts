@@ -205,10 +205,12 @@ function formatSweep(report: SweepReport, labels: readonly string[]): string[] {
   const { cells, run = {} } = report;
   const checks = listChecks(cells, labels);
   const unanswered = [...cells.keys()].filter((i) => cells[i]!.result === null);
-  const missing = [...groupToMap(unanswered, (i) => cells[i]!.error)].flatMap(([error, indexes]) => {
-    const names = [...new Set(at(labels, indexes))].join(";\n");
-    return `${names}: ${error === undefined ? "not run" : `the job failed: ${error}`}`;
-  });
+  const missing = [...groupToMap(unanswered, (i) => cells[i]!.error)].flatMap(
+    ([error, indexes]) => {
+      const names = [...new Set(at(labels, indexes))].join(";\n");
+      return `${names}: ${error === undefined ? "not run" : `the job failed: ${error}`}`;
+    },
+  );
   const verdict = decideSweep(report);
   const count = cells.filter(({ result }) => (result?.verdict ?? "unknown") === verdict).length;
   const outcome = { pass: "passed", fail: "found a violation", unknown: "stayed undecided" };
