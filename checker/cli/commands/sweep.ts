@@ -190,7 +190,7 @@ async function runSweepJobs(
     variants,
   );
   const failure = store.findFailure();
-  if (failure !== null) note(failure);
+  if (failure !== null) createLogger()(failure);
   return { report, labels, hasUsageError: hasUsageError || failure !== null };
 }
 
