@@ -9,7 +9,7 @@ import { answers } from "./answers.ts";
 import { getTip, type Branch } from "./branch.ts";
 import { describeFailure } from "./controls.tsx";
 import { withKey } from "./keys.tsx";
-import { runScript, type Position } from "./moves.ts";
+import { makeMove, runScript, type Position } from "./moves.ts";
 import { presentBranch } from "./record.ts";
 
 /** What a lesson says at one of its positions. */
@@ -35,13 +35,31 @@ export function runLesson(lesson: PlaygroundStart, start: Position): Slide[] {
       slides.push({ heading: `Step ${i + 1} of ${steps.length}`, texts: [text], position });
     }
   });
-  position = runScript(position, "stop");
+  const { branch } = position;
+  position = makeMove(position, {
+    after: countDecisiveSteps(position),
+    kind: "stop",
+    argument: "",
+  });
   const sampled = runs.length > 0 ? runScript(position, "seek 0") : undefined;
-  const texts = [...runs, position.branch].map(
+  const texts = [...runs, branch].map(
     (run) => (sampled ? `In ${getTip(run).setup.variant.name}, ` : "") + conclude(topic, run),
   );
   if (refusal) texts.unshift(`This variant ends the lesson early. ${describeFailure(refusal)}`);
   return [...slides, { heading: "Conclusion", texts, position, sampled }];
+}
+
+/** A run goes on until its leader has proved stable. What answers a lesson has happened before that. */
+function countDecisiveSteps({ branch, moves }: Position): number {
+  const { timeline, violations } = presentBranch(branch);
+  const last = moves.at(-1);
+  if (last?.kind !== "run" || violations.length > 0) return branch.steps.length;
+  const decisive = timeline.steps
+    .slice(last.after)
+    .findLast(({ events }) =>
+      events.some(({ kind }) => kind === "elected" || kind === "overwritten"),
+    );
+  return decisive ? decisive.index + 1 : branch.steps.length;
 }
 
 function conclude(topic: LessonTopic, run: Branch): string {
