@@ -83,7 +83,8 @@ slowTest("every saved or machine-readable output has quorate's version", async (
   writeFileSync(plan, JSON.stringify({ matrix }));
   for (const args of [
     ...["json", "junit", "github"].map((format) => ["check", ...small, "--format", format]),
-    ["sweep", plan, "--store", directory, "--json"],
+    ["check", ...small, "--verbose"],
+    ...["json", "csv"].map((format) => ["sweep", plan, "--store", directory, "--format", format]),
     ["validate", "traces/examples/incident.txt", "--json"],
     ["validate", "test/checker/jepsen/clients/linearizable.edn", "--json"],
   ])

@@ -1,6 +1,8 @@
 /** Answers a command or an option that does not exist with the one that does what it suggests. */
 
-import type { Command } from "commander";
+import type { EventEmitter } from "node:events";
+
+import { Option, type Command } from "commander";
 
 import { formatList } from "#traces/util/format.ts";
 import { findSynonyms, suggestSimilarNames } from "#traces/util/suggest.ts";
@@ -13,6 +15,10 @@ type Advice = readonly (readonly [guess: RegExp, advice: string])[];
 
 const commandAdvice: Advice = [
   [/^(compare|diff)/, 'To compare variants, name them all: "quorate check etcd-3.4 etcd-3.5".'],
+  [
+    /^(explore|search)$/,
+    '"quorate check VARIANT" explores every interleaving, and "quorate play" lets you choose the steps.',
+  ],
   [/^(simulate|estimate)/, 'Run "quorate check VARIANT --property RecoveryTime".'],
   [/^(init|new)$/, '"quorate list scenarios rejoin" prints a scenario file to edit.'],
   [
@@ -31,6 +37,10 @@ const commandAdvice: Advice = [
   [/^version$/, 'Run "quorate --version".'],
 ];
 
+const graphGuess = /^--(dot|graph|svg|mermaid)/;
+const graphAdvice =
+  'The page of a comparison draws the state space, as for "quorate check etcd-3.1.4 etcd-3.4+prevote". There is no output for Graphviz.';
+
 /** What `check` does by other means than an option of its own. */
 const checkAdvice: Advice = [
   [
@@ -39,6 +49,11 @@ const checkAdvice: Advice = [
   ],
   [/rounds|elections|bound$/, "To check a bound on election rounds, use --max-rounds 8."],
   [/^--(safety|liveness|only)/, "Use --property safety or --property liveness."],
+  [
+    /^--(all|full|everything)/,
+    'Without --property and --scenario, a check runs its whole suite. To check several variants, name them all: "quorate list variants" has the names.',
+  ],
+  [graphGuess, graphAdvice],
   [/^--list/, 'Run "quorate list".'],
   [/^--a?sync/, "Use --network sync or --network async."],
   [/pre-?vote-|mixed|override/, memberOverridesAdvice],
@@ -50,6 +65,8 @@ const checkAdvice: Advice = [
 
 const optionAdvice: Readonly<Record<string, Advice>> = {
   check: checkAdvice,
+  export: [[graphGuess, graphAdvice]],
+  replay: [[graphGuess, graphAdvice]],
   incident: [
     [/^--(since|until|from|to|start|end|after|before)\b/, "Choose an outage with --outage N."],
     [/version|release|variant|^--etcd/, "The release is inferred from the logs."],
@@ -68,7 +85,7 @@ const askAbout = (names: readonly string[]) =>
   names.length > 0 ? `Did you mean ${names.join(" or ")}?` : undefined;
 
 const listFlags = ({ options }: Command): string[] =>
-  options.flatMap(({ flags }) => flags.match(/--[\w-]+/g) ?? []);
+  options.flatMap(({ flags, hidden }) => (hidden ? [] : (flags.match(/--[\w-]+/g) ?? [])));
 
 function suggestSuffix(command: Command, flag: string): string | undefined {
   const toSetting = (name: string) =>
@@ -100,6 +117,27 @@ function suggestOption(command: Command, given: string): string | undefined {
   if (owners.length > 0) return `It is an option of ${ownerNames}.`;
   const names = flags.map((each) => each.slice(2));
   return askAbout(suggestSimilarNames(flag.slice(2), names).map((name) => `--${name}`));
+}
+
+/** Lets a flag such as `--no-check-quorum` add that suffix to each variant that a command is given. */
+export function acceptSuffixFlags(command: Command): void {
+  if (!["check", "play"].includes(command.name())) return;
+  let suffixes = "";
+  for (const suffix of variantSuffixes.keys()) {
+    const option = new Option(suffix.replace("+", "--")).hideHelp();
+    option.negate = false;
+    // Without Commander's own listener, the flag sets no option of the model.
+    (command.addOption(option) as unknown as EventEmitter).removeAllListeners(
+      `option:${option.name()}`,
+    );
+    command.on(`option:${option.name()}`, () => (suffixes += suffix));
+  }
+  command.hook("preAction", ({ processedArgs }) => {
+    const given = processedArgs[0] as string | string[];
+    processedArgs[0] = Array.isArray(given)
+      ? given.map((name) => name + suffixes)
+      : given + suffixes;
+  });
 }
 
 /** Makes an unknown command or option throw a `UsageError` with a suggestion. */

@@ -25,6 +25,8 @@ export interface ClassifiedFile extends StreamedLogFile {
   readonly isNamed: boolean;
   /** True if Jepsen saved this history under a more exact notation in the same directory. */
   readonly isCopy?: boolean;
+  /** True for a file that `replay` can read. */
+  readonly isTrace?: boolean;
   /** What the file seems to be, if etcd's tests wrote it in a format that is not supported. */
   readonly otherFormat: string | undefined;
 }
@@ -50,8 +52,9 @@ export async function classifyFiles(sources: readonly LogSource[]): Promise<Clas
         const [head, chunks] = isRereadable ? [stream, stream] : await bufferHead(stream);
         const text = await decodeHead(head);
         const isHistory = selectEventParser(text) !== null;
+        const isTrace = isRereadable && /^\s*\{[^{]*"format":\s*"quorate-trace"/.test(text);
         const otherFormat = otherFormats.find(([pattern]) => pattern.test(text))?.[1];
-        files.push({ name, chunks, isHistory, otherFormat, isNamed: name === sourceName });
+        files.push({ name, chunks, isHistory, isTrace, otherFormat, isNamed: name === sourceName });
       }
     } catch (error) {
       const { path = sourceName } = error as NodeJS.ErrnoException;

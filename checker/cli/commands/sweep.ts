@@ -45,6 +45,7 @@ import {
 } from "#checker/cli/output/result-text.ts";
 import { labelSeparator, type CheckReport } from "#checker/reports/check.ts";
 import { groupToMap } from "#traces/util/group.ts";
+import { quorateVersion } from "#traces/util/version.ts";
 
 interface SweepCommandOptions {
   readonly jobs?: number;
@@ -64,7 +65,7 @@ export function addSweepCommand(program: Command, context: CommandContext): void
     .argument("[plan]", "JSON file that lists the tasks to run")
     .option(
       "--jobs <n>",
-      "number of tasks to run in parallel on this machine; default: one per core",
+      "most tasks to run at once on this machine, if memory allows; default: one per core",
       createIntegerParser(1),
     )
     .addOption(
@@ -257,8 +258,12 @@ function buildCsvTable(cells: readonly SweepCell[], labels: readonly string[]): 
   });
   const names = uniq(rows.flatMap(({ row }) => [...row.keys()]));
   return {
-    head: [...names, "states"],
-    rows: rows.map(({ row, states }) => [...names.map((name) => row.get(name) ?? ""), states]),
+    head: [...names, "states", "quorateVersion"],
+    rows: rows.map(({ row, states }) => [
+      ...names.map((name) => row.get(name) ?? ""),
+      states,
+      quorateVersion,
+    ]),
   };
 }
 

@@ -20,6 +20,7 @@ import {
   setPartialReport,
   startCommandClock,
 } from "#checker/cli/output/supervisor.ts";
+import { runReplayCommand, selectWorstCode } from "./replay.ts";
 
 export interface ValidateLogsCommandOptions {
   readonly member: readonly string[];
@@ -83,6 +84,9 @@ export async function runValidateLogsCommand(
   const { listRepairNotes } = await import("#checker/incident/render/repairs.ts");
   const { listSkipNotes, validateClientHistories } = await import("./validate-histories.ts");
   const files = await classifyFiles(paths);
+  const isPlain = givenFlags.every((flag) => /^--(quiet|max-seconds|max-memory)$/.test(flag));
+  if (isPlain && files.length > 0 && files.every(({ isTrace }) => isTrace))
+    return selectWorstCode(files.map(({ name }) => runReplayCommand(name, out)));
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const others = files.filter(({ isHistory }) => !isHistory);
   const read = await readHistoryFromFiles(others, { members, onProgress: reportReading });

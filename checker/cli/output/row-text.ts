@@ -1,6 +1,6 @@
 /** Words what a check has found about one property or group: its verdict, its basis and its caveats. */
 
-import { compact, uniq, uniqBy } from "es-toolkit";
+import { compact, partition, uniq, uniqBy } from "es-toolkit";
 
 import { isSampledScope } from "#checker/core/findings/method.ts";
 import {
@@ -30,12 +30,18 @@ export const hasEvidence = ({ evidence }: SummaryRow): boolean => evidence.lengt
 export function listOmissions({ name: variant, rows, results, culprit }: VariantSummary) {
   const isOmitted = ({ isStopped, notChecked, basis, reason }: TaskResult) =>
     !isStopped && (notChecked ? reason !== culprit?.reason : basis?.missesChange);
-  const omitted = rows
-    .filter(({ evidence }) => evidence[0]?.verdict !== "violated")
-    .flatMap(({ title, results }) => results.filter(isOmitted).map((each) => ({ ...each, title })));
-  const texts = [...groupToMap(omitted, (each) => describeEvidence(each))].map(
-    ([reason, group]) => `${formatList(uniq(group.map(({ title }) => title)))}: ${reason}`,
-  );
+  function describe(some: readonly SummaryRow[], opening: string): string[] {
+    const omitted = some.flatMap(({ title, results }) =>
+      results.filter(isOmitted).map((each) => ({ ...each, title })),
+    );
+    return [...groupToMap(omitted, (each) => describeEvidence(each))].map(
+      ([reason, group]) =>
+        `${opening}${formatList(uniq(group.map(({ title }) => title)))}: ${reason}`,
+    );
+  }
+  const open = rows.filter(({ evidence }) => evidence[0]?.verdict !== "violated");
+  const [answered, unanswered] = partition(open, hasEvidence);
+  const texts = [...describe(unanswered, ""), ...describe(answered, "further searches for ")];
   const quick = results.find(isLeftToFullCheck)?.reason;
   return compact([...texts, quick]).map((text) => ({ variant, text }));
 }

@@ -12,6 +12,15 @@ import pc from "picocolors";
  */
 export const terminalColors = pc.createColors(isatty(1) && !process.env["NO_COLOR"]);
 
+const { bold, inverse, green, red, yellow } = terminalColors;
+
+/** Colors the word that answers a check. Those that need attention also stand out without hue. */
+export const highlightAnswer = {
+  pass: (word: string) => bold(green(word)),
+  fail: (word: string) => bold(inverse(red(word))),
+  unknown: (word: string) => bold(inverse(yellow(word))),
+};
+
 /**
  * Replaces control characters, except tabs and newlines, with JSON escapes such as `\u001b`. ANSI
  * color sequences are preserved. They can only come from quorate itself, because color sequences in
