@@ -16,6 +16,7 @@ import { slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { parseByFormat } from "#test/traces/format/schemas.ts";
 import { quorateVersion } from "#traces/util/version.ts";
+import type { CheckReport } from "#checker/reports/check.ts";
 
 const example = readDocument("traces/examples/prevote.trace.json");
 const addField = (path: string, value: unknown = "new", text = example): string =>
@@ -104,4 +105,50 @@ slowTest.for([
 ] as const)("the exit code %i goes with the first word '%s'", async ([expected, word, args]) => {
   const { code, out } = await runQuorate("check", ...args, ...small);
   expect([code, out.split(" ")[0]]).toEqual([expected, word]);
+});
+
+test("check has every promised option", async () => {
+  const [row] = /^\| Options of .*/m.exec(readDocument("checker/docs/compatibility.md"))!;
+  const { out } = await runQuorate("check", "--help-all");
+  const declared = out.match(/(?<=^ {2}|, )--[\w-]+/gm);
+  expect(declared).toEqual(expect.arrayContaining(row.match(/--[\w-]+/g)!));
+});
+
+slowTest("a report and a script get one verdict for each property, with its counterexample and states", async (context) => {
+  const { out } = await runQuorate("check", "etcd-3.4", "etcd-3.6", ...small, "--json", "--out", createTempDirectory(context));
+  const { verdict, summary, traceDirectory } = JSON.parse(out) as CheckReport;
+  const states: unknown = expect.any(Number);
+  const search = { basis: "exhaustive", states, bounds: expect.any(String) as unknown };
+  const violated = { ElectionRounds: { ...search, verdict: "violated", worst: "unbounded" } };
+  const holding = { ElectionRounds: { ...search, verdict: "holds", worst: 1 } };
+  const failing = { label: "etcd-3.4", verdict: "fail", states, properties: violated };
+  expect(verdict).toBe("fail");
+  expect(summary).toMatchObject([failing, { label: "etcd-3.6", verdict: "pass", states, properties: holding }]);
+  const file = join(traceDirectory!, summary[0]!.properties["ElectionRounds"]!.counterexample!);
+  const result = await check("etcd-3.4", { scenario: "rejoin", electionTick: 3, properties: ["ElectionRounds"] });
+  expect(result).toMatchObject({ verdict, summary: failing, states: summary[0]!.states });
+  expect(result.counterexample!.steps).toEqual(parseTrace(readFileSync(file, "utf8")).steps);
+});
+
+slowTest("a plain module loads with every documented helper, and its trace replays", async (context) => {
+  const path = join(createTempDirectory(context), "plain.mjs");
+  writeFileSync(
+    path,
+    `import { andThen, appliedMembership, campaign, commitTo, deliverToSelf, ignore, isMessage,
+      lastEntry, send, stepDown, termAt, truncateLog, update } from "quorate";
+    for (const helper of [andThen, appliedMembership, campaign, commitTo, deliverToSelf, ignore,
+      lastEntry, send, stepDown, termAt, truncateLog]) if (!helper) throw new Error("missing");
+    export const variant = {
+      extends: "etcd-3.4", name: "plain", description: "Notes a vote request.",
+      own: { wasAsked: false }, durable: ["wasAsked"],
+      step(node, input, rules, base) {
+        const result = base(node, input, rules);
+        return isMessage(input, "MsgVote") ? update(result, { own: { wasAsked: true } }) : result;
+      },
+    };`,
+  );
+  const { counterexample } = await check(path, { scenario: "rejoin", electionTick: 3, properties: ["ElectionRounds:1"] });
+  const text = await exportTrace(counterexample!, "json");
+  expect(text).toContain("wasAsked");
+  expect(replay(parseTrace(text)).ok).toBe(true);
 });

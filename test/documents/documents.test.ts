@@ -39,6 +39,18 @@ test("the README is short, and its two set-up commands are the only ones left to
     assert.ok(script.includes(part), part);
 });
 
+test("the README has fewer than 950 words, and all documents fewer than 22,000", () => {
+  const countWords = (paths: readonly string[]) => paths.map(readDocument).join(" ").match(/\S+/g)!.length;
+  const [readme, all] = [countWords(["README.md"]), countWords(documentPaths)];
+  assert.ok(readme < 950 && all < 22_000, `${readme} and ${all} words`);
+});
+
+test("every code block starts quorate in the same way", () => {
+  for (const path of documentPaths)
+    for (const { line, isInline } of parseTranscript(readDocument(path)).blocks.flat())
+      assert.ok(isInline ?? !/^(quorate|npm run -s) /.test(line), `${path}: use npx quorate in "${line}"`);
+});
+
 test("every relative link leads to a file, and to a heading if it names one", () => {
   for (const path of documentPaths) {
     for (const link of listRelativeLinks(readDocument(path))) {

@@ -43,7 +43,7 @@ export interface Transcript {
 
 /**
  * Extracts the files and commands of a document. A command is a line of an `sh` block, a `$` line
- * of a `console` block, or inline code that begins with `quorate `.
+ * of a `console` block, or inline code that begins with `npx quorate ` or `quorate `.
  *
  * @throws Error for any other code block than `text`, so that a mistyped one is not left untested.
  */
@@ -54,7 +54,7 @@ export function parseTranscript(markdown: string): Transcript {
   for (const [, info = "", body = "", inline] of markdown.matchAll(code)) {
     const fileName = / file=(\S+)$/.exec(info)?.[1];
     if (inline !== undefined) {
-      if (inline.startsWith("quorate ")) blocks.push([{ ...parseCommand(inline), isInline: true }]);
+      if (/^(npx )?quorate /.test(inline)) blocks.push([{ ...parseCommand(inline), isInline: true }]);
     } else if (fileName !== undefined) {
       files.set(fileName, body);
     } else if (info === "sh") {
