@@ -114,27 +114,47 @@ test("check has every promised option", async () => {
   expect(declared).toEqual(expect.arrayContaining(row.match(/--[\w-]+/g)!));
 });
 
-slowTest("a report and a script get one verdict for each property, with its counterexample and states", async (context) => {
-  const { out } = await runQuorate("check", "etcd-3.4", "etcd-3.6", ...small, "--json", "--out", createTempDirectory(context));
-  const { verdict, summary, traceDirectory } = JSON.parse(out) as CheckReport;
-  const states: unknown = expect.any(Number);
-  const search = { basis: "exhaustive", states, bounds: expect.any(String) as unknown };
-  const violated = { ElectionRounds: { ...search, verdict: "violated", worst: "unbounded" } };
-  const holding = { ElectionRounds: { ...search, verdict: "holds", worst: 1 } };
-  const failing = { label: "etcd-3.4", verdict: "fail", states, properties: violated };
-  expect(verdict).toBe("fail");
-  expect(summary).toMatchObject([failing, { label: "etcd-3.6", verdict: "pass", states, properties: holding }]);
-  const file = join(traceDirectory!, summary[0]!.properties["ElectionRounds"]!.counterexample!);
-  const result = await check("etcd-3.4", { scenario: "rejoin", electionTick: 3, properties: ["ElectionRounds"] });
-  expect(result).toMatchObject({ verdict, summary: failing, states: summary[0]!.states });
-  expect(result.counterexample!.steps).toEqual(parseTrace(readFileSync(file, "utf8")).steps);
-});
+slowTest(
+  "a report and a script get one verdict for each property, with its counterexample and states",
+  async (context) => {
+    const { out } = await runQuorate(
+      "check",
+      "etcd-3.4",
+      "etcd-3.6",
+      ...small,
+      "--json",
+      "--out",
+      createTempDirectory(context),
+    );
+    const { verdict, summary, traceDirectory } = JSON.parse(out) as CheckReport;
+    const states: unknown = expect.any(Number);
+    const search = { basis: "exhaustive", states, bounds: expect.any(String) as unknown };
+    const violated = { ElectionRounds: { ...search, verdict: "violated", worst: "unbounded" } };
+    const holding = { ElectionRounds: { ...search, verdict: "holds", worst: 1 } };
+    const failing = { label: "etcd-3.4", verdict: "fail", states, properties: violated };
+    expect(verdict).toBe("fail");
+    expect(summary).toMatchObject([
+      failing,
+      { label: "etcd-3.6", verdict: "pass", states, properties: holding },
+    ]);
+    const file = join(traceDirectory!, summary[0]!.properties["ElectionRounds"]!.counterexample!);
+    const result = await check("etcd-3.4", {
+      scenario: "rejoin",
+      electionTick: 3,
+      properties: ["ElectionRounds"],
+    });
+    expect(result).toMatchObject({ verdict, summary: failing, states: summary[0]!.states });
+    expect(result.counterexample!.steps).toEqual(parseTrace(readFileSync(file, "utf8")).steps);
+  },
+);
 
-slowTest("a plain module loads with every documented helper, and its trace replays", async (context) => {
-  const path = join(createTempDirectory(context), "plain.mjs");
-  writeFileSync(
-    path,
-    `import { andThen, appliedMembership, campaign, commitTo, deliverToSelf, ignore, isMessage,
+slowTest(
+  "a plain module loads with every documented helper, and its trace replays",
+  async (context) => {
+    const path = join(createTempDirectory(context), "plain.mjs");
+    writeFileSync(
+      path,
+      `import { andThen, appliedMembership, campaign, commitTo, deliverToSelf, ignore, isMessage,
       lastEntry, send, stepDown, termAt, truncateLog, update } from "quorate";
     for (const helper of [andThen, appliedMembership, campaign, commitTo, deliverToSelf, ignore,
       lastEntry, send, stepDown, termAt, truncateLog]) if (!helper) throw new Error("missing");
@@ -146,9 +166,14 @@ slowTest("a plain module loads with every documented helper, and its trace repla
         return isMessage(input, "MsgVote") ? update(result, { own: { wasAsked: true } }) : result;
       },
     };`,
-  );
-  const { counterexample } = await check(path, { scenario: "rejoin", electionTick: 3, properties: ["ElectionRounds:1"] });
-  const text = await exportTrace(counterexample!, "json");
-  expect(text).toContain("wasAsked");
-  expect(replay(parseTrace(text)).ok).toBe(true);
-});
+    );
+    const { counterexample } = await check(path, {
+      scenario: "rejoin",
+      electionTick: 3,
+      properties: ["ElectionRounds:1"],
+    });
+    const text = await exportTrace(counterexample!, "json");
+    expect(text).toContain("wasAsked");
+    expect(replay(parseTrace(text)).ok).toBe(true);
+  },
+);

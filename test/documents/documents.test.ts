@@ -40,7 +40,8 @@ test("the README is short, and its two set-up commands are the only ones left to
 });
 
 test("the README has fewer than 950 words, and all documents fewer than 22,000", () => {
-  const countWords = (paths: readonly string[]) => paths.map(readDocument).join(" ").match(/\S+/g)!.length;
+  const countWords = (paths: readonly string[]) =>
+    paths.map(readDocument).join(" ").match(/\S+/g)!.length;
   const [readme, all] = [countWords(["README.md"]), countWords(documentPaths)];
   assert.ok(readme < 950 && all < 22_000, `${readme} and ${all} words`);
 });
@@ -48,7 +49,10 @@ test("the README has fewer than 950 words, and all documents fewer than 22,000",
 test("every code block starts quorate in the same way", () => {
   for (const path of documentPaths)
     for (const { line, isInline } of parseTranscript(readDocument(path)).blocks.flat())
-      assert.ok(isInline ?? !/^(quorate|npm run -s) /.test(line), `${path}: use npx quorate in "${line}"`);
+      assert.ok(
+        isInline ?? !/^(quorate|npm run -s) /.test(line),
+        `${path}: use npx quorate in "${line}"`,
+      );
 });
 
 test("every relative link leads to a file, and to a heading if it names one", () => {

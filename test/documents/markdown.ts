@@ -54,7 +54,8 @@ export function parseTranscript(markdown: string): Transcript {
   for (const [, info = "", body = "", inline] of markdown.matchAll(code)) {
     const fileName = / file=(\S+)$/.exec(info)?.[1];
     if (inline !== undefined) {
-      if (/^(npx )?quorate /.test(inline)) blocks.push([{ ...parseCommand(inline), isInline: true }]);
+      if (/^(npx )?quorate /.test(inline))
+        blocks.push([{ ...parseCommand(inline), isInline: true }]);
     } else if (fileName !== undefined) {
       files.set(fileName, body);
     } else if (info === "sh") {

@@ -11,7 +11,7 @@ for (const document of listDocumentCommands("slow")) {
     if (!document.path.endsWith("tutorial.md")) return;
     // This check takes a minute, so its length is tested here. A module's pass has two more lines than
     // a release's: for the premises of the generated starts, and for the tested timeouts.
-    const pass = outputs.get("quorate check keep-timer.variant.ts")!;
+    const pass = outputs.get("npx quorate check keep-timer.variant.ts")!;
     assert.ok(pass.trimEnd().split("\n").length <= 22, pass);
   });
 }

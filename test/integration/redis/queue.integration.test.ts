@@ -152,7 +152,10 @@ test("reassigns the job of a worker that is killed", async (context) => {
   first.child.kill("SIGKILL");
   start("--worker", "--jobs", "1");
   assert.equal(await sweep.ended, 3, sweep.err());
-  assert.match(sweep.out(), /^TimeToStableLeader,states,quorateVersion\nunknown,\d+ \(incomplete\),\S+\n$/);
+  assert.match(
+    sweep.out(),
+    /^TimeToStableLeader,states,quorateVersion\nunknown,\d+ \(incomplete\),\S+\n$/,
+  );
 });
 
 /** Starts Redis, and returns functions that start workers and sweeps of small jobs. */

@@ -75,6 +75,20 @@ test("a row says so if a member grants a vote that its state does not record", (
   assert.doesNotMatch(tell(livelock), /without recording/);
 });
 
+test("a row says so if a member wins with a vote of another term", () => {
+  const step = livelock.steps.find(({ changes }) => changes.leader?.[1])!;
+  assert.ok(step.action.kind === "deliver");
+  const action = { ...step.action, message: { ...step.action.message, term: 1 } };
+  const { steps } = buildTraceTimeline({
+    ...livelock,
+    steps: livelock.steps.with(step.index, { ...step, action }),
+  });
+  assert.match(
+    steps[step.index]!.description,
+    /is elected without another member's vote for term 152/,
+  );
+});
+
 test("a log shows its snapshot, its changes and its commit index", () => {
   const change = { kind: "remove", member: "mn-0" } as const;
   const log = {
