@@ -10,7 +10,8 @@ import {
   type SearchLimitOptions,
 } from "#checker/plan/options/schema.ts";
 import { check as runPlan } from "#checker/plan/check.ts";
-import { planQuestion } from "#checker/plan/comparison.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { askForPicture, planQuestion } from "#checker/plan/comparison.ts";
 import { summarizeRow } from "#checker/plan/summary.ts";
 import type { RowSummary } from "#checker/reports/check.ts";
 import type { CheckResult as PlanResult } from "#checker/plan/results.ts";
@@ -31,6 +32,8 @@ export interface SearchOptions extends SearchLimitOptions {
 
 /** The options of {@link check}. */
 export interface CheckOptions extends SearchOptions {
+  /** Whether to fold the scenario's states as a comparison does, for the result of `EventuallyStableLeader`. */
+  readonly stateSpace?: boolean;
   /**
    * The properties to check: names from {@link properties}, the groups "safety" and "liveness", or
    * custom properties. Each gets an answer. Without them and without a scenario, this is the default
@@ -57,6 +60,7 @@ const checkSchemas = {
   ...modelSchemas,
   ...searchLimitOptionSchemas,
   ...selectionSchemas,
+  stateSpace: { type: "boolean" },
   signal: { type: "object", required: ["aborted"], description: "an AbortSignal" },
 };
 
@@ -83,8 +87,13 @@ export async function check(
   options: ModelOptions & CheckOptions = {},
 ): Promise<CheckResult> {
   const given = readCheckArguments(config, options);
-  const { variant, signal, maxStates, maxSeconds: seconds, ...question } = given;
-  const plan = planQuestion({ ...question, variant: toVariant(variant) });
+  const { variant, signal, stateSpace, maxStates, maxSeconds: seconds, ...question } = given;
+  let plan = planQuestion({ ...question, variant: toVariant(variant) });
+  if (stateSpace) plan = askForPicture(plan);
+  if (stateSpace && !plan.some(({ foldsStates }) => foldsStates))
+    throw new UsageError(
+      "check: stateSpace has no effect without the property EventuallyStableLeader.",
+    );
   rejectUnusedSkips([plan], question.skip ?? []);
   const maxSeconds = seconds ?? getDefaultMaxSeconds(plan);
   const isInterrupted = (): boolean => signal?.aborted === true;
@@ -92,5 +101,6 @@ export async function check(
   const result = await runPlan(plan, limits);
   const [summary, traces] = [summarizeRow(result), mapValues(result.traces, withEvents)];
   const counterexample = summary.verdict === "fail" ? (traces[summary.culprit!] ?? null) : null;
-  return { ...result, summary, counterexample, states: summary.states, traces };
+  const loops = result.loopTraces && { loopTraces: result.loopTraces.map(withEvents) };
+  return { ...result, ...loops, summary, counterexample, states: summary.states, traces };
 }

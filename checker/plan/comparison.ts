@@ -8,6 +8,7 @@ import { basename } from "node:path";
 import { cartesianProduct, difference, intersection, mapValues, range, uniq } from "es-toolkit";
 import Type, { type TSchema } from "typebox";
 
+import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import type { UserProperty } from "#checker/core/properties/user-property.ts";
 import { labelSeparator, type CheckReport } from "#checker/reports/check.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";
@@ -32,6 +33,14 @@ export function planQuestion(question: Question, isCompared = false): Plan {
   const { variant, properties = [], maxRounds, skip, ...model } = question;
   return resolvePlan(variant, model, loadProperties(properties, maxRounds), skip, isCompared);
 }
+
+/** Lets the search of a plan's scenario fold its graph, if it decides the property that a picture shows. */
+export const askForPicture = (plan: Plan): Plan =>
+  plan.map((task) =>
+    task.id === "scenario" && task.properties.includes(eventuallyStableLeader)
+      ? { ...task, foldsStates: true }
+      : task,
+  );
 
 const { properties: property, ...otherSelections } = selectionSchemas;
 

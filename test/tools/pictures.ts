@@ -13,7 +13,7 @@ import { listStarts } from "#checker/playground/starts.ts";
 import { renderTracePage } from "#checker/playground/page.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { closeBrowser, openHtmlInBrowser } from "#test/integration/viewer/browser.ts";
-import { generateIncidentCaseStudyFiles } from "#test/traces/render/report.ts";
+import { generateFiles, generateIncidentCaseStudyFiles } from "#test/traces/render/report.ts";
 
 /** Parts a leader and one follower from the majority, which elects another leader. */
 async function teachMinority(page: Page): Promise<void> {
@@ -23,7 +23,14 @@ async function teachMinority(page: Page): Promise<void> {
 
 const starts = listStarts(resolveVariant("raft-basic"), {});
 const report = generateIncidentCaseStudyFiles();
+const comparison = generateFiles(["check", "etcd-3.1.4", "etcd-3.4", "etcd-3.4+prevote"], 1);
 const pictures = [
+  {
+    file: "comparison.png",
+    html: comparison["comparison.html"],
+    selector: ".state-spaces",
+    width: 1180,
+  },
   { file: "incident.png", html: report["index.html"], selector: ".comparison", width: 1060 },
   { file: "livelock.png", html: report["livelock.html"], selector: ".shell", width: 1366 },
   {
@@ -39,7 +46,9 @@ try {
     assert.ok(html !== undefined, `the report has no page for ${file}`);
     const { page } = await openHtmlInBrowser(html, { width, height: 860 });
     // A link in a picture cannot be clicked.
-    await page.addStyleTag({ content: ".links, .titles nav { display: none }" });
+    await page.addStyleTag({
+      content: ".links, .titles nav { display: none } .state-spaces { padding: 1px 12px 12px }",
+    });
     await prepare?.(page);
     const path = join(repositoryRoot, "traces", "examples", file);
     await page.locator(selector).screenshot({ path });

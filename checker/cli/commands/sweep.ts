@@ -4,6 +4,7 @@
  */
 
 import { availableParallelism } from "node:os";
+import { join } from "node:path";
 
 import { Option, type Command } from "commander";
 import { at, sumBy, uniq, uniqBy, without } from "es-toolkit";
@@ -52,6 +53,7 @@ interface SweepCommandOptions {
   /** The Redis URL. If it is absent, jobs run on local threads. */
   readonly queue?: string;
   readonly store?: string;
+  readonly out?: string;
   readonly format: "text" | "json" | "csv";
   readonly quiet?: boolean;
   readonly worker?: true;
@@ -72,10 +74,12 @@ export function addSweepCommand(program: Command, context: CommandContext): void
       new Option("--queue <url>", "Redis job queue: redis://HOST:PORT/DB").env("QUORATE_QUEUE"),
     )
     .option("--store <dir>", "directory of cached results; defaults to the user's cache directory")
+    .option("--out <dir>", "directory for a page with the table and a plot of the recovery times")
     .addOption(createFormatOption("text", "json", "csv"))
     .addOption(
       new Option("--worker", "run jobs from the queue until stopped, instead of a plan").conflicts([
         "store",
+        "out",
         "format",
       ]),
     )
@@ -129,9 +133,15 @@ async function runSweepCommand(
   const formatters = {
     json: () => serializeQuorateDocument(report).trimEnd(),
     csv: () => formatCsvTable(buildCsvTable(report.cells, labels)),
-    text: () => formatSweep(report, labels).join("\n"),
+    text: () => joinParagraphs(formatSweep(report, labels)).join("\n"),
   };
   out(formatters[options.format]());
+  if (options.out !== undefined) {
+    const { saveComparisonPage } = await import("#checker/cli/output/comparison-page.tsx");
+    const [answer] = formatSweep(report, labels);
+    const name = await saveComparisonPage(options.out, answer!, listChecks(report.cells, labels));
+    if (options.format === "text") out(`Page    ${join(options.out, name)}`);
+  }
   if (hasUsageError) return 2;
   return exitCodes[decideSweep(report)];
 }
@@ -202,7 +212,8 @@ const listChecks = (cells: readonly SweepCell[], labels: readonly string[]): Com
     return report ? { ...summarizeCheck(report).variants[0]!, report } : [];
   });
 
-function formatSweep(report: SweepReport, labels: readonly string[]): string[] {
+/** Returns the paragraphs of the screen. The first is the answer. */
+function formatSweep(report: SweepReport, labels: readonly string[]) {
   const { cells, run = {} } = report;
   const checks = listChecks(cells, labels);
   const unanswered = [...cells.keys()].filter((i) => cells[i]!.result === null);
@@ -219,7 +230,7 @@ function formatSweep(report: SweepReport, labels: readonly string[]): string[] {
   const isEstimate = verdict === "pass" && checks.every(isOnlyEstimated);
   const jobs = formatCountWithNoun(uniqBy(cells, ({ id }) => id).length, "job");
   const seconds = (Number(run["elapsedMs"]) / 1000).toFixed(1);
-  return joinParagraphs([
+  return [
     isEstimate
       ? ["Estimated time until a leader is stable."]
       : formatVerdict(
@@ -228,7 +239,7 @@ function formatSweep(report: SweepReport, labels: readonly string[]): string[] {
         ),
     ...formatComparison(checks),
     [...missing, `The sweep of ${jobs} (${run["uncachedJobs"]} not cached) took ${seconds} s.`],
-  ]);
+  ];
 }
 
 /** Returns the table of the comparison, with a column for each parameter and each figure. */

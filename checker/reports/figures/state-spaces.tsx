@@ -117,7 +117,7 @@ export function StateSpaces({ rows, namedLoops = [] }: StateSpacesProps) {
   const omitted = rows.filter(({ stateSpace }) => !stateSpace).map(({ label }) => label);
   return (
     <section class="state-spaces">
-      <h2>All states of the search</h2>
+      <h2>All states of the search for livelocks</h2>
       <p class="bounds">
         Each state is in one box; the counts are not chances. The <b>thick arrows</b> form loops
         that can repeat forever. A member is <i>stale</i> if its log is too old to win an election,
@@ -156,7 +156,9 @@ function Picture({ label, boxes, arrows, loops, graph, loopIds }: PictureProps) 
   return (
     <figure>
       <h3>
-        <Prose text={label} />{" "}
+        <span>
+          <Prose text={label} />
+        </span>
         <span class="muted">{formatStates(sumBy(boxes, ({ states }) => states))}</span>
       </h3>
       <div class="table-scroll" tabindex={0}>

@@ -65,7 +65,7 @@ export function foldStateSpace(search: FinishedSearch): Pick<MethodOutcome, "fol
   const folded = { graph, arrowOf, hasLeader };
   const found = findLoops(folded, [...arrows.keys()]);
   if (found === null || found.length > max.loops) return {};
-  // The first loop is mostly the verdict's own counterexample, and the judge caches only its latest replay.
+  // The first loop is often the verdict's own counterexample, and the judge caches only its latest replay.
   const loopTraces = found
     .toReversed()
     .flatMap((loop) => confirmLoop(search, folded, loop) ?? [])
