@@ -11,6 +11,7 @@ import { progressSearch } from "./exhaustive/progress/progress-search.ts";
 import { userLivenessSearch } from "./exhaustive/progress/user-liveness.ts";
 import { Limits } from "./explore/limits.ts";
 import { resolveFinding } from "./findings/best-finding.ts";
+import { leaveUnknown } from "./findings/finding.ts";
 import type { Method, MethodOutcome, MethodRun, Task } from "./findings/method.ts";
 
 export const exhaustiveSearches = {
@@ -29,7 +30,7 @@ interface Strategy {
   readonly stopsAfter?: (run: MethodRun) => boolean;
 }
 
-/** Returns a finding for each property that a method has examined, and the runs on which they rest. */
+/** Returns a finding for each property, and the runs on which they rest. */
 export async function checkModel(task: Task, limits = new Limits(), strategy: Strategy = {}) {
   const { methods = Object.values(exhaustiveSearches), stopsAfter } = strategy;
   const { search = (next) => next.method.run(next.task, limits) } = strategy;
@@ -40,6 +41,8 @@ export async function checkModel(task: Task, limits = new Limits(), strategy: St
     runs.push(confirmed);
     if (stopsAfter?.(confirmed)) break;
   }
-  const findings = task.properties.flatMap((each) => resolveFinding(each, runs)?.finding ?? []);
+  const findings = task.properties.map(
+    (each) => resolveFinding(each, runs)?.finding ?? leaveUnknown(each, { kind: "notStarted" }),
+  );
   return { findings, runs };
 }

@@ -20,5 +20,5 @@ for (const name of ["etcd-3.1.4", "etcd-3.4+prevote"]) {
   const held = safety.filter(({ verdict }) => verdict === "holds");
   console.log(`${name}: ${held.length} of ${safety.length} safety invariants hold`);
   console.log(`  ${leader!.trace?.reason ?? `a stable leader: ${leader!.verdict}`}`);
-  console.log(`  most election rounds: ${rounds!.worstCase!.value}`);
+  console.log(`  a bound on election rounds: ${rounds!.verdict} (${rounds!.worstCase?.value})`);
 }

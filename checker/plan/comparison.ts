@@ -5,7 +5,15 @@
 
 import { basename } from "node:path";
 
-import { cartesianProduct, difference, intersection, mapValues, range, uniq } from "es-toolkit";
+import {
+  cartesianProduct,
+  difference,
+  intersection,
+  mapValues,
+  maxBy,
+  range,
+  uniq,
+} from "es-toolkit";
 import Type, { type TSchema } from "typebox";
 
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
@@ -132,13 +140,19 @@ export const listVariedParameters = (rows: readonly RowParameters[]): ParameterN
 export function labelRows(rows: readonly RowParameters[], variants: readonly string[]): string[] {
   const varied = listVariedParameters(rows);
   const parts = rows.map((row) => varied.flatMap((name) => describeParameter(name, row[name])));
-  const shared = parts.reduce(intersection);
-  const label = (names: readonly unknown[], shorten: (part: string) => string = String) =>
-    parts.map((own, i) => [names[i], ...difference(own, shared).map(shorten)].join(labelSeparator));
-  // Only if names are ambiguous do the labels have the paths of the files.
-  const short = label(variants, (part) => basename(part));
-  const long = label(rows.map(({ variant }) => variant));
-  return (uniq(short).length < uniq(long).length ? long : short).map((each) => toPlainLine(each));
+  // What all rows have is left out, unless that would make one of them look like the default.
+  const common = parts.reduce(intersection);
+  const shared = parts.some(({ length }) => length === common.length) ? [] : common;
+  const label = (shorten: (part: string) => string) =>
+    parts.map((own, i) =>
+      [variants[i], ...difference(own, shared).map(shorten)].join(labelSeparator),
+    );
+  // Paths and arguments appear only if the labels would be ambiguous without them.
+  const withArguments = label(String).map(
+    (each, i) => `${each}${labelSeparator}from ${rows[i]!.variant}`,
+  );
+  const choices = [label((part) => basename(part)), label(String), withArguments];
+  return maxBy(choices, (labels) => uniq(labels).length)!.map((each) => toPlainLine(each));
 }
 
 function describeParameter(name: ParameterName, value: ParameterValue | undefined): string[] {

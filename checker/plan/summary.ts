@@ -202,8 +202,11 @@ function summarizeProperty(
   }
   const { basis, task, trace, optional, verdict } = best;
   const isSample = basis?.kind === "sample";
+  const isOnlyTested = optional
+    ? isSample && task?.kind !== "latency"
+    : !obstacle && own.length === 0;
   return {
-    verdict: optional && isSample && task?.kind !== "latency" ? "none found" : verdict,
+    verdict: isOnlyTested ? "none found" : verdict,
     ...pickDefined(best, summarizedFields),
     scope: best.scope,
     ...(basis && { basis: basis.kind }),

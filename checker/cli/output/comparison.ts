@@ -6,6 +6,7 @@ import { isSampledScope } from "#checker/core/findings/method.ts";
 import {
   countSearchedStates,
   findVerdict,
+  isTimedSample,
   type SummaryRow,
   type TaskResult,
   type VariantSummary,
@@ -104,7 +105,9 @@ function formatTable(checks: readonly VariantSummary[]): string[] {
   });
   const [head, second] = [0, 1].map((line) => ["", ...split.map((lines) => lines[line]!)]);
   // For the same reason, a row shows only the end of its label, and the rest stands above it.
-  const labels = rows.map(({ label }) => label.split(labelSeparator));
+  let labels = rows.map(({ label }) => label.split(labelSeparator));
+  if (labels.some(({ length }) => length !== labels[0]!.length))
+    labels = rows.map(({ label }) => [label]);
   const groups = labels.map((parts) => parts.slice(0, -1).join(labelSeparator));
   const body = rows.flatMap(({ cells }, i) => {
     const row = [`  ${labels[i]!.at(-1)}`, ...cells];
@@ -118,8 +121,11 @@ function formatTable(checks: readonly VariantSummary[]): string[] {
 /** Returns what the cells rest on, as lists of phrases under their titles. */
 export function describeComparison(checks: readonly ComparedCheck[]): Record<string, string[]> {
   const rows = checks.flatMap((check) => check.rows).filter(findVerdict);
+  // What holds on a milder network is not what a cell shows.
   const shown = rows.flatMap((row) =>
-    selectShown(row).map((result) => ({ ...result, title: getTitle(row) })),
+    selectShown(row)
+      .filter(({ task }, i) => i === 0 || !task?.without)
+      .map((result) => ({ ...result, title: getTitle(row) })),
   );
   const inScenario = shown.filter(({ task }) => task?.kind === "scenario");
   const name = (some: readonly { variant: string }[]) =>
@@ -160,12 +166,18 @@ export function describeComparison(checks: readonly ComparedCheck[]): Record<str
   const conditions = shown.flatMap((each) =>
     [...listQualifications(each), ...notePowerLosses(each)].map((text) => ({ ...each, text })),
   );
+  const scenarios = nameScenarios([...inScenario, ...simulations]);
   return {
     Checked: [
+      ...attribute(separateSharedBounds(inScenario, (each) => [scenarios, ...listBounds(each)])),
       ...attribute(
-        separateSharedBounds(inScenario, (each) => [nameScenario(each), ...listBounds(each)]),
-      ),
-      ...describeSearches(checks, name),
+        inScenario.filter(isSearched).map(({ variant, title }) => {
+          const isWholeRow = inScenario.every(
+            (each) => each.variant !== variant || each.verdict !== "unknown",
+          );
+          return { variant, ...(!isWholeRow && { title }), text: "every interleaving" };
+        }),
+      ).map((text, _, all) => (all.length > 1 ? text : `${text} (${formatStates(checks)} states)`)),
     ],
     Proved: attribute(
       proofs.map((each) => {
@@ -177,6 +189,7 @@ export function describeComparison(checks: readonly ComparedCheck[]): Record<str
     Tested: attribute(
       sampled.map((row) => {
         const { text, bases } = describeRow(row);
+        bases.push(...row.evidence.filter(isTimedSample).flatMap(listBounds));
         return {
           variant: row.evidence[0]!.variant,
           title: getTitle(row),
@@ -185,20 +198,21 @@ export function describeComparison(checks: readonly ComparedCheck[]): Record<str
       }),
     ),
     Times: attribute(
-      separateSharedBounds(simulations, (each) => ["simulated", ...listOwnBounds(each)]),
+      separateSharedBounds(simulations, (each) => [
+        "simulated",
+        ...(inScenario.length > 0 ? [] : [scenarios]),
+        ...listOwnBounds(each),
+      ]),
     ),
     Omitted: attribute(checks.flatMap(listOmissions)),
     Note: attribute([...conditions, ...notes]),
   };
 }
 
-/** Names the scenario of a result, unless the label of its row does. */
-function nameScenario({ variant, task }: TaskResult): string {
-  const isInLabel = variant
-    .split(labelSeparator)
-    .slice(1)
-    .some((part) => task!.label.includes(part));
-  return isInLabel && !task!.without ? "the row's scenario" : `the scenario ${task!.label}`;
+function nameScenarios(results: readonly TaskResult[]): string {
+  const names = uniq(results.map(({ task }) => task!.label));
+  if (names.length > maxDetailedRows) return `${names.length} scenarios, such as ${names[0]}`;
+  return `the scenario${names.length > 1 ? "s" : ""} ${formatList(names)}`;
 }
 
 const listBounds = ({ task }: TaskResult): string[] =>
@@ -224,27 +238,21 @@ function separateSharedBounds(
   return [...describe(() => shared), ...own];
 }
 
-/** Says in which rows a search has covered the whole scenario, and how many states they took. */
-function describeSearches(
-  checks: readonly ComparedCheck[],
-  name: (rows: { variant: string }[]) => string,
-): string[] {
-  const isComplete = ({ task, basis, verdict }: TaskResult) =>
-    task?.kind === "scenario" &&
-    !task.without &&
-    basis?.kind === "exhaustive" &&
-    !basis.isPartial &&
-    verdict !== "unknown";
-  const searched = checks.filter(({ results }) => results.some(isComplete));
-  if (searched.length === 0) return [];
-  const counts = searched.map(({ results, report }) =>
-    countSearchedStates({ ...report, results: results.filter(isComplete) }),
+/** Tests whether a search has covered the whole scenario of a row. */
+const isSearched = ({ task, basis, verdict }: TaskResult): boolean =>
+  task?.kind === "scenario" &&
+  !task.without &&
+  basis?.kind === "exhaustive" &&
+  !basis.isPartial &&
+  verdict !== "unknown";
+
+function formatStates(checks: readonly ComparedCheck[]): string {
+  const counts = compact(
+    checks.map(({ results, report }) =>
+      countSearchedStates({ ...report, results: results.filter(isSearched) }),
+    ),
   );
-  const sizes =
-    counts.length > maxDetailedRows
-      ? `up to ${formatWithThousandsSeparators(Math.max(...counts))}`
-      : formatList(counts.map(formatWithThousandsSeparators));
-  const subject =
-    searched.length < checks.length ? `${name(searched.map(({ results }) => results[0]!))}: ` : "";
-  return [`${subject}every interleaving (${sizes} states)`];
+  return counts.length > maxDetailedRows
+    ? `up to ${formatWithThousandsSeparators(Math.max(...counts))}`
+    : formatList(counts.map(formatWithThousandsSeparators));
 }

@@ -1,9 +1,9 @@
 /** Implements `--set`, which changes fields of the members in a scenario's initial state. */
 
-import { maxBy, sortBy } from "es-toolkit";
+import { compact, maxBy, sortBy } from "es-toolkit";
 import { produce, type Draft } from "immer";
 
-import { scenarioHasMembershipChanges, type Scenario } from "#model/cluster/scenarios.ts";
+import type { InitialMemberSpec, Scenario } from "#model/cluster/scenarios.ts";
 import type { ScenarioFileMember } from "#traces/format/input-files.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
@@ -23,8 +23,7 @@ const fields = ["term", "index", "commit", "condition", "role", "vote", "lead"];
 export function changeInitialState(scenario: Scenario, texts: readonly string[]) {
   const where = `--set ${texts.join()}`;
   const file = toScenarioFile(scenario);
-  const names = file.cluster!.map(({ name }) => name);
-  const changes = texts.map((text) => parseChange(text, names));
+  const changes = texts.map((text) => parseChange(text, file.cluster!));
   if (new Set(changes.map(({ member, field }) => `${member} ${field}`)).size < changes.length)
     throw new UsageError(`${where}: a field is set twice; expected one value for each.`);
   const edited = produce(file, ({ cluster }) => {
@@ -33,8 +32,11 @@ export function changeInitialState(scenario: Scenario, texts: readonly string[])
   });
   const changed = parseScenarioDocument(edited, where);
   // A scenario may break a rule on purpose, as after a lost disk.
-  const intended = [...listContradictions(parseScenarioDocument(file, where))];
-  const contradiction = [...listContradictions(changed)].find((each) => !intended.includes(each));
+  const commit = Math.max(...file.cluster!.map((member) => member.commit!));
+  const intended = [...listContradictions(parseScenarioDocument(file, where), commit)];
+  const contradiction = [...listContradictions(changed, commit)].find(
+    (each) => !intended.includes(each),
+  );
   if (contradiction !== undefined)
     throw new UsageError(
       `${where}: Raft cannot reach this state, because ${contradiction}. To check it anyway, describe it in a scenario file.`,
@@ -46,17 +48,24 @@ export function changeInitialState(scenario: Scenario, texts: readonly string[])
   };
 }
 
-function parseChange(text: string, names: readonly string[]) {
+function parseChange(text: string, cluster: readonly ScenarioFileMember[]) {
+  const names = cluster.map(({ name }) => name);
+  const state = cluster.map(
+    (each) => `  ${each.name}.term=${each.term} ${each.name}.index=${lastIndexOf(each)}`,
+  );
   const where = `--set ${text}`;
   const [, name, field = "", value = ""] = /^(.+)\.(\w+)=(.+)$/.exec(text) ?? [];
   if (name === undefined || !fields.includes(field))
     throw new UsageError(
       `${where}: expected MEMBER.FIELD=VALUE, as in ${names[1]}.term=151. The fields are ${fields.join(", ")}.`,
+      "The scenario has these terms and last log indexes:",
+      ...state,
     );
   const member = parseMemberNameOrNumber(name, names, where);
   if (!["term", "index", "commit"].includes(field))
     return { member, field, value: value === "none" ? null : value };
-  if (!/^\d+$/.test(value)) throw new UsageError(`${where}: expected a whole number after "=".`);
+  if (!/^\d+$/.test(value))
+    throw new UsageError(`${where}: expected a whole number, as in`, ...state);
   return { member, field, value: Number(value) };
 }
 
@@ -76,6 +85,7 @@ function setField(member: Member, field: string, value: unknown, cluster: readon
 type WithLog = { readonly log: readonly { readonly term: number; readonly last: number }[] };
 
 const lastIndexOf = ({ log }: WithLog): number => log.at(-1)?.last ?? 0;
+const lastTermOf = ({ log }: WithLog): number => log.at(-1)?.term ?? 0;
 const termAt = ({ log }: WithLog, index: number) =>
   index === 0 ? 0 : log.find(({ last }) => last >= index)?.term;
 
@@ -98,33 +108,53 @@ function limitToCommit(member: Member): void {
     if (member[field] !== undefined) member[field] = Math.min(member[field], member.commit!);
 }
 
-/** Yields the ways in which the members' states contradict each other. */
-function* listContradictions(scenario: Scenario): Generator<string> {
+/**
+ * Yields the ways in which the members' states contradict each other. These tests are necessary for a
+ * reachable state, but not sufficient.
+ *
+ * @param knownCommit - The highest commit index before the changes.
+ */
+function* listContradictions(scenario: Scenario, knownCommit: number): Generator<string> {
   const cluster = scenario.cluster!;
   const voters = scenario.voters?.map((id) => cluster[id - 1]!) ?? cluster;
-  // After a membership change in a log, an earlier majority may have had other members.
-  const { steps, ...withoutPlans } = scenario;
-  const lacksMajority = (test: (voter: (typeof voters)[number]) => boolean) =>
-    !scenarioHasMembershipChanges(withoutPlans) && 2 * voters.filter(test).length <= voters.length;
+  const lacksMajority = (test: (voter: InitialMemberSpec) => boolean) =>
+    2 * voters.filter(test).length <= voters.length;
+  const isAhead = (a: WithLog, b: WithLog) =>
+    (lastTermOf(a) - lastTermOf(b) || lastIndexOf(a) - lastIndexOf(b)) > 0;
   for (const member of cluster) {
     const { name, term, commit, lead } = member;
-    const hasCommitted = (other: WithLog) => termAt(other, commit) === termAt(member, commit);
+    const commitTerm = termAt(member, commit)!;
+    const hasCommitted = (other: WithLog) => termAt(other, commit) === commitTerm;
     if (lacksMajority(hasCommitted)) yield `${name} has committed entries that no majority has`;
-    for (const other of [lead, member.vote].map((id) => cluster[id - 1]))
-      if (other && other.term < term)
+    // As in Figure 8 of the Raft paper, an entry on a majority can still be overwritten.
+    const rival = cluster.find(
+      (other) => !hasCommitted(other) && !lacksMajority((voter) => !isAhead(voter, other)),
+    );
+    if (rival && commit > knownCommit)
+      yield `${rival.name} could be elected without the entries that ${name} has committed`;
+    const [followed, candidate] = [cluster[lead - 1], cluster[member.vote - 1]];
+    for (const other of compact([followed, candidate]))
+      if (other.term < term)
         yield `${name} supports ${other.name} in a term that ${other.name} has not reached`;
-    for (const [i, leader] of cluster.entries()) {
-      if (leader.role !== "leader") continue;
-      const mayHaveVoted = (voter: typeof member) =>
-        voter.term > leader.term || (voter.term === leader.term && [0, i + 1].includes(voter.vote));
-      if (term === leader.term && ![0, i + 1].includes(lead)) yield `term ${term} has two leaders`;
-      if (lacksMajority(mayHaveVoted)) yield `no majority can have elected ${leader.name}`;
+    if (candidate?.term === term && lastTermOf(member) < term && isAhead(member, candidate))
+      yield `${name} has voted for ${candidate.name}, whose log is behind its own`;
+    if (followed && cluster.some((other) => other.term === term && ![0, lead].includes(other.lead)))
+      yield `term ${term} has two leaders`;
+    if (
+      followed &&
+      lacksMajority((voter) => voter.term > term || (voter.term === term && voter.vote === lead))
+    )
+      yield `no majority has voted for ${followed.name} in term ${term}`;
+    for (const leader of cluster.filter(({ role }) => role === "leader")) {
       if (
         member.log.some((run) => run.term === leader.term && run.term !== termAt(leader, run.last))
       )
         yield `${name} has entries of term ${leader.term} that its leader, ${leader.name}, lacks`;
-      if (term <= leader.term && !hasCommitted(leader))
+      if (term > leader.term) continue;
+      if (!hasCommitted(leader))
         yield `the leader, ${leader.name}, lacks entries that ${name} has committed`;
+      if (commitTerm === leader.term && commit > leader.commit)
+        yield `${name} has committed more than its leader, ${leader.name}`;
     }
   }
 }

@@ -135,7 +135,10 @@ test.for([
   ["mn-1.term=150", /expected at least 151/],
   ["mn-1.index=2603552", /entries of term 151 that its leader, sn-2, lacks/],
   ["mn-0.index=5", /committed entries that no majority has/],
-  ["sn-2.term=160", /no majority can have elected sn-2/],
+  ["sn-2.term=160", /no majority has voted for sn-2/],
+  ["mn-0.term=152,mn-0.vote=mn-1", /whose log is behind/],
+  ["sn-2.commit=2602517", /committed more than its leader/],
+  ["sn-2.role=follower,mn-1.term=151,mn-1.condition=up,mn-1.lead=mn-0", /two leaders/],
   ["mn-0.role=leader", /term 151 has two leaders/],
   ["mn-1.vote=sn-2", /a term that sn-2 has not reached/],
   ["mn-1.term=151,2.term=152", /set twice/],
@@ -143,3 +146,16 @@ test.for([
   ["mn-1.trem=1", /The fields are term, index/],
   ["mn-1.term=high", /expected a whole number/],
 ] as const)("--set %s is refused", ([text, error]) => assert.throws(() => change(text), error));
+
+test("--set does not take an entry on a majority for committed", () => {
+  const set = ["mn-1.index=2", "mn-0.commit=2", "mn-0.condition=down"];
+  assert.throws(() => buildModel("etcd-3.6", { scenario: "figure-8", set }), /could be elected/);
+});
+
+test("a label keeps the name that the options have given to its variant", () => {
+  const labels = labelRows(
+    [{ variant: "v" }, { variant: "v+prevote" }],
+    ["v+prevote", "v+prevote"],
+  );
+  assert.deepEqual(labels, ["v+prevote / from v", "v+prevote / from v+prevote"]);
+});
