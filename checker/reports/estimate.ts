@@ -5,16 +5,21 @@ import { formatWithThousandsSeparators } from "#traces/util/format.ts";
 
 /**
  * Formats an estimate in multiples of `unit`. Its standard error is at most 1 in the last digit.
- * It has up to `maxDigits` digits, and is given as a range if not even the first is significant.
+ * It has up to `maxDigits` digits, and is given as a range on request, or if not even the first is significant.
  */
-export function formatEstimate({ value, low, high }: Estimate, unit = 1, maxDigits = 3): string {
+export function formatEstimate(
+  { value, low, high }: Estimate,
+  unit = 1,
+  maxDigits = 3,
+  isRange = false,
+): string {
   if (high === 0) return "0";
-  const firstPlace = Math.floor(Math.log10((value || high) / unit));
+  const firstPlace = Math.floor(Math.log10((isRange ? high : value || high) / unit));
   const error = Math.max(high - value, value - low) / 2 / unit;
   const place = Math.max(Math.ceil(Math.log10(error)), firstPlace + 1 - maxDigits);
   const format = (number: number, at: number, round = Math.round): string =>
     (round(number / unit / 10 ** at) * 10 ** at).toFixed(Math.max(0, -at));
-  if (place <= firstPlace) return format(value, place);
+  if (place <= firstPlace && !isRange) return format(value, place);
   return `${format(low, firstPlace, Math.floor)} to ${format(high, firstPlace, Math.ceil)}`;
 }
 
@@ -32,8 +37,16 @@ export function formatChance(chance: Estimate): string {
     const unit = 10 ** Math.floor(Math.log10(1 / probability));
     return `1 in ${formatWithThousandsSeparators(round(1 / probability / unit) * unit)}`;
   };
-  if (high > 1.5 * value || value > 1.5 * low)
+  if (isImprecise(chance))
     return `< ${high < 0.01 ? formatOdds(high, Math.floor) : `${Math.ceil(100 * high)} %`}`;
   if (value > 0.99) return `> ${Math.floor(100 * low)} %`;
   return value < 0.01 ? formatOdds(value, Math.round) : `${formatEstimate(chance, 0.01, 2)} %`;
 }
+
+/** Formats a chance for a table, whose cells need one unit. An imprecise one is given as a range. */
+export function formatPercentage(chance: Estimate): string {
+  if (chance.value > 0.99) return formatChance(chance);
+  return `${formatEstimate(chance, 0.01, 2, isImprecise(chance)).replace(/^[0.]+ to/, "<")} %`;
+}
+
+const isImprecise = ({ value, low, high }: Estimate) => high > 1.5 * value || value > 1.5 * low;

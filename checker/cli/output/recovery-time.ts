@@ -3,14 +3,19 @@
 import { range, sumBy } from "es-toolkit";
 
 import type { PropertyResult, RecoveryTimeEstimate } from "#checker/reports/check.ts";
-import { formatChance, formatEstimate, formatEstimatedTime } from "#checker/reports/estimate.ts";
+import {
+  formatChance,
+  formatEstimate,
+  formatEstimatedTime,
+  formatPercentage,
+} from "#checker/reports/estimate.ts";
 import { wrapText } from "#traces/util/format.ts";
 
 /** Summarizes an estimate for a table: by the chance of its duration, if it has one. */
 export const summarizeRecoveryTime = ({ atLeast: [tail], meanMs }: RecoveryTimeEstimate): string =>
   tail === undefined
     ? `mean ${formatEstimatedTime(meanMs, 2)}`
-    : `${formatChance(tail.chance)} take ${tail.ms / 1000} s or more`;
+    : `${formatPercentage(tail.chance)} take ${tail.ms / 1000} s or more`;
 
 export const describeTail = ({ p99Ms }: RecoveryTimeEstimate): string =>
   `99 % within ${formatEstimatedTime(p99Ms, 2)}`;
