@@ -166,16 +166,16 @@ function describeParameter(name: ParameterName, value: ParameterValue | undefine
 }
 
 /** Puts a row's label in the `variant` field, by which a report joins its results, tasks and searches. */
-export function applyLabel<Checked extends Pick<CheckReport, "results" | "tasks" | "explorations">>(
-  checked: Checked,
-  variant: string,
-): Checked {
+export function applyLabel<
+  Checked extends Pick<CheckReport, "results" | "tasks" | "explorations" | "baseComparisons">,
+>(checked: Checked, variant: string): Checked {
   const label = <Entry>(entries: readonly Entry[]) => entries.map((each) => ({ ...each, variant }));
-  const { results, tasks, explorations } = checked;
+  const { results, tasks, explorations, baseComparisons } = checked;
   return {
     ...checked,
     results: label(results),
     tasks: label(tasks),
     explorations: label(explorations),
+    ...(baseComparisons && { baseComparisons: label(baseComparisons) }),
   };
 }

@@ -1,10 +1,12 @@
 /** Formats lists, counts, durations and paragraphs. */
 
 /** Formats a list as "a, b and c". A long list ends with "and N others". */
-export function formatList(items: readonly string[]): string {
+export function formatList(items: readonly string[], last = "and"): string {
   const omitted = items.length - maxListedNames;
   const names = omitted < 2 ? items : [...items.slice(0, maxListedNames), `${omitted} others`];
-  return names.length < 2 ? names.join("") : `${names.slice(0, -1).join(", ")} and ${names.at(-1)}`;
+  return names.length < 2
+    ? names.join("")
+    : `${names.slice(0, -1).join(", ")} ${last} ${names.at(-1)}`;
 }
 
 /**

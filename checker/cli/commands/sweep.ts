@@ -11,7 +11,7 @@ import { at, sumBy, uniq, uniqBy, without } from "es-toolkit";
 
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import type { SweepReport, SweepCell } from "#checker/cli/sweep/schema.ts";
-import { formatChance, formatEstimate } from "#checker/reports/estimate.ts";
+import { formatEstimate, formatPercentage } from "#checker/reports/estimate.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { resolveVariant } from "#checker/plan/options/setup.ts";
 import { createThreadPoolExecutor, type JobOutcome } from "#checker/cli/sweep/executor.ts";
@@ -301,10 +301,10 @@ function listCsvFields(title: string, { text, result }: ComparisonCell): [string
   const isPlain = listQualifications(result).length === 0 && !result.assumes;
   if (isPlain && verdict === "holds" && worst !== undefined) return [[property, String(worst)]];
   if (recovery !== undefined && recovery.unrecovered.value > 0)
-    return [[property, `${verdict}, ${formatChance(recovery.unrecovered)} do not recover`]];
+    return [[property, `${verdict}, ${formatPercentage(recovery.unrecovered)} do not recover`]];
   if (verdict !== "estimated") return [[property, describeResult(result)]];
   const { atLeast, meanMs, p99Ms } = recovery!;
-  if (atLeast[0] !== undefined) return [[property, formatChance(atLeast[0].chance)]];
+  if (atLeast[0] !== undefined) return [[property, formatPercentage(atLeast[0].chance)]];
   return [
     ["mean s", formatEstimate(meanMs!, 1000)],
     ["p99 s", formatEstimate(p99Ms!, 1000)],

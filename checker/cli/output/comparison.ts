@@ -21,6 +21,7 @@ import {
   wrapText,
 } from "#traces/util/format.ts";
 import { groupToMap } from "#traces/util/group.ts";
+import { formatBaseComparisons } from "./base-comparison.ts";
 import { explainCulprit, nameRows } from "./headline.ts";
 import {
   describeEvidence,
@@ -91,6 +92,9 @@ export function formatComparison(checks: readonly ComparedCheck[]): string[][] {
   return [
     [...formatTable(checks), ...formatAssumptions(cited)],
     culprits.flatMap((each) => wrapText(endSentence(explainCulprit(each)), "", "  ")),
+    ...uniq(checks.map(({ report }) => report)).flatMap((each) =>
+      formatBaseComparisons(each, true),
+    ),
     Object.entries(describeComparison(checks)).flatMap((section) => formatFooter(...section)),
   ];
 }

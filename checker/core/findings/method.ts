@@ -11,6 +11,7 @@ import type {
   SkipReason,
 } from "#checker/reports/check.ts";
 import type { StateSpace } from "#checker/reports/state-space.ts";
+import type { ComparedEvent } from "#checker/reports/base-comparison.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
@@ -145,6 +146,8 @@ export interface MethodRun {
   readonly searches: readonly MethodSearch[];
   /** The folded graph, and a confirmed counterexample for each of its loops. */
   readonly folded?: { readonly stateSpace: StateSpace; readonly loopTraces: readonly Trace[] };
+  /** How the variant compares with its base, which is no finding about a property. */
+  readonly compared?: readonly ComparedEvent[];
   readonly method: MethodName;
   readonly kind: MethodKind;
   /** The names of the properties that the method was given. */
@@ -161,7 +164,7 @@ export interface MethodRun {
 }
 
 /** The part of a run that the method itself returns. */
-export type MethodOutcome = Pick<MethodRun, "findings" | "searches" | "folded">;
+export type MethodOutcome = Pick<MethodRun, "findings" | "searches" | "folded" | "compared">;
 
 /** The size of a search that a method ran, and why it stopped. */
 export type MethodSearch = Omit<SearchStatistics, "variant" | "taskId" | "scope" | "method">;

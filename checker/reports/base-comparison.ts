@@ -1,0 +1,55 @@
+/** Defines the part of a report that compares a change which has passed with its base. */
+
+import Type from "typebox";
+
+import {
+  countSchema,
+  nameSchema,
+  singleLineTextSchema,
+  strictObject,
+  stringEnum,
+  type InferReadonly,
+} from "#traces/format/shared-types.ts";
+
+const meanSchema = Type.Union([Type.Number(), Type.Null()]);
+
+/** A mean over the runs of the change and of its base. `change` is null if no difference was seen. */
+const figureSchema = strictObject({
+  value: meanSchema,
+  base: meanSchema,
+  change: Type.Union([stringEnum("better", "worse"), Type.Null()]),
+});
+export type ComparedFigure = InferReadonly<typeof figureSchema>;
+
+const event = stringEnum("rejoin", "deadLeader", "coldStart");
+
+const eventSchema = Type.Union([
+  strictObject({ event, omitted: singleLineTextSchema }),
+  strictObject({
+    event,
+    runs: countSchema,
+    /** The 95th percentile of both variants together. */
+    slowMs: countSchema,
+    horizonMs: countSchema,
+    figures: strictObject({
+      /** The recovery time, and the share of runs beyond `slowMs`, where both variants recovered. */
+      meanMs: figureSchema,
+      slow: figureSchema,
+      stepDowns: figureSchema,
+      /** The share of runs without a stable leader at `horizonMs`. */
+      unrecovered: figureSchema,
+    }),
+  }),
+]);
+export type ComparedEvent = InferReadonly<typeof eventSchema>;
+
+export const baseComparisonSchema = strictObject({
+  variant: nameSchema,
+  base: nameSchema,
+  members: countSchema,
+  timeoutMs: countSchema,
+  latencyMs: Type.Number(),
+  /** It is empty if a limit or an interrupt has ended the simulation. */
+  events: Type.Array(eventSchema),
+});
+export type BaseComparison = InferReadonly<typeof baseComparisonSchema>;

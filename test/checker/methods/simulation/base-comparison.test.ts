@@ -1,0 +1,152 @@
+/** Tests the comparison of a change with its base, without the rest of its suite. */
+
+import { mean, meanBy, range } from "es-toolkit";
+import { expect, test } from "vitest";
+
+import type { VariantModule } from "#checker/api.ts";
+import { formatBaseComparisons } from "#checker/cli/output/base-comparison.ts";
+import { formatCheckReport } from "#checker/cli/output/check-report.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
+import { PairedSimulator } from "#checker/methods/simulation/paired-simulator.ts";
+import { check } from "#checker/plan/check.ts";
+import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import { buildModel, resolveVariant } from "#checker/plan/options/setup.ts";
+import { resolveProperties } from "#checker/plan/options/user-files.ts";
+import { planSearch, resolvePlan } from "#checker/plan/plan.ts";
+import { isBaseComparison } from "#checker/plan/planned-task.ts";
+import { buildCheckReport } from "#checker/plan/results.ts";
+import { loadVariantModuleObject } from "#checker/variants/load.ts";
+import type { RaftVariant } from "#model/cluster/variants.ts";
+import { scaleSamples } from "#test/support/api.ts";
+import { findCase } from "#test/support/corpus.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
+import { slowTest } from "#test/support/suite.ts";
+import { simulateRecovery } from "./simulate.support.ts";
+
+const step: VariantModule["step"] = (node, input, rules, base) => base(node, input, rules);
+
+const define = (fields: Partial<VariantModule> = {}) =>
+  loadVariantModuleObject({ extends: "etcd-3.6", step, ...fields }, resolveVariant);
+
+const planComparison = (variant: string | RaftVariant, options: ModelOptions = {}) =>
+  resolvePlan(variant, options).filter(isBaseComparison);
+
+/** Runs a comparison after a tiny search of a release, which gives the check its verdict. */
+async function compare(
+  variant: string | RaftVariant,
+  options: ModelOptions = {},
+  scale = 0.01,
+  property = "NoPanic",
+) {
+  const setup = buildModel("etcd-3.4", { members: 2, electionTick: 2 });
+  const search = planSearch(setup, resolveProperties([property]));
+  const plan = [search, ...scaleSamples(planComparison(variant, options), scale)];
+  const report = buildCheckReport([await check(plan, new Limits())]);
+  return { report, text: formatBaseComparisons(report).flat().join(" ").replaceAll(/ +/g, " ") };
+}
+
+test("a module that acts like its base has exactly its figures", async (context) => {
+  const { report } = await compare(define(), { seed: getTestSeed(context) });
+  const figures = report.baseComparisons![0]!.events.flatMap((each) =>
+    "figures" in each ? Object.values(each.figures) : [],
+  );
+  expect(figures).toHaveLength(12);
+  for (const { value, base } of figures) expect(value).toBe(base);
+  for (const isVerbose of [false, true])
+    expect(formatCheckReport(report, () => undefined, isVerbose)).toContain(
+      "  No difference was seen after a rejoin, a dead leader or a cold start.",
+    );
+});
+
+slowTest("a check that is quick or fails has no comparison", async () => {
+  expect((await compare(define(), { quick: true })).text).toBe("");
+  const { report, text } = await compare(define(), {}, 0.01, "ElectionRounds:0");
+  expect([report.verdict, text]).toEqual(["fail", ""]);
+});
+
+slowTest("the options and a module's timing set the timeout and the latency", async () => {
+  const options = { members: 5, heartbeatInterval: 50, electionTimeout: 400, latency: 4 };
+  expect((await compare(define(), options)).report.baseComparisons).toMatchObject([
+    { members: 5, timeoutMs: 400, latencyMs: 4 },
+  ]);
+  const { text } = await compare(define({ timing: { skew: 2, delay: 1 } }));
+  expect(text).toContain("timeout 1.3 s, latency 25 to 75 ms");
+  expect(() => planComparison(define(), { quick: true, latency: 4 })).toThrow("no effect");
+});
+
+slowTest.for<[string, Partial<VariantModule>]>([
+  [
+    "a rejoin: the module excludes",
+    { allowsStart: (nodes) => nodes.every(({ term }) => term === nodes[0]!.term) },
+  ],
+  [
+    "a dead leader: no quorum is left",
+    { quorum: ({ ids, voters }) => ids.length === voters.length },
+  ],
+  [
+    "a rejoin, a dead leader or a cold start:",
+    {
+      step(node, input, rules, base) {
+        if (rules.electionTick === 10 && input.kind === "deliver") throw new Error("broken");
+        return base(node, input, rules);
+      },
+    },
+  ],
+])("the check still passes if nothing is compared after %s", async ([reason, fields]) => {
+  const { report, text } = await compare(define(fields));
+  expect(report.verdict).toBe("pass");
+  expect(text).toContain(`Not compared after ${reason}`);
+});
+
+slowTest("a limit that ends the comparison does not change the verdict", async () => {
+  const limits = new Limits({ isInterrupted: () => true });
+  const plan = resolvePlan(define(), {}).map((task) =>
+    isBaseComparison(task) ? task : { ...task, skipped: "byOption" as const },
+  );
+  expect(await check(plan, limits)).toMatchObject({
+    verdict: "pass",
+    baseComparisons: [{ events: [] }],
+  });
+});
+
+slowTest("runs that never recover are counted apart", async () => {
+  const silent = define({
+    step(node, input, rules, base) {
+      const result = base(node, input, rules);
+      return node.term > 2 ? { ...result, sent: [] } : result;
+    },
+  });
+  const { text } = await compare(silent, {}, 0.15);
+  expect(text).toContain("dead leader, 100 % have no stable leader within 50 s instead of 0 %");
+});
+
+slowTest("braft-465 deposes new leaders, and keep-timer shortens a rejoin", async (context) => {
+  const options = { seed: getTestSeed(context) };
+  const worse = await compare(findCase("braft-465.mjs"), options, 1);
+  expect(worse.text).toMatch(
+    /worse after a cold start, [\d.]+ step-downs in 100 runs instead of 0/,
+  );
+  const better = await compare("checker/examples/variants/keep-timer.variant.ts", options, 1);
+  expect(better.text).toContain("better after a rejoin, a mean recovery time");
+});
+
+slowTest("other draws from the same distribution make no difference", async (context) => {
+  const mirrored = define({
+    step(node, input, rules, base) {
+      const draws = input.draws.map((draw) => 3 * rules.electionTick - 1 - draw);
+      return base(node, { ...input, draws }, rules);
+    },
+  });
+  const { text } = await compare(mirrored, { seed: getTestSeed(context) }, 0.5);
+  expect(text).toContain("No difference was seen after a rejoin, a dead leader or a cold start.");
+});
+
+slowTest("paired runs take as long as those of RecoveryTime", async (context) => {
+  const [setup, seed, runs] = [buildModel("etcd-3.1.4"), getTestSeed(context), 2000];
+  const simulator = new PairedSimulator(setup, 100);
+  const times = range(runs).map((run) => simulator.simulate(seed, run).ms);
+  const { meanMs } = await simulateRecovery(setup, { runs, latency: [50, 150], seed });
+  const actual = mean(times);
+  const error = Math.sqrt((2 * meanBy(times, (ms) => (ms - actual) ** 2)) / runs);
+  expect(Math.abs(actual - meanMs!.value)).toBeLessThan(4 * error);
+});
