@@ -49,14 +49,14 @@ export interface Violated extends AnyFinding {
 }
 
 /** Every execution in the scope was covered, and none violates the property. */
-interface Holds extends AnyFinding {
+export interface Holds extends AnyFinding {
   readonly verdict: "holds";
   readonly worstCase?: WorstCase<"exact" | "atMost">;
   readonly reasons?: never;
 }
 
 /** A violation may have been missed. The main reason comes first. */
-interface Unknown extends AnyFinding {
+export interface Unknown extends AnyFinding {
   readonly verdict: "unknown";
   readonly reasons: readonly [Reason, ...Reason[]];
   readonly worstCase?: WorstCase<"atLeast">;
@@ -65,7 +65,7 @@ interface Unknown extends AnyFinding {
 }
 
 /** Every execution in the scope was covered, but none exercises the property. */
-interface Vacuous extends AnyFinding {
+export interface Vacuous extends AnyFinding {
   readonly verdict: "vacuous";
   readonly vacuity: Vacuity;
   readonly worstCase?: never;
@@ -73,7 +73,7 @@ interface Vacuous extends AnyFinding {
 }
 
 /** The property asks for a statistic, and the sample for it was taken in full. */
-interface Estimated extends AnyFinding {
+export interface Estimated extends AnyFinding {
   readonly verdict: "estimated";
   readonly estimate: RecoveryTimeEstimate;
   readonly worstCase?: never;
