@@ -42,11 +42,6 @@ type Concatenated<Parts extends Texts> = Parts extends readonly [
   : "";
 const concatenate = <Parts extends Texts>(parts: Parts) => parts.join("") as Concatenated<Parts>;
 
-interface Printable<Fields> {
-  readonly level: LogLevel;
-  readonly print: Printer<Fields>;
-}
-
 /** One template for all versions, or one for each version that changed the wording. */
 type Versioned<Line> = Line | { readonly [Version in LogWordingVersion]?: Line };
 
@@ -54,9 +49,9 @@ type Versioned<Line> = Line | { readonly [Version in LogWordingVersion]?: Line }
  * A table with a template for every kind of event. A template may use only the fields of its event.
  */
 type TemplatesByEventKind = {
-  readonly [Kind in RaftEventKind]: Versioned<
-    Printable<Extract<RaftEvent, { readonly kind: Kind }>>
-  >;
+  readonly [Kind in RaftEventKind]: Versioned<{
+    readonly print: Printer<Extract<RaftEvent, { readonly kind: Kind }>>;
+  }>;
 };
 
 const nonVoters = "{learners:orLearners}{demoted:orDemoted}{autoLeave:orAutoLeave}";
@@ -312,7 +307,6 @@ export type ParsedRaftLine = {
     readonly kind: Kind;
     /** The versions that print this line. */
     readonly wordings: readonly LogWordingVersion[];
-    readonly level: LogLevel;
     readonly source: FormattedRaftLine["source"];
     readonly fields: ParsedFieldsOf<TemplateOf<Kind>>;
   };
@@ -360,30 +354,14 @@ export function formatRaftEventAsLogLine(
 }
 
 /**
- * Parses a line with each template that the model prints, and returns all matches. At most one
- * matches any given line.
- */
-export const matchRaftLineTemplates = (text: string): readonly ParsedRaftLine[] =>
-  printedEntries.flatMap((entry) => matchTemplate(text, entry) ?? []);
-
-function matchTemplate(
-  text: string,
-  { kind, wordings, source, template }: TemplateEntry,
-): ParsedRaftLine | null {
-  const fields = template.parse(text);
-  if (fields === null) return null;
-  return { kind, wordings, level: template.level, source, fields } as ParsedRaftLine;
-}
-
-/**
  * Parses a Raft log line of etcd 3.1 to 3.7, from which the logger's prefix has been removed.
  * Returns null for other text.
  */
 export function parseRaftLine(text: string): ParsedRaftLine | null {
   if (!raftLinePrefilter.test(text)) return null;
-  for (const entry of allEntries) {
-    const parsed = matchTemplate(text, entry);
-    if (parsed !== null) return parsed;
+  for (const { kind, wordings, source, template } of allEntries) {
+    const fields = template.parse(text);
+    if (fields !== null) return { kind, wordings, source, fields } as ParsedRaftLine;
   }
   return null;
 }
