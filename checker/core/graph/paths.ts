@@ -1,5 +1,7 @@
 /** Finds shortest paths and short lassos (paths that end in a cycle) in the state graph. */
 
+import sortedLastIndex from "es-toolkit/compat/sortedLastIndex";
+
 import type { StateGraph } from "#checker/core/explore/graph.ts";
 
 /**
@@ -58,17 +60,8 @@ export const joinPaths = (first: GraphPath, second: GraphPath): GraphPath => ({
 });
 
 /** Returns the source state of an edge, by binary search. */
-export function findEdgeSource(graph: StateGraph, edge: number): number {
-  let low = 0;
-  let high = graph.states;
-  // Invariant: starts[low] <= edge < starts[high].
-  while (high - low > 1) {
-    const middle = (low + high) >>> 1;
-    if (graph.starts[middle]! <= edge) low = middle;
-    else high = middle;
-  }
-  return low;
-}
+export const findEdgeSource = ({ starts }: StateGraph, edge: number): number =>
+  sortedLastIndex(starts, edge) - 1;
 
 const unvisited = 0;
 const root = -1;
@@ -78,7 +71,6 @@ const root = -1;
  * for every search.
  */
 export class BfsPathFinder {
-  readonly #graph: StateGraph;
   /**
    * For each state, one plus the index of the edge by which it was reached. The values `unvisited`
    * and `root` mark states without such an edge.
@@ -86,8 +78,7 @@ export class BfsPathFinder {
   readonly #parentEdges: Int32Array<ArrayBuffer>;
   readonly #queue: Int32Array<ArrayBuffer>;
 
-  constructor(graph: StateGraph) {
-    this.#graph = graph;
+  constructor(private readonly graph: StateGraph) {
     this.#parentEdges = new Int32Array(graph.states);
     this.#queue = new Int32Array(graph.states);
   }
@@ -97,8 +88,8 @@ export class BfsPathFinder {
    * the path can be an unexpanded (frontier) state. The result is deterministic.
    */
   find(from: number, visitor: EdgeVisitor): GraphPath | null {
-    if (from >= this.#graph.states) return null;
-    const { states, starts, targets } = this.#graph;
+    if (from >= this.graph.states) return null;
+    const { states, starts, targets } = this.graph;
     const parentEdges = this.#parentEdges;
     const queue = this.#queue;
     queue[0] = from;
@@ -108,7 +99,7 @@ export class BfsPathFinder {
     let length = 1;
     let levelEnd = 1;
     search: for (let i = 0; i < reached; i += 1) {
-      if ((i & 0xffff) === 0) this.#graph.throwIfAborted?.();
+      if ((i & 0xffff) === 0) this.graph.throwIfAborted?.();
       const source = queue[i]!;
       const end = starts[source + 1]!;
       for (let edge = starts[source]!; edge < end; edge += 1) {
@@ -134,10 +125,10 @@ export class BfsPathFinder {
 
   #reconstructPath(last: number): GraphPath {
     const edges: number[] = [];
-    const states = [this.#graph.targets[last]!];
+    const states = [this.graph.targets[last]!];
     for (let parent = last + 1; parent !== root; parent = this.#parentEdges[states.at(-1)!]!) {
       edges.push(parent - 1);
-      states.push(findEdgeSource(this.#graph, parent - 1));
+      states.push(findEdgeSource(this.graph, parent - 1));
     }
     return { states: states.reverse(), edges: edges.reverse() };
   }
