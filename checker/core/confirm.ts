@@ -4,7 +4,11 @@ import { omit } from "es-toolkit";
 
 import { memoizeByObject } from "#model/memoize.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import { describeDifference, replayTraceSteps } from "#traces/format/replay.ts";
+import {
+  describeDifference,
+  replayTraceSteps,
+  type ReplayMismatch,
+} from "#traces/format/replay.ts";
 import type { Violation } from "./judge/invariants.ts";
 import { findOtherViolations, judge } from "./judge/judge.ts";
 import type { Execution, Ruling } from "./judge/ruling.ts";
@@ -50,10 +54,7 @@ interface JudgedTrace {
 }
 
 /** Takes the steps of a trace in its model, and judges them. Returns the first mismatch, if any. */
-export function judgeTrace(
-  trace: Trace,
-  property: Property | null,
-): JudgedTrace | { readonly ok: false; readonly step: number; readonly error: string } {
+export function judgeTrace(trace: Trace, property: Property | null): JudgedTrace | ReplayMismatch {
   const { system, replayed } = replayOnce(trace, property);
   if (!replayed.ok) return replayed;
   const execution = { setup: readSetup(trace), cluster: system, path: replayed.path };

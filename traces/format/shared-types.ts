@@ -70,11 +70,14 @@ export const createIntegerSchema = (
   maximum = Number.MAX_SAFE_INTEGER,
 ) => Type.Integer({ description, minimum, maximum });
 
+export const createRangeSchema = (minimum: number, maximum: number) =>
+  createIntegerSchema(`an integer from ${minimum} to ${maximum}`, minimum, maximum);
+
 const controlCharacters = String.raw`\u0000-\u001f\u007f-\u009f\u2028\u2029`;
 const singleLinePattern = `^[^${controlCharacters}]*$`;
 
 /** The schema of a non-negative safe integer. */
-export const countSchema = createIntegerSchema("an integer from 0 to 9007199254740991", 0);
+export const countSchema = createRangeSchema(0, Number.MAX_SAFE_INTEGER);
 /** The schema of a single line of text without control characters. */
 export const singleLineTextSchema = Type.String({
   description: "one line of text without control characters",

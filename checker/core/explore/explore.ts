@@ -62,12 +62,7 @@ export interface SearchResult<LocalState, Shared> {
   /** Returns a shortest path to a state, starting with an initial state. */
   readonly pathTo: (state: number) => readonly GlobalState<LocalState, Shared>[];
   readonly stateAt: (state: number) => GlobalState<LocalState, Shared>;
-  /**
-   * Returns a flag per state, which is 1 if at least one of its local states satisfies `isFlagged`.
-   */
-  readonly flagStates: (
-    isFlagged: (processIndex: number, localState: LocalState) => boolean,
-  ) => Uint8Array;
+  readonly flagStates: Search<LocalState, Shared, unknown, unknown>["flagStates"];
   readonly flagStatesByKey: Search<LocalState, Shared, unknown, unknown>["flagStatesByKey"];
 }
 
