@@ -1,8 +1,9 @@
-/** Remembers the files that a command has read, so that it overwrites none of them. */
+/** Remembers the files that a command has read, so that it overwrites none of them, and hides their paths. */
 
 import { readFileSync, statSync } from "node:fs";
+import { win32 } from "node:path";
 
-import { attempt } from "es-toolkit";
+import { attempt, cloneDeepWith, escapeRegExp, uniq } from "es-toolkit";
 
 import { UsageError } from "./usage-error.ts";
 
@@ -25,4 +26,25 @@ export function isInputFile(path: string): boolean {
 export function rejectInputAsOutput(path: string): void {
   if (isInputFile(path))
     throw new UsageError(`${path}: that file is an input of this command. Name another in --out.`);
+}
+
+/** Tests whether a path leads through directories outside the current one, on any system. */
+export const isLocalPath = (path: string): boolean =>
+  win32.isAbsolute(path) || /^\.\.[/\\]/.test(path);
+
+/**
+ * Copies data that people may share, with each local path among `files` cut to its last components:
+ * the file's name, and as many directories as it takes to tell the files apart.
+ */
+export function hideLocalPaths<Data>(data: Data, files: readonly string[]): Data {
+  const local = uniq(files.filter(isLocalPath)).sort((a, b) => b.length - a.length);
+  if (local.length === 0) return data;
+  const cut = (path: string, depth: number) => path.split(/[/\\]/).slice(-depth).join("/");
+  const countNames = (depth: number) => uniq(files.map((path) => cut(path, depth))).length;
+  let depth = 1;
+  while (countNames(depth) < countNames(Infinity)) depth += 1;
+  const pattern = new RegExp(local.map(escapeRegExp).join("|"), "g");
+  return cloneDeepWith(data, (value: unknown) =>
+    typeof value === "string" ? value.replace(pattern, (path) => cut(path, depth)) : undefined,
+  );
 }

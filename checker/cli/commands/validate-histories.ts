@@ -27,6 +27,7 @@ import {
   maxShownViolations,
 } from "#checker/jepsen/render/linearizability.ts";
 import { formatCountWithNoun, formatList, wrapText } from "#traces/util/format.ts";
+import { hideLocalPaths } from "#traces/util/files.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { defaultMaxSeconds } from "#checker/plan/default-limits.ts";
 import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
@@ -54,6 +55,7 @@ export async function validateClientHistories(
   out: (text: string) => void,
   logs?: LogValidationReport,
 ): Promise<number> {
+  const paths = files.map(({ name }) => name);
   const skipped = files.filter(isSkippedFile).map(({ name }) => name);
   const startMs = Date.now();
   const histories: LinearizabilityResult[] = [];
@@ -69,7 +71,7 @@ export async function validateClientHistories(
   function formatJson(): string {
     const run = { seconds: (Date.now() - startMs) / 1000 };
     const report = { format: "quorate-linearizability", version: 2, histories, logs, skipped, run };
-    return serializeQuorateDocument(report).trimEnd();
+    return serializeQuorateDocument(hideLocalPaths(report, paths)).trimEnd();
   }
   for (const file of files) {
     if (isSkippedFile(file)) continue;
@@ -123,7 +125,8 @@ async function saveTimeline(
 ): Promise<string> {
   const { renderClientHistoryPage } = await import("#checker/jepsen/render/client-history.tsx");
   const name = `${sanitizeFileName(basename(history.file))}.${hashForFileName(history)}.html`;
-  const page = await renderClientHistoryPage(history, result);
+  const shared = hideLocalPaths(result, [history.file]);
+  const page = await renderClientHistoryPage({ ...history, file: shared.file }, shared);
   saveReportFiles(directory, new Map([[name, page]]));
   return join(directory, name);
 }

@@ -5,6 +5,7 @@ import { Option, type Command } from "commander";
 import { dataTypeNames } from "#checker/reports/linearizability.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { defaultMaxSeconds } from "#checker/plan/default-limits.ts";
+import { hideLocalPaths } from "#traces/util/files.ts";
 import { UsageError, unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
 import {
   addLogOptions,
@@ -124,7 +125,9 @@ export async function runValidateLogsCommand(
   ];
   const report = { ...validation, notes, run: { seconds: (Date.now() - startMs) / 1000 } };
   if (options.format === "text") out(formatValidationReport(report) + (hasHistories ? "\n" : ""));
-  if (hasHistories) return validateClientHistories(rest, options, out, report);
-  if (options.format === "json") out(serializeQuorateDocument(report).trimEnd());
+  const names = files.map(({ name }) => name);
+  const shared = hideLocalPaths(report, names);
+  if (hasHistories) return validateClientHistories(rest, options, out, shared);
+  if (options.format === "json") out(serializeQuorateDocument(shared).trimEnd());
   return exitCodes[report.verdict];
 }

@@ -201,8 +201,8 @@ function inferNameFromFile(
   const file = records[0]?.location.file;
   if (file === undefined) return null;
   // Directory names are meaningful only if there are several members, or in Kubernetes log paths.
-  const usesDirectory = others.length > 0 || /\/(?:pods|containers)\//.test(file);
-  const name = inferMemberNameFromPath(usesDirectory ? file : (file.split("/").at(-1) ?? ""));
+  const usesDirectory = others.length > 0 || /[/\\](?:pods|containers)[/\\]/.test(file);
+  const name = inferMemberNameFromPath(usesDirectory ? file : file.split(/[/\\]/).at(-1)!);
   return others.some((other) => inferMemberNameFromPath(other.file) === name) ? null : name;
 }
 

@@ -160,7 +160,7 @@ const genericWordPattern = new RegExp(
  * or null if there is none.
  */
 export function inferMemberNameFromPath(path: string): string | null {
-  const [file = "", ...directories] = path.split("/").toReversed();
+  const [file = "", ...directories] = path.split(/[/\\]/).toReversed();
   const parts = [file.replace(fileSuffixes, ""), ...directories];
   return parts.map(extractPodName).find((part) => !genericWordPattern.test(part)) ?? null;
 }
