@@ -73,6 +73,8 @@ const improvement = strictObject({
   /** Whether PreVote would have helped. With "doesNotPrevent", it may still shorten the outage. */
   preVote: stringEnum("helps", "doesNotPrevent", "doesNotHelp", "alreadyOn", "unknown"),
   conclusion: text,
+  /** The part of the conclusion that bears on the cause, and that `remedy` does not say. */
+  finding: Type.Optional(text),
   /** The command that verifies that PreVote prevents the outage, if the conclusion says so and there are no rows. */
   command: Type.Optional(text),
   /** The cluster as it was. */
@@ -110,8 +112,6 @@ export const incidentReportSchema = createDocumentSchema(
     reproduction: textOrNull,
     /** It is absent if neither a trace nor the logs give the state at the start of the outage. */
     improvement: Type.Optional(improvement),
-    /** Without a trace, whether PreVote addresses this kind of cause. The model has not checked it. */
-    uncheckedAdvice: Type.Optional(text),
     /** The path of that state as a scenario file, or null if none was written. */
     scenario: textOrNull,
     /** The path of the HTML report, or null if none was written. */

@@ -108,8 +108,14 @@ export function confineToProvedStart(outage: LeaderOutage, logs: LogEvidence): L
     return members.some((id) => id === previous?.leader) || leavesNoQuorum(members, logs, timeMs);
   });
   if ((provedMs ?? endMs) <= startMs + logs.maxTimeoutMs) return outage;
+  // A log that only begins at that time shows no leader before it, and so must not shorten the outage.
+  const withoutLeader = [...logs.summaries.values()].filter(
+    ({ claims }) => claims[0]?.kind !== "initial",
+  );
+  const isLogStart = withoutLeader.some(({ leaderless }) => leaderless[0]?.startMs === provedMs);
   if (
     provedMs === undefined ||
+    isLogStart ||
     provedMs > endMs - (previous === null ? logs.failoverMs : logs.roundTripMs)
   ) {
     const early = listMembers(absences, startMs, startMs + logs.maxTimeoutMs);

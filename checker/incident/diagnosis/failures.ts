@@ -2,8 +2,9 @@
 
 import { sortBy, uniqBy } from "es-toolkit";
 
+import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
 import { isIntervalOngoing } from "#traces/logs/history/intervals.ts";
-import { alarms, startErrors } from "#traces/logs/history/known-errors.ts";
+import { alarms, hostErrors, startErrors } from "#traces/logs/history/known-errors.ts";
 import { toComparableVersion } from "#traces/logs/history/versions.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import type { MemberDowntime } from "./lifecycle.ts";
@@ -28,6 +29,13 @@ export function findStartError({ exit, exitLine }: MemberDowntime, logs: LogAnal
   const wasRunning = /failed to (?:purge|save)/.test(text) || (hadPeer && /denied|crc/.test(text));
   const isStart = member.processes[line.process]!.begins || (error !== undefined && !wasRunning);
   return isStart && !hadLeader ? { error } : null;
+}
+
+/** Returns the known fault of the host that the line of an exit names, if any. */
+export function findHostError({ line }: HistoryEvent) {
+  const isPanic = line.source === "server" && line.event.kind === "panic";
+  const text = isPanic ? line.event.message : line.text;
+  return hostErrors.find(({ pattern }) => pattern.test(text));
 }
 
 export type FailedStart = ReturnType<typeof listFailedStarts>[number];

@@ -83,7 +83,10 @@ function findDowntimesOfMember(
       const exit = classifyExit(event, member.id);
       return exit !== null && (exit !== "reportedByHost" || j > lastOwn);
     });
-    const peerLine = findClosedConnection(member.id, { startMs: lastLineMs, endMs }, logs);
+    const silence = { startMs: lastLineMs, endMs };
+    let peerLine = findClosedConnection(member.id, silence, logs);
+    if (ownLine?.ms == null && (peerLine === undefined || isFailedAttempt(peerLine)))
+      peerLine = findUnansweredAttempt(member.id, silence, logs) ?? peerLine;
     const exitLine = ownLine ?? peerLine ?? null;
     if (exitLine === null && restartLine === null) continue;
     // A filtered log can make the first lines of a startup look like a process of their own.
@@ -91,8 +94,9 @@ function findDowntimesOfMember(
     if (isFragment && restartLine !== null && processes[1]?.some(showsExistingData) === false)
       continue;
 
-    // Panics and reboot markers have no timestamp, so use the time at which a peer noticed the exit.
-    // A process that logs nothing else, as after an unknown flag, never ended the downtime before it.
+    // A panic or a journal's reboot marker has no timestamp, so the exit is dated by the peer that
+    // noticed it. The exception is a process whose only line is its error, such as an unknown flag.
+    // It never connected to a peer, so the peers' lines are about the exit of the process before it.
     const isOnlyLine = ownLine !== undefined && ownLine === lines[0] && i > 0;
     const timedLine = ownLine?.ms == null && !isOnlyLine ? peerLine : ownLine;
     const startMs = (timedLine ?? restartLine ?? exitLine)!.timeMs;
@@ -100,7 +104,8 @@ function findDowntimesOfMember(
     const sign = findFirstAfterTime(logs.listSignsOf(member.id), Math.max(startMs, lastLineMs));
     const hasReturned = restartLine === null && logs.coverage.endedEarly.includes(member.id);
     const returnMs = hasReturned && sign ? sign.timeMs : endMs;
-    // If it logs on after a gap, that hides its restart.
+    // If lines are missing after the exit and the log then goes on, the member restarted at an
+    // unknown time within that gap. It is then known to be down only until the gap begins.
     const gap = gaps.find((any) => startMs < any.endMs && any.endMs < lastLineMs);
     const exitMs = Math.max(startMs, gap?.startMs ?? lastLineMs);
     downtimes.push({
@@ -117,6 +122,46 @@ function findDowntimesOfMember(
   return downtimes;
 }
 
+/**
+ * Finds the first sign that a host was off. A host that loses power logs no exit, and closes no
+ * connection. Its log stops, and its peers get no answer until it restarts. A member that is merely
+ * cut off would log campaigns meanwhile, so this needs the member's own log of that time.
+ *
+ * @param silence - The time from the last line of one process to the first line of the next.
+ */
+function findUnansweredAttempt(member: string, silence: TimeInterval, logs: TimedObservations) {
+  const { order, summaries, coverage, staleLogMs } = logs;
+  const { endMs } = silence;
+  if (endMs === Infinity || !coverage.shows(member, { startMs: endMs, endMs })) return undefined;
+  const quietMs = silence.startMs > -Infinity ? silence.startMs : findLogStartMs(member, logs);
+  const startMs = Math.max(quietMs, findLastContactMs(member, endMs - logs.roundTripMs, logs));
+  return sliceByTime(order.all, startMs, endMs).find((event) => {
+    if (event.member.id === member || !missesPeer(event, member)) return false;
+    // If the restart does not bring the contact back, the witness may have been cut off itself.
+    const [contact] = summaries.get(event.member.id)!.listContacts(member, event.timeMs);
+    return contact?.line.process === event.line.process && contact.timeMs < endMs + staleLogMs;
+  });
+}
+
+/** Tests whether a line reports a peer's silence, or a request that the peer would have logged. */
+function missesPeer({ line }: HistoryEvent, peer: string): boolean {
+  if (line.source === "server") return "isAttempt" in line.event && line.event.peer === peer;
+  const { kind, fields } = line.parsed;
+  return kind === "quorumNotActive" || (kind === "sentVoteRequest" && fields.to === peer);
+}
+
+/** Returns the time at which a member's log begins, counting the lines that report no event. */
+export function findLogStartMs(member: string, { summaries, history }: TimedObservations): number {
+  const { timeMs, line } = summaries.get(member)!.events[0]!;
+  const { location, timestamp } = line;
+  const isShared = [...summaries].some(
+    ([id, { events }]) => id !== member && events[0]?.line.location.file === location.file,
+  );
+  const { firstInfoTimes } = history.sources.find(({ file }) => file === location.file)!;
+  const first = firstInfoTimes?.find(({ basis }) => basis === timestamp?.basis);
+  return isShared || !first ? timeMs : timeMs + Math.min(0, first.ms - timestamp!.ms);
+}
+
 /** Returns the first line that a member wrote under the new ID that a new history gave it. */
 export const findSuccessor = (id: string, { periods }: TimedObservations) =>
   periods.find(
@@ -124,9 +169,13 @@ export const findSuccessor = (id: string, { periods }: TimedObservations) =>
       previous?.first.member.id === id && first.member.id !== id && previous.lineage !== lineage,
   )?.first;
 
-/** A refused connection shows that a process is gone, but not since when. */
-export const isFailedAttempt = (event: HistoryEvent | null): boolean =>
-  event !== null && isClosedConnection(event) && event.line.event.isAttempt;
+/** A refused connection or a missing answer shows that a process is gone, but not since when. */
+export function isFailedAttempt(event: HistoryEvent | null): boolean {
+  if (event === null) return false;
+  const { line } = event;
+  if (line.source === "raft") return line.parsed.kind !== "commitOutOfRange";
+  return "isAttempt" in line.event && line.event.isAttempt;
+}
 
 /** Returns the kind of exit that a line of `member` announces, or null. */
 function classifyExit({ line }: HistoryEvent, member: string): ProcessExitKind | null {
@@ -206,7 +255,7 @@ export function findStall(
 }
 
 /** etcd's prober reports its latest result, which can be this old and predate a reconnection. */
-const maxProbeAgeMs = 6000;
+export const maxProbeAgeMs = 6000;
 
 /**
  * Returns the first line in which a peer reports that `member` closed or refused a connection while

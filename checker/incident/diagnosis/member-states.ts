@@ -102,6 +102,8 @@ function findLeaderless(id: string, logs: LogAnalysis): LastState | null {
     : 0;
   if (loss === undefined) {
     if (refusal === undefined || summaries.has(id)) return null;
+    const since = sliceByTime(logs.serverEvents("streamUp"), refusal.timeMs, Infinity);
+    if (since.some(({ line }) => line.event.peer === id)) return null;
     return { state: "leaderless", sign: "request", lag, line: refusal };
   }
   const events = sliceByTime(summaries.get(id)!.electionEvents, sinceMs, Infinity);

@@ -151,3 +151,7 @@ export function isClusterStillDown({ isClusterWide }: LeaderOutage, logs: LogAna
   ];
   return isClusterWide || leavesNoQuorum(unavailable, logs);
 }
+
+/** Tests whether a leader handed over on request, and sooner than a follower would have missed it. */
+export const isPlannedHandover = ({ cause, durationMs, ongoing }: Outage, logs: LogAnalysis) =>
+  cause.sign === "transfer" && cause.hasWon && !ongoing && durationMs <= logs.electionMs;

@@ -5,6 +5,7 @@ import { difference, pick, uniq } from "es-toolkit";
 import type { OutageCause, SettingsDifference } from "#traces/logs/findings.ts";
 import { isRaftHistoryEvent, type HistoryEvent } from "#traces/logs/history/causal-order.ts";
 import {
+  countUpTo,
   findLastUpToTime,
   sliceByTime,
   type TimeInterval,
@@ -35,6 +36,9 @@ const findProcessLines = (
       [],
   );
 
+/** These hold dozens of campaigns. Reading all earlier lines for each outage takes quadratic time. */
+const maxLinesForGuess = 500;
+
 /**
  * Returns the shortest election timeout that the processes of a period logged, in ms. If none did, it is
  * guessed from the campaigns up to the end of that period.
@@ -48,8 +52,13 @@ export function findElectionMs(period: TimeInterval, logs: LogObservations): num
   });
   if (logged.length > 0) return Math.min(...logged);
   const processes = lines.map((event) => {
-    const last = findLastUpToTime(logs.order.byMember.get(event.member.id)!, period.endMs)!;
-    const raft = processOf(event).raft.filter(({ order }) => order <= last.line.order);
+    const events = logs.order.byMember.get(event.member.id)!;
+    const end = countUpTo(events, period.endMs);
+    const raft = events
+      .slice(Math.max(0, end - maxLinesForGuess), end)
+      .flatMap(({ line }) =>
+        line.source === "raft" && line.process === event.line.process ? line : [],
+      );
     return { ...event.member, raft };
   });
   return guessElectionMs(processes);

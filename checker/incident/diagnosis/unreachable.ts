@@ -10,7 +10,7 @@ import { sliceByTime } from "#traces/logs/history/intervals.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import { leavesNoQuorum } from "./contact.ts";
 import type { LeaderOutage } from "./leadership.ts";
-import { listMembers } from "./lifecycle.ts";
+import { listMembers, maxProbeAgeMs } from "./lifecycle.ts";
 import { placeWarnings, type PlacedWarning } from "./warnings.ts";
 
 /** A line in which `member` reports that it cannot reach `peer`. Both are IDs. */
@@ -113,11 +113,38 @@ export function findDecisiveLinks(outage: LeaderOutage, logs: LogAnalysis): Brok
   return minBy(relevant, ({ links }) => Math.max(...links.map(rankOf)))?.links ?? [];
 }
 
+/** Tests whether an error is the result of a probe that may have begun before the peer reconnected. */
+function isLateProbe({ member, peer, timeMs, error }: BrokenLink, logs: LogAnalysis): boolean {
+  const contacts = logs.summaries.get(member)!.listContacts(peer, timeMs - maxProbeAgeMs, timeMs);
+  const reconnection = contacts.findLast((contact) => !isRaftHistoryEvent(contact));
+  if (reconnection === undefined || error.isPeerRunning) return false;
+  const since = sliceByTime(logs.serverEvents("peerInactive"), reconnection.timeMs, timeMs + 1);
+  return !since.some((loss) => loss.member.id === member && loss.line.event.peer === peer);
+}
+
+/** etcd gives up a silent connection after 5 s, and the attempt to reconnect takes a few more. */
+const maxReportDelayMs = 10_000;
+
+/**
+ * Returns the failed connections to a leader that lost contact, or else those from it. They are
+ * reported seconds after the fault, and so often after the next election.
+ */
+export function findLeaderLinks({ previous, startMs }: LeaderOutage, logs: LogAnalysis) {
+  const reports = sliceByTime(listReports(logs), startMs, startMs + maxReportDelayMs).filter(
+    (link) => link.error.reason !== "refused" && !isLateProbe(link, logs),
+  );
+  const incoming = reports.filter(({ peer }) => peer === previous?.leader);
+  const outgoing = reports.filter(({ member }) => member === previous?.leader);
+  return selectByPeer(incoming.length > 0 ? incoming : outgoing);
+}
+
 /** Returns the latest reason for each peer that a member has not heard from since. */
 export const findLastBrokenLinks = memoizeByObject((logs: LogAnalysis): BrokenLink[] => {
-  const open = listReports(logs).filter(
-    ({ member, peer, timeMs }) => !logs.summaries.get(member)!.listContacts(peer, timeMs)[0],
-  );
+  const open = listReports(logs)
+    .filter(
+      ({ member, peer, timeMs }) => !logs.summaries.get(member)!.listContacts(peer, timeMs)[0],
+    )
+    .filter((link) => !isLateProbe(link, logs));
   const lastMs = new Map(open.map(({ peer, timeMs }) => [peer, timeMs]));
   return selectByPeer(
     open.filter(({ peer, timeMs }) => timeMs > lastMs.get(peer)! - probeIntervalMs),

@@ -3,6 +3,7 @@
 import { compact, difference, uniqBy } from "es-toolkit";
 import type { LogAnalysis } from "#checker/incident/diagnosis/analysis.ts";
 import {
+  findHostError,
   listRaisedAlarms,
   type FailedStart,
   hasInfoLines,
@@ -24,6 +25,17 @@ export function describeCause(outage: Outage, logs: LogAnalysis): OutageCause {
     parts.push({ message, evidence: citeLines(lines, logs) });
   const sentences = [...differences.map(describeDifference), ...parts.map((part) => part.message)];
   const evidence = parts.flatMap((part) => part.evidence);
+  // Without a line that reports an exit, the restart is what shows it.
+  const unlogged = logs.downtimes.filter(
+    ({ exit, exitLine }) =>
+      exit === "unlogged" && exitLine?.line.source === "raft" && lines.includes(exitLine),
+  );
+  for (const { member, endMs, restartLine } of unlogged) {
+    sentences.push(
+      `${logs.nameOf(member)} logged nothing until it restarted${formatAtTime(endMs, logs)}.`,
+    );
+    evidence.push(citeLine(restartLine!, logs));
+  }
   if (alreadyDown)
     sentences.push(`With ${logs.formatNames(alreadyDown)} already down, no quorum was left.`);
   // That a member which is down refuses connections is no news.
@@ -31,7 +43,7 @@ export function describeCause(outage: Outage, logs: LogAnalysis): OutageCause {
     ({ peer, error }) => error.reason !== "refused" || !logs.summaries.has(peer),
   );
   if (isNews || sign === "brokenLinks") {
-    sentences.push(describeBrokenLinks(links, logs));
+    sentences.push(describeBrokenLinks(links, outage.ongoing, logs));
     evidence.push(...links.map(({ warning }) => citeWarning(warning, logs)));
   }
   evidence.push(...differences.flatMap((own) => citeLines(own.lines, logs)));
@@ -92,8 +104,11 @@ function describeSign(outage: Outage, logs: LogAnalysis): [message: string, clau
         `${members.length} of ${cause.voters} members became unreachable, which left no quorum: ${names}.`,
         "the quorum was lost",
       ];
-    case "leaderExit":
+    case "leaderExit": {
+      const reason = findHostError(lines[0]!)?.clause;
+      if (reason) return [`${subject} exited because it ${reason}.`, `${leader} ${reason}`];
       return [`${subject} ${exitPhrases[cause.exit]}.`, `${leader} ${exitPhrases[cause.exit]}`];
+    }
     case "witnessExit":
       return [
         `${cause.kind === "leaderDown" ? subject : names} ${exitPhrases[cause.exit]}. ${notShown} whether the others had a leader meanwhile.`,
@@ -147,6 +162,11 @@ function describeSign(outage: Outage, logs: LogAnalysis): [message: string, clau
       const log = `${logs.summaries.has(members[0]!) ? "whole " : ""}log of ${leader}`;
       return [`${silence} Only the ${log} can show whether it failed or was deposed.`, last];
     }
+    case "unheardLeader":
+      return [
+        `${subject} kept running, but ${writer} heard nothing from it for an election timeout.`,
+        `the network to ${leader} failed`,
+      ];
     case "closedConnection":
       return [
         `${writer} saw its connection to the leader, ${leader}, close.`,
@@ -156,10 +176,14 @@ function describeSign(outage: Outage, logs: LogAnalysis): [message: string, clau
 }
 
 /** Describes the links of one member, with a sentence for each reason. */
-function describeBrokenLinks(links: readonly BrokenLink[], { nameOf }: LogAnalysis): string {
+function describeBrokenLinks(
+  links: readonly BrokenLink[],
+  isPresent: boolean,
+  { nameOf }: LogAnalysis,
+): string {
   const sentences = [...groupToMap(links, ({ error }) => error)].map(([{ clause }, own]) => {
     const peers = own.map(({ peer }) => nameOf(peer)).sort();
-    return `${nameOf(own[0]!.member)} cannot reach ${peers.join(" or ")}: ${clause}.`;
+    return `${nameOf(own[0]!.member)} ${isPresent ? "cannot" : "could not"} reach ${peers.join(" or ")}: ${clause}.`;
   });
   return sentences.join(" ");
 }

@@ -1,6 +1,6 @@
 /** States what the logs show about leaders, outages and restarts, and cites the lines. */
 
-import { compact, partition, pick, uniq, uniqBy } from "es-toolkit";
+import { compact, pick, uniqBy } from "es-toolkit";
 
 import { type LogFindings, type LoggedOutage, isStillLeaderless } from "#traces/logs/findings.ts";
 import { formatDuration, formatList } from "#traces/util/format.ts";
@@ -15,7 +15,6 @@ import { isIntervalOngoing } from "#traces/logs/history/intervals.ts";
 import { findInvariantViolationsInLogs } from "#checker/incident/invariants/log-invariants.ts";
 import { describeRepairs } from "./repairs.ts";
 import { groupWarnings } from "#checker/incident/diagnosis/warnings.ts";
-import { listAdvice } from "#checker/incident/diagnosis/advice.ts";
 import {
   diagnoseIncident,
   type IncidentOptions,
@@ -25,15 +24,15 @@ import {
   type Outage,
   listWitnesses,
   isClusterStillDown,
+  isPlannedHandover,
 } from "#checker/incident/diagnosis/outages.ts";
 import { listMissingLogs } from "#checker/incident/diagnosis/partial-logs.ts";
 import { listProcesses, listStatedVersions } from "#checker/incident/diagnosis/settings.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
-import { describeAdvice } from "./answer.ts";
+import { describeFix } from "./fixes.ts";
 import { describeCause, describeRaisedAlarms, describeFailedStarts } from "./causes.ts";
 import { describePartialLogs, listNotes } from "./limits.ts";
 import { describeLapses, reportDowntime, describeLastState } from "./members.ts";
-import { adviseOnDifference } from "./settings.ts";
 import { describePhases } from "./story.ts";
 
 /** A diagnosis, with its part that needs no model in words. */
@@ -63,23 +62,14 @@ export function describeIncident(
 const wholeLogs = { startMs: -Infinity, endMs: Infinity, previous: null };
 
 function describeFindings(diagnosis: Diagnosis): LogFindings {
-  const { logs, latest, outages, analyzed, states, shortfall, members } = diagnosis;
+  const { logs, latest, outages, analyzed, states, shortfall } = diagnosis;
   const { history, leader, nameOf } = latest;
   const outage = analyzed === null ? null : outages[analyzed]!;
   const end = describeEnd(latest);
   const { violations, doubt } = findInvariantViolationsInLogs(history);
   const alarms = describeRaisedAlarms(latest);
   const failures = [...describeFailedStarts(diagnosis.failedStarts, latest), ...alarms];
-  const [saving, repairs] = partition(
-    listAdvice(states, latest),
-    ({ kind }) => kind === "diverged",
-  );
-  const remedy = [
-    ...saving.map((advice) => describeAdvice(advice, latest)),
-    ...(outage?.cause.differences ?? []).map((own) => adviseOnDifference(own, members)),
-    ...failures.map(({ advice }) => advice),
-    ...repairs.map((advice) => describeAdvice(advice, latest)),
-  ];
+  const cited = outage?.cause.links?.map(({ warning }) => warning);
   // Each fatal error is quoted once: in a failure, in the analyzed outage, or else in an exit.
   const quoted = new Set(failures.map(({ evidence }) => evidence[0]!.message));
   const described = outages.map((own) =>
@@ -96,7 +86,7 @@ function describeFindings(diagnosis: Diagnosis): LogFindings {
     repairs: describeRepairs(latest),
     alarms: alarms.map(({ clause }) => clause),
     ...(failures.length > 0 && { failures }),
-    remedy: uniq(compact(remedy)).join(" ") || null,
+    remedy: describeFix(diagnosis, failures),
     lapses: describeLapses(outages, latest),
     outages: described,
     downtimes: logs.downtimes.map((downtime) => reportDowntime(downtime, logs, quoted)),
@@ -108,7 +98,7 @@ function describeFindings(diagnosis: Diagnosis): LogFindings {
         message: replaceIdsWithNames(line.message, latest),
       })),
     })),
-    warnings: quoteWarnings(groupWarnings(outage ?? wholeLogs, logs), logs),
+    warnings: quoteWarnings(groupWarnings(outage ?? wholeLogs, logs, cited), logs),
     notes: listNotes(outages, latest),
   };
 }
@@ -165,7 +155,10 @@ function describeOutage(outage: Outage, logs: LogAnalysis, quoted?: Set<string>)
   const isMeasured = resolutionMs !== undefined && (isClusterWide || outage.durationMs > 0);
 
   // Without a known cause, the outage may have begun before any line shows it.
-  const qualifier = cause.clause === null ? "at least " : qualifiers[cause.kind];
+  let qualifier = cause.clause === null ? "at least " : qualifiers[cause.kind];
+  // An exit that only a peer's election timeout shows is dated by that timeout.
+  const isExit = cause.kind === "leaderDown" || cause.kind === "quorumDown";
+  if (isExit && outage.cause.lines.some(({ line }) => line.source === "raft")) qualifier = "about ";
   // If no member starts again, the logs end with the exits and not with the outage.
   const isFinal = cause.kind === "fatalError" && logs.downtimes.every(isIntervalOngoing);
   const length =
@@ -187,6 +180,7 @@ function describeOutage(outage: Outage, logs: LogAnalysis, quoted?: Set<string>)
     ...pick(outage, ["durationMs", "maxDurationMs", "ongoing"]),
     length,
     clusterWide: isClusterWide,
+    ...(isPlannedHandover(outage, logs) && { planned: true }),
     cause,
     events: describePhases(outage.phases, logs, quoted),
   };
@@ -194,6 +188,7 @@ function describeOutage(outage: Outage, logs: LogAnalysis, quoted?: Set<string>)
 
 /** Says who had no leader. With some logs missing, that is known only of the other members. */
 function describeSubject(outage: Outage, logs: LogAnalysis): string {
+  if (outage.cause.sign === "stall" && outage.cause.hasKeptTerm) return "writes were held up";
   if (outage.isClusterWide) return "no stable leader";
   const isDirect = outage.next !== null && outage.durationMs === 0;
   const members = logs.formatNames(listWitnesses(outage, logs));
@@ -278,7 +273,11 @@ function summarizeOutage(
   period: Outage,
   logs: LogAnalysis,
 ): string[] {
-  const { length, cause, time } = outages[analyzed]!;
+  const { length, cause, time, planned, previousLeader, nextLeader } = outages[analyzed]!;
+  if (planned)
+    return [
+      `a planned handover from ${previousLeader} to ${nextLeader}${length ? ` took ${length}` : ""}`,
+    ];
   const duration = length === null ? "" : ` for ${length}`;
   if (!isStillLeaderless(outages[analyzed]!, { end, states })) {
     const after = cause.clause === null ? "" : ` after ${cause.clause}`;

@@ -85,6 +85,11 @@ export function listNotes(outages: readonly LeaderOutage[], logs: LogAnalysis): 
   const verb = unreadable.length > 0 ? "read" : "given";
   if (missing.length > 0)
     notes.push(`No log was ${verb} for ${formatNames(missing.map(({ id }) => id))}.`);
+  const restarted = logs.downtimes.filter(({ earliestStartMs }) => earliestStartMs === -Infinity);
+  if (outages.length === 0 && restarted.length > 0)
+    notes.push(
+      `For the time before the restart of ${formatNames(restarted.map(({ member }) => member))}, see the journal, or "kubectl logs --previous".`,
+    );
   if (otherClusterMembers.length > 0)
     notes.push(
       `The logs of ${formatList(otherClusterMembers)} belong to another cluster and were ignored.`,

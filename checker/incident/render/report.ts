@@ -7,7 +7,6 @@ import { uniq } from "es-toolkit";
 import type { IncidentReport } from "#checker/reports/incident.ts";
 import type { IncidentReportTrace } from "./incident-report.tsx";
 import { livelocks, liveness, recovers } from "#checker/incident/diagnosis/checks.ts";
-import { adviseOnPreVote } from "./answer.ts";
 import {
   describeImprovement,
   findDecisiveCheck,
@@ -37,6 +36,7 @@ export function buildIncidentReport(
 ): IncidentReport {
   const { title, findings, analyzed, reproductions, model, modelError, logs } = analysis;
   const reproduction = reproductions.get(analyzed!);
+  const links = analysis.outages[analyzed!]?.cause.links;
   const refusal = `The state at the start of the outage cannot be checked: ${modelError}`;
   const locate = (name: string, exists: boolean): string | null =>
     exists && directory !== null ? join(directory, name) : null;
@@ -52,9 +52,10 @@ export function buildIncidentReport(
       trace: locate(`${nameTrace(i, analysis)}.trace.json`, reproductions.get(i)?.trace != null),
     })),
     analyzed,
-    reproduction: reproduction ? describeReproduction(reproduction, logs) : null,
+    reproduction: reproduction
+      ? describeReproduction(reproduction, logs, links !== undefined)
+      : null,
     ...(model && { improvement: describeImprovement(analysis, directory) }),
-    ...(!model && reproductions.size > 0 && { uncheckedAdvice: adviseOnPreVote(analysis) }),
     scenario: model && locate(nameScenario(model.scenario, model), true),
     html: locate("index.html", true),
   };

@@ -21,7 +21,12 @@ const earlyEnds = {
   recovered: "after the outage",
 };
 
-export function describeReproduction(reproduction: OutageReproduction, logs: LogAnalysis): string {
+/** @param hasBrokenLinks - Whether the cause cites failed connections. */
+export function describeReproduction(
+  reproduction: OutageReproduction,
+  logs: LogAnalysis,
+  hasBrokenLinks = false,
+): string {
   const { trace, searched, isPartial, earlyEnd } = reproduction;
   if (searched === undefined) return `Not reproduced: ${describeObstacle(reproduction, logs)}.`;
   const { match, episode, model, maxSeconds } = searched;
@@ -34,7 +39,7 @@ export function describeReproduction(reproduction: OutageReproduction, logs: Log
   const isWhole = !isPartial && (earlyEnd === undefined || earlyEnd.reason === "recovered");
   const first = listEpisodeLines(episode)[0]!.line;
   const { timeMs } = logs.order.all.find(({ line }) => line === first)!;
-  const assumptions = listAssumedFaults(trace);
+  const assumptions = listAssumedFaults(trace, hasBrokenLinks);
   if (toleranceMs) assumptions.push(`timers fire up to ${toleranceMs} ms late`);
   return compact([
     `A ${trace.claim.kind === "counterexample" ? "counterexample" : "trace"} matches ${isWhole ? "all " : ""}${match.lines} election lines${formatAtTime(timeMs, logs, "since")}.`,
@@ -93,13 +98,14 @@ const faultPhrases = [
   ["pause", "is paused", "are paused"],
 ] as const;
 
-function listAssumedFaults({ steps }: Trace): string[] {
+function listAssumedFaults({ steps }: Trace, hasBrokenLinks: boolean): string[] {
   const faults = faultPhrases.flatMap(([kind, singular, plural]) => {
     const members = uniq(
       steps.filter(({ action }) => action.kind === kind).map(({ member }) => member),
     );
     if (members.length === 0) return [];
-    return `${formatList(members.sort())} ${members.length === 1 ? singular : plural}`;
+    const aside = kind === "pause" && hasBrokenLinks ? " (which can stand for a bad link)" : "";
+    return `${formatList(members.sort())} ${members.length === 1 ? singular : plural}${aside}`;
   });
   const losses = steps.filter(({ action }) => action.kind === "lose").length;
   if (losses > 0)

@@ -47,7 +47,7 @@ function describeExit(
     return { message: `${logs.nameOf(member)} restarted; no line shows its exit.` };
   const described = describeDowntime(downtime, false, logs, quoted);
   if (exit !== "unlogged") return described;
-  const sign = isFailedAttempt(exitLine) ? "could not connect to it" : "saw its connection close";
+  const sign = isFailedAttempt(exitLine) ? "could not reach it" : "saw its connection close";
   return { message: `${described.message} ${logs.nameOf(exitLine.member.id)} ${sign}.` };
 }
 

@@ -16,7 +16,7 @@ export interface VoterNameAndId {
  * does not respond.
  */
 export interface RealServerOperations {
-  readonly start: (member: string) => void;
+  readonly start: (member: string, ...moreFlags: string[]) => void;
   readonly claimsLeadership: (member: string) => Promise<boolean>;
   /** Commits one entry through Raft. */
   readonly write: (member: string) => Promise<unknown>;
@@ -72,7 +72,7 @@ export function createEtcdDriver(cluster: RealServerCluster): RealServerOperatio
   const peerUrl = (member: string): string => `http://${network.addressOf(member)}:2380`;
   return {
     ...api,
-    start(member) {
+    start(member, ...moreFlags) {
       const clientUrl = `http://${network.addressOf(member)}:2379`;
       const flags = [
         `--name=${member}`,
@@ -91,7 +91,7 @@ export function createEtcdDriver(cluster: RealServerCluster): RealServerOperatio
         flags.push("--enable-v2", `--pre-vote=${schedule.preVote}`);
       if (hasCurrentDefaults(schedule.version) && !schedule.preVote) flags.push("--pre-vote=false");
       if (schedule.logFormat === "json") flags.push("--logger=zap", "--log-outputs=stderr");
-      cluster.spawn(member, flags);
+      cluster.spawn(member, [...flags, ...moreFlags]);
     },
     transfer: (leader, { id }) =>
       call(leader, "POST", api.transferPath, { targetID: toDecimal(id) }),

@@ -173,7 +173,7 @@ export type ServerLogEvent =
   /** A member was removed from the cluster. `member` is null for the member that logged the line. */
   | { readonly kind: "removed"; readonly member: string | null }
   /** For the `durationMs` before this line, the member waited for its disk or sent no heartbeat. */
-  | { readonly kind: "stalled"; readonly durationMs: number }
+  | { readonly kind: "stalled"; readonly durationMs: number; readonly isDisk: boolean }
   | { readonly kind: "alarmDisarmed"; readonly alarm: string }
   | { readonly kind: "stopping" }
   /** The journal marks a reboot of the host. */
@@ -205,6 +205,8 @@ export interface FileParseReport {
   readonly cutLines: number;
   /** The timestamps in the last line at Raft's level, "info", or null if there is no such line. */
   readonly lastInfoTimes: readonly LogTimestamp[] | null;
+  /** The same for the first such line. */
+  readonly firstInfoTimes: readonly LogTimestamp[] | null;
   /** Warnings about gaps in the log, and about overlong, binary or unordered lines. */
   readonly warnings: readonly string[];
   /** The lines that etcd logged as warnings or errors, in the order of the file. */

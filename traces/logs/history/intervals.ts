@@ -27,7 +27,7 @@ interface Timed {
 }
 
 /** Counts the items that are not later than `timeMs`, by binary search. */
-function countUpTo(sorted: readonly Timed[], timeMs: number): number {
+export function countUpTo(sorted: readonly Timed[], timeMs: number): number {
   let [low, high] = [0, sorted.length];
   while (low < high) {
     const middle = (low + high) >>> 1;

@@ -1,4 +1,4 @@
-/** The table of known errors. Each was recorded on real servers, and no advice may lose data. */
+/** The table of known errors. No advice may lose current data. */
 
 import type { UnreachableReason } from "#traces/logs/findings.ts";
 
@@ -106,6 +106,27 @@ export const startErrors: readonly (KnownError & { readonly lacksData?: true })[
   },
 ];
 
+/** The faults of a host that end a server. The clause follows the name of the member. */
+export const hostErrors = [
+  {
+    pattern: /no space left on device|disk quota exceeded/,
+    clause: "ran out of disk space",
+    advise: (names: string) =>
+      `Free disk space on ${names}, but delete nothing in etcd's data directory.`,
+  },
+  {
+    pattern: /input\/output error|read-only file system/,
+    clause: "could not use its disk",
+    advise: (names: string) =>
+      `Save the data directory of ${names}, and repair the disk: see the kernel's log.`,
+  },
+  {
+    pattern: /out of memory|cannot allocate memory|oom.kill/i,
+    clause: "ran out of memory",
+    advise: (names: string) => `Give ${names} more memory.`,
+  },
+] as const;
+
 /** etcd logs an alarm once. While it lasts, requests and health checks fail with these errors. */
 export const alarms: readonly (KnownError & { readonly alarm: string })[] = [
   {
@@ -114,7 +135,7 @@ export const alarms: readonly (KnownError & { readonly alarm: string })[] = [
       /(?:alarm raised|due to an alarm|Alarms? on etcd|present on etcd).*NOSPACE|alarm NOSPACE raised|quota; raising alarm|etcdserver: no space/,
     clause: "the database has filled its quota",
     advice:
-      'Raise --quota-backend-bytes on every member, or free unused pages with "etcdctl defrag". Then run "etcdctl alarm disarm"',
+      'Run "etcdctl compact --physical REVISION" with the revision from "etcdctl endpoint status -w json". That keeps the current values, but discards their history. Run "etcdctl defrag" on one member at a time, since it blocks the member. Then run "etcdctl alarm disarm". If the current values alone fill the quota, raise --quota-backend-bytes on every member',
   },
   {
     alarm: "CORRUPT",

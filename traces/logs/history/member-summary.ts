@@ -2,6 +2,7 @@
  * Extracts election events, leaderless periods and peer contacts from one member's server log.
  */
 
+import { memoizeByObject } from "#model/memoize.ts";
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import {
   causalOrderTimeIncrementMs,
@@ -98,6 +99,18 @@ const maxTimeoutsBetweenCampaigns = 3;
 export const lacksRaftLines = ({ raft, server, processes }: MemberHistory): boolean =>
   raft.length === 0 &&
   server.some(({ event, process }) => "peer" in event && processes[process]!.begins);
+
+/**
+ * Finds the member that led throughout logs which have no line of Raft, although their level would
+ * show an election. Only a leader warns that its heartbeats are late.
+ */
+export const findOnlyLeader = memoizeByObject(({ members, sources }: LogHistory) => {
+  const isQuiet = sources.every((own) => own.raft + own.unknownCount === 0 && own.lastInfoTimes);
+  const leaders = members.filter(({ server }) =>
+    server.some(({ event }) => event.kind === "stalled" && !event.isDisk),
+  );
+  return isQuiet && leaders.length === 1 && !members.some(lacksRaftLines) ? leaders[0]! : null;
+});
 
 /** The information in one member's log, which `summarize` extracts by reading its events in order. */
 export class MemberLogSummary {
@@ -292,6 +305,10 @@ export class MemberLogSummary {
     const logged = event.line.event;
     if (logged.kind === "peerActive" || logged.kind === "streamUp")
       this.#hearFrom(logged.peer, event);
+    const { history, electionMs } = this.#context;
+    const isLongStall =
+      logged.kind === "stalled" && !logged.isDisk && logged.durationMs >= electionMs;
+    if (isLongStall && findOnlyLeader(history) === this.member) this.#actAsLeader(event);
   }
 
   #record(electionEvent: ElectionEvent, event: HistoryEvent): void {

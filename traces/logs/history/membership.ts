@@ -1,9 +1,15 @@
 /** Determines who the voters were at each time, from configurations, campaigns and removals. */
 
-import { union } from "es-toolkit";
+import { difference, union, uniq } from "es-toolkit";
 
 import { type HistoryEvent, isRaftHistoryEvent } from "./causal-order.ts";
-import type { MemberAlias, MemberHistory, MemberWithoutLog, RaftLogLine } from "./history.ts";
+import {
+  isExitLine,
+  type MemberAlias,
+  type MemberHistory,
+  type MemberWithoutLog,
+  type RaftLogLine,
+} from "./history.ts";
 import { findFirstAfterTime } from "./intervals.ts";
 
 const isStartupLine = ({ kind, fields }: RaftLogLine["parsed"]): boolean =>
@@ -165,4 +171,28 @@ export function inferClusterSize(members: readonly MemberHistory[]): number | nu
     .flatMap(({ parsed: { fields } }) => ("quorum" in fields ? fields.quorum : []))
     .at(-1);
   return voters?.length ?? (quorum ? quorum * 2 - 1 : null);
+}
+
+/** The peers see an exit at once. This allows for a shutdown, and for a small clock offset. */
+const maxExitDelayMs = 2000;
+
+/**
+ * Finds the ID of a member whose log states none, as after a rotation. Its log must end with an exit
+ * just when the connections of one member without a log closed, and no other log may fit as well.
+ */
+export function inferIdFromExit(member: MemberHistory, members: readonly MemberHistory[]) {
+  function listCandidates(own: MemberHistory): string[] {
+    const exit = own.server.findLast(isExitLine)?.timestamp;
+    if (hasId(own) || exit == null) return [];
+    const closed = members
+      .flatMap(({ server }) => server)
+      .filter(({ timestamp }) => timestamp && Math.abs(timestamp.ms - exit.ms) <= maxExitDelayMs)
+      .flatMap(({ event }) => ("isAttempt" in event && !event.isAttempt ? event.peer : []));
+    return difference(uniq(closed), [...members.map(({ id }) => id), ...listMentionedIds(own)]);
+  }
+  const [id, ...others] = listCandidates(member);
+  if (id === undefined || others.length > 0) return null;
+  return members.some((other) => other !== member && listCandidates(other).includes(id))
+    ? null
+    : id;
 }

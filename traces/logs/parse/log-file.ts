@@ -38,6 +38,7 @@ class ParserState {
   /** The member named by the latest section heading (such as `==> etcd-1.log <==`), or null. */
   heading: string | null = null;
   isEtcdLog = false;
+  firstInfoLine: string | null = null;
   lastInfoLine: string | null = null;
 
   constructor(readonly file: string) {}
@@ -95,18 +96,20 @@ export async function parseLogFiles(
 }
 
 function finishFile(state: ParserState): ParsedLogFile {
-  const { file, records, unknown, warnings, isEtcdLog, lastInfoLine } = state;
+  const { file, records, unknown, warnings, isEtcdLog } = state;
   const lost = state.droppedRecords + state.serverWarnings.dropped;
   if (lost > 0)
     warnings.push(
       `dropped ${formatCountWithNoun(lost, "line")} to stay within the memory limit, so counts may be too low`,
     );
   const serverWarnings = [...state.serverWarnings.entries.values()];
-  const lastInfoTimes =
-    lastInfoLine === null
-      ? null
-      : extractTimestamps(lastInfoLine.slice(0, maxPrefixLength)).timestamps;
-  const report = { file, ...state.count, unknown, lastInfoTimes, warnings, serverWarnings };
+  const readTimes = (line: string | null) =>
+    line === null ? null : extractTimestamps(line.slice(0, maxPrefixLength)).timestamps;
+  const times = {
+    firstInfoTimes: readTimes(state.firstInfoLine),
+    lastInfoTimes: readTimes(state.lastInfoLine),
+  };
+  const report = { file, ...state.count, ...times, unknown, warnings, serverWarnings };
   return { records, report, isEtcdLog };
 }
 
@@ -188,6 +191,7 @@ function parseLine(state: ParserState, text: string, line: number): LogRecord[] 
   const mayBeFiltered = state.lastInfoLine === null && /fail|error|warn/i.test(text);
   if (!mayBeFiltered && infoLevel.test(prefix) && !/etcdmain|flags[/:]/.test(prefix))
     state.lastInfoLine = text;
+  state.firstInfoLine ??= state.lastInfoLine;
   if (messages.length === 0) {
     count.noise += 1;
     state.heading = parseHeading(text) ?? state.heading;

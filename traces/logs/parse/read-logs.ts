@@ -12,6 +12,7 @@ import { findPredecessor } from "#traces/logs/history/lineages.ts";
 import {
   hasId,
   inferClusterSize,
+  inferIdFromExit,
   listMembersWithoutLog,
   listMentionedIds,
 } from "#traces/logs/history/membership.ts";
@@ -189,7 +190,14 @@ function buildHistory(logs: readonly ParsedLogFile[], options: LogReadOptions): 
     members.filter(({ raft, server }) => raft.length + server.length > 0),
   );
   assignMissingTimeZones(cluster);
-  const sorted = cluster.toSorted((a, b) => (a.name < b.name ? -1 : 1));
+  const identified = cluster.map((member) => {
+    const id = inferIdFromExit(member, cluster);
+    if (id === null) return member;
+    for (const warning of logs.flatMap(({ report }) => report.serverWarnings))
+      if (warning.writer === member.id) warning.writer = id;
+    return { ...member, id, name: names.get(id) ?? member.name };
+  });
+  const sorted = identified.toSorted((a, b) => (a.name < b.name ? -1 : 1));
   const lost = unattributed
     .filter(({ event }) => ["panic", "stopping", "stalled"].includes(event?.kind ?? ""))
     .findLast(({ location }) => memberLogs.some(({ file }) => file === location.file));

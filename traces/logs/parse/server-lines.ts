@@ -72,6 +72,14 @@ const snapshotEvent =
   ({ peer }) =>
     peer === undefined ? null : { kind: "snapshot", peer, isSent };
 
+/** A late heartbeat is reported with the time by which it exceeded two intervals. */
+const stallEvent =
+  (isDisk: boolean): EventFactory =>
+  ({ duration = "", interval = "" }) => {
+    const durationMs = (parseGoDurationMs(duration) ?? 0) + (parseGoDurationMs(interval) ?? 0);
+    return { kind: "stalled", durationMs, isDisk };
+  };
+
 /** The first line of a shutdown if etcd is embedded in a program, which handles the signals. */
 export const closingMessage = "closing etcd server";
 
@@ -93,15 +101,11 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     "peer became active",
     pattern`^(?:peer|the connection with) ${peerIdGroup} became active`,
   ],
+  [stallEvent(true), "slow fdatasync", /^sync duration of (?<duration>[^\s,)]+)/],
   [
-    // A late heartbeat is reported with the time by which it exceeded two intervals.
-    ({ duration = "", interval = "" }) => ({
-      kind: "stalled",
-      durationMs: (parseGoDurationMs(duration) ?? 0) + (parseGoDurationMs(interval) ?? 0),
-    }),
-    "slow fdatasync",
+    stallEvent(false),
     "leader failed to send out heartbeat on time; took too long, leader is overloaded likely from slow disk",
-    /^(?:sync duration of|failed to send out heartbeat on time \(exceeded the (?<interval>\S+) timeout for) (?<duration>[^\s,)]+)/,
+    /^failed to send out heartbeat on time \(exceeded the (?<interval>\S+) timeout for (?<duration>[^\s,)]+)/,
   ],
   [
     peerFailureEvent("peerInactive"),
