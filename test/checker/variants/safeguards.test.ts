@@ -31,10 +31,7 @@ const designs: Record<string, Record<string, Mutant>> = {
     "the bound on delay": { edit: [", delay: 0", ""], part: timed },
     "the margin for skew": { edit: ["electionTick - 2", "electionTick - 1"], part: timed },
     "+no-tick-advance": { edit: ["+no-tick-advance", ""], part: timed },
-    "the wait after a restart": {
-      edit: ['"restart" || ', '"restart") return keep({});\nif ('],
-      part: timed,
-    },
+    "the wait after a restart": { edit: ['input.kind === "restart" || ', ""], part: timed },
     "the promise": { edit: [' || sends("MsgHeartbeatResp")', ""], part: timed },
     "a promise that outlasts its term": {
       edit: ["age(wait)", "result.node.term === node.term ? age(wait) : 0"],

@@ -4,6 +4,7 @@ import { update } from "quorate";
 export const variant = {
   extends: "etcd-3.5",
   own: { from: 0 },
+  durable: ["from"],
   step(node, input, rules, base) {
     if (input.kind === "restart" && node.own.from > node.commit) {
       const end = node.own.from - 1;

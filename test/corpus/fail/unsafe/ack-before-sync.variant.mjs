@@ -4,6 +4,7 @@ const endOf = ({ log }) => (log.runs.at(-1) ?? log.base).last;
 export const variant = {
   extends: "etcd-3.5",
   own: { unsynced: false },
+  durable: ["unsynced"],
   step(node, input, rules, base) {
     if (input.kind === "restart" && node.own.unsynced) {
       const runs = node.log.runs
