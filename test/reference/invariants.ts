@@ -230,7 +230,13 @@ export const invariants: Record<SafetyInvariantName | "LinearizableReads", Invar
     ),
   },
   StateMachineSafety: {
-    isViolated: someTwoFacts(commits, commits, (a, b) => differ(a.log, b.log)),
+    isViolated: either(
+      someTwoFacts(commits, commits, (a, b) => differ(a.log, b.log)),
+      someStep(
+        ({ before, after: { node } }) =>
+          node.commit > before.node.commit && node.commit > lastIndexOf(node.log),
+      ),
+    ),
     isDoubtful: isEntryCreatedTwice,
   },
   VoteOncePerTerm: {

@@ -384,7 +384,8 @@ function describeConflictingCommits(a: CommittedLog, b: CommittedLog): Breach | 
 export const stateMachineSafetyInvariant = defineSafetyInvariant({
   name: "StateMachineSafety",
   hazard: "two members commit different entries at one index",
-  description: "No two different entries are ever committed at the same index.",
+  description:
+    "A member commits only entries that it has, and no two different ones are ever committed at the same index.",
   source: "Raft §5.4.3, Figure 3",
   history: {
     note: (step) => (mayCommit(step) ? [step.after] : []),
@@ -395,7 +396,16 @@ export const stateMachineSafetyInvariant = defineSafetyInvariant({
     findPairViolation(localStates, (a, b) =>
       a.id < b.id ? describeConflictingCommits(a, b) : null,
     ),
-  checkTransition: null,
+  // Every comparison of two logs ends with the shorter one, so none would see such a commit. A log that
+  // shrinks below its commit index violates CommittedEntriesSurvive.
+  checkTransition: (before, after) => {
+    const last = lastEntryIndexOfLog(after.log);
+    if (after.commit <= Math.max(before.commit, last)) return null;
+    return {
+      reason: phrase`${after} commits index ${after.commit}, but its log ends at index ${last}`,
+      parties: [asCommitter(after, after.commit)],
+    };
+  },
   relevant: ({ localStates }) =>
     hasPair(localStates, (a, b) => {
       const compactedUpTo = Math.max(baseIndexOf(a.log), baseIndexOf(b.log));

@@ -303,7 +303,7 @@ specifyInvariant("StateMachineSafety", {
     },
     "it has compacted the entry": [commits("12"), commits("122|"), at(2, commits("13"))],
     "a member replaces an entry below its commit index": [commits("12"), has("13")],
-    "an entry arrives below a commit index": [commits("1"), at(2, { commit: 1 }), at(2, has("2"))],
+    "a member commits beyond its log": [commits("1"), at(2, { commit: 1 })],
   },
   holds: {
     "one commits more than the other": [commits("12"), at(2, commits("123"))],
