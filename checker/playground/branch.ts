@@ -219,7 +219,7 @@ export function switchVariant(
     return { ...branch, stages: [{ from: 0, setup, cluster, start: cluster.initial[0] }] };
   const localStates = state.localStates.map((member, i) => {
     if (variant.rules.module === old.variant.rules.module) return member;
-    const { own, maxTimeout, ...node } = member.node;
+    const { own, maxTimeout, undrawn, ...node } = member.node;
     const timeout = Math.min(node.timeout, computeMaxElectionTimeout(cluster.memberRules[i]!));
     return { ...member, node: { ...node, timeout } };
   });

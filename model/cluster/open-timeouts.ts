@@ -1,14 +1,47 @@
 /** Converts between a node whose election timeout is still open, and the nodes for which it stands. */
 
-import { range } from "es-toolkit";
+import { countBy, isEqual, pickBy, range, sortBy, uniq, uniqBy } from "es-toolkit";
 
 import type { NodeState } from "#model/raft/node.ts";
 import { copyNode } from "#model/raft/update.ts";
 
 /** Lists the equally likely results of drawing a node's timeout, the shortest first. */
 export function listDrawnNodes(open: NodeState, electionTick: number): NodeState[] {
-  const { maxTimeout = 2 * electionTick - 1, ...node } = open;
+  const { maxTimeout = 2 * electionTick - 1, undrawn, ...node } = open;
   const draw = (timeout: number) => copyNode(node, { timeout, timeoutOpen: false });
   if (!node.timeoutOpen) return [draw(node.timeout)];
-  return range(node.timeout, maxTimeout + 1).map(draw);
+  if (undrawn === undefined) return range(node.timeout, maxTimeout + 1).map(draw);
+  return undrawn.map(({ timeout, own }) =>
+    copyNode(draw(timeout), own && { own: { ...node.own, ...own } }),
+  );
+}
+
+/**
+ * Returns the one node that stands for equally likely nodes, which differ only in `timeout` and `own`.
+ *
+ * @param initialOwn - The value of an `own` that a node omits.
+ */
+export function mergeDrawnNodes(
+  drawn: readonly NodeState[],
+  electionTick: number,
+  initialOwn: NodeState["own"] = {},
+): NodeState {
+  const toKey = ({ timeout, own }: NodeState) => `${timeout} ${JSON.stringify(own)}`;
+  const isUniform = uniq(Object.values(countBy(drawn, toKey))).length === 1;
+  const nodes = sortBy(isUniform ? uniqBy(drawn, toKey) : drawn, ["timeout"]);
+  const [first, maxTimeout] = [nodes[0]!, nodes.at(-1)!.timeout];
+  if (nodes.length === 1) return first;
+  const open = copyNode(first, { timeoutOpen: true });
+  if (nodes.some(({ own }) => !isEqual(own, first.own))) {
+    const varies = (value: unknown, name: string) =>
+      nodes.some(({ own = initialOwn }) => !isEqual(own[name], value));
+    open.own ??= initialOwn;
+    open.undrawn = nodes.map(({ timeout, own = initialOwn }) => ({
+      timeout,
+      own: pickBy(own, varies) as typeof own,
+    }));
+  } else if (nodes.some(({ timeout }, i) => timeout !== first.timeout + i))
+    open.undrawn = nodes.map(({ timeout }) => ({ timeout }));
+  if (open.undrawn || maxTimeout !== 2 * electionTick - 1) open.maxTimeout = maxTimeout;
+  return open;
 }

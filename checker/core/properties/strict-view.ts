@@ -29,7 +29,15 @@ const listOptional = <T>(fields: Record<OptionalField<T>, 0>): string[] => Objec
 /** The fields that an object may lack, by the name of the field that holds the object. */
 const optionalFields: Readonly<Record<string, readonly string[]>> = {
   members: listOptional<TraceMemberState>({
-    ...{ applied: 0, isApplyPaused: 0, reads: 0, own: 0, maxTimeout: 0, serverReads: 0 },
+    ...{
+      applied: 0,
+      isApplyPaused: 0,
+      reads: 0,
+      own: 0,
+      maxTimeout: 0,
+      undrawn: 0,
+      serverReads: 0,
+    },
     ...{ membership: 0, disk: 0, broken: 0, paused: 0, snapshotTicks: 0, isInStableCluster: 0 },
     isNew: 0,
   }),

@@ -43,6 +43,7 @@ const isCompared = {
     disk: true,
   },
   ...{ id: false, own: false, isApplyPaused: false, timeoutOpen: false, maxTimeout: false },
+  undrawn: false,
 } satisfies Record<keyof NodeState, boolean>;
 const nodeFields = (Object.keys(isCompared) as (keyof NodeState)[]).filter(
   (name) => isCompared[name],

@@ -79,8 +79,20 @@ export class VariantModuleContractError extends UsageError {
   }
 }
 
-/** Thrown if a scenario begins just after a restart, and cannot show what a module does in that step. */
-export class UnsupportedModuleError extends UsageError {}
+/** For each reason why a scenario has no initial state for a module, what the user can do. */
+export const unsupportedStartAdvice = {
+  cannotHost:
+    "This scenario begins after a restart, so the module's restart must send nothing, and keep the term, vote and log. --scenario partition begins before the restart.",
+  unelectedLeader:
+    "A trial election did not reach this scenario's initial state, so its leader's node.own is unknown. Use a scenario without a leader, or rule out that leader with allowsStart.",
+};
+
+/** Thrown if the initial state of a scenario cannot be built for a module. */
+export class UnsupportedModuleError extends UsageError {
+  constructor(readonly kind: keyof typeof unsupportedStartAdvice) {
+    super(`the scenario cannot host the module. ${unsupportedStartAdvice[kind]}`);
+  }
+}
 
 /**
  * Returns a key for comparing step results. Two results have the same key if and only if a search

@@ -21,6 +21,7 @@ import {
   type ConcreteTimeoutStepFunction,
   type StepFunctionCall,
 } from "./step-call.ts";
+import { listDrawnNodes, mergeDrawnNodes } from "#model/cluster/open-timeouts.ts";
 
 interface StepCallWithProbability extends StepFunctionCall {
   readonly probability: number;
@@ -57,13 +58,9 @@ export function callStepForAllTimeouts(
     }
   }
 
-  const { maxTimeout = 2 * electionTick - 1, ...node } = openNode;
-  const last = node.timeoutOpen ? maxTimeout : node.timeout;
+  const nodes = listDrawnNodes(openNode, electionTick);
   const lowestDraws = new Array<number>(maxDraws).fill(electionTick);
-  for (let timeout = node.timeout; timeout <= last; timeout++) {
-    const call = run(copyNode(node, { timeout, timeoutOpen: false }), lowestDraws);
-    varyDraws(call, 0, 1 / (last - node.timeout + 1));
-  }
+  for (const node of nodes) varyDraws(run(node, lowestDraws), 0, 1 / nodes.length);
   return calls;
 }
 
@@ -107,6 +104,16 @@ function mergeOutcomesByTimeoutRange(
     else ranges.push({ min: timeout, max: timeout, probabilityEach });
   }
   const { result, rules } = group[0]!;
+  const { probabilityEach: each } = ranges[0]!;
+  // A module that multiplies its draws leaves gaps. One state for each value would be far too many.
+  if (
+    ranges.length > 1 &&
+    ranges.every((range) => range.min === range.max && range.probabilityEach === each)
+  ) {
+    const nodes = ranges.map(({ min }) => copyNode(result.node, { timeout: min }));
+    const step = copyWith(result, { node: mergeDrawnNodes(nodes, rules.electionTick), drawn: 0 });
+    return [{ step, draws: "open", probability: each * ranges.length }];
+  }
   return ranges.map(({ min, max, probabilityEach }) => {
     const node = copyNode(result.node, { timeout: min, timeoutOpen: min < max });
     if (min < max && max !== 2 * rules.electionTick - 1) node.maxTimeout = max;

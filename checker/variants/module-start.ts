@@ -1,0 +1,168 @@
+/**
+ * A scenario gives neither election timeouts nor a module's `own`. This takes both from a short past that
+ * the module runs itself, once for each random draw: every member boots, and each leader is elected. It
+ * uses nothing of Node.js, so that a page starts where a search does.
+ */
+
+import { attempt, isEqual, omit, pick, range, uniqBy } from "es-toolkit";
+
+import {
+  UnsupportedModuleError,
+  type ConcreteTimeoutStepFunction,
+} from "#checker/core/variant-steps/step-call.ts";
+import { mergeDrawnNodes } from "#model/cluster/open-timeouts.ts";
+import { maxDraws } from "#model/cluster/step-cache.ts";
+import type { VariantModuleTransitions } from "#model/cluster/variant-modules.ts";
+import { noNode, type NodeId } from "#model/raft/ids.ts";
+import { stepWithoutOutput, withTimeoutDraws } from "#model/raft/inputs.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { createNode } from "#model/raft/restart.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import { copyNode } from "#model/raft/update.ts";
+import { isJsonEqual } from "#traces/util/json-diff.ts";
+import { createOwnStateCodec } from "./module-step.ts";
+import { electOnTrial, type TrialRunner } from "./trial-election.ts";
+import type { ModuleWithStep } from "./types.ts";
+
+/** Selects a member's draw at a position of `input.draws`, in ticks above the shortest timeout. */
+type SelectDraw = (id: NodeId, position: number) => number;
+
+/** The size at which the cache of initial states is emptied. A check builds each of them many times. */
+const maxCachedStarts = 2000;
+
+/** Returns the functions with which the model adapts a scenario. They throw `UnsupportedModuleError`. */
+export function createModuleStart(
+  module: ModuleWithStep,
+  step: ConcreteTimeoutStepFunction,
+  branches: VariantModuleTransitions["branches"],
+): NonNullable<VariantModuleTransitions["start"]> {
+  const { initialOwn, canonicalize } = createOwnStateCodec(module);
+  const hasOwn = Object.keys(initialOwn).length > 0;
+  const cache = new Map<string, readonly NodeState[]>();
+
+  function createRunner(memberRules: readonly RaftRules[], select: SelectDraw): TrialRunner {
+    const draws = memberRules.map(({ electionTick, members }, i) =>
+      range(maxDraws).map(
+        (position) => electionTick + (select(members[i]!, position) % electionTick),
+      ),
+    );
+    function run(
+      node: NodeState,
+      input: Parameters<TrialRunner["step"]>[1],
+      given = draws[node.id - 1]!,
+    ) {
+      const [, result] = attempt(() =>
+        step(node, withTimeoutDraws(input, given), memberRules[node.id - 1]!),
+      );
+      // If the module breaks its contract, the search says so, with a step that it has really taken.
+      return result && Number.isInteger(result.node.timeout) ? result : stepWithoutOutput(node);
+    }
+    const boot: TrialRunner["boot"] = (id, disk) => {
+      const rules = memberRules[id - 1]!;
+      const node = createNode(id, disk, rules, draws[id - 1]![0]!);
+      const restart = (draw?: number) =>
+        run(node, { kind: "restart", advance: 0 }, draw ? range(maxDraws).fill(draw) : undefined)
+          .node;
+      // What a restart writes to `own` may record a crash, so it counts only if it is a random timeout.
+      const isRandom =
+        hasOwn &&
+        !isJsonEqual(restart(rules.electionTick).own, restart(2 * rules.electionTick - 1).own);
+      return copyNode(node, pick(restart(), isRandom ? ["timeout", "own"] : ["timeout"]));
+    };
+    return { boot, step: run, hasOwn, electionTick: memberRules[0]!.electionTick };
+  }
+
+  function runPast(nodes: readonly NodeState[], runner: TrialRunner): NodeState[] {
+    const past = new Map<NodeId, NodeState>();
+    const led = nodes.filter(({ lead, term }) => lead !== noNode && term > 0);
+    for (const witness of uniqBy(led, ({ term }) => term)) {
+      // A member that has left the term is no longer bound by what it promised, so it takes no part.
+      const inTerm = nodes.filter(({ term }) => term === witness.term);
+      const leader = inTerm.find(({ id }) => id === witness.lead) ?? {
+        ...witness,
+        id: witness.lead,
+      };
+      const isOther = ({ id }: NodeState) => id !== leader.id;
+      let elected = electOnTrial(runner, leader, inTerm.filter(isOther));
+      // In these two cases the election lies further back, so a lease from it may have expired.
+      const isOld = elected === null || inTerm.some(({ electionElapsed }) => electionElapsed > 0);
+      elected ??=
+        electOnTrial(
+          runner,
+          leader,
+          nodes.filter(isOther).map(({ id }) => ({ ...leader, id })),
+        )?.slice(0, 1) ?? null;
+      if (
+        hasOwn &&
+        leader.role === "leader" &&
+        isOld &&
+        (!elected || canonicalize(elected[0]!).own)
+      )
+        throw new UnsupportedModuleError("unelectedLeader");
+      for (const node of elected ?? [])
+        if (inTerm.includes(nodes[node.id - 1]!)) past.set(node.id, node);
+    }
+    return nodes.map((node) =>
+      canonicalize(
+        copyNode(node, pick(past.get(node.id) ?? runner.boot(node.id, node), ["timeout", "own"])),
+      ),
+    );
+  }
+
+  function prepare(nodes: readonly NodeState[], rules: readonly RaftRules[]): NodeState[] {
+    const run = (select: SelectDraw) => runPast(nodes, createRunner(rules, select));
+    const offsets = range(Math.max(...rules.map(({ electionTick }) => electionTick)));
+    let pasts = offsets.map((offset) => run(() => offset));
+    // The members' values are combined freely, so none may depend on another's draw.
+    if (
+      hasOwn &&
+      !run((id) => id % 2).every((node, i) => isJsonEqual(node, pasts[node.id % 2]![i]))
+    )
+      throw new UnsupportedModuleError("unelectedLeader");
+    // A module may combine two draws, such as a timeout and a jitter.
+    const isKnown = (node: NodeState, i: number) =>
+      pasts.some((past) => isJsonEqual(past[i], node));
+    if (!run((_, position) => position % 2).every(isKnown))
+      pasts = offsets.flatMap((a) =>
+        offsets.map((b) => run((_, position) => (position % 2 ? b : a))),
+      );
+    return rules.map(({ electionTick }, i) => {
+      const distinct = pasts.length > offsets.length ? pasts : pasts.slice(0, electionTick);
+      return mergeDrawnNodes(
+        distinct.map((past) => past[i]!),
+        electionTick,
+        initialOwn,
+      );
+    });
+  }
+
+  return {
+    prepare(nodes, rules) {
+      const key = JSON.stringify([nodes, rules]);
+      if (cache.size >= maxCachedStarts) cache.clear();
+      if (!cache.has(key)) cache.set(key, prepare(nodes, rules));
+      return cache.get(key)!;
+    },
+    restart(before, advance, rules) {
+      const options = { timeouts: "eager", normalizedFromTerm: null } as const;
+      const results = branches(before, { kind: "restart", advance }, rules, options).map(
+        ({ step }) => step,
+      );
+      // This restart precedes the initial state, so no invariant would notice a loss of persistent state.
+      const omitDrawn = (node: NodeState) => omit(node, ["timeout", "own"]);
+      const expected = { ...omitDrawn(results[0]!.node), ...pick(before, ["term", "vote", "log"]) };
+      if (
+        results.some(
+          ({ node, sent, panic }) =>
+            panic !== null || sent.length > 0 || !isEqual(omitDrawn(node), expected),
+        )
+      )
+        throw new UnsupportedModuleError("cannotHost");
+      return mergeDrawnNodes(
+        results.map(({ node }) => node),
+        rules.electionTick,
+        initialOwn,
+      );
+    },
+  };
+}
