@@ -6,11 +6,7 @@
 
 import { isEqual, omit } from "es-toolkit";
 
-import {
-  assumesFairTimeouts,
-  isElectionUnderWay,
-  expireTogether,
-} from "#model/cluster/collisions.ts";
+import { assumesFairTimeouts, expireTogether } from "#model/cluster/collisions.ts";
 import { isMessageType } from "#model/raft/message.ts";
 import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
 import {
@@ -65,6 +61,7 @@ import { exploreDeadEnd, type DeadEndResult } from "./dead-end.ts";
 import { doubt, refute, type Execution, type Premise, type Ruling } from "./ruling.ts";
 import { nodeStateKey, type Member } from "#model/cluster/member.ts";
 import type { QuorumRule } from "#model/raft/rules.ts";
+import { hasElectionInFlight } from "./election.ts";
 
 /** A property of infinite executions. It is null if it is a user's, whose file was not given. */
 export type LivenessProperty = ProgressProperty | UserLivenessProperty | null;
@@ -75,7 +72,7 @@ const [maxStoppedStates, maxTrappedStates] = [200_000, 500];
 const has = (bits: number) => (step: ClusterStep) => (step.edgeLabels & bits) !== 0;
 
 export const isCollision = (step: ClusterStep, { steps }: Execution["cluster"]): boolean =>
-  has(labels.timeout)(step) && isElectionUnderWay(step.before.localStates, steps);
+  has(labels.timeout)(step) && hasElectionInFlight(step.before.localStates, steps);
 
 /** A module may begin a poll while its timer runs on, or count the answers in `own`. So may a mere ping. */
 function mayCollide(step: ClusterStep, { cluster: { steps } }: Execution): boolean {
@@ -84,8 +81,8 @@ function mayCollide(step: ClusterStep, { cluster: { steps } }: Execution): boole
   const isWaiting = step.action.kind === "tick" && role !== "leader";
   const mayPoll = isWaiting && step.sent.some(({ type }) => !isMessageType(type));
   if (!mayPoll && !has(labels.timeout)(step)) return false;
-  const mayTally = isElectionUnderWay(members, steps, ({ own, votes }) => [own, votes]);
-  return mayTally || isElectionUnderWay(members, steps);
+  const mayTally = hasElectionInFlight(members, steps, ({ own, votes }) => [own, votes]);
+  return mayTally || hasElectionInFlight(members, steps);
 }
 
 /** Tests whether another random timeout would have changed a step of a member that is not isolated. */
