@@ -1,0 +1,281 @@
+/** Tests that a verdict does not depend on how a protocol is written, or on how a question is put. */
+
+import { omit, range } from "es-toolkit";
+import { describe, expect, test } from "vitest";
+
+import type { ModelOptions } from "#checker/api.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
+import { findProperty } from "#checker/core/properties/properties.ts";
+import { check } from "#checker/plan/check.ts";
+import { resolveModelOptions, resolveVariant } from "#checker/plan/options/setup.ts";
+import { resolveProperties } from "#checker/plan/options/user-files.ts";
+import { planTrace, resolvePlan } from "#checker/plan/plan.ts";
+import { walkRandomly } from "#checker/methods/sampling/walks.ts";
+import { Dice } from "#checker/methods/dice.ts";
+import { loadVariantSteps } from "#checker/variants/load.ts";
+import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import { startPath } from "#model/cluster/path.ts";
+import { builtInScenarios } from "#model/cluster/scenarios.ts";
+import { findRegisteredModule } from "#model/cluster/variant-modules.ts";
+import { etcdVariants } from "#model/cluster/variants.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
+import { checkTasks } from "#test/checker/variants/design.support.ts";
+import { checkPart, createScenario, edit } from "#test/checker/variants/designs.support.ts";
+import { writeFile, writeModule } from "#test/checker/variants/modules.support.ts";
+import { findCase, listCases } from "#test/support/corpus.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
+import { slowTest } from "#test/support/suite.ts";
+
+const stable = "EventuallyStableLeader";
+const [healthy, leaderDown] = [createScenario("Lff"), createScenario("xff")];
+
+/** Returns the screen of a check on one line. */
+async function ask(variant: string, flags: string): Promise<string> {
+  const { out, err } = await runQuorate("check", variant, ...flags.split(" "));
+  return (out || err).replaceAll(/\s+/g, " ");
+}
+
+describe("a module begins as it would have run", () => {
+  /** Three ways to write a protocol whose timeout is a function of etcd's. */
+  const writeForms = (timeout: string): string[] =>
+    [
+      `step: (node, input, rules, base) => base(node, { ...input, draws: input.draws.map(f) }, rules)`,
+      `step: (node, input, rules, base) => wait(node, input, f(node.timeout)) ?? base(node, input, rules)`,
+      `own: { deadline: 0 }, step(node, input, rules, base) {
+        const result = wait(node, input, node.own.deadline) ?? base({ ...node, timeout: 1 }, input, rules);
+        const drawn = result.node.timeout;
+        return update(result, { timeout: 1, own: drawn > 1 ? { deadline: f(drawn) } : node.own });
+      }`,
+    ].map((fields) =>
+      writeFile(`import { ignore, update } from "quorate";
+        const f = (draw) => ${timeout};
+        const wait = (node, input, ticks) =>
+          input.kind === "tick" && node.role !== "leader" && node.electionElapsed + 1 < ticks
+            ? update(ignore(node), { electionElapsed: node.electionElapsed + 1 })
+            : null;
+        export const variant = { extends: "etcd-3.6", ${fields} };`),
+    );
+
+  slowTest.for(["draw + 2", "2 * draw", "Math.min(draw + 2, 6)"])(
+    "every way to write the timeout %s has the same worst case",
+    async (timeout) => {
+      const cluster = leaderDown.cluster!.map((member, i) =>
+        i === 1 ? { ...omit(member, ["lead"]), condition: "restarted" as const } : member,
+      );
+      for (const scenario of [leaderDown, createScenario("x--"), { ...leaderDown, cluster }]) {
+        const worst: unknown[] = [];
+        for (const form of writeForms(timeout)) {
+          const { results } = await checkPart(form, { scenario, property: "TimeToStableLeader" });
+          worst.push(results[0]!.worst);
+        }
+        expect(worst[1]).toBeTypeOf("number");
+        expect(worst).toEqual(range(3).map(() => worst[1]));
+      }
+    },
+  );
+
+  slowTest.for(["longer", "longer-by-waiting", "doubled"])("%s still livelocks", async (name) => {
+    const part = { scenario: "rejoin", electionTick: 3, property: stable };
+    expect((await checkPart(findCase(name), part)).verdict).toBe("fail");
+  });
+
+  slowTest.for([
+    ["countdown", healthy, "StepDowns:0"],
+    ["cached-index", healthy, "NoPanic"],
+    ["cached-index", "rejoin", "NoPanic"],
+  ] as const)("the leader of %s has the state of an elected one (%#)", async (row) => {
+    const [name, scenario, property] = row;
+    const { results } = await checkPart(findCase(name), { scenario, property, electionTick: 3 });
+    expect(results[0]!.verdict).toMatch(/holds|vacuous/);
+  });
+
+  slowTest("a copy of the log's end is right in every scenario, whatever its name", () => {
+    const file = writeModule(
+      "return set({ own: { end: (r.node.log.runs.at(-1) ?? r.node.log.base).last } })",
+    );
+    for (const scenario of ["rejoin", "rejoin-far-behind", "reads", "replace-member", healthy]) {
+      const { initial } = createUnreducedCluster(resolveModelOptions(file, { scenario }));
+      for (const { node } of initial[0].localStates.filter(({ up }) => up))
+        expect(node.own).toEqual({ end: (node.log.runs.at(-1) ?? node.log.base).last });
+    }
+  });
+
+  slowTest("a leader that cannot be elected gives no verdict, but advice", async () => {
+    const unknown = /^UNKNOWN .*node\.own.*without a leader/;
+    const stale = `--scenario ${findCase("stale-leader.json")}`;
+    expect(await ask(findCase("vote-lease"), stale)).toMatch(unknown);
+    const led = `--scenario ${findCase("healthy.json")} --property StepDowns:0`;
+    expect(await ask(findCase("reluctant"), led)).toMatch(unknown);
+  });
+
+  slowTest("timeouts with gaps do not keep the samples from a module", async () => {
+    const part = { row: "random-search", quick: true };
+    expect((await checkPart(findCase("doubled-unsafe"), part)).verdict).toBe("fail");
+  });
+});
+
+describe("a restart loses all that is not durable", () => {
+  const names = ["pass/designs", "fail/designs", "unknown"].flatMap(listCases);
+
+  slowTest("no design's restart depends on its volatile state", (context) => {
+    const dice = new Dice(getTestSeed(context));
+    let compared = 0;
+    for (const name of names) {
+      const setup = resolveModelOptions(findCase(name), {
+        scenario: createScenario("---"),
+        noReduction: ["term-normalization"],
+      });
+      const { own, durable } = findRegisteredModule(setup.variant.rules.module)!;
+      if (own === undefined || durable !== undefined) continue;
+      const cluster = createUnreducedCluster(setup);
+      const { checked } = loadVariantSteps(setup.variant);
+      const input = { kind: "restart", advance: 0, draws: [3, 3, 3, 3] } as const;
+      for (const { action, after } of walkRandomly(startPath(cluster), dice, 50)) {
+        const { node } = after.localStates[action.member - 1]!;
+        if (node.own === undefined || !node.timeout) continue;
+        const [kept, lost] = [node, omit(node, ["own"])].map((each) =>
+          checked({ ...each, timeoutOpen: false }, input, cluster.rules),
+        );
+        expect(kept, name).toEqual(lost);
+        compared += 1;
+      }
+    }
+    expect(compared).toBeGreaterThan(100);
+  });
+
+  slowTest("a field that a step carries over survives only if it is durable", async () => {
+    const faults = "--crashes 1 --restarts 1 --targets a --max-campaigns 0";
+    const flags = `--scenario ${findCase("healthy.json")} ${faults} --property ${findCase("restart-resets")}`;
+    const volatile = findCase("volatile");
+    const durable = edit("step(", 'durable: ["hasLed"], step(', volatile);
+    expect(await ask(volatile, flags)).toMatch(/^UNKNOWN .*behaved exactly as/);
+    expect(await ask(durable, flags)).toMatch(/^FAIL .*survived a restart/);
+  });
+});
+
+describe("asking differently never turns FAIL into PASS", () => {
+  const releases = [...etcdVariants.map(({ name }) => name), "etcd-3.3.14+prevote", "etcd-3.5.20"];
+
+  slowTest.for([stable, "EventuallyCommitted", "StepDowns:0"])(
+    "a release by name gets the searches for %s that it gets by its rules",
+    (name) => {
+      const listSearches = (variant: Parameters<typeof resolvePlan>[0]) =>
+        resolvePlan(variant, {}, resolveProperties([name]))
+          // `write` is a shorter form of `scenario`.
+          .filter(({ id, skipped }) => id !== "write" && skipped === undefined)
+          .map(({ scopeName }) => scopeName);
+      for (const release of releases.map(resolveVariant)) {
+        const byRules = listSearches({ ...release, base: resolveVariant("etcd-3.6") });
+        expect(listSearches(release), release.name).toEqual(expect.arrayContaining(byRules));
+      }
+    },
+  );
+
+  slowTest.for([
+    ["etcd-3.1.4+prevote", "--property liveness"],
+    ["etcd-3.1.4+prevote", "--skip EventuallyRecovers"],
+    ["etcd-3.3.14+prevote", `--property ${stable}`],
+  ] as const)("%s fails with %s, although it recovers in rejoin", async ([release, flags]) => {
+    expect(await ask(release, `${flags} --election-tick 3`)).toMatch(
+      /^FAIL \S+ recovers from the scenario rejoin/,
+    );
+  });
+
+  slowTest.for(["etcd-3.1.1", "etcd-3.5.20", "etcd-3.6+lease-reads"])(
+    "the plain check finds the stale reads of %s",
+    async (release) => {
+      expect((await checkPart(release, { row: "stale-reads" })).verdict).toBe("fail");
+    },
+  );
+
+  test("a release without such a rule does not pay for that search", () => {
+    expect(resolvePlan("etcd-3.5.28", {}).map(({ id }) => id)).not.toContain("stale-reads");
+  });
+
+  slowTest.for(["ElectionRounds:8", "StepDowns:2"])("a trace of %s is searched", async (name) => {
+    const { traces } = await checkPart("etcd-3.1.4", { property: name, electionTick: 3 });
+    const replayOn = async (release: string) => {
+      const task = planTrace(traces[name]!, resolveVariant(release), findProperty(name)!);
+      return (await check([task], new Limits())).results[0]!.verdict;
+    };
+    expect([await replayOn("etcd-3.4"), await replayOn("etcd-3.6")]).toEqual(["violated", "holds"]);
+  });
+});
+
+describe("to commit an entry that one lacks violates safety", () => {
+  slowTest.for([
+    ["etcd-3.5", /violates NoPanic.*out of range/],
+    ["etcd-3.6", /violates StateMachineSafety.*terms (0 and|\d+ and 0)/],
+  ] as const)("a snapshot without a term fails as in the library of %s", async ([base, text]) => {
+    const file = edit("etcd-3.6", base, findCase("snapshot-term-zero"));
+    const flags = "--scenario rejoin-far-behind --property safety --election-tick 3";
+    expect(await ask(file, `${flags} --max-states 3000`)).toMatch(text);
+  });
+
+  slowTest.for(["--scenario bootstrap --max-states 3000", "--max-entries 1"])(
+    "a commit beyond the log is a violation with %s",
+    async (flags) => {
+      const file = writeModule('if (r.node.role === "leader") return set({ commit: 1e9 })');
+      expect(await ask(file, `${flags} --property StateMachineSafety`)).toMatch(
+        /^FAIL .*but its log ends/,
+      );
+    },
+  );
+
+  slowTest("a lease is also probed by a forwarded read", async (context) => {
+    const part = { row: "timed-search", effort: 2, seed: getTestSeed(context) };
+    expect((await checkPart(findCase("lease-fwd-nowait"), part)).found).toBe("fail");
+  });
+});
+
+describe("a true answer is not withheld", () => {
+  const sample = (file: string) => checkTasks(resolvePlan(file, {}), ["random-search"], 0.2);
+  const assertion = 'return { ...result, panic: "the term fell" };';
+
+  slowTest.for([
+    [assertion, "pass"],
+    ["{ const why = `term ${node.term}`; return { ...result, panic: `in ${why}` }; }", "pass"],
+    ['throw new Error("the term fell");', "pass"],
+    ["return { ...result, sent: [], panic: null };", "unknown"],
+    [`{ if (node.vote) return { ...result, sent: [] }; ${assertion} }`, "unknown"],
+  ] as const)("if %s never runs, the verdict is %s", async ([code, verdict]) => {
+    const file = edit(assertion, code, findCase("assertion-that-holds"));
+    expect((await sample(file)).verdict).toBe(verdict);
+  });
+
+  slowTest("the first line says that a module never differed from its base", async () => {
+    const { screen } = await sample(findCase("tikv-10476-fix"));
+    expect(screen).toMatch(/^UNKNOWN tikv-10476-fix behaved exactly as etcd-3\.6 /);
+  });
+
+  slowTest("a limit on rounds is exceeded if split votes can repeat", async () => {
+    expect(await ask("etcd-3.6", "--delay 1 --max-rounds 4 --max-states 100000")).toMatch(
+      /^FAIL .*5 election rounds.*split votes can repeat/,
+    );
+  });
+
+  test("a built-in scenario's short timeout is kept only for safety, or if the user asks", () => {
+    const listTicks = (options: ModelOptions) =>
+      resolvePlan("etcd-3.6", options, resolveProperties(["NoPanic", stable])).map(
+        ({ setup }) => setup.scenario.electionTick,
+      );
+    for (const { name } of builtInScenarios.filter(({ electionTick }) => electionTick === 2))
+      expect(listTicks({ scenario: name })).toEqual([2, 3]);
+    expect(listTicks({ scenario: "replace-member", delay: 1 })).toEqual([3, 5]);
+    expect(listTicks({ scenario: "bootstrap", electionTick: 2 })).toEqual([2]);
+    expect(listTicks({ scenario: "bootstrap", electionTimeout: 1000 })).toEqual([2]);
+    expect(listTicks({ scenario: "rejoin", delay: 2 })).toEqual([5]);
+    expect(listTicks({ scenario: createScenario("---", 2) })).toEqual([2]);
+  });
+
+  slowTest.for(["bootstrap", "figure-8"])("etcd-3.6 gets a leader in %s", async (scenario) => {
+    expect((await checkPart("etcd-3.6", { scenario, property: stable })).verdict).toBe("pass");
+  });
+
+  slowTest("a field that was taken for a log index is named", async () => {
+    const flags = `--scenario checker/examples/leader-down.json --property ${stable}`;
+    expect(await ask(findCase("round-robin"), `${flags} --election-tick 5`)).toMatch(
+      /^UNKNOWN .*peerIndex was taken for a log index/,
+    );
+  });
+});
