@@ -1,10 +1,10 @@
 /**
  * Lets a module elect the leader of a scenario, to learn what that leaves in its members. The trial is one
- * plausible past: the leader has just won at its first attempt, and each message that would have taken a
+ * plausible past: the leader has just won, and each message that would have taken a
  * member beyond its state in the scenario was lost.
  */
 
-import { asLogIndex, asTerm, minIndex, noNode, type NodeId } from "#model/raft/ids.ts";
+import { asLogIndex, asTerm, minIndex, noNode, type NodeId, type Term } from "#model/raft/ids.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "#model/raft/inputs.ts";
 import {
   findStartOfTerm,
@@ -28,7 +28,7 @@ export interface TrialRunner {
 }
 
 /** These end a trial in which the candidate never wins, messages never end, or a member lags far behind. */
-const [maxTimeouts, maxDeliveries, maxWrites] = [8, 200, 4];
+const [maxCampaigns, maxTimeouts, maxDeliveries, maxWrites] = [3, 8, 200, 4];
 
 const tick = { kind: "tick", fires: false } as const;
 
@@ -45,8 +45,16 @@ export function electOnTrial(
   const { log, term } = leader;
   const targets = [leader, ...followers];
   const first = log.base.term === term ? log.base.last : findStartOfTerm(log, term);
-  const early = new Trial(runner, targets, first);
-  if (!early.elect()) return null;
+  function electAt(firstIndex: number): Trial | null {
+    for (let campaigns = 1; campaigns <= Math.min(term, maxCampaigns); campaigns += 1) {
+      const disks = targets.map((node) => rewindDisk(node, asTerm(term - campaigns), firstIndex));
+      const trial = new Trial(runner, targets, disks);
+      if (trial.elect()) return trial;
+    }
+    return null;
+  }
+  const early = electAt(first);
+  if (early === null) return null;
   const elected = [...early.nodes];
   if (!runner.hasOwn) return elected;
   early.deliver(leader.id, { kind: "propose" }, false);
@@ -56,8 +64,8 @@ export function electOnTrial(
   // of entries, so the election is moved up to the last few.
   const last = lastIndex(log);
   const late = Math.max(first, last - maxWrites, Math.min(...targets.map(({ commit }) => commit)));
-  const trial = new Trial(runner, targets, late);
-  trial.elect();
+  const trial = electAt(late);
+  if (trial === null) return null;
   for (let index = late; index < last; index += 1) trial.deliver(leader.id, { kind: "propose" });
   const fits = trial.nodes.every((node, i) => lastIndex(node.log) === lastIndex(targets[i]!.log));
   return fits && trial.hasLeader() ? trial.nodes : null;
@@ -66,16 +74,13 @@ export function electOnTrial(
 class Trial {
   readonly nodes: NodeState[];
 
-  /**
-   * @param targets - The states that the members must not pass, with the leader first.
-   * @param firstIndex - The index of the entry that the leader appends when it is elected.
-   */
+  /** @param targets - The states that the members must not pass, with the leader first. */
   constructor(
     readonly runner: TrialRunner,
     readonly targets: readonly NodeState[],
-    firstIndex: number,
+    disks: readonly PersistentState[],
   ) {
-    this.nodes = targets.map((node) => runner.boot(node.id, rewindDisk(node, firstIndex)));
+    this.nodes = targets.map(({ id }, i) => runner.boot(id, disks[i]!));
   }
 
   hasLeader(): boolean {
@@ -91,9 +96,12 @@ class Trial {
         const { node, sent } = runner.step(copyNode(before, { electionElapsed: 0 }), tick);
         if (sent.length === 0 && node.role === "follower") nodes[i] = node;
       }
-    nodes[0] = copyNode(nodes[0]!, { electionElapsed: nodes[0]!.timeout - 1 });
-    for (let left = maxTimeouts * runner.electionTick; left > 0 && !this.hasLeader(); left -= 1)
-      this.deliver(nodes[0].id, tick);
+    for (let left = maxTimeouts * runner.electionTick; left > 0 && !this.hasLeader(); left -= 1) {
+      const { id, electionElapsed, timeout } = nodes[0]!;
+      nodes[0] = copyNode(nodes[0]!, { electionElapsed: Math.max(electionElapsed, timeout - 1) });
+      this.deliver(id, tick);
+      if (nodes[0].term > this.targets[0]!.term) break;
+    }
     return this.hasLeader();
   }
 
@@ -113,8 +121,11 @@ class Trial {
     const hasLaterEntry =
       lastTerm(node.log) === leader.term &&
       (lastTerm(target.log) < leader.term || lastIndex(node.log) > lastIndex(target.log));
-    const hasGoneOn = i === 0 ? before.role === "leader" && node.role !== "leader" : hasLaterEntry;
-    if (!stopsAtTarget || !(hasGoneOn || node.term > target.term || node.commit > target.commit)) {
+    const hasGoneOn =
+      i === 0
+        ? this.hasLeader() && node.role !== "leader"
+        : hasLaterEntry || node.term > target.term;
+    if (!stopsAtTarget || !(hasGoneOn || node.commit > target.commit)) {
       this.nodes[i] = node;
       return sent;
     }
@@ -127,12 +138,12 @@ class Trial {
   }
 }
 
-/** Returns a member's disk just before its term. That term's entries below `firstIndex` become older ones. */
+/** Returns a member's disk in an earlier term. Its current term's entries below `firstIndex` become older ones. */
 function rewindDisk(
   { term: current, log, commit }: NodeState,
+  term: Term,
   firstIndex: number,
 ): PersistentState {
-  const term = asTerm(current - 1);
   const end = lastTerm(log) === current ? asLogIndex(firstIndex - 1) : lastIndex(log);
   const backdate = <Run extends LogEntryRun>(run: Run): Run => ({
     ...run,

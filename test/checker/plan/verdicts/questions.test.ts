@@ -100,6 +100,11 @@ describe("a module begins as it would have run", () => {
     }
   });
 
+  slowTest("a leader may have needed several campaigns", () => {
+    const { initial } = createUnreducedCluster(resolveModelOptions(findCase("resign-once"), {}));
+    expect(initial[0].localStates[2]!.node).toMatchObject({ role: "leader", own: { done: true } });
+  });
+
   slowTest("a leader that cannot be elected gives no verdict, but advice", async () => {
     const unknown = /^UNKNOWN .*node\.own.*without a leader/;
     const stale = `--scenario ${findCase("stale-leader.json")}`;
