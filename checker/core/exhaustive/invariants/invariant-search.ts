@@ -376,9 +376,9 @@ async function findShortestViolations(
   const { cluster, tests } = prepareSearch(unreducedSetup, shortenable, keepsHistory);
   const unreduced = await exploreStateSpace(cluster, {
     properties: tests,
-    limits: limits.withinStates(
-      Math.max(minUnreducedStates, unreducedStateFactor * explored.states),
-    ),
+    limits: limits.with({
+      maxStates: Math.max(minUnreducedStates, unreducedStateFactor * explored.states),
+    }),
   });
   return first.map((original, i) => {
     const violation = unreduced.violations[shortenable.indexOf(properties[i]!)] ?? null;
