@@ -14,14 +14,14 @@ import { mergeDrawnNodes } from "#model/cluster/open-timeouts.ts";
 import { maxDraws } from "#model/cluster/step-cache.ts";
 import type { VariantModuleTransitions } from "#model/cluster/variant-modules.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
-import { stepWithoutOutput, withTimeoutDraws } from "#model/raft/inputs.ts";
+import { stepWithoutOutput, withTimeoutDraws, type RaftStepResult } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { createNode } from "#model/raft/restart.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { copyNode } from "#model/raft/update.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { createOwnStateCodec } from "./module-step.ts";
-import { electOnTrial, type TrialRunner } from "./trial-election.ts";
+import { changesWithTime, electOnTrial, type TrialRunner } from "./trial-election.ts";
 import type { ModuleWithStep } from "./types.ts";
 
 /** Selects a member's draw at a position of `input.draws`, in ticks above the shortest timeout. */
@@ -46,15 +46,16 @@ export function createModuleStart(
         (position) => electionTick + (select(members[i]!, position) % electionTick),
       ),
     );
+    const errors: Error[] = [];
     function run(
       node: NodeState,
       input: Parameters<TrialRunner["step"]>[1],
       given = draws[node.id - 1]!,
     ) {
-      const [, result] = attempt(() =>
+      const [error, result] = attempt<RaftStepResult, Error>(() =>
         step(node, withTimeoutDraws(input, given), memberRules[node.id - 1]!),
       );
-      // If the module breaks its contract, the search says so, with a step that it has really taken.
+      if (error !== null) errors.push(error);
       return result && Number.isInteger(result.node.timeout) ? result : stepWithoutOutput(node);
     }
     const boot: TrialRunner["boot"] = (id, disk) => {
@@ -69,7 +70,7 @@ export function createModuleStart(
         !isJsonEqual(restart(rules.electionTick).own, restart(2 * rules.electionTick - 1).own);
       return copyNode(node, pick(restart(), isRandom ? ["timeout", "own"] : ["timeout"]));
     };
-    return { boot, step: run, hasOwn, electionTick: memberRules[0]!.electionTick };
+    return { boot, step: run, errors, hasOwn, electionTick: memberRules[0]!.electionTick };
   }
 
   function runPast(nodes: readonly NodeState[], runner: TrialRunner): NodeState[] {
@@ -92,13 +93,9 @@ export function createModuleStart(
           leader,
           nodes.filter(isOther).map(({ id }) => ({ ...leader, id })),
         )?.slice(0, 1) ?? null;
-      if (
-        hasOwn &&
-        leader.role === "leader" &&
-        isOld &&
-        (!elected || canonicalize(elected[0]!).own)
-      )
-        throw new UnsupportedModuleError("unelectedLeader");
+      const needsOwn = hasOwn && leader.role === "leader";
+      if (needsOwn && (!elected || (isOld && changesWithTime(runner, elected[0]!))))
+        throw runner.errors[0] ?? new UnsupportedModuleError("unelectedLeader");
       for (const node of elected ?? [])
         if (inTerm.includes(nodes[node.id - 1]!)) past.set(node.id, node);
     }
@@ -114,11 +111,13 @@ export function createModuleStart(
     const offsets = range(Math.max(...rules.map(({ electionTick }) => electionTick)));
     let pasts = offsets.map((offset) => run(() => offset));
     // The members' values are combined freely, so none may depend on another's draw.
-    if (
-      hasOwn &&
-      !run((id) => id % 2).every((node, i) => isJsonEqual(node, pasts[node.id % 2]![i]))
-    )
+    const isIndependent = (node: NodeState, i: number) => isJsonEqual(node, pasts[node.id % 2]![i]);
+    if (hasOwn && !run((id) => id % 2).every(isIndependent)) {
+      // A module that is not deterministic is left to the search, which names the step.
+      const repeated = run(() => 0);
+      if (!isJsonEqual(repeated, pasts[0])) return [...nodes];
       throw new UnsupportedModuleError("unelectedLeader");
+    }
     // A module may combine two draws, such as a timeout and a jitter.
     const isKnown = (node: NodeState, i: number) =>
       pasts.some((past) => isJsonEqual(past[i], node));

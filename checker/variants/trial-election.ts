@@ -23,6 +23,8 @@ import { isJsonEqual } from "#traces/util/json-diff.ts";
 export interface TrialRunner {
   readonly boot: (id: NodeId, disk: PersistentState) => NodeState;
   readonly step: (node: NodeState, input: InputWithoutTimeoutDraws) => RaftStepResult;
+  /** What the steps have thrown. Such a step has no effect, and matters only if the election fails. */
+  readonly errors: readonly Error[];
   readonly electionTick: number;
   readonly hasOwn: boolean;
 }
@@ -69,6 +71,15 @@ export function electOnTrial(
   for (let index = late; index < last; index += 1) trial.deliver(leader.id, { kind: "propose" });
   const fits = trial.nodes.every((node, i) => lastIndex(node.log) === lastIndex(targets[i]!.log));
   return fits && trial.hasLeader() ? trial.nodes : null;
+}
+
+/** Tests whether a leader's `own` changes if it hears nothing for an election timeout, as a lease does. */
+export function changesWithTime({ step, electionTick }: TrialRunner, leader: NodeState): boolean {
+  for (let left = electionTick, node = leader; left > 0; left -= 1) {
+    node = step(node, tick).node;
+    if (node.role === "leader" && !isJsonEqual(node.own, leader.own)) return true;
+  }
+  return false;
 }
 
 class Trial {

@@ -268,7 +268,9 @@ describe("a true answer is not withheld", () => {
       expect(listTicks({ scenario: name })).toEqual([2, 3]);
     expect(listTicks({ scenario: "replace-member", delay: 1 })).toEqual([3, 5]);
     expect(listTicks({ scenario: "bootstrap", electionTick: 2 })).toEqual([2]);
-    expect(listTicks({ scenario: "bootstrap", electionTimeout: 1000 })).toEqual([2]);
+    expect(
+      listTicks({ scenario: "bootstrap", electionTimeout: 200, heartbeatInterval: 100 }),
+    ).toEqual([2]);
     expect(listTicks({ scenario: "rejoin", delay: 2 })).toEqual([5]);
     expect(listTicks({ scenario: createScenario("---", 2) })).toEqual([2]);
   });
