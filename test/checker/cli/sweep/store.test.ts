@@ -1,0 +1,57 @@
+/** Specifies which results a sweep caches, and under which version of the sources. */
+
+import { mkdirSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+
+import { expect, test } from "vitest";
+
+import { hashSourceFiles, openResultCache, toCanonicalJson } from "#checker/cli/sweep/store.ts";
+import type { MethodSearch } from "#checker/core/findings/method.ts";
+import { buildCheckReport, buildCheckResult } from "#checker/plan/results.ts";
+import { directory } from "#test/checker/variants/modules.support.ts";
+import { buildRun, buildSearch, buildTask, unknown } from "#test/support/findings.ts";
+import { specify } from "#test/support/specify.ts";
+
+let directories = 0;
+const createPath = (): string => join(directory, `store-${++directories}`);
+
+function isCached(stopReasons: MethodSearch["stopReason"][]): boolean {
+  const searches = stopReasons.map((stopReason) => buildSearch({ stopReason }));
+  const result = buildCheckResult(new Map([[buildTask(), [buildRun([unknown()], { searches })]]]));
+  const path = createPath();
+  const cache = openResultCache(path, "version");
+  cache.put("job", buildCheckReport([result]));
+  expect(cache.findFailure()).toBeNull();
+  expect(cache.get("another-job")).toBeNull();
+  expect(openResultCache(path, "another-version").get("job")).toBeNull();
+  return cache.get("job") !== null;
+}
+
+specify("a result is cached", isCached, {
+  yes: { "each search ended, or reached a limit on its size": [null, "states", "frontier"] },
+  no: {
+    "one search of several ran out of time": [null, "time"],
+    "one ran out of memory": ["memory", "states"],
+    "one was interrupted": [null, "interrupted", null],
+  },
+});
+
+function changesVersion(file: string): boolean {
+  const root = createPath();
+  for (const folder of ["model", "checker", "traces", dirname(file)])
+    mkdirSync(join(root, folder), { recursive: true });
+  const [before, after] = ["old", "new"].map((text) => {
+    writeFileSync(join(root, file), text);
+    return hashSourceFiles(root);
+  });
+  return before !== after;
+}
+
+specify("an edit invalidates the cache", changesVersion, {
+  yes: { "a rule": "model/raft/a.ts", "a page": "traces/a.tsx", "a script": "checker/a.js" },
+  no: { data: "traces/a.json", "a test": "test/a.ts", "a package": "checker/node_modules/a.js" },
+});
+
+test("a key depends on the order of a list, but not on that of fields", () => {
+  expect(toCanonicalJson({ b: [2, 1], a: { d: 0, c: 0 } })).toBe('{"a":{"c":0,"d":0},"b":[2,1]}');
+});
