@@ -100,7 +100,10 @@ function layOut(drawings: readonly Drawing[]): Layout {
   return graph;
 }
 
-export function StateSpaces({ rows, namedLoops = [] }: StateSpacesProps) {
+/** By default, a kind of loop has the same number on every page, whichever rows are compared. */
+const usualLoops = [{ deposes: true }, { deposes: false }];
+
+export function StateSpaces({ rows, namedLoops = usualLoops }: StateSpacesProps) {
   const drawings = rows.flatMap(({ label, stateSpace }) =>
     stateSpace ? { label, ...describeStateSpace(stateSpace) } : [],
   );
@@ -120,8 +123,9 @@ export function StateSpaces({ rows, namedLoops = [] }: StateSpacesProps) {
       <h2>All states of the search for livelocks</h2>
       <p class="bounds">
         Each state is in one box; the counts are not chances. The <b>thick arrows</b> form loops
-        that can repeat forever. A member is <i>stale</i> if its log is too old to win an election,
-        and <i>ahead</i> if its term is higher than that of any member that could win.
+        that can repeat forever, which the thin ones cannot. A member is <i>stale</i> if its log is
+        too old to win an election, and <i>ahead</i> if its term is higher than that of any member
+        that could win.
       </p>
       <div>
         {drawings.map((drawing) => (
