@@ -95,6 +95,8 @@ const improvement = strictObject({
   undecided: Type.Optional(text),
   /** Whether a limit stopped a check, so that a longer search may decide more. */
   wasStopped: Type.Optional(Type.Boolean()),
+  /** Whether the memory limit was among those that stopped a check. */
+  needsMemory: Type.Optional(Type.Boolean()),
 });
 export type IncidentImprovement = InferReadonly<typeof improvement>;
 

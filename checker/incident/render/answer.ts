@@ -34,7 +34,7 @@ export function listCauses({ failures = [], outages, analyzed }: IncidentReport)
   const cannotWin = loops.some(
     (own) => own.rules.includes("timerReset") && own.member !== nextLeader,
   );
-  const effect = `It ${cannotWin ? "could not win an election, but it " : ""}kept the others from leading.`;
+  const effect = `It ${cannotWin ? "could not win an election, but " : ""}kept the others from leading.`;
   const hasEffect = cause.kind === "higherTerm" && loops.length > 0;
   const parts = [others.length > 0 && "Of the outage:", cause.message, hasEffect && effect];
   return [...others, { ...cause, message: compact(parts).join(" ") }];

@@ -33,7 +33,8 @@ export function describeReproduction(
   const { timers, toleranceMs } = model;
   if (trace === null) {
     const retry = `. To search for longer, run again with --max-seconds=${10 * maxSeconds}`;
-    const hint = match.stopReason === "states" || match.stopReason === "time" ? retry : "";
+    let hint = match.stopReason === "states" || match.stopReason === "time" ? retry : "";
+    if (match.stopReason === "memory") hint = ". To search further, raise --max-memory";
     return `Not reproduced: ${describeFailure(match, logs)}${describeGuess(timers)}${hint}.`;
   }
   const isWhole = !isPartial && (earlyEnd === undefined || earlyEnd.reason === "recovered");

@@ -1,7 +1,7 @@
 /** The memory that all threads of a process may use together. */
 
 import { totalmem } from "node:os";
-import { setFlagsFromString } from "node:v8";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 
 import { UsageError } from "#traces/util/usage-error.ts";
@@ -30,6 +30,12 @@ export function readMemoryLimitMb(): number {
     `--max-memory or QUORATE_MAX_MEMORY: expected at least ${minLimitMb}MB, such as 800MB or 4GB, got "${given}".`,
   );
 }
+
+/** Names the setting that limits a command. Its heap is the smaller only if the user has made it so. */
+export const nameMemoryLimit = (): string =>
+  getHeapStatistics().heap_size_limit < readMemoryLimitMb() * bytesPerMb
+    ? "Node's --max-old-space-size"
+    : `--max-memory, which is ${readMemoryLimitMb()}MB`;
 
 export const measureMemoryMb = (): number => process.memoryUsage.rss() / bytesPerMb;
 

@@ -157,5 +157,5 @@ slowTest("quorate check reports the memory limit and exits with 3 when the heap 
     { encoding: "utf8" },
   );
   assert.equal(status, 3);
-  assert.match(stdout, /reached the\s+memory\s+limit/);
+  assert.match(stdout, /reached the\s+memory\s+limit[^]*Raise Node's --max-old-space-size/);
 });
