@@ -5,7 +5,12 @@ import { dirname, join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { hashSourceFiles, openResultCache, toCanonicalJson } from "#checker/cli/sweep/store.ts";
+import {
+  hashSourceFiles,
+  isCacheableJobResult,
+  openResultCache,
+  toCanonicalJson,
+} from "#checker/cli/sweep/store.ts";
 import type { MethodSearch } from "#checker/core/findings/method.ts";
 import { buildCheckReport, buildCheckResult } from "#checker/plan/results.ts";
 import { directory } from "#test/checker/variants/modules.support.ts";
@@ -34,6 +39,15 @@ specify("a result is cached", isCached, {
     "one ran out of memory": ["memory", "states"],
     "one was interrupted": [null, "interrupted", null],
   },
+});
+
+test("a comparison with a base is cached only if it has finished", () => {
+  const isCacheable = (...lists: object[][]) =>
+    isCacheableJobResult({
+      ...buildCheckReport([]),
+      baseComparisons: lists.map((events) => ({ events }) as never),
+    });
+  expect([isCacheable([{}]), isCacheable([{}], [])]).toEqual([true, false]);
 });
 
 function changesVersion(file: string): boolean {
