@@ -123,9 +123,9 @@ export function StateSpaces({ rows, namedLoops = usualLoops }: StateSpacesProps)
       <h2>All states of the search for livelocks</h2>
       <p class="bounds">
         Each state is in one box; the counts are not chances. The <b>thick arrows</b> form loops
-        that can repeat forever, which the thin ones cannot. A member is <i>stale</i> if its log is
-        too old to win an election, and <i>ahead</i> if its term is higher than that of any member
-        that could win.
+        that can repeat forever, which the thin ones cannot. A leader is <i>at risk</i> if it can
+        lose office without a new fault. A member is <i>stale</i> if its log is too old to win an
+        election, and <i>ahead</i> if its term is higher than that of any member that could win.
       </p>
       <div>
         {drawings.map((drawing) => (
@@ -194,7 +194,7 @@ function Picture({ label, boxes, arrows, loops, graph, loopIds }: PictureProps) 
       <figcaption>
         {loops.length === 0 && (
           <p class="holds">
-            <b>No loop:</b> a leader always becomes stable.
+            <b>No loop:</b> in this search, a leader always becomes stable.
           </p>
         )}
         {numbered.map(({ number, elects, html }) => (
