@@ -8,14 +8,19 @@ import { groupToMap } from "#traces/util/group.ts";
 
 const eventNames = { rejoin: "a rejoin", deadLeader: "a dead leader", coldStart: "a cold start" };
 
-/** Returns a paragraph for each change that was compared. With `isNamed`, it begins with the change's name. */
-export const formatBaseComparisons = ({ baseComparisons = [] }: CheckReport, isNamed = false) =>
-  baseComparisons.map((each) => formatBaseComparison(each, isNamed));
+type Wrap = typeof wrapText;
 
-function formatBaseComparison(comparison: BaseComparison, isNamed: boolean): string[] {
+/** Returns a paragraph for each change that was compared. With `isNamed`, it begins with the change's name. */
+export const formatBaseComparisons = (
+  { baseComparisons = [] }: CheckReport,
+  isNamed = false,
+  wrap = wrapText,
+) => baseComparisons.map((each) => formatBaseComparison(each, isNamed, wrap));
+
+function formatBaseComparison(comparison: BaseComparison, isNamed: boolean, wrap: Wrap): string[] {
   const { variant, base, timeoutMs, latencyMs, events } = comparison;
   const settings = `timeout ${timeoutMs / 1000} s, latency ${computeLatencyRange(latencyMs).join(" to ")} ms`;
-  const rest = events.filter((each) => listDifferences(each).length === 0);
+  const rest = events.filter((each) => listDifferences(each, wrap).length === 0);
   const byReason = groupToMap(rest, (each) => ("omitted" in each ? each.omitted : null));
   const remarks = [...byReason].map(([reason, group]) => {
     const names = formatList(
@@ -29,17 +34,17 @@ function formatBaseComparison(comparison: BaseComparison, isNamed: boolean): str
   if (events.length === 0)
     remarks.push("Not compared: the check ran out of time or memory, or was interrupted");
   return [
-    ...wrapText(
+    ...wrap(
       `${isNamed ? `${variant} against` : "Against"} ${base} (simulated; ${settings})`,
       "",
       "  ",
     ),
-    ...events.flatMap(listDifferences),
-    ...remarks.flatMap((text) => wrapText(endSentence(text), "  ", "  ")),
+    ...events.flatMap((each) => listDifferences(each, wrap)),
+    ...remarks.flatMap((text) => wrap(endSentence(text), "  ", "  ")),
   ];
 }
 
-function listDifferences(compared: ComparedEvent): string[] {
+function listDifferences(compared: ComparedEvent, wrap: Wrap): string[] {
   if ("omitted" in compared) return [];
   const { event, figures, slowMs, horizonMs } = compared;
   const toSeconds = (ms: number) => `${Number((ms / 1000).toFixed(ms < 500 ? 3 : 2))} s`;
@@ -59,6 +64,6 @@ function listDifferences(compared: ComparedEvent): string[] {
     // The slowest runs are news only if the mean does not say the same.
     if (change === null || (name === "slow" && change === figures.meanMs.change)) return [];
     const text = `after ${eventNames[event]}, ${describe(value!, base!)}`;
-    return wrapText(text, `  ${change}`.padEnd(10), " ".repeat(10));
+    return wrap(text, `  ${change}`.padEnd(10), " ".repeat(10));
   });
 }

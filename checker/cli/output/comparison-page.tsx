@@ -8,6 +8,7 @@ import { saveReportFiles } from "#traces/format/write.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { renderDocument } from "#traces/render/html/page.tsx";
 import { endSentence } from "#traces/util/format.ts";
+import { formatBaseComparisons } from "./base-comparison.ts";
 import {
   describeComparison,
   tabulateComparison,
@@ -46,7 +47,17 @@ function ComparisonPage({ title, checks }: { title: string; checks: readonly Com
       stateSpace: drawn?.stateSpace,
     };
   });
+  // A scenario with its own initial state may have inherited a description that no longer fits.
+  const scenarios = all
+    .flatMap(({ task }) =>
+      task?.kind === "scenario" || task?.kind === "latency" ? task.scenarioSettings : [],
+    )
+    .filter(({ cluster }) => cluster === undefined);
+  const againstBases = uniq(checks.map(({ report }) => report)).flatMap((report) =>
+    formatBaseComparisons(report, true, (text, label) => [`${label.trim()} ${text}`]),
+  );
   const grounds = {
+    Scenario: uniq(scenarios.map(({ name, description }) => `${name}: ${description}`)),
     ...describeComparison(checks),
     Assumed: compact([formatAssumptions(all).join(" ")]),
   };
@@ -64,6 +75,18 @@ function ComparisonPage({ title, checks }: { title: string; checks: readonly Com
               {culprit.trace && <a href={encodeURIComponent(culprit.trace)}>JSON</a>}
             </p>
           ))}
+          {againstBases.map(([heading, ...lines]) => [
+            <p>
+              <Prose text={heading!} />
+            </p>,
+            <ul>
+              {lines.map((line) => (
+                <li>
+                  <Prose text={line} />
+                </li>
+              ))}
+            </ul>,
+          ])}
           <dl class="definitions bounds">
             {Object.entries(grounds).map(
               ([heading, texts]) =>

@@ -20,7 +20,9 @@ import {
   listScenarioMembers,
   type MemberSpec,
 } from "#model/cluster/scenarios.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
 import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
+import type { RaftVariant } from "#model/cluster/variants.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import { horizonTimeouts, PairedSimulator } from "./paired-simulator.ts";
 
@@ -97,13 +99,25 @@ function createSimulators(event: EventName, { setup, scope }: ComparisonTask) {
   if (allowed.length === 0) throw new ProofFailure("the module excludes that initial state");
   const quorum = findDeclaredQuorum(variant.rules);
   const simulators = allowed
-    .map((each) => ({
-      ours: new PairedSimulator(each, scope.latencyMs),
-      theirs: new PairedSimulator({ ...each, variant: variant.base! }, scope.latencyMs),
-    }))
+    .map((each) => createPair(each, scope.latencyMs))
     .filter(({ ours }) => mustRecover(ours.graph.cluster.initial[0].localStates, quorum));
   if (simulators.length === 0) throw new ProofFailure("no quorum is left");
   return simulators;
+}
+
+/** If only one of the variants keeps its term while it is cut off, as with PreVote, it rejoins with that term. */
+function createPair(setup: ModelSetup, latencyMs: number) {
+  const { variant, scenario } = setup;
+  const create = (own: RaftVariant, cluster = scenario.cluster!) =>
+    new PairedSimulator({ ...setup, variant: own, scenario: { ...scenario, cluster } }, latencyMs);
+  const [ours, theirs] = [create(variant), create(variant.base!)];
+  const ahead = scenario.cluster!.findIndex((member) => member.term > term);
+  if (ahead === -1 || ours.raisesTermAlone(ahead) === theirs.raisesTermAlone(ahead))
+    return { ours, theirs };
+  const level = scenario.cluster!.map((member) => ({ ...member, term, vote: member.lead }));
+  return ours.raisesTermAlone(ahead)
+    ? { ours, theirs: create(variant.base!, level) }
+    : { ours: create(variant, level), theirs };
 }
 
 async function compareAfter(
@@ -129,6 +143,12 @@ async function compareAfter(
     if (pairs.length % size === 0 && !Object.values(measure(pairs).figures).some(isInDoubt)) break;
   }
   const { slowMs, figures } = measure(pairs);
+  if (Object.values(figures).every(({ change }) => change === null)) {
+    // Even if every pair differs, the score is only the square root of their number.
+    if (pairs.length < Math.min(size, 2 * significant ** 2))
+      throw new ProofFailure("the runs are too long to make enough of them; raise --effort");
+    if (figures.meanMs.value === null) throw new ProofFailure("no pair of runs recovered");
+  }
   const horizonMs = horizonTimeouts * simulators[0]!.ours.timeoutMs;
   return {
     event,

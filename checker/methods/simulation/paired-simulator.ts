@@ -56,6 +56,15 @@ export class PairedSimulator extends Simulator {
     return { ms: Infinity, stepDowns: run.stepDowns };
   }
 
+  /** Tests whether a member, indexed from 0, raises its term while it hears from nobody. */
+  raisesTermAlone(member: number): boolean {
+    const { node } = this.graph.cluster.initial[0].localStates[member]!;
+    let state = this.begin({ node });
+    for (let nowMs = 0; nowMs < horizonTimeouts * this.timeoutMs; nowMs += this.tickMs)
+      state = this.step(state, null, nowMs).next ?? state;
+    return state.node.term > node.term;
+  }
+
   protected override begin({ node }: LinkedState): LinkedState {
     const nodes = listDrawnNodes(node, this.graph.cluster.rules.electionTick);
     return { node: nodes[Math.floor(this.random(purposes.start, node.id, 0) * nodes.length)]! };

@@ -1,11 +1,15 @@
 /** Tests the comparison of a change with its base, without the rest of its suite. */
 
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+
 import { mean, meanBy, range } from "es-toolkit";
-import { expect, test } from "vitest";
+import { assert, expect, test } from "vitest";
 
 import type { VariantModule } from "#checker/api.ts";
 import { formatBaseComparisons } from "#checker/cli/output/base-comparison.ts";
 import { formatCheckReport } from "#checker/cli/output/check-report.ts";
+import { saveComparisonPage } from "#checker/cli/output/comparison-page.tsx";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { PairedSimulator } from "#checker/methods/simulation/paired-simulator.ts";
 import { check } from "#checker/plan/check.ts";
@@ -15,12 +19,14 @@ import { resolveProperties } from "#checker/plan/options/user-files.ts";
 import { planSearch, resolvePlan } from "#checker/plan/plan.ts";
 import { isBaseComparison } from "#checker/plan/planned-task.ts";
 import { buildCheckReport } from "#checker/plan/results.ts";
+import { summarizeCheck } from "#checker/plan/summary.ts";
 import { loadVariantModuleObject } from "#checker/variants/load.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";
 import { scaleSamples } from "#test/support/api.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { slowTest } from "#test/support/suite.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { simulateRecovery } from "./simulate.support.ts";
 
 const step: VariantModule["step"] = (node, input, rules, base) => base(node, input, rules);
@@ -118,6 +124,52 @@ slowTest("runs that never recover are counted apart", async () => {
   });
   const { text } = await compare(silent, {}, 0.15);
   expect(text).toContain("dead leader, 100 % have no stable leader within 50 s instead of 0 %");
+});
+
+slowTest("the followers of a dead leader wait for the module's own timeouts", async () => {
+  const patient = define({
+    step: (node, input, rules, base) =>
+      base(node, { ...input, draws: input.draws.map((draw) => draw + 10) }, rules),
+  });
+  const { report } = await compare(patient, {}, 0.1);
+  const event = report.baseComparisons![0]!.events[1]!;
+  assert("figures" in event);
+  expect(event.figures.meanMs.value).toBeGreaterThan(event.figures.meanMs.base! + 700);
+});
+
+slowTest.for([
+  ["etcd-3.4", true, /better after a rejoin, 0 step-downs/],
+  ["etcd-3.6", false, /worse after a rejoin, \d+ step-downs in 100 runs instead of 0/],
+] as const)("a rejoin shows what %s does with preVote: %s", async ([release, preVote, line]) => {
+  const switched = define({
+    extends: release,
+    step: (node, input, rules, base) => base(node, input, { ...rules, preVote }),
+  });
+  expect((await compare(switched, {}, 0.15)).text).toMatch(line);
+});
+
+slowTest("runs that can show nothing are no comparison", async () => {
+  const timers = { heartbeatInterval: 100, electionTimeout: 300 };
+  const stuck = await compare(define(), { ...timers, latency: 3000 });
+  expect(stuck.text).toContain("cold start: no pair of runs recovered");
+  const chatty = define({
+    step(node, input, rules, base) {
+      const result = base(node, input, rules);
+      if (input.kind !== "tick" || node.role !== "leader") return result;
+      return { ...result, sent: range(100).flatMap(() => result.sent) };
+    },
+  });
+  expect((await compare(chatty, timers)).text).toContain("cold start: the runs are too long");
+});
+
+slowTest("the page has the comparison too, and explains its scenario", async (context) => {
+  const { report } = await compare(define());
+  const directory = createTempDirectory(context);
+  const checks = summarizeCheck(report).variants.map((each) => ({ ...each, report }));
+  const name = await saveComparisonPage(directory, ["PASS"], checks);
+  const html = readFileSync(join(directory, name), "utf8");
+  expect(html).toContain("No difference was seen");
+  expect(html).toContain("has just rebooted");
 });
 
 slowTest("braft-465 deposes new leaders, and keep-timer shortens a rejoin", async (context) => {
