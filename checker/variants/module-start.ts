@@ -4,7 +4,7 @@
  * uses nothing of Node.js, so that a page starts where a search does.
  */
 
-import { attempt, isEqual, omit, pick, range, uniqBy } from "es-toolkit";
+import { attempt, isEqual, omit, pick, range, uniqBy, without } from "es-toolkit";
 
 import {
   UnsupportedModuleError,
@@ -13,10 +13,11 @@ import {
 import { mergeDrawnNodes } from "#model/cluster/open-timeouts.ts";
 import { maxDraws } from "#model/cluster/step-cache.ts";
 import type { VariantModuleTransitions } from "#model/cluster/variant-modules.ts";
-import { noNode, type NodeId } from "#model/raft/ids.ts";
+import { asLogIndex, asTerm, noNode, type NodeId } from "#model/raft/ids.ts";
 import { stepWithoutOutput, withTimeoutDraws, type RaftStepResult } from "#model/raft/inputs.ts";
+import { lastIndex } from "#model/raft/log.ts";
 import type { NodeState } from "#model/raft/node.ts";
-import { createNode } from "#model/raft/restart.ts";
+import { createNode, type PersistentState } from "#model/raft/restart.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { copyNode } from "#model/raft/update.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
@@ -58,17 +59,27 @@ export function createModuleStart(
       if (error !== null) errors.push(error);
       return result && Number.isInteger(result.node.timeout) ? result : stepWithoutOutput(node);
     }
+    function restart(id: NodeId, disk: PersistentState, given = draws[id - 1]!): NodeState {
+      const node = createNode(id, disk, memberRules[id - 1]!, given[0]!);
+      return run(node, { kind: "restart", advance: 0 }, given).node;
+    }
+    /** Tests whether a restart computes `own` from a draw, the ID or the disk. A constant may record a crash. */
+    function derivesOwn(id: NodeId, disk: PersistentState): boolean {
+      const { electionTick, members } = memberRules[id - 1]!;
+      const probe = (member: NodeId, from: PersistentState, offset = 0) =>
+        restart(member, from, range(maxDraws).fill(electionTick + offset)).own;
+      const own = probe(id, disk);
+      return [
+        ...[1, electionTick - 1].map((offset) => probe(id, disk, offset)),
+        ...without(members, id).map((other) => probe(other, disk)),
+        probe(id, advanceDisk(disk)),
+      ].some((other) => !isEqual(other, own));
+    }
     const boot: TrialRunner["boot"] = (id, disk) => {
-      const rules = memberRules[id - 1]!;
-      const node = createNode(id, disk, rules, draws[id - 1]![0]!);
-      const restart = (draw?: number) =>
-        run(node, { kind: "restart", advance: 0 }, draw ? range(maxDraws).fill(draw) : undefined)
-          .node;
-      // What a restart writes to `own` may record a crash, so it counts only if it is a random timeout.
-      const isRandom =
-        hasOwn &&
-        !isJsonEqual(restart(rules.electionTick).own, restart(2 * rules.electionTick - 1).own);
-      return copyNode(node, pick(restart(), isRandom ? ["timeout", "own"] : ["timeout"]));
+      const { timeout, own } = restart(id, disk);
+      const node = createNode(id, disk, memberRules[id - 1]!, timeout);
+      const writesOwn = hasOwn && own && !isEqual(own, initialOwn);
+      return writesOwn && derivesOwn(id, disk) ? copyNode(node, { own }) : node;
     };
     return { boot, step: run, errors, hasOwn, electionTick: memberRules[0]!.electionTick };
   }
@@ -164,4 +175,11 @@ export function createModuleStart(
       );
     },
   };
+}
+
+/** Returns a disk that is one term, one entry and one commit further. */
+function advanceDisk({ term, vote, log, commit }: PersistentState): PersistentState {
+  const entry = { term: asTerm(term + 1), last: asLogIndex(lastIndex(log) + 1) };
+  const runs = [...log.runs, entry];
+  return { term: entry.term, vote, log: { ...log, runs }, commit: asLogIndex(commit + 1) };
 }
