@@ -100,6 +100,22 @@ describe("a module begins as it would have run", () => {
     }
   });
 
+  slowTest.for([
+    ["node.id", [1, 2, 3]],
+    ["input.draws[0] % 2", [1, 1, 1]],
+    ["node.term + 7", createScenario("---").cluster!.map(({ term }) => term + 7)],
+    ["7", [0, 0, 0]],
+  ] as const)("if a restart writes %s to own, the members begin with %j", ([value, expected]) => {
+    const file = writeFile(`import { update } from "quorate";
+      export const variant = { extends: "etcd-3.6", own: { value: 0 }, step(node, input, rules, base) {
+        const result = base(node, input, rules);
+        return input.kind === "restart" ? update(result, { own: { value: ${value} } }) : result;
+      } };`);
+    const scenario = createScenario("---", 3);
+    const { initial } = createUnreducedCluster(resolveModelOptions(file, { scenario }));
+    expect(initial[0].localStates.map(({ node }) => node.own?.["value"] ?? 0)).toEqual(expected);
+  });
+
   slowTest("a leader may have needed several campaigns", () => {
     const { initial } = createUnreducedCluster(resolveModelOptions(findCase("resign-once"), {}));
     expect(initial[0].localStates[2]!.node).toMatchObject({ role: "leader", own: { done: true } });
@@ -146,6 +162,15 @@ describe("a restart loses all that is not durable", () => {
       }
     }
     expect(compared).toBeGreaterThan(100);
+  });
+
+  slowTest("a restart cannot recall a role, a leader or a timer", async () => {
+    const file = writeModule(`if (input.kind === "restart")
+      return node.role !== "follower" || node.lead || node.electionElapsed || node.progress.length
+        ? { ...r, panic: "recalled" } : set({ electionElapsed: 1 })`);
+    const faults = "--crashes 1 --restarts 1 --targets a,c";
+    const flags = `--scenario ${findCase("healthy.json")} ${faults} --property NoPanic`;
+    expect(await ask(edit("etcd-3.4", "etcd-3.6", file), flags)).toMatch(/^PASS/);
   });
 
   slowTest("a field that a step carries over survives only if it is durable", async () => {
