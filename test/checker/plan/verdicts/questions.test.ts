@@ -24,7 +24,7 @@ import { checkPart, createScenario, edit } from "#test/checker/variants/designs.
 import { writeFile, writeModule } from "#test/checker/variants/modules.support.ts";
 import { findCase, listCases } from "#test/support/corpus.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { slowDescribe, slowTest } from "#test/support/suite.ts";
 
 const stable = "EventuallyStableLeader";
 const [healthy, leaderDown] = [createScenario("Lff"), createScenario("xff")];
@@ -35,7 +35,7 @@ async function ask(variant: string, flags: string): Promise<string> {
   return (out || err).replaceAll(/\s+/g, " ");
 }
 
-describe("a module begins as it would have run", () => {
+slowDescribe("a module begins as it would have run", () => {
   /** Three ways to write a protocol whose timeout is a function of etcd's. */
   const writeForms = (timeout: string): string[] =>
     [
@@ -135,7 +135,7 @@ describe("a module begins as it would have run", () => {
   });
 });
 
-describe("a restart loses all that is not durable", () => {
+slowDescribe("a restart loses all that is not durable", () => {
   const names = ["pass/designs", "fail/designs", "unknown"].flatMap(listCases);
 
   slowTest("no design's restart depends on its volatile state", (context) => {
@@ -232,7 +232,7 @@ describe("asking differently never turns FAIL into PASS", () => {
   });
 });
 
-describe("to commit an entry that one lacks violates safety", () => {
+slowDescribe("to commit an entry that one lacks violates safety", () => {
   slowTest.for([
     ["etcd-3.5", /violates NoPanic.*out of range/],
     ["etcd-3.6", /violates StateMachineSafety.*terms (0 and|\d+ and 0)/],
