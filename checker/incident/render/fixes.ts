@@ -51,8 +51,9 @@ const fixes: Record<OutageCause["kind"], (situation: Situation) => Steps> = {
   quorumUnreachable: () => [checkNetwork("all members")],
   peersUnreachable: ({ outage }) => outage.cause.links!.map(({ error }) => `${error.advice}.`),
   transfer: ({ outage, names, logs }) => [
-    !isPlannedHandover(outage, logs) &&
-      `Check that the successor of ${names} runs, and is connected: the logs do not show it taking over in time.`,
+    isPlannedHandover(outage, logs)
+      ? adviseOnDisks(-Infinity, Infinity, logs)
+      : `Check that the successor of ${names} runs, and is connected: the logs do not show it taking over in time.`,
   ],
   higherTerm({ outage: { cause }, members, names }) {
     if (cause.differences!.some(({ setting }) => setting === "preVote")) return [];
@@ -118,14 +119,17 @@ function adviseOnDisks(fromMs: number, toMs: number, logs: LogAnalysis) {
 
 /** Lists the downtimes that are part of an outage's cause. */
 function listExits(outage: Outage, { downtimes }: LogAnalysis): MemberDowntime[] {
-  const { kind, members, alreadyDown = [] } = outage.cause;
+  const { kind, members, alreadyDown = [], links = [] } = outage.cause;
   const ids = kind === "higherTerm" ? [] : [...members, ...alreadyDown];
-  return downtimes.filter((down) => ids.includes(down.member) && intervalsOverlap(down, outage));
+  const isInCause = ({ member, exitLine }: MemberDowntime) =>
+    ids.includes(member) || (exitLine !== null && links.some(({ peer }) => peer === member));
+  return downtimes.filter((down) => isInCause(down) && intervalsOverlap(down, outage));
 }
 
 const explainExit = (names: string) =>
   `Find out why ${names} went down: look in the host's journal for a power loss, a reboot or a kill, as for lack of memory.`;
-const removeError = (names: string) => `Remove the cause of the fatal error of ${names}.`;
+const removeError = (names: string) =>
+  `Remove the cause of the fatal error of ${names}, but save the data directory before you change it.`;
 
 /** Says what to do about the last exit of each member, unless it was intended or has its own advice. */
 function adviseOnExits(exits: readonly MemberDowntime[], logs: LogAnalysis): Steps {
@@ -159,35 +163,58 @@ function askForEarlierLogs(outage: Outage, logs: LogAnalysis) {
   );
 }
 
+/** Only its own log shows that a member has joined a new history. If it has not, that history may overwrite its data. */
+function adviseOnOldData({ states, latest: logs }: Diagnosis) {
+  const ids = [...states].flatMap(([id, { state }]) =>
+    !logs.summaries.has(id) && (state === "unreachable" || state === "unknown") ? id : [],
+  );
+  return (
+    logs.mainLineage !== 0 &&
+    ids.length > 0 &&
+    `Save the data of ${logs.formatNames(ids)} before any start or repair: it may be all that is left of the old history.`
+  );
+}
+
 /** Says which members a cluster that may have a leader still lacks, and whether it can spare another. */
-function adviseOnAbsentees({ states, latest: logs }: Diagnosis): Steps {
-  if (logs.leader.state === "none" || !hasInfoLines(logs)) return [];
-  const steps = new Map<string, string>();
+function adviseOnAbsentees({ states, latest: logs }: Diagnosis, urgent: readonly Advice[]): Steps {
+  if (logs.leader.state === "none") return [];
+  const isRejected = (id: string) =>
+    urgent.some(
+      (own) =>
+        own.kind === "brokenLink" && own.error.isPeerRunning && [own.member, own.peer].includes(id),
+    );
+  const isAskedFor = (id: string) =>
+    urgent.some((own) => own.kind === "alsoDown" && own.members.includes(id));
+  // A member that the urgent advice covers needs no step, but is still missing from the quorum.
+  const steps = new Map<string, string | false>();
   for (const [id, last] of states) {
     // To start a member of an earlier history could revive a second cluster.
     if (logs.summaries.has(id) && logs.lineageOf(id) !== logs.mainLineage) continue;
     const name = logs.nameOf(id);
     const exit = last.sign === "exit" ? last.downtime : null;
+    // A filter by level hides a member's return, but no restart brings back a lost log.
+    if (!hasInfoLines(logs) && exit?.exitLine?.line.source !== "raft") continue;
     // A member that has only just started has not had the time to find the leader.
     const isStarting = last.sign === "loss" && last.loss.campaigns.length < 2;
     if (exit && findStartError(exit, logs)) steps.set(id, `${name} is still down.`);
     else if (exit && isBroken(id, logs))
       steps.set(
         id,
-        `${name} has lost its log. Mount its old data directory, or else remove the member and add it anew.`,
+        `${name} has lost its log. Mount its old data directory. If that is gone, remove the member and add it anew, but only while the others form a quorum.`,
       );
-    else if (exit) steps.set(id, `Start ${name}, which is still down.`);
+    else if (exit) steps.set(id, !isAskedFor(id) && `Start ${name}, which is still down.`);
     else if (last.state === "unreachable")
-      steps.set(id, `${name} is still unreachable: start it, or mend its link.`);
+      steps.set(id, !isRejected(id) && `${name} is still unreachable: start it, or mend its link.`);
     else if (last.state === "leaderless" && !isStarting && logs.leader.state === "leads")
-      steps.set(id, `${name} is still cut off from the leader: mend that link.`);
+      steps.set(id, !isRejected(id) && `${name} is still cut off from the leader: mend that link.`);
   }
   const logged = logs.listVoters(Infinity);
   const voters = logged ?? [...states.keys()];
   const { length } = voters.filter((id) => !steps.has(id));
   const isAtRisk = length < voters.length && length === quorumSize(voters.length);
   const subject = logged ? "One" : `If the cluster has ${voters.length} voters, one`;
-  return [...steps.values(), isAtRisk && `${subject} more failure loses the quorum.`];
+  const doubt = logs.leader.state === "leads" ? "" : ", unless it is lost already";
+  return [...steps.values(), isAtRisk && `${subject} more failure loses the quorum${doubt}.`];
 }
 
 /** Without an outage, a slow disk or a member that missed the leader is still worth a look. */
@@ -216,6 +243,7 @@ export function describeFix(
   const urgent = listAdvice(states, latest);
   const repairs = urgent.map((advice) => describeAdvice(advice, latest));
   const known = [
+    urgent[0]?.kind !== "diverged" && adviseOnOldData(diagnosis),
     ...(outage?.cause.differences ?? []).map((own) => adviseOnDifference(own, members)),
     ...failures.map(({ advice }) => advice),
   ];
@@ -229,9 +257,11 @@ export function describeFix(
     const blocked = stillDown.filter(({ exitLine }) => findHostError(exitLine!));
     return join([...known, ...adviseOnExits(blocked, latest), ...repairs]);
   }
-  const exits = outage
-    ? listExits(outage, logs)
-    : logs.downtimes.filter((own) => own.exit === "crashed");
+  const isPlanned = outage !== null && isPlannedHandover(outage, logs);
+  const exits =
+    outage && !isPlanned
+      ? listExits(outage, logs)
+      : logs.downtimes.filter((own) => own.exit === "crashed");
   const steps = [...known, ...repairs, outage && askForEarlierLogs(outage, logs)];
   if (outage === null) steps.push(...adviseWithoutOutage(diagnosis));
   else if (endsWithRepair(outage, logs))
@@ -240,8 +270,10 @@ export function describeFix(
     const names = logs.formatNames(outage.cause.members);
     steps.push(...fixes[outage.cause.kind]({ ...diagnosis, outage, names }));
   }
-  steps.push(...adviseOnExits([...exits, ...stillDown], latest), ...adviseOnAbsentees(diagnosis));
-  const isPlanned = outage !== null && isPlannedHandover(outage, logs);
+  steps.push(
+    ...adviseOnExits([...exits, ...stillDown], latest),
+    ...adviseOnAbsentees(diagnosis, urgent),
+  );
   return join(steps) || (isPlanned ? "A planned handover needs nothing." : null);
 }
 
@@ -267,7 +299,7 @@ function describeAdvice(advice: Advice, logs: LogAnalysis): string {
     case "down":
       return `Bring back ${names}, or reconnect the members that run: ${quorum}.`;
     case "unheard":
-      return `Bring back or reconnect ${names}, from which ${logs.formatNames(advice.running)} got no answer: ${quorum}.`;
+      return `Check the network of ${logs.formatNames(advice.running)}, which got no answer from ${names}. Bring back any member that is down: ${quorum}.`;
     case "gone": {
       const { members, needed, mayRun } = advice;
       let who = `${needed < members.length ? `${needed} of ` : ""}${names}, with their data`;

@@ -129,14 +129,7 @@ export const hostErrors = [
 
 /** etcd logs an alarm once. While it lasts, requests and health checks fail with these errors. */
 export const alarms: readonly (KnownError & { readonly alarm: string })[] = [
-  {
-    alarm: "NOSPACE",
-    pattern:
-      /(?:alarm raised|due to an alarm|Alarms? on etcd|present on etcd).*NOSPACE|alarm NOSPACE raised|quota; raising alarm|etcdserver: no space/,
-    clause: "the database has filled its quota",
-    advice:
-      'Run "etcdctl compact --physical REVISION" with the revision from "etcdctl endpoint status -w json". That keeps the current values, but discards their history. Run "etcdctl defrag" on one member at a time, since it blocks the member. Then run "etcdctl alarm disarm". If the current values alone fill the quota, raise --quota-backend-bytes on every member',
-  },
+  // This comes first, since the advice on the quota discards history and disarms every alarm.
   {
     alarm: "CORRUPT",
     pattern:
@@ -144,6 +137,14 @@ export const alarms: readonly (KnownError & { readonly alarm: string })[] = [
     clause: "a member's data is reported to differ",
     advice:
       'Save every data directory, and find that member with "etcdctl endpoint hashkv --cluster" before you disarm the alarm',
+  },
+  {
+    alarm: "NOSPACE",
+    pattern:
+      /(?:alarm raised|due to an alarm|Alarms? on etcd|present on etcd).*NOSPACE|alarm NOSPACE raised|quota; raising alarm|etcdserver: no space/,
+    clause: "the database has filled its quota",
+    advice:
+      'Run "etcdctl compact --physical REVISION" with the revision from "etcdctl endpoint status -w json". That keeps the current values, but discards their history. Run "etcdctl defrag" on one member at a time, since it blocks the member. Then run "etcdctl alarm disarm". If the current values alone fill the quota, raise --quota-backend-bytes on every member',
   },
 ];
 

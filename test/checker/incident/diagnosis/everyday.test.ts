@@ -95,6 +95,43 @@ slowTest("a member of an abandoned history is not to be started", async () => {
   expect((await explain(files)).findings.remedy).not.toContain("Start");
 });
 
+slowTest.for([
+  ["repairs", "3.7/two-wiped", "m2", /^Save the data of m1 and m3 before any start/],
+  ["repairs", "3.7/one-wiped", "m2", /anew, but only while the others form a quorum.*lost already/],
+  ["repairs", "3.7/one-restored-alone", "m1", /cluster-token\. One more failure/],
+  ["repairs", "3.7/all-restored", "m2", /^(?!.*cut off)/],
+  ["repairs", "wrong-peer-url", "", /fatal error of m3, but save the data directory/],
+  ["settings", "crash.log", "", /^box-2 has lost its log/],
+  ["everyday", "oneway-b", "cp2", /^Check the network of cp2, which got no answer/],
+  ["everyday", "power3", "cp[23]", /Find out why cp2 went down/],
+  ["everyday", "rolling-a", "cp2", /^A planned handover needs nothing/],
+] as const)("the fix suits a part of the logs: %s, %s", async ([archive, name, kept, fix]) => {
+  const { logs } = readArchive(archive).find((own) => own.name === name)!;
+  const part = logs.filter((log) => new RegExp(kept).test(log.name));
+  const { findings } = await explain(Object.fromEntries(part.map((log) => [log.name, log.text])));
+  expect(findings.remedy ?? "").toMatch(fix);
+});
+
+slowTest("a planned handover does not hide another member's crash", async () => {
+  const files = samples["rolling-a"]!;
+  const crashed = files["cp1.log"]!.replace(
+    /"info"(.*)"received signal; shutting down"/,
+    '"fatal"$1"failed to save Raft hard state and entries","error":"no space left on device"',
+  );
+  const { findings } = await explain({ ...files, "cp1.log": crashed });
+  expect(findings.remedy).toMatch(/^Free disk space on cp1/);
+});
+
+slowTest(
+  "corrupt data is saved before a compaction, and before the alarms are disarmed",
+  async () => {
+    const files = mapValues(samples["quota"]!, (text) =>
+      text.replace(/^.*"alarm raised".*\n/m, (line) => line + line.replace("NOSPACE", "CORRUPT")),
+    );
+    expect((await explain(files)).findings.remedy).toMatch(/^Save every data directory.*compact/);
+  },
+);
+
 function keepLastProcess(text: string): string {
   const lines = text.split("\n");
   const start = lines.findLastIndex((line) => /"Running: ?"|etcd Version: /.test(line));
