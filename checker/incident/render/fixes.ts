@@ -17,6 +17,7 @@ import type { Diagnosis } from "#checker/incident/diagnosis/incident.ts";
 import { findLogStartMs, type MemberDowntime } from "#checker/incident/diagnosis/lifecycle.ts";
 import { listLapses } from "#checker/incident/diagnosis/member-states.ts";
 import { isPlannedHandover, type Outage } from "#checker/incident/diagnosis/outages.ts";
+import { findLastBrokenLinks } from "#checker/incident/diagnosis/unreachable.ts";
 import { quorumSize } from "#model/raft/quorum.ts";
 import type { LoggedFailure, OutageCause } from "#traces/logs/findings.ts";
 import { intervalsOverlap, sliceByTime } from "#traces/logs/history/intervals.ts";
@@ -208,13 +209,28 @@ function adviseOnAbsentees({ states, latest: logs }: Diagnosis, urgent: readonly
     else if (last.state === "leaderless" && !isStarting && logs.leader.state === "leads")
       steps.set(id, !isRejected(id) && `${name} is still cut off from the leader: mend that link.`);
   }
+  // A member's own log does not show that its host is off, or that its port is blocked.
+  const doubtful = findLastBrokenLinks(logs).filter(
+    ({ member, peer, error }) =>
+      states.get(member)?.state === "healthy" &&
+      !error.isPeerRunning &&
+      states.has(peer) &&
+      !steps.has(peer) &&
+      logs.mainLineage === 0,
+  );
+  for (const { member, peer, timeMs } of doubtful)
+    steps.set(
+      peer,
+      `Check ${logs.nameOf(peer)} now: ${logs.nameOf(member)} could not reach it${formatAtTime(timeMs, logs)}, and logged no contact since.`,
+    );
   const logged = logs.listVoters(Infinity);
   const voters = logged ?? [...states.keys()];
   const { length } = voters.filter((id) => !steps.has(id));
   const isAtRisk = length < voters.length && length === quorumSize(voters.length);
   const subject = logged ? "One" : `If the cluster has ${voters.length} voters, one`;
   const doubt = logs.leader.state === "leads" ? "" : ", unless it is lost already";
-  return [...steps.values(), isAtRisk && `${subject} more failure loses the quorum${doubt}.`];
+  const verb = doubtful.length > 0 ? "may lose" : "loses";
+  return [...steps.values(), isAtRisk && `${subject} more failure ${verb} the quorum${doubt}.`];
 }
 
 /** Without an outage, a slow disk or a member that missed the leader is still worth a look. */

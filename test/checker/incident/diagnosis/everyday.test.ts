@@ -68,6 +68,13 @@ test.for([
   expect(findings.states.map(({ state }) => state)).not.toContain("unreachable");
 });
 
+slowTest("a port that is still blocked when the logs end puts the quorum at risk", async () => {
+  const files = mapValues(samples["oneway-a"]!, (text) =>
+    text.replaceAll(/^.*T13:10:[34].*\n/gm, ""),
+  );
+  expect((await explain(files)).findings.remedy).toMatch(/Check cp2 now.*may lose the quorum/);
+});
+
 test("a log without an ID is not taken for a member that exited at another time", async () => {
   const files = samples["diskfull-rotated"]!;
   const earlier = files["cp2.log"]!.replace("13:11:00", "13:10:00");
