@@ -119,6 +119,6 @@ export const incidentReportSchema = createDocumentSchema(
     /** The path of the HTML report, or null if none was written. */
     html: textOrNull,
   },
-  5,
+  6,
 );
 export type IncidentReport = InferReadonly<typeof incidentReportSchema>;

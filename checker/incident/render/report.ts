@@ -42,7 +42,7 @@ export function buildIncidentReport(
     exists && directory !== null ? join(directory, name) : null;
   return {
     format: "quorate-incident",
-    version: 5,
+    version: 6,
     quorateVersion,
     title,
     ...findings,
