@@ -181,7 +181,9 @@ export function describeComparison(checks: readonly ComparedCheck[]): Record<str
           );
           return { variant, ...(!isWholeRow && { title }), text: "every interleaving" };
         }),
-      ).map((text, _, all) => (all.length > 1 ? text : `${text} (${formatStates(checks)} states in all searches)`)),
+      ).map((text, _, all) =>
+        all.length > 1 ? text : `${text} (${formatStates(checks)} states in all searches)`,
+      ),
     ],
     Proved: attribute(
       proofs.map((each) => {
