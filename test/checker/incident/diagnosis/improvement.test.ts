@@ -115,3 +115,30 @@ test.for([
     expected,
   ]);
 });
+
+test("a remedy keeps the condition under which it fails, and is tried only against a livelock", async () => {
+  const listDelays = async (fails: Selector) => {
+    const settings = { release: "etcd-3.1.4", preVote: false, tickAdvance: true };
+    const { rows } = await improve({ settings, fails });
+    return rows.find(({ id }) => id === "upgrade")!.harder.map(({ options }) => options.delay);
+  };
+  expect(
+    await listDelays((setup) => setup.variant.name === "etcd-3.1.4" || hasDelay(setup)),
+  ).toEqual([1]);
+  expect(await listDelays(never)).toEqual([]);
+});
+
+test.for([
+  ["Lff", true],
+  ["Lfff", false],
+] as const)(
+  "the outage of %s is compared with the model's times",
+  async ([members, hasWorstTime]) => {
+    const { rows } = await improve({ scenario: describeCluster(members) });
+    const asked = [rows[0]!.progress, rows[0]!.recovery!].flatMap(({ result }) =>
+      result.results.map(({ property }) => property),
+    );
+    expect(asked).toContain("RecoveryTime:1s");
+    expect(asked.includes("TimeToStableLeader")).toBe(hasWorstTime);
+  },
+);
