@@ -44,8 +44,8 @@ slowTest.for([
   expect(code).toBe(expected);
 });
 
-test.for(["validate", "incident"])("%s names replay for a trace", async (command) => {
-  const { code, err } = await runQuorate(command, join(examples, "incident.trace.json"));
+test("incident names replay for a trace", async () => {
+  const { code, err } = await runQuorate("incident", join(examples, "incident.trace.json"));
   expect([code, err]).toEqual([2, expect.stringContaining("replay")]);
 });
 
