@@ -110,6 +110,9 @@ class Trial {
     for (let left = maxTimeouts * runner.electionTick; left > 0 && !this.hasLeader(); left -= 1) {
       const { id, electionElapsed, timeout } = nodes[0]!;
       nodes[0] = copyNode(nodes[0]!, { electionElapsed: Math.max(electionElapsed, timeout - 1) });
+      // The lease of a leader that has resigned at once must not block the next campaign.
+      for (const [i, node] of nodes.entries())
+        if (i > 0 && node.lead !== noNode) nodes[i] = copyNode(node, { lead: noNode });
       this.deliver(id, tick);
       if (nodes[0].term > this.targets[0]!.term) break;
     }
