@@ -59,7 +59,9 @@ function watchUserCalls(
     const excess = isGrowing
       ? `the memory in use grew by ${allowedMb} MB`
       : `${maxCallMs / 1000} s passed`;
-    const problem = `${excess} during one call of its code. Look for an endless loop.`;
+    const isTight = isGrowing && allowedMb === Math.round(limitMb / 4);
+    const advice = isTight ? `, or raise the memory limit of ${limitMb}MB` : "";
+    const problem = `${excess} during one call of its code. Look for an endless loop${advice}.`;
     if (worker.listenerCount("error") > 0)
       worker.emit("error", new UsageError(`${call.file}: ${problem}`));
   }, msBetweenWatches).unref();

@@ -157,6 +157,7 @@ slowTest.for([
       err(),
       new RegExp(`^(hanging\n)*quorate: .*loop\\.mjs: .*${problem} during one call.*\n$`),
     );
+    assert.equal(err().includes("or raise the memory limit"), "QUORATE_MAX_MEMORY" in env);
     assert.equal((JSON.parse(out()) as CheckReport).results[0]!.verdict, "holds");
   },
 );
