@@ -58,6 +58,7 @@ function parseChange(text: string, cluster: readonly ScenarioFileMember[]) {
   if (name === undefined || !fields.includes(field))
     throw new UsageError(
       `${where}: expected MEMBER.FIELD=VALUE, as in ${names[1]}.term=151. The fields are ${fields.join(", ")}.`,
+      "A setting takes an option instead, such as --no-pre-vote or --election-timeout 1s.",
       "The scenario has these terms and last log indexes:",
       ...state,
     );
