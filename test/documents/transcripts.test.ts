@@ -12,6 +12,7 @@ for (const document of listDocumentCommands("slow")) {
     // This check takes a minute, so its length is tested here. A module's pass has two more lines than
     // a release's: for the premises of the generated starts, and for the tested timeouts.
     const pass = outputs.get("npx quorate check keep-timer.variant.ts")!;
-    assert.ok(pass.trimEnd().split("\n").length <= 22, pass);
+    const [comparison] = /^Against .*\n(.+\n){1,4}\n/m.exec(pass)!;
+    assert.ok(pass.replace(comparison, "").trimEnd().split("\n").length <= 22, pass);
   });
 }

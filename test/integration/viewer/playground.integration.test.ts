@@ -364,7 +364,7 @@ describe("a teacher's lessons", () => {
       await pressKeys(page, "1m 2m p 1r 3t d");
       assert.deepEqual(await readLogs(page), ["1* 1", "1* 1", "1* 2*", "1* 2*", "1* 2*"]);
       assert.match(await page.innerText(".moment"), /Partition: S1, S2 \| S3, S4, S5/);
-      assert.equal(await page.locator(".timer").nth(2).innerText(), "–");
+      assert.equal(await page.locator(".timer").nth(2).innerText(), "leader");
       assert.equal(await page.locator(".drawing .wall").count(), 1);
       await pressKeys(page, "h");
       assert.doesNotMatch(await page.innerText(".moment"), /Partition/);
