@@ -39,11 +39,7 @@ import {
   type ComparisonCell,
 } from "#checker/cli/output/comparison.ts";
 import { describeSkipped } from "#checker/cli/output/headline.ts";
-import {
-  describeResult,
-  listQualifications,
-  notePowerLosses,
-} from "#checker/cli/output/result-text.ts";
+import { describeResult, listQualifications } from "#checker/cli/output/result-text.ts";
 import { labelSeparator, type CheckReport } from "#checker/reports/check.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { quorateVersion } from "#traces/util/version.ts";
@@ -293,10 +289,8 @@ function formatStates(cells: readonly SweepCell[]): string {
 
 /** Returns the titles and texts of a cell. A value without conditions stands alone. */
 function listCsvFields(title: string, { text, result }: ComparisonCell): [string, string][] {
-  if (result?.property !== title || result.optional) {
-    const conditions = result ? notePowerLosses(result) : [];
-    return [[title === "Safety" ? "safety" : title, [text, ...conditions].join("; ")]];
-  }
+  if (result?.property !== title || result.optional)
+    return [[title === "Safety" ? "safety" : title, text]];
   const { property, verdict, worst, recovery } = result;
   const isPlain = listQualifications(result).length === 0 && !result.assumes;
   if (isPlain && verdict === "holds" && worst !== undefined) return [[property, String(worst)]];

@@ -24,6 +24,7 @@ import { groupToMap } from "#traces/util/group.ts";
 import { formatBaseComparisons } from "./base-comparison.ts";
 import { explainCulprit, nameRows } from "./headline.ts";
 import {
+  describeCollisions,
   describeEvidence,
   formatAssumptions,
   listQualifications,
@@ -61,6 +62,10 @@ export function tabulateComparison(checks: readonly VariantSummary[]) {
   return { titles, rows };
 }
 
+/** Without these conditions a verdict would claim too much, so they stand in its cell. */
+const listConditions = (result: TaskResult): string[] =>
+  compact([describeCollisions(result), ...notePowerLosses(result)]);
+
 /** If several checks of a row have a column, its cell shows the worst result. */
 function selectCell(rows: readonly SummaryRow[], title: string): ComparisonCell {
   let own = rows.filter((row) => getTitle(row) === title);
@@ -74,8 +79,10 @@ function selectCell(rows: readonly SummaryRow[], title: string): ComparisonCell 
   const row = answered.find(({ evidence }) => evidence[0] === culprit) ?? answered.at(-1);
   if (row === undefined) return { text: own.length > 0 ? "not checked" : "-" };
   const result = row.evidence[0]!;
-  if (result.verdict !== "estimated" || result.recovery!.atLeast.length > 0)
-    return { ...describeRow(row), result };
+  if (result.verdict !== "estimated" || result.recovery!.atLeast.length > 0) {
+    const { text, verdict } = describeRow(row);
+    return { text: [text, ...listConditions(result)].join("; "), verdict, result };
+  }
   const { meanMs, p99Ms } = result.recovery!;
   return { text: [meanMs, p99Ms].map((ms) => formatEstimatedTime(ms, 2)).join(" / "), result };
 }
@@ -167,8 +174,8 @@ export function describeComparison(checks: readonly ComparedCheck[]): Record<str
   const notes = checks.flatMap(({ rows, culprit, report }) =>
     rows.filter(hasEvidence).flatMap((row) => listNotes(row, culprit, report)),
   );
-  const conditions = shown.flatMap((each) =>
-    [...listQualifications(each), ...notePowerLosses(each)].map((text) => ({ ...each, text })),
+  const remarks = shown.flatMap((each) =>
+    difference(listQualifications(each), listConditions(each)).map((text) => ({ ...each, text })),
   );
   const scenarios = nameScenarios([...inScenario, ...simulations]);
   return {
@@ -211,7 +218,7 @@ export function describeComparison(checks: readonly ComparedCheck[]): Record<str
       ]),
     ),
     Omitted: attribute(checks.flatMap(listOmissions)),
-    Note: attribute([...conditions, ...notes]),
+    Note: attribute([...remarks, ...notes]),
   };
 }
 
