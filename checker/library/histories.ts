@@ -31,6 +31,7 @@ import type { LogSource } from "#traces/logs/files/sources.ts";
 import { describeIncident } from "#checker/incident/render/findings.ts";
 import { stringSchema } from "./arguments.ts";
 import { quorateVersion } from "#traces/util/version.ts";
+import { hideLocalPaths } from "#traces/util/files.ts";
 
 /** How to read server logs. */
 export interface LogOptions {
@@ -181,7 +182,11 @@ export async function validateHistories(
     const history = await readClientHistory(file, settings);
     histories.push(checkLinearizability(history, startLimits(settings)));
   }
-  return { format: "quorate-linearizability", version: 2, quorateVersion, histories, skipped };
+  const paths = files.map(({ name }) => name);
+  return hideLocalPaths(
+    { format: "quorate-linearizability", version: 2, quorateVersion, histories, skipped },
+    paths,
+  );
 }
 
 const validateHistoryOptions = createOptionsValidator("options", {
