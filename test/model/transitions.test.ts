@@ -296,7 +296,8 @@ describe("a member that crashes", () => {
     expect(findDown({}, restarts)).toMatchObject({ lead: 0 });
     expect(findDown({}, restarts).own).toBeUndefined();
     expect(findDown({ durable: ["seen"] }, restarts)).toMatchObject({ lead: 0, own: { seen: 1 } });
-    expect(findDown(readsLead, restarts)).toMatchObject({ lead: 2 });
+    // A crash has lost the leader before the module sees the restart.
+    expect(findDown(readsLead, restarts)).toMatchObject({ lead: 0 });
   });
 
   test("is cleared if its module has no state of its own", () => {

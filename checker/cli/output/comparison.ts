@@ -196,7 +196,10 @@ export function describeComparison(checks: readonly ComparedCheck[]): Record<str
       proofs.map((each) => {
         const where =
           each.task!.kind === "scenario" ? "in the scenario" : describeEvidence(each, "");
-        return { ...each, text: [where, ...listOwnBounds(each)].join(summarySeparator) };
+        return {
+          ...each,
+          text: [where, ...listOwnBounds(each), ...notePowerLosses(each)].join(summarySeparator),
+        };
       }),
     ),
     Tested: attribute(
