@@ -60,6 +60,8 @@ test.for(["3.5.36", "3.6.17"])(
     await expect(async () => {
       for (;;) await write();
     }).rejects.toThrow("database space exceeded");
+    // If 3.6 refuses a write before it proposes it, only a health check makes it log the alarm.
+    await cluster.call("kv1", "GET", "/health").catch(() => null);
 
     const commands = listCommands(await awaitAdvice(/quota/));
     const status = await run(commands.find((command) => command.includes("endpoint status"))!);
