@@ -104,8 +104,14 @@ async function sampleBatches(
   };
   let size = minBatchSize;
   try {
-    await simulateBatch(simulator, size, 0, limits);
-    const affordable = Math.min(maxBatchSize, (size * stepsPerBatch) / simulator.steps);
+    const pilot = await simulateBatch(simulator, size, 0, limits);
+    // A run that never recovers costs all of its ticks, even if no member is up to take a step.
+    const horizonTicks = (horizonTimeouts * simulator.timeoutMs) / simulator.tickMs;
+    const cost = Math.max(
+      simulator.steps,
+      sumBy(pilot, ({ ms }) => (ms === Infinity ? horizonTicks : 0)),
+    );
+    const affordable = Math.min(maxBatchSize, (size * stepsPerBatch) / cost);
     size = Math.max(minBatchSize, Math.round(effort * affordable));
     while (needsAnotherBatch())
       batches.push(await simulateBatch(simulator, size, longestMs, limits));
