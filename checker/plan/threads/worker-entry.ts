@@ -37,7 +37,10 @@ export function startWorker(name: WorkerName, options: WorkerOptions = {}): Work
 /** The time that one call of a user's code may take. A debugger or a test may need more. */
 const maxCallMs = Number(process.env["QUORATE_MAX_CALL_MS"]) || 10_000;
 
-/** Ends a thread with a `UsageError` if one call of a user's code runs or allocates without end. */
+/** Unlike a broken contract, this casts no doubt on what the module's other calls have shown. */
+export class EndlessCallError extends UsageError {}
+
+/** Ends a thread with an `EndlessCallError` if one call of a user's code runs or allocates without end. */
 function watchUserCalls(
   worker: Worker,
   readCall: ReturnType<typeof observeNextThread>,
@@ -51,19 +54,21 @@ function watchUserCalls(
     // Unlike a clock, this leaves out the time for which the process was suspended.
     watched.elapsedMs += msBetweenWatches;
     // Other threads allocate too, but they do not double a large process during one call.
-    const allowedMb = Math.round(Math.min(limitMb / 4, Math.max(512, watched.startMb)));
-    const isGrowing = measureMemoryMb() - watched.startMb > allowedMb;
+    const [usedMb, usualMb] = [measureMemoryMb(), Math.max(512, watched.startMb)];
+    // Beyond the limit, there may be no room to wait for that.
+    const isTight = usedMb > limitMb && limitMb / 4 < usualMb;
+    const allowedMb = Math.round(isTight ? limitMb / 4 : usualMb);
+    const isGrowing = usedMb - watched.startMb > allowedMb;
     if (!isGrowing && watched.elapsedMs < maxCallMs) return;
     clearInterval(timer);
     void worker.terminate();
     const excess = isGrowing
       ? `the memory in use grew by ${allowedMb} MB`
       : `${maxCallMs / 1000} s passed`;
-    const isTight = isGrowing && allowedMb === Math.round(limitMb / 4);
-    const advice = isTight ? `, or raise the memory limit of ${limitMb}MB` : "";
+    const advice = isGrowing && isTight ? `, or raise the memory limit of ${limitMb}MB` : "";
     const problem = `${excess} during one call of its code. Look for an endless loop${advice}.`;
     if (worker.listenerCount("error") > 0)
-      worker.emit("error", new UsageError(`${call.file}: ${problem}`));
+      worker.emit("error", new EndlessCallError(`${call.file}: ${problem}`));
   }, msBetweenWatches).unref();
   worker.on("exit", () => clearInterval(timer));
 }
