@@ -43,8 +43,13 @@ test.for(defining)(
   },
 );
 
-test.for(["kind", "later"])("a replay refuses an action with an unknown %s", (field) => {
-  const trace = parseTrace(addField(`steps[0].action.${field}`));
+test("a reader refuses an unknown action, and names the release that wrote it", () => {
+  const text = addField("quorateVersion", "99.0.0", addField("steps[0].action.kind"));
+  expect(() => parseTrace(text)).toThrow(/action\.kind: expected .*from quorate "99\.0\.0"/);
+});
+
+test("a replay refuses an action with an unknown field", () => {
+  const trace = parseTrace(addField("steps[0].action.later"));
   expect(replay(trace)).toMatchObject({ ok: false, step: 0 });
 });
 
