@@ -27,8 +27,11 @@ function describeRow(row: Case): string {
 }
 
 specify("a row is", describeRow, {
-  planned: { "a module has joint changes": ["joint-removal", { extends: "etcd-3.6+joint" }] },
-  absent: { "the release livelocks in rejoin anyway": ["mn-0-down", "etcd-3.4"] },
+  planned: {
+    "a module has joint changes": ["joint-removal", { extends: "etcd-3.6+joint" }],
+    "a release lacks PreVote": ["mn-0-down", "etcd-3.4"],
+  },
+  absent: { "a release has no joint changes": ["joint-removal", "etcd-3.4"] },
   quick: { "it is slow": ["scenario", "mutant:commits-older-term-by-counting", { quick: true }] },
   untimed: {
     "clocks may drift without bound": ["scenario-untimed", "etcd-3.4", { skew: "async" }],
@@ -70,4 +73,9 @@ test("one violation answers for the group safety, but not for invariants that ar
 test("a search that stands in for a proof waits for it", () => {
   const plan = resolvePlan("etcd-3.6", {});
   expect(new CheckState(plan).awaitsProof(plan.find(({ isFallback }) => isFallback)!)).toBe(true);
+});
+
+test("a search that stands in for an undecided proof is reported even if it cannot run", () => {
+  const { results } = new CheckState(resolvePlan("etcd-3.6", { crashes: 0 })).buildResult();
+  expect(results.find(({ taskId }) => taskId === "mn-0-down")!.notChecked).toBe("zeroBudget");
 });
