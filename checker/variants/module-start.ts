@@ -13,7 +13,7 @@ import {
 import { mergeDrawnNodes } from "#model/cluster/open-timeouts.ts";
 import { maxDraws } from "#model/cluster/step-cache.ts";
 import type { VariantModuleTransitions } from "#model/cluster/variant-modules.ts";
-import { asLogIndex, asTerm, noNode, type NodeId } from "#model/raft/ids.ts";
+import { asLogIndex, asTerm, noIndex, noNode, noTerm, type NodeId } from "#model/raft/ids.ts";
 import { stepWithoutOutput, withTimeoutDraws, type RaftStepResult } from "#model/raft/inputs.ts";
 import { lastIndex } from "#model/raft/log.ts";
 import type { NodeState } from "#model/raft/node.ts";
@@ -22,6 +22,7 @@ import type { RaftRules } from "#model/raft/rules.ts";
 import { copyNode } from "#model/raft/update.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { createOwnStateCodec } from "./module-step.ts";
+import { hasReachedDisk, listInputsForDisk } from "./trial-disk.ts";
 import { changesWithTime, electOnTrial, type TrialRunner } from "./trial-election.ts";
 import type { ModuleWithStep } from "./types.ts";
 
@@ -38,6 +39,7 @@ export function createModuleStart(
   branches: VariantModuleTransitions["branches"],
 ): NonNullable<VariantModuleTransitions["start"]> {
   const { initialOwn, canonicalize } = createOwnStateCodec(module);
+  const { durable = [] } = module;
   const hasOwn = Object.keys(initialOwn).length > 0;
   const cache = new Map<string, readonly NodeState[]>();
 
@@ -59,27 +61,40 @@ export function createModuleStart(
       if (error !== null) errors.push(error);
       return result && Number.isInteger(result.node.timeout) ? result : stepWithoutOutput(node);
     }
-    function restart(id: NodeId, disk: PersistentState, given = draws[id - 1]!): NodeState {
-      const node = createNode(id, disk, memberRules[id - 1]!, given[0]!);
-      return run(node, { kind: "restart", advance: 0 }, given).node;
-    }
+    const create = (id: NodeId, disk: PersistentState, timeout: number, own?: NodeState["own"]) =>
+      copyNode(createNode(id, disk, memberRules[id - 1]!, timeout), own && { own });
+    const restart = (node: NodeState, given?: number[]): NodeState =>
+      run(node, { kind: "restart", advance: 0 }, given).node;
     /** Tests whether a restart computes `own` from a draw, the ID or the disk. A constant may record a crash. */
-    function derivesOwn(id: NodeId, disk: PersistentState): boolean {
+    function derivesOwn(id: NodeId, disk: PersistentState, stored: NodeState["own"]): boolean {
       const { electionTick, members } = memberRules[id - 1]!;
-      const probe = (member: NodeId, from: PersistentState, offset = 0) =>
-        restart(member, from, range(maxDraws).fill(electionTick + offset)).own;
+      const probe = (member: NodeId, from: PersistentState, draw = electionTick) =>
+        restart(create(member, from, draw, stored), range(maxDraws).fill(draw)).own;
       const own = probe(id, disk);
       return [
-        ...[1, electionTick - 1].map((offset) => probe(id, disk, offset)),
+        ...[electionTick + 1, 2 * electionTick - 1].map((draw) => probe(id, disk, draw)),
         ...without(members, id).map((other) => probe(other, disk)),
         probe(id, advanceDisk(disk)),
       ].some((other) => !isEqual(other, own));
     }
+    /** Returns the `own` that is stored beside a disk, or undefined if that is the declared one. */
+    function findStoredOwn(id: NodeId, disk: PersistentState): NodeState["own"] {
+      if (durable.length === 0 || disk.term === 0) return undefined;
+      const [peer = id] = without(memberRules[id - 1]!.members, id);
+      // These inputs lack the module's own fields, so what it throws here is not held against it.
+      const trial = createRunner(memberRules, select);
+      let node = trial.boot(id, eraseDisk(disk));
+      for (const input of listInputsForDisk(id, disk, peer)) node = trial.step(node, input).node;
+      const own = { ...initialOwn, ...pick(node.own ?? {}, durable) };
+      if (isEqual(own, initialOwn)) return undefined;
+      if (!hasReachedDisk(node, disk)) throw new UnsupportedModuleError("unwrittenDisk");
+      return own;
+    }
     const boot: TrialRunner["boot"] = (id, disk) => {
-      const { timeout, own } = restart(id, disk);
-      const node = createNode(id, disk, memberRules[id - 1]!, timeout);
-      const writesOwn = hasOwn && own && !isEqual(own, initialOwn);
-      return writesOwn && derivesOwn(id, disk) ? copyNode(node, { own }) : node;
+      const stored = findStoredOwn(id, disk);
+      const { timeout, own } = restart(create(id, disk, draws[id - 1]![0]!, stored));
+      const writesOwn = hasOwn && own && !isEqual(own, stored ?? initialOwn);
+      return create(id, disk, timeout, writesOwn && derivesOwn(id, disk, stored) ? own : stored);
     };
     return { boot, step: run, errors, hasOwn, electionTick: memberRules[0]!.electionTick };
   }
@@ -182,4 +197,10 @@ function advanceDisk({ term, vote, log, commit }: PersistentState): PersistentSt
   const entry = { term: asTerm(term + 1), last: asLogIndex(lastIndex(log) + 1) };
   const runs = [...log.runs, entry];
   return { term: entry.term, vote, log: { ...log, runs }, commit: asLogIndex(commit + 1) };
+}
+
+/** Returns the disk of a new member, which knows only the membership. */
+function eraseDisk({ log }: PersistentState): PersistentState {
+  const base = { ...log.base, term: noTerm, last: noIndex };
+  return { term: noTerm, vote: noNode, log: { base, runs: [] }, commit: noIndex };
 }

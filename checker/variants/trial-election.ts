@@ -113,7 +113,10 @@ class Trial {
       // The lease of a leader that has resigned at once must not block the next campaign.
       for (const [i, node] of nodes.entries())
         if (i > 0 && node.lead !== noNode) nodes[i] = copyNode(node, { lead: noNode });
+      const [candidate, thrown] = [nodes[0], runner.errors.length];
       this.deliver(id, tick);
+      // A tick that throws would do so again.
+      if (nodes[0] === candidate && runner.errors.length > thrown) break;
       if (nodes[0].term > this.targets[0]!.term) break;
     }
     return this.hasLeader();

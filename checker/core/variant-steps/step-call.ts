@@ -85,6 +85,8 @@ export const unsupportedStartAdvice = {
     "This scenario begins after a restart, so the module's restart must send nothing, and keep the term, vote and log. --scenario partition begins before the restart.",
   unelectedLeader:
     "A trial election did not reach this scenario's initial state, so its leader's node.own is unknown. Use a scenario without a leader, or rule out that leader with allowsStart.",
+  unwrittenDisk:
+    "The module refused the messages that lead to a member's initial term, vote and log, so its durable fields are unknown. --scenario bootstrap begins with empty disks.",
 };
 
 /** Thrown if the initial state of a scenario cannot be built for a module. */

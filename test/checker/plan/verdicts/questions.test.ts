@@ -25,6 +25,8 @@ import { writeFile, writeModule } from "#test/checker/variants/modules.support.t
 import { findCase, listCases } from "#test/support/corpus.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { slowDescribe, slowTest } from "#test/support/suite.ts";
+import { isEverydayFault } from "#checker/plan/everyday-faults.ts";
+import { lastIndex } from "#model/raft/log.ts";
 
 const stable = "EventuallyStableLeader";
 const [healthy, leaderDown] = [createScenario("Lff"), createScenario("xff")];
@@ -116,6 +118,55 @@ slowDescribe("a module begins as it would have run", () => {
     expect(initial[0].localStates.map(({ node }) => node.own?.["value"] ?? 0)).toEqual(expected);
   });
 
+  /** A module that keeps a durable copy of its disk, and asserts that it is right. */
+  const writeCopier = (ignores = "false") =>
+    writeFile(`import { ignore, isMessage, lastEntry, update } from "quorate";
+      const copy = (node) => ({ seenTerm: node.term, voted: node.vote, endIndex: lastEntry(node).index });
+      export const variant = {
+        extends: "etcd-3.6", own: { seenTerm: 0, voted: 0, endIndex: 0 }, durable: ["seenTerm", "voted", "endIndex"],
+        step(node, input, rules, base) {
+          const result = ${ignores} ? ignore(node) : base(node, input, rules);
+          if (Object.entries(copy(node)).some(([name, value]) => node.own[name] !== value))
+            return { ...result, panic: "the copy is wrong" };
+          return update(result, { own: copy(result.node) });
+        },
+      };`);
+
+  slowTest(
+    "a durable copy of the disk is right in every scenario and random start",
+    async (context) => {
+      const file = writeCopier();
+      for (const { name: scenario } of builtInScenarios.filter(
+        ({ budgets }) => !budgets.powerLosses,
+      )) {
+        const { initial } = createUnreducedCluster(resolveModelOptions(file, { scenario }));
+        for (const { node } of initial[0].localStates.filter(({ node }) => node.term > 0))
+          expect(node.own, scenario).toEqual({
+            seenTerm: node.term,
+            voted: node.vote,
+            endIndex: lastIndex(node.log),
+          });
+      }
+      const plan = resolvePlan(file, { seed: getTestSeed(context) });
+      expect((await checkTasks(plan, ["random-search"], 0.2)).screen).toMatch(/behaved exactly as/);
+    },
+  );
+
+  slowTest("a disk that the module cannot write gives no verdict, but advice", async () => {
+    const file = writeCopier('isMessage(input, "MsgApp") && input.message.index === 0');
+    expect(
+      await ask(file, "--scenario checker/examples/leader-down.json --property NoPanic"),
+    ).toMatch(/^UNKNOWN .*durable fields are unknown.*--scenario bootstrap/);
+  });
+
+  slowTest("a module has changed something if only its first timeouts differ", async () => {
+    const file = writeModule(
+      'if (input.kind === "restart") return set({ timeout: r.node.timeout + 1 })',
+    );
+    const part = { scenario: createScenario("x--"), property: "ElectionSafety" };
+    expect((await checkPart(edit("etcd-3.4", "etcd-3.6", file), part)).verdict).toBe("pass");
+  });
+
   slowTest("a leader may have needed several campaigns", () => {
     const { initial } = createUnreducedCluster(resolveModelOptions(findCase("resign-once"), {}));
     expect(initial[0].localStates[2]!.node).toMatchObject({ role: "leader", own: { done: true } });
@@ -185,6 +236,22 @@ slowDescribe("a restart loses all that is not durable", () => {
 
 describe("asking differently never turns FAIL into PASS", () => {
   const releases = [...etcdVariants.map(({ name }) => name), "etcd-3.3.14+prevote", "etcd-3.5.20"];
+
+  slowTest("a plain check of a release has every everyday fault that its rules would get", () => {
+    const listFaults = (variant: Parameters<typeof resolvePlan>[0]) =>
+      resolvePlan(variant, {})
+        .filter(isEverydayFault)
+        .map(({ id }) => id);
+    for (const release of releases.map(resolveVariant))
+      expect(listFaults(release), release.name).toEqual(
+        listFaults({ ...release, base: resolveVariant("etcd-3.6") }),
+      );
+  });
+
+  slowTest("a release that passes names the known bug that its sample avoids", async () => {
+    expect(await ask("etcd-3.4+prevote", "--election-tick 3")).toMatch(/^PASS .*etcd#12134/);
+    expect(await ask("etcd-3.6", "--election-tick 3")).not.toContain("etcd#");
+  });
 
   slowTest.for([stable, "EventuallyCommitted", "StepDowns:0"])(
     "a release by name gets the searches for %s that it gets by its rules",
