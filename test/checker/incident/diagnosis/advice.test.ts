@@ -19,7 +19,16 @@ const file = new URL("advice.txt", import.meta.url);
 /** The mutation tests repeat the test in one process, and reading the logs takes most of its time. */
 const diagnoseAll = once(async () => {
   const cases = [];
-  const archives = ["everyday", "repairs", "unreachable", "causes", "settings"];
+  const archives = [
+    "everyday",
+    "repairs",
+    "unreachable",
+    "causes",
+    "settings",
+    "current",
+    "operations",
+    "first-screen",
+  ];
   for (const { name, logs } of archives.flatMap(readArchive))
     for (const part of [logs, ...(logs.length > 1 ? logs.map((log) => [log]) : [])]) {
       const read = await readHistoryFromFiles(part);

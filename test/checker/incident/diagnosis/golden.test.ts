@@ -29,13 +29,17 @@ async function listStatements(logs: readonly string[]): Promise<string> {
     logs.flatMap((name, i) => (i % 2 === 0 ? [{ name, text: logs[i + 1]! }] : [])),
   );
   if (!read.ok) return read.error;
-  const { end, outages, downtimes, violations, notes } = describeIncident(read.value).findings;
+  const { end, outages, downtimes, violations, notes, remedy } = describeIncident(
+    read.value,
+  ).findings;
   const courses = outages.flatMap((outage) => [
     outage,
     ...[outage.cause, ...outage.events].map(({ message }) => ({ message: `  ${message}` })),
   ]);
   const statements = [end, ...courses, ...downtimes, ...violations];
-  return [...statements.map(({ message }) => message), ...notes].join("\n");
+  return [...statements.map(({ message }) => message), ...notes, `Fix: ${remedy ?? "none"}`].join(
+    "\n",
+  );
 }
 
 if (process.env["UPDATE"] === "1") {
