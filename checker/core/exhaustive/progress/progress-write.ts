@@ -282,7 +282,8 @@ function recordUnsafeWrite(
   index: number,
 ): Trace | null {
   const states = search.explored.violations[index]?.path();
-  const rest = states && concretizePath(search.cluster, states.slice(1));
+  // A member that panics may no longer be renumbered, and then keeps the numbers of its last step.
+  const rest = states && concretizePath(search.cluster, states.slice(1), undefined, true);
   if (!rest || rest.state.shared.write!.receiver === null) return null;
   const setup = { ...search.setup, searchConfig: withoutAbstraction(search.setup.searchConfig) };
   const cluster = createCluster(setup, stepNode);

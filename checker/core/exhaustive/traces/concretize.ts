@@ -54,6 +54,8 @@ type StepPredicate = (before: ClusterState, after: ClusterState) => boolean;
  * state.
  *
  * @param isLast - A condition that the last step must satisfy.
+ * @param dependsOnPath - Whether a state's canonical form can depend on the path to it, as it does if
+ *   a module copies terms. A step that does not reach its state is then matched by its position.
  * @returns The path, or null if no concrete execution follows the path. That can happen only if
  *   normalization truncated a large gap between logs (see canonical.ts).
  */
@@ -61,6 +63,7 @@ export function concretizePath(
   cluster: ClusterTransitionSystem,
   states: readonly ClusterState[],
   isLast: StepPredicate = () => true,
+  dependsOnPath = cluster.copiesTerms,
 ): Path | null {
   const path = startPath(cluster);
   for (const [i, to] of states.entries()) {
@@ -69,9 +72,9 @@ export function concretizePath(
     const fits = ({ before, after }: ClusterStep) =>
       reachesTarget(after) && isAcceptable(before, after);
     if (path.take(fits)) continue;
-    if (i === 0 || !cluster.copiesTerms) return null;
-    // Which terms are merged then depends on the path, so the step is matched by its position.
-    const step = path.listEnabled()[listEnabledSteps(cluster, states[i - 1]!).findIndex(fits)];
+    if (!dependsOnPath) return null;
+    const from = states[i - 1] ?? canonicalizeState(cluster, path.state);
+    const step = path.listEnabled()[listEnabledSteps(cluster, from).findIndex(fits)];
     if (step === undefined || !isAcceptable(step.before, step.after)) return null;
     path.push(step);
   }
