@@ -80,15 +80,24 @@ export function createModuleStart(
     /** Returns the `own` that is stored beside a disk, or undefined if that is the declared one. */
     function findStoredOwn(id: NodeId, disk: PersistentState): NodeState["own"] {
       if (durable.length === 0 || disk.term === 0) return undefined;
-      const [peer = id] = without(memberRules[id - 1]!.members, id);
       // These inputs lack the module's own fields, so what it throws here is not held against it.
       const trial = createRunner(memberRules, select);
-      let node = trial.boot(id, eraseDisk(disk));
-      for (const input of listInputsForDisk(id, disk, peer)) node = trial.step(node, input).node;
-      const own = { ...initialOwn, ...pick(node.own ?? {}, durable) };
-      if (isEqual(own, initialOwn)) return undefined;
-      if (!hasReachedDisk(node, disk)) throw new UnsupportedModuleError("unwrittenDisk");
-      return own;
+      const ends = without(memberRules[id - 1]!.members, id).map((peer) =>
+        listInputsForDisk(id, disk, peer).reduce(
+          (node, input) => trial.step(node, input).node,
+          trial.boot(id, eraseDisk(disk)),
+        ),
+      );
+      const readDurable = ({ own = initialOwn }: NodeState) => pick(own, durable);
+      if (ends.every((node) => isEqual(readDurable(node), pick(initialOwn, durable))))
+        return undefined;
+      const [first, ...others] = ends.filter((node) => hasReachedDisk(node, disk)).map(readDurable);
+      if (first === undefined) throw new UnsupportedModuleError("unwrittenDisk");
+      // A disk does not say who has led, so a field that depends on that keeps its declared value.
+      const certain = durable.filter((name) =>
+        others.every((own) => isEqual(own[name], first[name])),
+      );
+      return { ...initialOwn, ...pick(first, certain) };
     }
     const boot: TrialRunner["boot"] = (id, disk) => {
       const stored = findStoredOwn(id, disk);
@@ -97,6 +106,18 @@ export function createModuleStart(
       return create(id, disk, timeout, writesOwn && derivesOwn(id, disk, stored) ? own : stored);
     };
     return { boot, step: run, errors, hasOwn, electionTick: memberRules[0]!.electionTick };
+  }
+
+  /** In a trial election, everyone votes for the leader. This takes that out of `own` if a scenario says otherwise. */
+  function restoreVote(elected: NodeState, described: NodeState, { boot }: TrialRunner): NodeState {
+    if (!hasOwn || elected.vote === described.vote) return elected;
+    const bootWith = ({ vote }: NodeState) =>
+      boot(elected.id, { ...described, vote }).own ?? initialOwn;
+    const [right, wrong] = [bootWith(described), bootWith(elected)];
+    const differing = Object.keys(right).filter((name) => !isEqual(right[name], wrong[name]));
+    return copyNode(elected, {
+      own: { ...(elected.own ?? initialOwn), ...pick(right, differing) },
+    });
   }
 
   function runPast(nodes: readonly NodeState[], runner: TrialRunner): NodeState[] {
@@ -123,7 +144,8 @@ export function createModuleStart(
       if (needsOwn && (!elected || (isOld && changesWithTime(runner, elected[0]!))))
         throw runner.errors[0] ?? new UnsupportedModuleError("unelectedLeader");
       for (const node of elected ?? [])
-        if (inTerm.includes(nodes[node.id - 1]!)) past.set(node.id, node);
+        if (inTerm.includes(nodes[node.id - 1]!))
+          past.set(node.id, restoreVote(node, nodes[node.id - 1]!, runner));
     }
     return nodes.map((node) =>
       canonicalize(

@@ -36,19 +36,20 @@ export function listInputsForDisk(
     );
 
   const election: InputWithoutTimeoutDraws[] = [];
-  // The request of a transfer is answered even during a lease.
-  const request = { from: vote, logTerm, index: lastIndex(log), context: "CampaignTransfer" };
   if (vote === id) election.push(receive("MsgTimeoutNow", term - 1));
-  else if (vote !== noNode) election.push(receive("MsgVote", term, request));
   // A response brings its term, but no leader.
   election.push(receive("MsgAppResp", term));
+  // A module may refuse a plain request during a lease, or have no transfers. A member that could
+  // not campaign gets a request in its own name.
+  for (const context of vote === noNode ? [] : ["", "CampaignTransfer"])
+    election.push(
+      receive("MsgVote", term, { from: vote, logTerm, index: lastIndex(log), context }),
+    );
 
   const messages = logTerm < term ? [...replication, ...election] : [...election, ...replication];
   return [...messages, { kind: "tick", fires: false }];
 }
 
-/** Tests whether a trial has got to a disk. A member that is no longer a voter cannot repeat its campaign. */
+/** Tests whether a trial has got to a disk. A sole voter wins its campaign, and so has one more entry. */
 export const hasReachedDisk = (node: NodeState, { term, vote, log }: PersistentState): boolean =>
-  node.term === term &&
-  (vote === node.id || node.vote === vote) &&
-  lastIndex(node.log) >= lastIndex(log);
+  node.term === term && node.vote === vote && lastIndex(node.log) >= lastIndex(log);
