@@ -156,6 +156,8 @@ export interface MethodRun {
   readonly coverage: ModuleCoverage | null;
   /** Whether a proof succeeded, but does not count, because it never ran some of the module. */
   readonly isUnaccepted?: true;
+  /** Whether the user's limit on states has stopped it before its task's own would have. */
+  readonly isCutShort?: true;
   /** For a module, the number of its distinct steps that the run took and audited. */
   readonly auditedSteps?: number;
   readonly moduleAssumption?: string;

@@ -152,6 +152,36 @@ slowDescribe("a module begins as it would have run", () => {
     },
   );
 
+  slowTest.for(["false", 'isMessage(input, "MsgTimeoutNow")'])(
+    "a copy has the scenario's vote if the module ignores %s",
+    (ignores) => {
+      const file = writeCopier(ignores);
+      for (const start of [healthy, createScenario("---")])
+        for (const vote of [undefined, "b", "c"]) {
+          const cluster = start.cluster!.with(2, {
+            ...omit(start.cluster![2]!, ["vote"]),
+            ...(vote && { vote }),
+          });
+          const { initial } = createUnreducedCluster(
+            resolveModelOptions(file, { scenario: { ...start, cluster } }),
+          );
+          for (const { node } of initial[0].localStates) expect(node.own!["voted"]).toBe(node.vote);
+        }
+    },
+  );
+
+  slowTest("no member remembers a leader that the scenario does not name", () => {
+    const file = writeFile(`import { update } from "quorate";
+      export const variant = { extends: "etcd-3.6", own: { led: 0 }, durable: ["led"], step(node, input, rules, base) {
+        const result = base(node, input, rules);
+        return update(result, { own: { led: result.node.lead || node.own.led } });
+      } };`);
+    const { initial } = createUnreducedCluster(
+      resolveModelOptions(file, { scenario: createScenario("---") }),
+    );
+    for (const { node } of initial[0].localStates) expect(node.own).toBeUndefined();
+  });
+
   slowTest("a disk that the module cannot write gives no verdict, but advice", async () => {
     const file = writeCopier('isMessage(input, "MsgApp") && input.message.index === 0');
     expect(
@@ -285,6 +315,21 @@ describe("asking differently never turns FAIL into PASS", () => {
     },
   );
 
+  slowTest("a lower limit on states does not let those stale reads pass", async () => {
+    expect(await ask("etcd-3.5.20", "--election-tick 3 --max-states 52000")).toMatch(/^UNKNOWN/);
+  });
+
+  slowTest.for(["--skip RecoveryTime", "--property safety", "--property NoPanic"])(
+    "a panic at a write fails a scenario with %s",
+    async (flags) => {
+      const file = writeModule('if (input.kind === "propose") return { ...r, panic: "a write" }');
+      for (const scenario of [findCase("healthy.json"), "checker/examples/leader-down.json"])
+        expect(await ask(file, `--scenario ${scenario} --election-tick 3 ${flags}`)).toMatch(
+          /^FAIL .*NoPanic/,
+        );
+    },
+  );
+
   test("a release without such a rule does not pay for that search", () => {
     expect(resolvePlan("etcd-3.5.28", {}).map(({ id }) => id)).not.toContain("stale-reads");
   });
@@ -319,10 +364,15 @@ slowDescribe("to commit an entry that one lacks violates safety", () => {
     },
   );
 
-  slowTest("a lease is also probed by a forwarded read", async (context) => {
-    const part = { row: "timed-search", effort: 2, seed: getTestSeed(context) };
-    expect((await checkPart(findCase("lease-fwd-nowait"), part)).found).toBe("fail");
-  });
+  slowTest.for(["false", 'node.role !== "leader" && wait === 0'])(
+    "a lease is also probed by a forwarded read, unless %s",
+    async (condition, context) => {
+      const guard = `if (input.kind === "readIndex" && ${condition}) return { ...base(node, input, rules), sent: [] };`;
+      const file = edit("const result =", `${guard} const result =`, findCase("lease-fwd-nowait"));
+      const part = { row: "timed-search", effort: 2, seed: getTestSeed(context) };
+      expect((await checkPart(file, part)).found).toBe("fail");
+    },
+  );
 });
 
 describe("a true answer is not withheld", () => {
@@ -332,6 +382,7 @@ describe("a true answer is not withheld", () => {
   slowTest.for([
     [assertion, "pass"],
     ["{ const why = `term ${node.term}`; return { ...result, panic: `in ${why}` }; }", "pass"],
+    ["{ const why = `term ${node.term}`; return { ...result, panic: why }; }", "pass"],
     ['throw new Error("the term fell");', "pass"],
     ["return { ...result, sent: [], panic: null };", "unknown"],
     [`{ if (node.vote) return { ...result, sent: [] }; ${assertion} }`, "unknown"],
