@@ -16,6 +16,7 @@ import { serializeTask } from "#checker/plan/threads/job.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { parseDocument } from "#traces/format/read.ts";
 import { unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
+import { slowTest } from "#test/support/suite.ts";
 
 type Value = string | number | boolean | string[];
 type Options = Record<string, Value>;
@@ -84,7 +85,7 @@ function planSweep(options: Options) {
   return expandSweepPlan(plan, ".")[0]!;
 }
 
-test.for(Object.entries(examples))(
+slowTest.for(Object.entries(examples))(
   "%s means the same in the command, a script and a sweep",
   async ([name, [value, context]]) => {
     const others = { variant: "etcd-3.6", ...context };
