@@ -4,7 +4,7 @@
  */
 
 import { progressSearch } from "#checker/core/exhaustive/progress/progress-search.ts";
-import { isViolated } from "#checker/core/findings/finding.ts";
+import { isViolated, leaveUnknown, listReasons } from "#checker/core/findings/finding.ts";
 import type { Method } from "#checker/core/findings/method.ts";
 import {
   eventuallyCommitted,
@@ -23,10 +23,14 @@ export const writeSearch: Method = {
     const progress = [eventuallyStableLeader, eventuallyCommitted];
     const task = { setup, scope, properties: progress, writeInvariants };
     const { findings, searches } = await progressSearch.run(task, limits);
-    const violations = findings.filter(isViolated);
-    return {
-      findings: violations.filter(({ property }) => properties.includes(property)),
-      searches,
-    };
+    const reasons = findings.flatMap(listReasons);
+    const own = properties.flatMap((property) => {
+      const violation = findings.find((each) => isViolated(each) && each.property === property);
+      const doubt = reasons.find(
+        (each) => each.kind === "unrecordedWrite" && each.invariant === property.name,
+      );
+      return violation ?? (doubt ? leaveUnknown(property, doubt) : []);
+    });
+    return { findings: own, searches };
   },
 };
