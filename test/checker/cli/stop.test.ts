@@ -142,7 +142,13 @@ slowTest.for([
   ["hangs", "1", hangingModule, { QUORATE_MAX_CALL_MS: "1000" }, "1 s passed"],
   ["hangs", "2", hangingModule, { QUORATE_MAX_CALL_MS: "1000" }, "1 s passed"],
   ["fills the memory", "1", hoardingModule, { QUORATE_MAX_MEMORY: "256MB" }, "grew by 64 MB"],
-  ["fills the memory", "2", hoardingModule, { QUORATE_MAX_MEMORY: "800MB" }, "grew by \\d+ MB"],
+  [
+    "fills the memory",
+    "2",
+    hoardingModule,
+    { QUORATE_MAX_MEMORY: "800MB" },
+    "grew by (200|512) MB",
+  ],
 ] as const)(
   "a module that %s gets one error, and the other verdict stands, with --jobs %s",
   async ([, jobs, code, env, problem], context) => {
