@@ -1,7 +1,7 @@
 /** Tests that a verdict does not depend on how a protocol is written, or on how a question is put. */
 
 import { omit, range } from "es-toolkit";
-import { describe, expect, test } from "vitest";
+import { describe, expect, test, vi } from "vitest";
 
 import type { ModelOptions } from "#checker/api.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
@@ -27,6 +27,9 @@ import { getTestSeed } from "#test/support/seeded.ts";
 import { slowDescribe, slowTest } from "#test/support/suite.ts";
 import { isEverydayFault } from "#checker/plan/everyday-faults.ts";
 import { lastIndex } from "#model/raft/log.ts";
+import { progressSearch } from "#checker/core/exhaustive/progress/progress-search.ts";
+import { leaveUnknown } from "#checker/core/findings/finding.ts";
+import { eventuallyCommitted } from "#checker/core/properties/progress-properties.ts";
 
 const stable = "EventuallyStableLeader";
 const [healthy, leaderDown] = [createScenario("Lff"), createScenario("xff")];
@@ -283,6 +286,33 @@ describe("asking differently never turns FAIL into PASS", () => {
     expect(await ask("etcd-3.6", "--election-tick 3")).not.toContain("etcd#");
   });
 
+  slowTest("a module names that bug if its base has it", async () => {
+    const file = writeModule('if (input.kind === "restart") return set({ electionElapsed: 1 })');
+    const sample = async (base: string) =>
+      (await checkTasks(resolvePlan(edit("etcd-3.4", base, file), {}), ["random-search"], 0.1))
+        .screen;
+    expect(await sample("etcd-3.3")).toMatch(/^PASS .*its base's known safety bug, etcd#12134/);
+    expect(await sample("etcd-3.6")).not.toContain("etcd#");
+  });
+
+  // That proof says nothing about writes or step-downs, but it replaces these searches as a whole.
+  slowTest.for([
+    "etcd-3.4+prevote",
+    "etcd-3.5",
+    "etcd-3.6",
+    "etcd-3.7+no-tick-advance",
+    "etcd-3.7+no-check-quorum",
+    "raft-basic+prevote",
+  ])(
+    "%s passes the everyday faults that its proof of a stable leader replaces",
+    async (release) => {
+      const replaced = resolvePlan(release, {}).filter(isEverydayFault);
+      const { results } = await check(replaced, new Limits());
+      expect(results.map(({ property }) => property)).toContain("EventuallyCommitted");
+      expect(results.filter(({ verdict }) => verdict !== "holds")).toEqual([]);
+    },
+  );
+
   slowTest.for([stable, "EventuallyCommitted", "StepDowns:0"])(
     "a release by name gets the searches for %s that it gets by its rules",
     (name) => {
@@ -329,6 +359,20 @@ describe("asking differently never turns FAIL into PASS", () => {
         );
     },
   );
+
+  slowTest("a panic at a write that cannot be recorded is no pass", async ({ onTestFinished }) => {
+    const findings = [
+      leaveUnknown(eventuallyCommitted, { kind: "unrecordedWrite", invariant: "NoPanic" }),
+    ];
+    const run = vi.spyOn(progressSearch, "run").mockResolvedValue({ findings, searches: [] });
+    onTestFinished(() => run.mockRestore());
+    const file = writeModule('if (input.kind === "tick") return set({ electionElapsed: 0 })');
+    const decide = async (property: string) => {
+      const plan = resolvePlan(file, { scenario: healthy }, resolveProperties([property]));
+      return (await check(plan, new Limits())).verdict;
+    };
+    expect([await decide("NoPanic"), await decide("ElectionSafety")]).toEqual(["unknown", "pass"]);
+  });
 
   test("a release without such a rule does not pay for that search", () => {
     expect(resolvePlan("etcd-3.5.28", {}).map(({ id }) => id)).not.toContain("stale-reads");
