@@ -16,6 +16,7 @@ import type { VariantModuleTransitions } from "#model/cluster/variant-modules.ts
 import { asLogIndex, asTerm, noIndex, noNode, noTerm, type NodeId } from "#model/raft/ids.ts";
 import { stepWithoutOutput, withTimeoutDraws, type RaftStepResult } from "#model/raft/inputs.ts";
 import { lastIndex } from "#model/raft/log.ts";
+import { compactLog } from "#model/raft/membership.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { createNode, type PersistentState } from "#model/raft/restart.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
@@ -197,7 +198,12 @@ export function createModuleStart(
       );
       // This restart precedes the initial state, so no invariant would notice a loss of persistent state.
       const omitDrawn = (node: NodeState) => omit(node, ["timeout", "own"]);
-      const expected = { ...omitDrawn(results[0]!.node), ...pick(before, ["term", "vote", "log"]) };
+      const first = results[0]!.node;
+      // Compacting committed entries loses nothing.
+      const { last } = first.log.base;
+      const compacts = before.log.base.last < last && last <= Math.min(before.commit, first.commit);
+      const log = compacts ? compactLog(before.log, last) : before.log;
+      const expected = { ...omitDrawn(first), ...pick(before, ["term", "vote"]), log };
       if (
         results.some(
           ({ node, sent, panic }) =>
