@@ -25,6 +25,9 @@ import { specify } from "#test/support/specify.ts";
 import { describeAttempt, ignoreInput, type Edit } from "./edits.support.ts";
 import { ask, buildSmallSetup, createUntimedModel, limitStates } from "./untimed.support.ts";
 import * as modules from "#model/cluster/variant-modules.ts";
+import { slowTest } from "#test/support/suite.ts";
+import { findCase } from "#test/support/corpus.ts";
+import { resolveModelOptions } from "#checker/plan/options/setup.ts";
 
 const { time, election, campaign, stepDown } = edgeLabelFlags;
 const leader = { role: "leader" } as const;
@@ -186,6 +189,12 @@ test("terms must not grow forever if one is 0, and so cannot be renumbered", asy
     { preVote: false },
   );
   expect(await describeAttempt(() => prove(setup))).toBe("terms grow forever");
+});
+
+slowTest("logs must not grow forever if they are not renumbered", async () => {
+  const scenario = findCase("healthy-pair.json");
+  const setup = resolveModelOptions(findCase("noop-each-tick"), { scenario });
+  expect(await describeAttempt(() => prove(setup))).toBe("logs grow forever");
 });
 
 test("an invariant is checked in states that differ only in a node", async () => {
