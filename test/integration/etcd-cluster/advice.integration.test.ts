@@ -85,7 +85,7 @@ test("the advice on a hasty restart brings writes back, and keeps them", async (
   driver.start("kv2");
   await awaitWrite();
 
-  const advice = await awaitAdvice(/one member at a time.*Start kv3.*One more failure/);
+  const advice = await awaitAdvice(/one member at a time.*kv3 is still down.*One more failure/);
   const checkHealth = () => run(`${listCommands(advice)[0]} --command-timeout=3s`);
   await expect(checkHealth()).rejects.toThrow("unhealthy");
   driver.start("kv3");
