@@ -10,6 +10,9 @@ import { stepNode } from "#model/raft/step.ts";
 import type { ClusterState } from "#model/cluster/system.ts";
 import { isReductionApplicable } from "#model/reductions/applicability.ts";
 import { createCluster } from "#model/reductions/compose.ts";
+import { selectReductions } from "#model/reductions/registry.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { exploreStateSpace } from "#checker/core/explore/explore.ts";
 import { findViolations } from "#checker/core/judge/invariants.ts";
@@ -43,6 +46,7 @@ import {
 import {
   addReasons,
   claimViolation,
+  coversScope,
   hasReason,
   isViolated,
   markVacuous,
@@ -98,7 +102,7 @@ export async function searchClientWrite(
   // A partial graph cannot show that the property holds, so its many early states are left out.
   const starts = { settled, early: explored.frontier === 0 ? early : [], outlivesLeader: false };
   const first = await exploreWrites(search, starts, limits);
-  const [own, ...unsafe] = await concludeWrites(first, known);
+  const [own, ...unsafe] = await concludeWrites(first, known, limits);
   const outcome = { findings: [own, ...unsafe], searches: [first.size] };
   // The early states must not crowd out a violation that the settled ones show within the limit.
   const isCrowded = first.explored.stopReason === "states" && starts.early.length > 0;
@@ -110,7 +114,7 @@ export async function searchClientWrite(
     limits,
   );
   return {
-    findings: [...(await concludeWrites(second, own)), ...unsafe],
+    findings: [...(await concludeWrites(second, own, limits)), ...unsafe],
     searches: [first.size, second.size],
   };
 }
@@ -148,7 +152,9 @@ async function exploreWrites(
   const plain = withClientWrite(createCluster(setup), { ordersDeliveries, outlivesLeader });
   const cluster = withObservationFor(properties, plain);
   const writeEarly = createEarlyWriter(cluster);
-  const options = { properties, keepsGraph: true, exploresAll: true, limits };
+  const ignoresDown = selectReductions(setup).includes("down members");
+  const tests = ignoresDown ? properties.map(withoutDownMembers) : properties;
+  const options = { properties: tests, keepsGraph: true, exploresAll: true, limits };
 
   /** For each initial state, the state of `search` from which it comes. */
   const origins: number[] = [];
@@ -198,6 +204,25 @@ async function exploreWrites(
   return { setup, cluster, explored, invariants: properties, size, isServed, repeatFrom };
 }
 
+/**
+ * The reduction "down members" does not renumber the terms and indexes of a member that stays down, so
+ * they cannot be compared with those of the others. Such a comparison would report a false violation
+ * in the first state, and every check with such a member would have to pay for {@link searchExactly}.
+ */
+function withoutDownMembers(invariant: ClusterInvariant): ClusterInvariant {
+  const { kind, checkState } = invariant;
+  // A user's invariant may select members by their position.
+  if (kind === "user" || checkState === null) return invariant;
+  return {
+    ...invariant,
+    checkState: ({ localStates, shared }) =>
+      checkState({
+        localStates: localStates.filter(({ up, panic }) => up || panic !== null),
+        shared,
+      }),
+  };
+}
+
 /** Tests whether a change of leader can follow a settled start. */
 function mayLoseSettledLeader({ explored }: WriteSearch): boolean {
   const keepsLeader = flagStatesWhere(explored, ({ shared }) => !shared.write!.isLeaderLost);
@@ -210,6 +235,7 @@ function mayLoseSettledLeader({ explored }: WriteSearch): boolean {
 async function concludeWrites(
   writes: WriteSearch,
   finding: Finding,
+  limits: Limits,
 ): Promise<[Finding, ...Finding[]]> {
   const { explored, isServed } = writes;
   const reasons: Reason[] = explainIncompleteSearch(explored).filter(
@@ -218,7 +244,7 @@ async function concludeWrites(
   if (reasons.length === 0 && finding.verdict !== "unknown")
     reasons.push(...explainStoppedTime(writes));
   const pending = findStateAvoiding(writes, flagStatesWhere(explored, isServed));
-  const { unsafe, suspicions } = await listUnsafeWrites(writes);
+  const { unsafe, suspicions } = await listUnsafeWrites(writes, limits);
   reasons.unshift(...suspicions);
   if (pending !== null) {
     const concrete = await writes.repeatFrom(explored.pathTo(pending)[0]!);
@@ -230,7 +256,10 @@ async function concludeWrites(
 }
 
 /** Lists every invariant that a write violates, the most harmful first. */
-async function listUnsafeWrites({ invariants, explored, repeatFrom }: WriteSearch) {
+async function listUnsafeWrites(
+  { setup, invariants, explored, repeatFrom }: WriteSearch,
+  limits: Limits,
+) {
   const unsafe: Finding[] = [];
   const suspicions: Reason[] = [];
   for (const [i, invariant] of invariants.entries()) {
@@ -238,11 +267,31 @@ async function listUnsafeWrites({ invariants, explored, repeatFrom }: WriteSearc
     if (start === undefined) continue;
     const concrete = await repeatFrom(start);
     const trace = concrete && recordUnsafeWrite(concrete, invariant, i);
-    if (trace) unsafe.push(claimViolation(invariant, trace));
-    else if (!concrete || (concrete.explored.stopReason && !concrete.explored.violations[i]))
+    const finding = trace
+      ? claimViolation(invariant, trace)
+      : await searchExactly(setup, invariant, limits);
+    if (isViolated(finding)) unsafe.push(finding);
+    else if (!coversScope(finding))
       suspicions.push({ kind: "unrecordedWrite", invariant: invariant.name });
   }
   return { unsafe, suspicions };
+}
+
+/** The search below only settles a doubt, so it gets a few seconds. */
+const maxExactStates = 150_000;
+
+/**
+ * Decides an invariant whose first violation in the graph of writes is an artifact of the reductions for
+ * progress. A real violation may lie behind that one, so this uses the reductions that are sound for it.
+ */
+async function searchExactly(
+  setup: ModelSetup,
+  invariant: ClusterInvariant,
+  limits: Limits,
+): Promise<Finding> {
+  const task = { scope: { kind: "scenario" }, setup, properties: [invariant] } as const;
+  const { findings } = await invariantSearch.run(task, limits.withinStates(maxExactStates));
+  return findings[0]!;
 }
 
 /** Tests whether every fair execution ends with a lasting leader, if that needs no majority. */
@@ -272,10 +321,7 @@ function recordPendingWrite(
   );
 }
 
-/**
- * Records the violation of the invariant with this index. Returns null if the concrete execution has none, or
- * has it before the write, where it is the business of a check of safety.
- */
+/** Records the violation of the invariant with this index. Returns null if the concrete execution has none. */
 function recordUnsafeWrite(
   search: FinishedSearch,
   invariant: ClusterInvariant,
@@ -284,12 +330,11 @@ function recordUnsafeWrite(
   const states = search.explored.violations[index]?.path();
   // A member that panics may no longer be renumbered, and then keeps the numbers of its last step.
   const rest = states && concretizePath(search.cluster, states.slice(1), undefined, true);
-  if (!rest || rest.state.shared.write!.receiver === null) return null;
+  if (!rest) return null;
   const setup = { ...search.setup, searchConfig: withoutAbstraction(search.setup.searchConfig) };
   const cluster = createCluster(setup, stepNode);
   const path = repeatSteps(cluster, [...search.prefix!, ...rest.steps])!;
   const [found] = findViolations(withFullStateObservation(cluster), path, [invariant]);
-  const write = path.steps.findLastIndex(({ action }) => action.kind === "propose");
-  if (found === undefined || (found.claim.step ?? -1) < write) return null;
+  if (found === undefined) return null;
   return recordViolation({ setup, cluster, path }, found);
 }

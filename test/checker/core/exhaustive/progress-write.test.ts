@@ -1,0 +1,70 @@
+/** Tests that a violation of safety during the write of EventuallyCommitted prevents a PASS. */
+
+import { expect, test, vi } from "vitest";
+
+import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
+import { leaveUnknown } from "#checker/core/findings/finding.ts";
+import { checkPart, createScenario } from "#test/checker/variants/designs.support.ts";
+import { writeFile } from "#test/checker/variants/modules.support.ts";
+import { findCase } from "#test/support/corpus.ts";
+
+const part = { scenario: createScenario("xff"), property: "EventuallyCommitted" };
+
+async function listViolated(variant: string): Promise<string[]> {
+  const { results } = await checkPart(variant, part);
+  return results.filter(({ verdict }) => verdict === "violated").map(({ property }) => property);
+}
+
+/**
+ * Writes a module with an invariant that compares the leader's log with that of the member that is down.
+ * The search for progress renumbers only one of the two, so there the invariant seems to be violated at once.
+ */
+const writeComparingModule = (maxLastIndex: number): string =>
+  writeFile(`
+    export const variant = {
+      extends: "etcd-3.6",
+      step(node, input, rules, base) {
+        return base(node, { ...input, draws: input.draws.map((draw) => draw + 1) }, rules);
+      },
+      invariants: [{
+        name: "ExtendsOldLog",
+        description: "A leader has the old entries, and few others.",
+        checkState({ members }) {
+          const leader = members.find(({ up, role }) => up && role === "leader");
+          if (leader === undefined) return null;
+          if (leader.log.runs[0].term !== members[0].log.runs[0].term) return "the logs differ";
+          return leader.index > ${maxLastIndex} ? "the log is too long" : null;
+        },
+      }],
+    };`);
+
+test("a member that is down does not hide a violation during the write", async ({
+  onTestFinished,
+}) => {
+  const exactSearch = vi.spyOn(invariantSearch, "run");
+  onTestFinished(() => exactSearch.mockRestore());
+  expect(await listViolated(findCase("commit-ahead"))).toContain("StateMachineSafety");
+  expect(exactSearch).not.toHaveBeenCalled();
+});
+
+test("a false violation does not hide a real one of the same invariant", async () => {
+  // The new leader's empty entry has index 3, and the write has index 4.
+  expect(await listViolated(writeComparingModule(3))).toEqual(["ExtendsOldLog"]);
+});
+
+test("a false violation alone does not prevent a pass", async () => {
+  expect((await checkPart(writeComparingModule(100), part)).verdict).toBe("pass");
+});
+
+test("a violation that can be neither confirmed nor dismissed is no pass", async ({
+  onTestFinished,
+}) => {
+  const exactSearch = vi.spyOn(invariantSearch, "run").mockImplementation(({ properties }) => {
+    const findings = [leaveUnknown(properties[0]!, { kind: "searchStopped", limit: "states" })];
+    return Promise.resolve({ findings, searches: [] });
+  });
+  onTestFinished(() => exactSearch.mockRestore());
+  const { verdict, results } = await checkPart(writeComparingModule(100), part);
+  expect(verdict).toBe("unknown");
+  expect(results[0]!.reason).toContain("a write seems to violate ExtendsOldLog");
+});
