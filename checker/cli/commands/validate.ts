@@ -77,7 +77,7 @@ export async function runValidateLogsCommand(
 ): Promise<number> {
   const startSearches = startCommandClock(options);
   const { classifyFiles } = await import("#checker/jepsen/client-files.ts");
-  const { parseMemberAlias } = await import("#traces/logs/parse/members.ts");
+  const { parseMemberAlias } = await import("#traces/logs/parse/member-names.ts");
   const { notText } = await import("#traces/logs/files/lines.ts");
   const { noEtcdLine, readHistoryFromFiles } = await import("#traces/logs/parse/read-logs.ts");
   const { countLinesToValidate, validateLogs } =

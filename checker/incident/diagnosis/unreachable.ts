@@ -34,11 +34,14 @@ const listReports = memoizeByObject((logs: LogAnalysis): BrokenLink[] => {
   const outgoing = failures.flatMap(({ peer, ...rest }) =>
     peer !== null && logs.memberIds.includes(peer) ? { ...rest, peer } : [],
   );
-  const urls = logs.serverEvents("memberMap").flatMap(({ line }) => line.event.names);
+  const urls = logs
+    .serverEvents("memberMap")
+    .flatMap(({ line }) => line.event.entries)
+    .filter((entry) => entry.kind === "idAndUrl");
   const listMembersOnHost = (host: string | null) =>
     uniq([
       ...outgoing.filter((report) => host !== null && report.host === host).map(({ peer }) => peer),
-      ...urls.filter(({ name }) => name.includes(`//${host}:`)).map(({ id }) => id),
+      ...urls.filter(({ url }) => url.includes(`//${host}:`)).map(({ id }) => id),
     ]);
   // A rejected connection names only a host, on which clients may run too. It is taken for a peer's
   // only if it recurs, as a peer's attempts do, and if no later line gives another reason.

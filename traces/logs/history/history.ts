@@ -5,6 +5,7 @@
 
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import type { SourceLocation } from "#traces/logs/findings.ts";
+import type { MemberId, MemberName, PeerUrl } from "./identifiers.ts";
 import type { ConnectionFailure } from "./known-errors.ts";
 
 /**
@@ -168,8 +169,8 @@ export type ServerLogEvent =
     }
   /** A peer is too far behind for the leader's log. `isSent` is true once it has the snapshot. */
   | { readonly kind: "snapshot"; readonly peer: string; readonly isSent: boolean }
-  /** Maps IDs to names, IDs to peer URLs, or peer URLs to names. */
-  | { readonly kind: "memberMap"; readonly names: readonly MemberAlias[] }
+  /** The line lists one or more members. */
+  | { readonly kind: "memberMap"; readonly entries: readonly MemberListEntry[] }
   /** A member was removed from the cluster. `member` is null for the member that logged the line. */
   | { readonly kind: "removed"; readonly member: string | null }
   /** For the `durationMs` before this line, the member waited for its disk or sent no heartbeat. */
@@ -183,6 +184,16 @@ export type ServerLogEvent =
   /** An error that terminates the process, as it was logged. */
   | { readonly kind: "panic"; readonly message: string };
 
+/** Two identifiers that a line gives for the same member. */
+export type MemberListEntry =
+  /** From `added member 4bc7141c11bf71da [http://10.0.0.1:2380] to cluster …`. */
+  | { readonly kind: "idAndUrl"; readonly id: MemberId; readonly url: PeerUrl }
+  /** From `initial cluster = infra1=http://10.0.0.1:2380,…`. */
+  | { readonly kind: "nameAndUrl"; readonly name: MemberName; readonly url: PeerUrl }
+  /** From a line that a user has added, such as `infra1: 4bc7141c11bf71da`. */
+  | { readonly kind: "idAndName"; readonly id: MemberId; readonly name: MemberName };
+
+/** A name for the member with a hexadecimal ID, as in `--member infra1=4bc7141c11bf71da`. */
 export interface MemberAlias {
   readonly id: string;
   readonly name: string;

@@ -18,7 +18,8 @@ import {
 } from "#traces/logs/history/membership.ts";
 import type { ParsedLogFile } from "./record.ts";
 import { isOwnDocument, isOwnTrace, parseLogFiles } from "./log-file.ts";
-import { assignMemberNames, groupLogRecordsByMember, listLoggedAliases } from "./members.ts";
+import { assignMemberNames } from "./member-names.ts";
+import { groupLogRecordsByMember } from "./members.ts";
 import { notText } from "#traces/logs/files/lines.ts";
 import { mergeMemberLogFiles } from "./processes.ts";
 import { assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
@@ -161,10 +162,7 @@ function buildHistory(logs: readonly ParsedLogFile[], options: LogReadOptions): 
   const writers = allMemberLogs.flatMap(({ id, records }) => records.map(() => id));
   const ids = new Set(sortByFrequency(writers).slice(0, maxMembers));
   const memberLogs = allMemberLogs.filter(({ id }) => ids.has(id));
-  const names = assignMemberNames(memberLogs, [
-    ...listLoggedAliases(unattributed),
-    ...(options.members ?? []),
-  ]);
+  const names = assignMemberNames(memberLogs, unattributed, options.members ?? []);
   const warn = (file: string, message: string): void => {
     for (const { report } of logs) if (report.file === file) report.warnings.push(message);
   };

@@ -3,7 +3,7 @@
 import { escapeRegExp, isPrimitive, isString, mapValues, pickBy } from "es-toolkit";
 
 import type {
-  MemberAlias,
+  MemberListEntry,
   ServerLogEvent,
   LoggedServerSettings,
 } from "#traces/logs/history/history.ts";
@@ -64,7 +64,8 @@ const timerEvent =
   ({ duration = "" }) => ({ kind: "setting", settings: { [name]: parseGoDurationMs(duration) } });
 const memberUrlsEvent: EventFactory = ({ peer: id, urls = "" }) => {
   const list = urls.replace(/^\[|\]$/g, "").split(" ");
-  return { kind: "memberMap", names: id === undefined ? [] : list.map((name) => ({ id, name })) };
+  if (id === undefined) return { kind: "memberMap", entries: [] };
+  return { kind: "memberMap", entries: list.map((url) => ({ kind: "idAndUrl", id, url })) };
 };
 
 const snapshotEvent =
@@ -166,7 +167,7 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
     pattern`^added member ${peerIdGroup} \[(?<urls>[^\]]*)\] to cluster`,
   ],
   [
-    ({ list = "" }) => ({ kind: "memberMap", names: parseInitialCluster(list) }),
+    ({ list = "" }) => ({ kind: "memberMap", entries: parseInitialCluster(list) }),
     /^initial cluster = (?<list>.*)/,
   ],
   [timerEvent("heartbeatMs"), /^heartbeat = (?<duration>\S+)/],
@@ -213,7 +214,10 @@ const eventTable: readonly (readonly [EventFactory, ...(readonly (string | RegEx
   // Users who paste logs often list each member's name and ID above them, in lines such as `mn-0:
   // 4bc7141c11bf71da`.
   [
-    ({ name = "", peer: id = "" }) => ({ kind: "memberMap", names: [{ name, id }] }),
+    ({ name = "", peer: id = "" }) => ({
+      kind: "memberMap",
+      entries: [{ kind: "idAndName", id, name }],
+    }),
     /^(?<name>[A-Za-z][\w.-]*): (?<peer>[0-9a-f]{12,16})$/,
   ],
 ];
@@ -321,10 +325,10 @@ function extractValues(fields: StructuredLogFields): LineValues {
 }
 
 /** Parses the names and peer URLs of `--initial-cluster`. */
-const parseInitialCluster = (list: string): readonly MemberAlias[] =>
+const parseInitialCluster = (list: string): readonly MemberListEntry[] =>
   list.split(",").flatMap((entry) => {
     const [, name, url] = /^([^=\s]+)=(https?:.+)$/.exec(entry.trim()) ?? [];
-    return name === undefined || url === undefined ? [] : [{ id: url, name }];
+    return name === undefined || url === undefined ? [] : [{ kind: "nameAndUrl", name, url }];
   });
 
 /** Parses the events of a startup line. */
@@ -339,11 +343,11 @@ function parseStartupEvents(message: string, fields: StructuredLogFields): Serve
     ? parseArguments(args.filter(isString))
     : mapValues(pickBy(fields, isPrimitive), String);
   const { name, "etcd-version": version, "initial-cluster": cluster = "" } = options;
-  const names = parseInitialCluster(cluster);
+  const entries = parseInitialCluster(cluster);
   const events: ServerLogEvent[] = [];
   if (version !== undefined) events.push({ kind: "version", version });
   if (name !== undefined) events.push({ kind: "name", name });
-  if (names.length > 0) events.push({ kind: "memberMap", names });
+  if (entries.length > 0) events.push({ kind: "memberMap", entries });
   return [...events, { kind: "setting", settings: parseSettings(options) }];
 }
 
