@@ -2,7 +2,7 @@
 
 import { compact, difference, intersection, uniq, uniqBy } from "es-toolkit";
 
-import { isSampledScope } from "#checker/core/findings/method.ts";
+import { isSampledScope } from "#checker/methods/scopes.ts";
 import {
   countSearchedStates,
   findVerdict,

@@ -2,7 +2,7 @@
 
 import { compact, partition, uniq, uniqBy } from "es-toolkit";
 
-import { isSampledScope } from "#checker/core/findings/method.ts";
+import { isSampledScope } from "#checker/methods/scopes.ts";
 import {
   findStopReason,
   isLeftToFullCheck,

@@ -44,7 +44,7 @@ import {
   type Method,
   type MethodOutcome,
   type Announce,
-  type Task,
+  type ScenarioScope,
 } from "#checker/core/findings/method.ts";
 import {
   withInvariantReductions,
@@ -57,7 +57,7 @@ import { recordViolation } from "#checker/core/exhaustive/traces/progress-trace.
 import { describeReason, type Reason } from "#checker/core/findings/reasons.ts";
 import type { InvariantViolation } from "#checker/core/explore/search.ts";
 
-export const invariantSearch: Method<ClusterInvariant> = {
+export const invariantSearch: Method<ClusterInvariant, ScenarioScope> = {
   name: "exact-invariants",
   kind: "exhaustive",
   scopes: ["scenario"],
@@ -68,7 +68,7 @@ export const invariantSearch: Method<ClusterInvariant> = {
     selectProperties(task, "safety"),
     selectProperties(task, "reads"),
     ...selectProperties(task, "counter").map((invariant) => [invariant]),
-    isLarge(task) ? [] : selectProperties(task, "user"),
+    task.scope.isLarge ? [] : selectProperties(task, "user"),
   ],
 
   run({ setup, properties }, limits, announce) {
@@ -82,8 +82,6 @@ export const invariantSearch: Method<ClusterInvariant> = {
   },
 };
 
-const isLarge = ({ scope }: Task): boolean => scope.kind === "scenario" && scope.isLarge === true;
-
 /** The search below is part of a quick check, so it gets a few seconds. */
 const maxReducedStates = 30_000;
 
@@ -92,10 +90,10 @@ const maxReducedStates = 30_000;
  * some orders of steps are left out, so it never shows that one holds. A state that seems to violate one
  * counts only if its concrete path does. Otherwise the search is repeated on real states.
  */
-export const reducedInvariantSearch: Method<ClusterInvariant> = {
+export const reducedInvariantSearch: Method<ClusterInvariant, ScenarioScope> = {
   ...invariantSearch,
   kind: "sample",
-  plan: (task) => [isLarge(task) ? selectProperties(task, "user") : []],
+  plan: (task) => [task.scope.isLarge ? selectProperties(task, "user") : []],
 
   async run({ setup, properties }, limits, announce) {
     const { findings, searches } = await searchWithModuleSafeguards(setup, (model) =>

@@ -1,0 +1,96 @@
+/**
+ * Defines the sets of executions that the methods outside the core can examine.
+ *
+ * The core knows one scope: all executions of a scenario. But "ElectionSafety holds" can also be said
+ * of any network, and "no violation was found" of a million random steps. A task names its scope, each
+ * method lists the kinds of scope that it accepts, and the report prints the scope as the verdict's bounds.
+ */
+
+import type { BudgetName } from "#model/cluster/budgets.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import type { ScenarioScope, Task } from "#checker/core/findings/method.ts";
+import type { Property } from "#checker/core/properties/properties.ts";
+
+export type AnyScope =
+  | ScenarioScope
+  | AnyStateScope
+  | AnyNetworkScope
+  | LatencyScope
+  | SampleScope
+  | StartsScope
+  | TraceScope;
+
+/** A task in any of these scopes. */
+export type AnyTask = Task<Property, AnyScope>;
+
+/** Selects a set of random executions. */
+export interface Sampling {
+  readonly seed: number;
+  /** The election timeouts to try, in ticks. */
+  readonly electionTicks: readonly number[];
+  /** The size of each sample, as a fraction of its usual size. */
+  readonly effort: number;
+  /**
+   * The fraction of the sample, at its end, that runs under load: a leader's window of unacknowledged
+   * appends fills up, and members apply committed entries late.
+   */
+  readonly loadShare?: number;
+  /** Whether the executions keep the bounds of the task's network on skew and delay. */
+  readonly isTimed?: boolean;
+  /** Whether new leaders often transfer the leadership at once. */
+  readonly handsOver?: boolean;
+  /** The budgets that the user has set to 0. */
+  readonly excluded?: readonly BudgetName[];
+}
+
+/** The executions from any state that has the size, timing and network of the task's `setup`. */
+interface AnyStateScope {
+  readonly kind: "anyState";
+}
+
+/**
+ * The executions in which no log exceeds `maxEntries` entries, on any network and with any number of
+ * faults. The task's `setup` is the model in which counterexamples are recorded.
+ */
+export interface AnyNetworkScope extends Sampling {
+  readonly kind: "anyNetwork";
+  readonly maxEntries: number;
+  /** The number of states at which the proof gives up. */
+  readonly maxProofStates?: number;
+}
+
+/** Random executions of the task's `setup`, with no further fault. They yield estimates of time. */
+export interface LatencyScope extends Pick<Sampling, "seed" | "effort"> {
+  readonly kind: "latency";
+  /** The mean one-way latency of a message. */
+  readonly latencyMs: number;
+}
+
+/** Random executions with random faults. Nothing can be shown to hold in this scope. */
+export interface SampleScope extends Sampling {
+  readonly kind: "sample";
+  /** The numbers of members to try. */
+  readonly sizes: readonly number[];
+  /** Whether the faults stop, and the cluster then tries to recover. */
+  readonly stopsFaults?: true;
+}
+
+/** All executions without faults from some generated initial states, with the timing of `setup`. */
+export interface StartsScope extends Pick<Sampling, "seed" | "effort" | "excluded"> {
+  readonly kind: "starts";
+  /** The most promising initial states, or all others. Default: both. */
+  readonly part?: "first" | "rest";
+}
+
+/** The one execution that takes the actions of a finite counterexample, which any variant may have made. */
+export interface TraceScope {
+  readonly kind: "trace";
+  readonly trace: Trace;
+}
+
+/** Tests whether a scope is only a random selection, in which a property can be refuted at most. */
+export const isSampledScope = ({ kind }: { readonly kind: string }): boolean =>
+  kind === "sample" || kind === "starts";
+
+export const stopsFaults = ({ scope }: AnyTask): boolean =>
+  scope.kind === "sample" && scope.stopsFaults === true;
