@@ -5,9 +5,21 @@ import { maxBy, sortBy } from "es-toolkit";
 import { quorumSize } from "#model/raft/quorum.ts";
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
 import type { LoggedLeaderClaim } from "#traces/logs/history/member-summary.ts";
-import { createVoterLookup } from "#traces/logs/history/membership.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import { findLogEndMs, findSuccessor, listMembers, type LogEvidence } from "./lifecycle.ts";
+import {
+  findLogEndMs,
+  findRemoval,
+  findSuccessor,
+  listMembers,
+  type LogEvidence,
+} from "./lifecycle.ts";
+import {
+  createRemovalTest,
+  ignoreVotersOfWipedMembers,
+  nameVotersThatFailedEarly,
+  restrictEvidence,
+  type RemovalTest,
+} from "./voters.ts";
 
 /** The members that end in one lineage. */
 interface FinalGroup {
@@ -25,6 +37,7 @@ export interface FinalGroups {
   readonly groups: readonly FinalGroup[];
   /** The oldest lineage that still has a leader, or else that of the last line. */
   readonly mainLineage: number;
+  readonly isAfterRemoval: RemovalTest;
 }
 
 /** Tests whether a log begins after a repair, and shows neither the member's data nor its leader. */
@@ -68,8 +81,44 @@ function findLeaderOfGroup(members: readonly string[], divergedMs: number, logs:
   return { isLed, isFiltered, claim: isLed ? claim : undefined };
 }
 
-/** Sets aside the elections that other lineages held beside the main one. */
+/** Sets aside the elections that other lineages, or removed members, held beside the main cluster. */
 export function followMainLineage(logs: LogEvidence): LogEvidence & FinalGroups {
+  const isAfterRemoval = createRemovalTest(logs);
+  const { groups, mainLineage, isMain = () => true } = divideByLineage(logs);
+  const keeps = (line: HistoryEvent) => isMain(line) && !isAfterRemoval(line);
+  const kept = logs.order.all.every(keeps) ? logs : restrictEvidence(logs, keeps);
+  return {
+    ...nameVotersThatFailedEarly(ignoreVotersOfWipedMembers(kept, keeps)),
+    groups: groups.length > 0 ? groups : divideByRemoval(logs, mainLineage, isAfterRemoval),
+    mainLineage,
+    isAfterRemoval,
+  };
+}
+
+function divideByRemoval(logs: LogEvidence, lineage: number, isAfterRemoval: RemovalTest) {
+  const elections = [...logs.summaries.values()].flatMap(({ claims, member }) =>
+    claims.slice(-1).filter(({ leader, event }) => leader === member.id && isAfterRemoval(event)),
+  );
+  const strays = elections.map(({ leader, event }) => ({
+    lineage,
+    members: [leader],
+    ...findLeaderOfGroup([leader], event.timeMs, logs),
+  }));
+  const members = [...logs.summaries.keys()].filter(
+    (id) => !elections.some(({ leader }) => leader === id),
+  );
+  if (members.length === 0 || !strays.some(({ isLed }) => isLed)) return [];
+  return [
+    {
+      lineage,
+      members,
+      ...findLeaderOfGroup(members, findRemoval(elections[0]!.leader, logs)!.timeMs, logs),
+    },
+    ...strays,
+  ];
+}
+
+function divideByLineage(logs: LogEvidence) {
   const { lineageOf, periods, order, summaries } = logs;
   // If a rebuilt cluster hears from a member whose log ended before, that member's data is unknown.
   const outlivesLog = (id: string): boolean =>
@@ -90,7 +139,7 @@ export function followMainLineage(logs: LogEvidence): LogEvidence & FinalGroups 
     [([id]) => findStartMs(id)],
   );
   const [latest = 0] = byLineage.at(-1) ?? [];
-  if (byLineage.length < 2) return { ...logs, groups: [], mainLineage: latest };
+  if (byLineage.length < 2) return { groups: [], mainLineage: latest };
   const groups = byLineage.map(([lineage, members]) => ({
     lineage,
     members,
@@ -102,17 +151,9 @@ export function followMainLineage(logs: LogEvidence): LogEvidence & FinalGroups 
   const followsMain = (id: string) =>
     main?.claim && summaries.get(id)!.claims.at(-1)?.leader === main.claim.leader;
   if (ids.some((id) => lineageOf(id) !== mainLineage && followsMain(id)))
-    return { ...logs, groups, mainLineage };
+    return { groups, mainLineage };
   const startMs = findStartMs(mainLineage);
   const isMain = ({ member, position, timeMs }: HistoryEvent): boolean =>
     timeMs < startMs || lineageOf(member.id, position) === mainLineage;
-  return {
-    ...logs,
-    groups,
-    mainLineage,
-    claims: logs.claims.filter(({ event }) => isMain(event)),
-    electionEvents: logs.electionEvents.filter(({ event }) => isMain(event)),
-    leaderless: logs.leaderless.filter(({ first }) => isMain(first)),
-    listVoters: createVoterLookup(logs.history.members, order.all.filter(isMain)),
-  };
+  return { groups, mainLineage, isMain };
 }

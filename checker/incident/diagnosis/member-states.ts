@@ -40,8 +40,7 @@ export function findLastStates(logs: LogAnalysis): Map<string, LastState> {
   const voters = logs.listVoters(Infinity) ?? logs.history.absent.map(({ id }) => id);
   const states = new Map<string, LastState>();
   for (const id of new Set([...logs.summaries.keys(), ...voters])) {
-    const isInOtherLineage = logs.summaries.has(id) && logs.lineageOf(id) !== logs.mainLineage;
-    if (findSuccessor(id, logs) ?? (!isInOtherLineage && findRemoval(id, logs))) continue;
+    if (hasLeftCluster(id, logs)) continue;
     const state =
       findRestart(id, logs) ??
       findBrokenLink(id, logs) ??
@@ -62,6 +61,14 @@ export function findLastStates(logs: LogAnalysis): Map<string, LastState> {
     else if (twins.length > 0) states.delete(id);
   }
   return states;
+}
+
+/** Tests whether a member was removed, or goes on under the ID that a new history gave it. */
+export function hasLeftCluster(id: string, logs: LogAnalysis): boolean {
+  if (findSuccessor(id, logs) !== undefined) return true;
+  // A member that the main cluster has removed may still serve the history that it kept.
+  const isInOtherLineage = logs.summaries.has(id) && logs.lineageOf(id) !== logs.mainLineage;
+  return !isInOtherLineage && findRemoval(id, logs) !== undefined;
 }
 
 const findRestart = (id: string, logs: LogAnalysis): LastState | null =>

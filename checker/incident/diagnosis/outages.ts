@@ -33,7 +33,11 @@ export const listReportedOutages = (whole: LogAnalysis): Outage[] =>
     // The real timeout may be longer than its guess, so a short stall then needs a member that noticed it.
     const isGuessed = cause.sign === "stall" && logs.getTimers(outage).alternatives !== undefined;
     if (isGuessed && !outage.witnesses[0] && length.durationMs < logs.maxTimeoutMs) return [];
-    const maxDurationMs = showsWholeOutage(outage, cause.kind, logs) ? length.maxDurationMs : null;
+    // A step-down is dated back by the election timeout, so a guess at that gives no upper bound.
+    const isDatedByGuess =
+      cause.kind === "leaderLostQuorum" && logs.getTimers(outage).alternatives !== undefined;
+    const isBounded = !isDatedByGuess && showsWholeOutage(outage, cause.kind, logs);
+    const maxDurationMs = isBounded ? length.maxDurationMs : null;
     const phases = listPhases(cause, context);
     return { ...outage, ...length, maxDurationMs, events: context.events, cause, phases };
   });

@@ -1,0 +1,104 @@
+/**
+ * Decides whose lines describe the cluster, and who its voters are. The logs' own lists of voters
+ * mislead in three cases, each of which has a function here.
+ */
+
+import { difference } from "es-toolkit";
+
+import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
+import { isIntervalOngoing } from "#traces/logs/history/intervals.ts";
+import { hadData } from "#traces/logs/history/lineages.ts";
+import { createVoterLookup, hasId } from "#traces/logs/history/membership.ts";
+import { findRemoval, type LogEvidence } from "./lifecycle.ts";
+
+/** Tests whether a process that wrote a line began after its member had been removed. */
+export type RemovalTest = (line: HistoryEvent) => boolean;
+
+/**
+ * Case 1: a removed member that is started again. Its peers ignore it, so it has no leader, or it
+ * elects itself. Neither is an outage of the cluster that it has left.
+ */
+export function createRemovalTest(logs: LogEvidence): RemovalTest {
+  const removals = new Map<string, { lineage: number; firstProcess: number }>();
+  for (const [id, { events, member }] of logs.summaries) {
+    const removal = findRemoval(id, logs);
+    if (removal === undefined) continue;
+    const firstProcess = events.find(
+      ({ line, timeMs }, i) =>
+        timeMs > removal.timeMs &&
+        line.process !== events[i - 1]?.line.process &&
+        member.processes[line.process]!.begins,
+    )?.line.process;
+    const lineage = logs.lineageOf(removal.member.id, removal.position);
+    if (firstProcess !== undefined) removals.set(id, { lineage, firstProcess });
+  }
+  return ({ member, line, position }) => {
+    const removal = removals.get(member.id);
+    if (removal === undefined || line.process < removal.firstProcess) return false;
+    // A restored snapshot can give the same ID to a member of a new cluster.
+    return logs.lineageOf(member.id, position) === removal.lineage;
+  };
+}
+
+/** Returns the evidence without the leaders, elections and voters that `keeps` rejects. */
+export function restrictEvidence(
+  logs: LogEvidence,
+  keeps: (line: HistoryEvent) => boolean,
+): LogEvidence {
+  return {
+    ...logs,
+    claims: logs.claims.filter(({ event }) => keeps(event)),
+    electionEvents: logs.electionEvents.filter(({ event }) => keeps(event)),
+    leaderless: logs.leaderless.filter(({ first }) => keeps(first)),
+    listVoters: createVoterLookup(logs.history.members, logs.order.all.filter(keeps)),
+  };
+}
+
+/**
+ * Case 2: a member that comes back empty, and exits because its log is lost. It first logs the voters
+ * of its --initial-cluster option, which the cluster may long have outgrown:
+ *
+ *     cp1 switched to configuration voters=(cp1)
+ *     tocommit(61) is out of range [lastIndex(1)]. Was the raft log corrupted, truncated, or lost?
+ *
+ * The voters are then taken from the other lines, if those list any.
+ */
+export function ignoreVotersOfWipedMembers(
+  logs: LogEvidence,
+  keeps: (line: HistoryEvent) => boolean,
+): LogEvidence {
+  const wipedProcesses = logs.raftEvents("commitOutOfRange").filter(({ member, position }) => {
+    const period = logs.periods.findLast(
+      ({ first }) => first.member === member && first.position <= position,
+    );
+    return period?.data === "empty" && hadData(period);
+  });
+  if (wipedProcesses.length === 0) return logs;
+  const isWiped = ({ member, line }: HistoryEvent) =>
+    wipedProcesses.some((exit) => exit.member === member && exit.line.process === line.process);
+  const lines = logs.order.all.filter((line) => keeps(line) && !isWiped(line));
+  const listVoters = createVoterLookup(logs.history.members, lines);
+  return { ...logs, listVoters: (timeMs) => listVoters(timeMs) ?? logs.listVoters(timeMs) };
+}
+
+/**
+ * Case 3: members that fail before they log their ID. Their logs are known by name, such as cp2 and
+ * cp3, while their peers know them by ID, such as 81cd… and eabe…. If there are as many such logs as
+ * voters without a log, they are the same members, although no line says which is which. The voters
+ * are then listed by name, so that their failures count against the quorum.
+ */
+export function nameVotersThatFailedEarly(logs: LogEvidence): LogEvidence {
+  const names = logs.history.members.filter((member) => !hasId(member)).map(({ id }) => id);
+  const ids = logs.history.absent.map(({ id }) => id);
+  const hasFailed = (name: string) =>
+    logs.downtimes.some(
+      (down) => down.member === name && down.exit === "crashed" && isIntervalOngoing(down),
+    );
+  if (names.length === 0 || names.length !== ids.length || !names.every(hasFailed)) return logs;
+  function listVoters(timeMs: number) {
+    const voters = logs.listVoters(timeMs);
+    if (voters === null || !ids.every((id) => voters.includes(id))) return voters;
+    return [...difference(voters, ids), ...names];
+  }
+  return { ...logs, listVoters };
+}
