@@ -1,8 +1,7 @@
-import assert from "node:assert/strict";
 import { posix } from "node:path";
 
 import { sumBy } from "es-toolkit";
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { readDocument } from "#test/documents/markdown.ts";
 import { checkModel } from "#checker/core/check.ts";
@@ -20,10 +19,10 @@ test("the tour loads the core and nothing above it, in at most 27,000 lines", ()
   const files = new Set(["checker/examples/tour.ts"]);
   for (const path of files)
     for (const imported of listImports(path, readDocument(path))) files.add(imported);
-  assert.ok(files.has("model/raft/step.ts"));
-  for (const path of files) assert.doesNotMatch(path, /^checker\/(?!core|reports|examples)/);
+  expect(files.has("model/raft/step.ts")).toBe(true);
+  for (const path of files) expect(path).not.toMatch(/^checker\/(?!core|reports|examples)/);
   const lines = sumBy([...files], (path) => readDocument(path).split("\n").length - 1);
-  assert.ok(lines <= 27_000, `${files.size} files have ${lines} lines`);
+  expect(lines, `${files.size} files have ${lines} lines`).toBeLessThanOrEqual(27_000);
 });
 
 async function listVerdicts(variant: string, names: string[], limits?: Limits) {
@@ -37,12 +36,12 @@ async function listVerdicts(variant: string, names: string[], limits?: Limits) {
 }
 
 test("the core refutes a write by a livelock, although nobody asked for a stable leader", async () => {
-  assert.deepEqual(await listVerdicts("etcd-3.4", ["EventuallyCommitted"]), ["violated"]);
+  expect(await listVerdicts("etcd-3.4", ["EventuallyCommitted"])).toStrictEqual(["violated"]);
 });
 
 test("the core says that a property holds only after a complete search", async () => {
   const names = ["ElectionSafety", "ElectionRounds:1"];
-  assert.deepEqual(await listVerdicts("etcd-3.5", names), ["holds", "holds"]);
+  expect(await listVerdicts("etcd-3.5", names)).toStrictEqual(["holds", "holds"]);
   const limits = new Limits({ maxStates: 20 });
-  assert.deepEqual(await listVerdicts("etcd-3.5", names, limits), ["unknown", "unknown"]);
+  expect(await listVerdicts("etcd-3.5", names, limits)).toStrictEqual(["unknown", "unknown"]);
 });

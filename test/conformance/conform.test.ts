@@ -1,11 +1,10 @@
 /** Checks the model against recorded executions of etcd's Raft library, and tests the replay. */
 
-import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { test, type TestContext } from "vitest";
+import { expect, test, type TestContext } from "vitest";
 
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { findRecordingFiles, readRecordedTraces } from "./recording.ts";
@@ -25,7 +24,7 @@ function replayText(context: TestContext, text: string): ReturnType<typeof repla
 function editSample(line: number, from: string, to: string): string {
   const lines = sample.split("\n");
   const before = lines[line - 1]!;
-  assert.ok(before.includes(from), `line ${line} of the sample does not contain ${from}`);
+  expect(before, `line ${line} of the sample does not contain ${from}`).toContain(from);
   return lines.with(line - 1, before.replace(from, to)).join("\n");
 }
 
@@ -34,19 +33,21 @@ test("the model agrees with the first trace of each version, with and without Pr
   const files = findRecordingFiles(resolveFixture("recordings")).filter((file) =>
     /cq1-pv\d-et5/.test(file),
   );
-  assert.equal(files.length, 8);
+  expect(files).toHaveLength(8);
   for (const file of files) {
     const [first] = readRecordedTraces(file);
-    assert.equal(replayTrace(first!), null);
+    expect(replayTrace(first!)).toBeNull();
   }
 });
 
 test("the model agrees with the hand-written schedules of membership changes and snapshots", () => {
-  assert.deepEqual(replayRecordingFiles([resolveFixture("hand-written.jsonl.gz")]).differences, []);
+  expect(replayRecordingFiles([resolveFixture("hand-written.jsonl.gz")]).differences).toStrictEqual(
+    [],
+  );
 });
 
 test("accepts the sample recording", (context) => {
-  assert.deepEqual(replayText(context, sample), { traces: 2, actions: 26, differences: [] });
+  expect(replayText(context, sample)).toStrictEqual({ traces: 2, actions: 26, differences: [] });
 });
 
 /**
@@ -108,15 +109,15 @@ const edits: readonly (readonly [string, number, string, string, string])[] = [
 for (const [description, line, from, to, expected] of edits) {
   test(`reports exactly one difference after changing ${description}`, (context) => {
     const { differences } = replayText(context, editSample(line, from, to));
-    assert.equal(differences.length, 1, differences.join("\n"));
-    assert.match(differences[0]!, new RegExp(`3\\.1\\.4.* step ${line - 1} `));
-    assert.ok(differences[0]!.includes(`: ${expected}`), differences[0]);
+    expect(differences, differences.join("\n")).toHaveLength(1);
+    expect(differences[0]!).toMatch(new RegExp(`3\\.1\\.4.* step ${line - 1} `));
+    expect(differences[0]!, differences[0]).toContain(`: ${expected}`);
   });
 }
 
 test("reports a missing line as a difference", (context) => {
   const { differences } = replayText(context, sample.split("\n").toSpliced(2, 1).join("\n"));
-  assert.match(differences.join(), /step 3 tick at 1: step differs \(recorded 3, computed 2\)$/);
+  expect(differences.join()).toMatch(/step 3 tick at 1: step differs \(recorded 3, computed 2\)$/);
 });
 
 const withoutHeader = sample.split("\n").slice(1).join("\n");
@@ -134,10 +135,10 @@ const invalidInputs: readonly (readonly [string, string, RegExp])[] = [
 
 for (const [description, text, expected] of invalidInputs) {
   test(`rejects ${description}`, (context) => {
-    assert.throws(() => replayText(context, text), expected);
+    expect(() => replayText(context, text)).toThrow(expected);
   });
 }
 
 test("rejects a directory without recordings", (context) => {
-  assert.throws(() => findRecordingFiles(createTempDirectory(context)), /no recording found/);
+  expect(() => findRecordingFiles(createTempDirectory(context))).toThrow(/no recording found/);
 });

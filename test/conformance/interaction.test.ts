@@ -1,8 +1,6 @@
 /** Tests interaction.ts, which runs the interaction tests of etcd-io/raft on the model. */
 
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { etcd3_4RaftRules, etcd3_6RaftRules } from "#model/cluster/variants.ts";
 import { runInteractionTest } from "./interaction.ts";
@@ -53,9 +51,8 @@ test("in etcd 3.6 and later, sending a snapshot advances the follower's next ind
     [etcd3_6RaftRules, 7, 6],
     [etcd3_4RaftRules, 6, 7],
   ] as const) {
-    assert.equal(runInteractionTest(createSnapshotTest(next), version).difference, null);
-    assert.match(
-      runInteractionTest(createSnapshotTest(wrongNext), version).difference ?? "",
+    expect(runInteractionTest(createSnapshotTest(next), version).difference).toBeNull();
+    expect(runInteractionTest(createSnapshotTest(wrongNext), version).difference ?? "").toMatch(
       /StateSnapshot match=0 next=\d/,
     );
   }

@@ -3,11 +3,9 @@
  * term, and one sequence of committed entries that only grows.
  */
 
-import assert from "node:assert/strict";
-
 import { range } from "es-toolkit";
 import fc from "fast-check";
-import { test, type TestContext } from "vitest";
+import { expect, test, type TestContext } from "vitest";
 
 import { resolveModelOptions } from "#checker/plan/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
@@ -40,12 +38,12 @@ function record(
   { id, role, term, log, commit }: NodeState,
 ): void {
   if (role === "leader") {
-    assert.equal(leadersByTerm.get(term) ?? id, id, `term ${term} has two leaders`);
+    expect(leadersByTerm.get(term) ?? id, `term ${term} has two leaders`).toBe(id);
     leadersByTerm.set(term, id);
   }
   for (const i of range(commit)) {
     const entryTerm = termAt(log, asLogIndex(i + 1));
-    assert.equal((committedTerms[i] ??= entryTerm), entryTerm, `entry ${i + 1} was replaced`);
+    expect((committedTerms[i] ??= entryTerm), `entry ${i + 1} was replaced`).toBe(entryTerm);
   }
 }
 
@@ -71,14 +69,14 @@ class Exchange implements fc.Command<History, Cluster> {
     const inFlight: Message[] = [];
     const apply = (id: number, input: InputWithoutTimeoutDraws): void => {
       const { node, sent, panic } = step(nodes[id - 1]!, withTimeoutDraws(input, "open"), rules);
-      assert.equal(panic, null);
+      expect(panic).toBeNull();
       record(history, node);
       nodes[id - 1] = node;
       inFlight.push(...sent.filter(({ to }) => to !== this.cutOff));
     };
     for (const input of inputsByAction[this.action]) apply(this.member, input);
     for (const message of inFlight) {
-      assert.ok(inFlight.length < 1000, "the exchange does not end");
+      expect(inFlight.length, "the exchange does not end").toBeLessThan(1000);
       apply(message.to, { kind: "deliver", message });
     }
   }
@@ -109,14 +107,16 @@ function drive(context: TestContext, step: Cluster["step"]) {
 
 test("a cluster keeps one leader per term and one committed log under random commands", (context) => {
   const { histories, details } = drive(context, stepNodeUnfrozen);
-  assert.ok(!details.failed, fc.defaultReportMessage(details));
-  assert.ok(histories.filter(({ committedTerms }) => new Set(committedTerms).size > 1).length > 40);
+  expect(details.failed, fc.defaultReportMessage(details)).toBe(false);
+  expect(
+    histories.filter(({ committedTerms }) => new Set(committedTerms).size > 1).length,
+  ).toBeGreaterThan(40);
 });
 
 test("the failure of a mutant that elects a stale log shrinks to a few commands", (context) => {
   const { details } = drive(context, createMutantStep("mutant:no-log-comparison-in-votes"));
   const report = fc.defaultReportMessage(details);
-  assert.match(String(details.errorInstance), /entry \d+ was replaced/);
-  assert.ok(details.numShrinks > 0, report);
-  assert.ok([...details.counterexample![0]].length <= 4, report);
+  expect(String(details.errorInstance)).toMatch(/entry \d+ was replaced/);
+  expect(details.numShrinks, report).toBeGreaterThan(0);
+  expect([...details.counterexample![0]].length, report).toBeLessThanOrEqual(4);
 });

@@ -1,8 +1,7 @@
 /** Tests the run-length encoded Raft log by comparing it with a plain list of terms. */
-import assert from "node:assert/strict";
 
 import fc from "fast-check";
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { asLogIndex, incrementIndex, asTerm, type LogIndex, type Term } from "#model/raft/ids.ts";
 import type { RaftLog, LogEntryRun } from "#model/raft/node.ts";
@@ -44,11 +43,11 @@ test("a run-length encoded log has the same terms as a list", (context) => {
   const property = fc.property(listLogs, fc.nat({ max: 14 }), (list, index) => {
     const log = logOf(list);
     const expected = index < list.base ? 0 : (list.terms[index - list.base] ?? 0);
-    assert.equal(logs.termAt(log, asLogIndex(index)), expected);
-    assert.equal(logs.lastIndex(log), list.base + list.terms.length - 1);
-    assert.equal(logs.lastTerm(log), list.terms.at(-1));
+    expect(logs.termAt(log, asLogIndex(index))).toBe(expected);
+    expect(logs.lastIndex(log)).toBe(list.base + list.terms.length - 1);
+    expect(logs.lastTerm(log)).toBe(list.terms.at(-1));
     const from = Math.max(index, list.base);
-    assert.deepEqual(termsAfter(log, asLogIndex(from)), list.terms.slice(from - list.base + 1));
+    expect(termsAfter(log, asLogIndex(from))).toStrictEqual(list.terms.slice(from - list.base + 1));
   });
   fc.assert(property, createSeededFastCheckOptions(context, 100));
 });
@@ -60,11 +59,11 @@ test("truncating and appending give the same results as on a list", (context) =>
     const to = asLogIndex(list.base + Math.min(kept, list.terms.length - 1));
     const truncated = logs.truncateLog(log, to);
     const terms = list.terms.slice(0, to - list.base + 1);
-    assert.deepEqual(truncated, logOf({ ...list, terms }));
+    expect(truncated).toStrictEqual(logOf({ ...list, terms }));
     const added = Array.from({ length: addedCount }, () => terms.at(-1) ?? 0);
     const appended = logs.appendEntryRuns(truncated, runsOf(added, to));
-    assert.deepEqual(appended, logOf({ ...list, terms: [...terms, ...added] }));
-    assert.equal(appended.runs.length, new Set([...terms, ...added].slice(1)).size);
+    expect(appended).toStrictEqual(logOf({ ...list, terms: [...terms, ...added] }));
+    expect(appended.runs).toHaveLength(new Set([...terms, ...added].slice(1)).size);
   });
   fc.assert(property, createSeededFastCheckOptions(context, 100));
 });
@@ -75,8 +74,7 @@ test("findFirstConflictIndex finds the first entry with a different term", (cont
     const after = asLogIndex(existing.base);
     const entries = runsOf(offered.terms, existing.base);
     const expected = offered.terms.findIndex((value, i) => value !== existing.terms[i + 1]);
-    assert.equal(
-      logs.findFirstConflictIndex(log, after, entries),
+    expect(logs.findFirstConflictIndex(log, after, entries)).toBe(
       expected < 0 ? null : asLogIndex(after + expected + 1),
     );
   });
@@ -85,10 +83,10 @@ test("findFirstConflictIndex finds the first entry with a different term", (cont
 
 test("limitToFirstLogEntry returns the first entry of a list of runs, and lastIndexOfEntries returns the last index", () => {
   const entries = runsOf([1, 1, 2], 4);
-  assert.deepEqual(logs.limitToFirstLogEntry(entries, asLogIndex(4)), [{ term: 1, last: 5 }]);
-  assert.equal(logs.lastIndexOfEntries(entries, asLogIndex(4)), 7);
-  assert.equal(logs.lastIndexOfEntries([], asLogIndex(4)), 4);
-  assert.equal(incrementIndex(logs.lastIndexOfEntries([], asLogIndex(4))), 5);
+  expect(logs.limitToFirstLogEntry(entries, asLogIndex(4))).toStrictEqual([{ term: 1, last: 5 }]);
+  expect(logs.lastIndexOfEntries(entries, asLogIndex(4))).toBe(7);
+  expect(logs.lastIndexOfEntries([], asLogIndex(4))).toBe(4);
+  expect(incrementIndex(logs.lastIndexOfEntries([], asLogIndex(4)))).toBe(5);
 });
 
 test("isLogAtLeastAsUpToDate compares logs by last term, then by length", () => {
@@ -101,7 +99,7 @@ test("isLogAtLeastAsUpToDate compares logs by last term, then by length", () => 
     [4, 1, true],
   ] as const) {
     const found = logs.isLogAtLeastAsUpToDate(log, asTerm(endTerm), asLogIndex(endIndex));
-    assert.equal(found, isAsUpToDate, `${endTerm} ${endIndex}`);
+    expect(found, `${endTerm} ${endIndex}`).toBe(isAsUpToDate);
   }
 });
 
@@ -115,16 +113,16 @@ test("entriesAfter returns the runs after an index, even if the index is at a ru
     [5, [second]],
     [6, []],
   ] as const) {
-    assert.deepEqual(logs.entriesAfter(log, asLogIndex(after)), runs, String(after));
+    expect(logs.entriesAfter(log, asLogIndex(after)), String(after)).toStrictEqual(runs);
   }
 });
 
 test("appending an entry extends the last run if it has the same term, and otherwise starts a new run", () => {
   const empty = logOf({ base: 4, terms: [2] });
   const log = logs.appendSingleEntry(empty, asTerm(2));
-  assert.deepEqual(log, { base: empty.base, runs: [{ term: 2, last: 5 }] });
+  expect(log).toStrictEqual({ base: empty.base, runs: [{ term: 2, last: 5 }] });
   const two = logs.appendSingleEntry(log, asTerm(2));
-  assert.deepEqual(two.runs, [{ term: 2, last: 6 }]);
+  expect(two.runs).toStrictEqual([{ term: 2, last: 6 }]);
   const three = logs.appendSingleEntry(two, asTerm(3));
-  assert.deepEqual(three.runs, [...two.runs, { term: 3, last: 7 }]);
+  expect(three.runs).toStrictEqual([...two.runs, { term: 3, last: 7 }]);
 });

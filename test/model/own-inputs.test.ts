@@ -1,8 +1,7 @@
 /** Specifies when a member gets the inputs of a module, and when it owes a notice. */
 
-import assert from "node:assert/strict";
-
 import { memoize } from "es-toolkit";
+import { expect } from "vitest";
 
 import type { VariantModule } from "#checker/api.ts";
 import { resolveVariant } from "#checker/plan/options/setup.ts";
@@ -58,10 +57,10 @@ function listChoices({ actions = [], reaction = "changes", second, first }: Hist
   const setup = buildFixtureSetup({ delay: "sync", skew: 2, termNormalization: false }, scenario);
   const path = startPath(createUnreducedCluster({ ...setup, variant: loadVariant(reaction) }));
   for (const text of actions)
-    assert.ok(
+    expect(
       path.take(({ action }) => `${action.kind} ${action.member}` === text),
       text,
-    );
+    ).toBe(true);
   const { localStates, shared } = path.state;
   const member = Object.assign({}, localStates[0], first);
   return path

@@ -1,8 +1,7 @@
 /** Runs the data-driven scripts in scenarios/. Set UPDATE=1 to rewrite their expected output. */
-import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { runDataDrivenRaftScript } from "./step-script.ts";
 
@@ -20,10 +19,8 @@ for (const name of scripts) {
     const actual = runDataDrivenRaftScript(text);
     if (isUpdate) writeFileSync(path, actual);
     else
-      assert.equal(
-        actual,
+      expect(actual, `the output of ${name} has changed; run with UPDATE=1 to rewrite it`).toBe(
         text,
-        `the output of ${name} has changed; run with UPDATE=1 to rewrite it`,
       );
   });
 }

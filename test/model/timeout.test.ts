@@ -2,10 +2,9 @@
  * Tests that deferring the choice of a random election timeout (a lazy draw) gives the same
  * behavior as choosing it at every timer reset (an eager draw).
  */
-import assert from "node:assert/strict";
 
 import fc from "fast-check";
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { createNode } from "#model/raft/restart.ts";
 import { asLogIndex, noNode, asNodeId, asTerm } from "#model/raft/ids.ts";
@@ -102,12 +101,12 @@ test("a lazily drawn timeout produces the same steps as an eagerly drawn one", (
         rules,
       );
       [drawn, open] = [eagerStep.node, lazyStep.node];
-      assert.equal(nodeStateKey(withoutTimeout(open)), nodeStateKey(withoutTimeout(drawn)));
-      assert.deepEqual(lazyStep.sent, eagerStep.sent);
-      assert.equal(lazyStep.drawn, 0);
-      if (drawn.role === "leader") assert.equal(open.timeout, rules.electionTick);
-      else if (open.timeoutOpen) assert.ok(open.timeout <= drawn.timeout);
-      else assert.equal(open.timeout, drawn.timeout);
+      expect(nodeStateKey(withoutTimeout(open))).toBe(nodeStateKey(withoutTimeout(drawn)));
+      expect(lazyStep.sent).toStrictEqual(eagerStep.sent);
+      expect(lazyStep.drawn).toBe(0);
+      if (drawn.role === "leader") expect(open.timeout).toBe(rules.electionTick);
+      else if (open.timeoutOpen) expect(open.timeout).toBeLessThanOrEqual(drawn.timeout);
+      else expect(open.timeout).toBe(drawn.timeout);
     }
   });
   fc.assert(property, createSeededFastCheckOptions(context, 500));
@@ -120,10 +119,10 @@ test("a lazily drawn timeout is fixed once only the maximum value remains", () =
   const log = { base: { term: asTerm(0), last: asLogIndex(0) }, runs: [] };
   const persistent = { term: asTerm(1), vote: noNode, commit: asLogIndex(0), log };
   const start = createNode(asNodeId(1), persistent, rules, "open");
-  assert.deepEqual([start.timeout, start.timeoutOpen], [3, true]);
+  expect([start.timeout, start.timeoutOpen]).toStrictEqual([3, true]);
   const after3 = tick(tick(tick(start)));
-  assert.deepEqual([after3.timeout, after3.timeoutOpen], [4, true]);
+  expect([after3.timeout, after3.timeoutOpen]).toStrictEqual([4, true]);
   const after4 = tick(after3);
-  assert.deepEqual([after4.timeout, after4.timeoutOpen], [5, false]);
-  assert.equal(tick(after4).role, "candidate");
+  expect([after4.timeout, after4.timeoutOpen]).toStrictEqual([5, false]);
+  expect(tick(after4).role).toBe("candidate");
 });

@@ -1,6 +1,6 @@
 /** Assertions for table-driven unit tests. */
 
-import assert from "node:assert/strict";
+import { expect } from "vitest";
 
 /**
  * Returns a deep copy of `actual` with only the fields that are present in `shape`. Arrays keep
@@ -16,7 +16,7 @@ function project(actual: unknown, shape: unknown): unknown {
 
 /** Works like `deepEqual`, but ignores object fields that are absent from `expected`. */
 export function assertFieldsEqual(actual: unknown, expected: object): void {
-  assert.deepEqual(project(actual, expected), expected);
+  expect(project(actual, expected)).toStrictEqual(expected);
 }
 
 /**
@@ -27,11 +27,15 @@ export function assertAcceptsAndRejects<Input>(
   predicate: (input: Input) => boolean,
   { yes, no }: Record<"yes" | "no", readonly NoInfer<Input>[]>,
 ): void {
-  assert.deepEqual(
-    {
-      wronglyRejected: yes.filter((input) => !predicate(input)),
-      wronglyAccepted: no.filter((input) => predicate(input)),
-    },
-    { wronglyRejected: [], wronglyAccepted: [] },
-  );
+  expect({
+    wronglyRejected: yes.filter((input) => !predicate(input)),
+    wronglyAccepted: no.filter((input) => predicate(input)),
+  }).toStrictEqual({ wronglyRejected: [], wronglyAccepted: [] });
 }
+
+/** Returns an argument for `toThrow`, which accepts a `UsageError` whose message matches. */
+export const matchUsageError = (message: RegExp): unknown =>
+  expect.objectContaining({
+    name: "UsageError",
+    message: expect.stringMatching(message) as unknown,
+  });

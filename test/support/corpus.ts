@@ -1,8 +1,9 @@
 /** Finds the modules, scenarios and traces of test/corpus. */
 
-import assert from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { basename, join } from "node:path";
+
+import { expect } from "vitest";
 
 import { repositoryRoot } from "./repository.ts";
 
@@ -14,7 +15,7 @@ export function findCase(name: string): string {
   const found = paths.filter((path) =>
     ["", ".mjs", ".variant.mjs"].some((extension) => basename(path) === name + extension),
   );
-  assert.equal(found.length, 1, `expected one file named ${name} in test/corpus`);
+  expect(found, `expected one file named ${name} in test/corpus`).toHaveLength(1);
   return join(corpus, found[0]!);
 }
 

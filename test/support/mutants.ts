@@ -3,7 +3,7 @@
  * so this is how a test shows that they preserve a violation.
  */
 
-import assert from "node:assert/strict";
+import { expect } from "vitest";
 
 import { findMutantModule, mutantVariants } from "#checker/variants/mutants.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
@@ -15,7 +15,7 @@ type Step = typeof stepNodeUnfrozen;
 export function createMutantStep(name: string, base: Step = stepNodeUnfrozen): Step {
   const hash = mutantVariants.find((mutant) => mutant.name === name)?.rules.module;
   const { step } = (findMutantModule(hash ?? "") ??
-    assert.fail(`no mutant ${name}`)) as unknown as {
+    expect.fail(`no mutant ${name}`)) as unknown as {
     step: (...args: [...Parameters<Step>, base: Step]) => ReturnType<Step>;
   };
   return (node, input, rules) => step(node, input, rules, base);

@@ -1,8 +1,6 @@
 /** Turns a table of cases into tests. */
 
-import assert from "node:assert/strict";
-
-import { describe, test } from "vitest";
+import { describe, expect, test } from "vitest";
 
 /** For each outcome, the inputs that must have it, by their descriptions. */
 export type Table<Input, Outcome extends string = string> = Partial<
@@ -25,7 +23,7 @@ export function specify<Input>(
       for (const [description, input] of Object.entries(inputs))
         test(`${expected}: ${description}`, async () => {
           const outcome = await decide(input);
-          assert.equal(typeof outcome === "string" ? outcome : toAnswer(outcome), expected);
+          expect(typeof outcome === "string" ? outcome : toAnswer(outcome)).toBe(expected);
         });
   });
 }

@@ -1,10 +1,9 @@
 /** Tests the example traces, which `quorate incident` derives from the logs of etcd#9464. */
 
-import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { replay } from "#checker/api.ts";
 import { unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
@@ -31,28 +30,26 @@ test("the trace of etcd#9464 reproduces every Raft log line after the reboot", a
     ),
   ].slice(1);
   const normalize = (line: string): string => line.trim().replace(/request to \w+/, "request");
-  assert.deepEqual([logged.length, trace.history?.lines.length], [125, 125]);
+  expect([logged.length, trace.history?.lines.length]).toStrictEqual([125, 125]);
   for (const { name } of trace.members) {
-    assert.deepEqual(
+    expect(
       trace.steps
         .filter(({ member }) => member === name)
         .flatMap((step) => step.log.map(normalize)),
+    ).toStrictEqual(
       logged.filter(([, member]) => member === name).map(([, , line = ""]) => normalize(line)),
     );
   }
-  assert.equal(trace.claim.property, "ElectionRounds:8");
-  assert.equal(Math.round(trace.steps.at(-1)!.timeMs! / 1000), 13);
-  assert.equal(replay({ ...trace, claim: { ...trace.claim, step: 0 } }).ok, false);
+  expect(trace.claim.property).toBe("ElectionRounds:8");
+  expect(Math.round(trace.steps.at(-1)!.timeMs! / 1000)).toBe(13);
+  expect(replay({ ...trace, claim: { ...trace.claim, step: 0 } }).ok).toBe(false);
 });
 
 test("the example traces replay, and each of their fields is documented", () => {
   const format = readFileSync(join(examples, "../README.md"), "utf8");
   for (const trace of exampleFiles.map(readExample)) {
-    assert.ok(replay(trace).ok);
+    expect(replay(trace).ok).toBe(true);
     const fields = Object.keys({ ...trace, ...trace.claim, ...trace.steps[0], ...trace.history });
-    assert.deepEqual(
-      fields.filter((field) => !format.includes(`\`${field}\``)),
-      [],
-    );
+    expect(fields.filter((field) => !format.includes(`\`${field}\``))).toStrictEqual([]);
   }
 });

@@ -1,10 +1,9 @@
 /** Runs the commands in checker/examples/bugs/README.md, and checks the verdicts that it states. */
 
-import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { decideVerdict } from "#checker/plan/verdict.ts";
 import type { CheckReport } from "#checker/reports/check.ts";
@@ -27,11 +26,11 @@ async function assertVerdict(args: readonly string[], verdict: string): Promise<
   );
   const { out, err } = await runQuorate("check", ...resolved, "--json", "--quiet");
   const command = `quorate check ${args.join(" ")}\n${err}`;
-  assert.notEqual(out, "", command);
+  expect(out, command).not.toBe("");
   const { results } = JSON.parse(out) as CheckReport;
   // A violation may come with others, but no other verdict may.
   const own = results.filter((result) => result.property === property || verdict !== "violated");
-  assert.equal(decideVerdict(own).culprit?.verdict ?? "holds", verdict, command);
+  expect(decideVerdict(own).culprit?.verdict ?? "holds", command).toBe(verdict);
 }
 
 const rows = readme.split("\n").filter((line) => line.includes(" --property "));
@@ -56,5 +55,5 @@ test("every example file is used by a row of the README", () => {
   const unused = readdirSync(directory).filter(
     (name) => name !== "README.md" && !rows.some((row) => row.includes(`/${name}`)),
   );
-  assert.deepEqual(unused, []);
+  expect(unused).toStrictEqual([]);
 });

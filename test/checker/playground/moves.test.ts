@@ -1,8 +1,6 @@
 /** Tests the moves of "What if" on the incident, without a browser. */
 
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { verifyTrace } from "#checker/replay/verify.ts";
 import { getTip, openBranch } from "#checker/playground/branch.ts";
@@ -16,20 +14,20 @@ const play = (...moves: string[]) => followLink(start, [formatLink(start), ...mo
 
 test("the chosen member times out next, or the move says why it does not", async () => {
   const { branch } = play("14.timeout.1");
-  assert.equal(getTip(branch).state.localStates[0]!.node.role, "candidate");
-  assert.ok(verifyTrace(await saveBranch(branch), null).ok);
+  expect(getTip(branch).state.localStates[0]!.node.role).toBe("candidate");
+  expect(verifyTrace(await saveBranch(branch), null).ok).toBe(true);
   const end = incidentTrace.steps.length;
-  assert.throws(() => play(`${end}.timeout.1`), /mn-0 does not time out: it is the leader/);
+  expect(() => play(`${end}.timeout.1`)).toThrow(/mn-0 does not time out: it is the leader/);
 });
 
 test("a switch is marked, leaves the earlier steps as they were, and cannot be saved", async () => {
   const { branch } = play("14.release.etcd-3.6", "14.run.1");
   const { steps, markers } = presentBranch(branch).timeline;
-  assert.deepEqual(steps.slice(0, 14), buildTraceTimeline(incidentTrace).steps.slice(0, 14));
-  assert.ok(steps.slice(1).every(({ timeMs }, i) => timeMs! >= steps[i]!.timeMs!));
-  assert.ok(steps.some(({ events }) => events.some(({ kind }) => kind === "preCampaign")));
-  assert.equal(markers!.at(-1)!.text, "All members now run etcd-3.6");
-  await assert.rejects(saveBranch(branch), /one variant/);
+  expect(steps.slice(0, 14)).toStrictEqual(buildTraceTimeline(incidentTrace).steps.slice(0, 14));
+  expect(steps.slice(1).every(({ timeMs }, i) => timeMs! >= steps[i]!.timeMs!)).toBe(true);
+  expect(steps.some(({ events }) => events.some(({ kind }) => kind === "preCampaign"))).toBe(true);
+  expect(markers!.at(-1)!.text).toBe("All members now run etcd-3.6");
+  await expect(saveBranch(branch)).rejects.toThrow(/one variant/);
 });
 
 test("a bad link, and a trace without clocks, are refused with a reason", () => {
@@ -41,8 +39,8 @@ test("a bad link, and a trace without clocks, are refused with a reason", () => 
     "1.release.x",
     "",
   ])
-    assert.throws(() => play(move), { name: "UsageError" });
-  assert.throws(() => followLink(start, "0123_1.deliver."), /another trace/);
+    expect(() => play(move)).toThrow(expect.objectContaining({ name: "UsageError" }));
+  expect(() => followLink(start, "0123_1.deliver.")).toThrow(/another trace/);
   const network = { ...incidentTrace.network, timers: "free" } as const;
-  assert.throws(() => openBranch({ ...incidentTrace, network }), /counted no ticks/);
+  expect(() => openBranch({ ...incidentTrace, network })).toThrow(/counted no ticks/);
 });

@@ -1,9 +1,7 @@
 /** Tests the playground's starts, and the moves that widen the network, without a browser. */
 
-import assert from "node:assert/strict";
-
 import { once } from "es-toolkit";
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { parseTrace } from "#checker/api.ts";
 import { resolveVariant } from "#checker/plan/options/setup.ts";
@@ -28,41 +26,39 @@ function play(title: string, ...moves: string[]) {
 
 test("every start replays, and the first has S1 to S3 in term 1", () => {
   for (const { title, trace } of starts())
-    assert.ok(verifyTrace(parseTrace(JSON.stringify(trace)), null).ok, title);
+    expect(verifyTrace(parseTrace(JSON.stringify(trace)), null).ok, title).toBe(true);
   const members = Object.entries(starts()[0]!.trace.initial.members);
-  assert.deepEqual(
-    members.map(([name, { term }]) => `${name} ${term}`),
-    ["S1 1", "S2 1", "S3 1"],
-  );
+  expect(members.map(([name, { term }]) => `${name} ${term}`)).toStrictEqual([
+    "S1 1",
+    "S2 1",
+    "S3 1",
+  ]);
 });
 
 test("a vote splits on a network that is widened by one tick, and the trace replays", async () => {
   const { branch, nodes, network } = play("A split vote", "timeout 2", "timeout 3", "deliver");
-  assert.deepEqual(
-    nodes.slice(1).map(({ role, term, vote }) => [role, term, vote]),
-    [
-      ["candidate", 2, 2],
-      ["candidate", 2, 3],
-    ],
-  );
-  assert.deepEqual([network.delay, network.skew], [1, 1]);
+  expect(nodes.slice(1).map(({ role, term, vote }) => [role, term, vote])).toStrictEqual([
+    ["candidate", 2, 2],
+    ["candidate", 2, 3],
+  ]);
+  expect([network.delay, network.skew]).toStrictEqual([1, 1]);
   const { from } = branch.stages[1]!;
-  assert.equal(getTip(cutBranch(branch, from)).setup.searchConfig.network.delay, "sync");
+  expect(getTip(cutBranch(branch, from)).setup.searchConfig.network.delay).toBe("sync");
   const saved = await saveBranch(branch);
-  assert.equal(saved.network.delay, 1);
-  assert.ok(verifyTrace(saved, null).ok);
+  expect(saved.network.delay).toBe(1);
+  expect(verifyTrace(saved, null).ok).toBe(true);
 });
 
 test("a follower that hears from its leader times out because its clock runs ahead", async () => {
   const { branch, nodes, network } = play("Free play", "timeout 2");
-  assert.deepEqual([nodes[1]!.role, network.delay, network.skew], ["candidate", "sync", 10]);
-  assert.ok(verifyTrace(await saveBranch(branch), null).ok);
+  expect([nodes[1]!.role, network.delay, network.skew]).toStrictEqual(["candidate", "sync", 10]);
+  expect(verifyTrace(await saveBranch(branch), null).ok).toBe(true);
 });
 
 test("in one tick, every member ticks once, even if its clock is ahead", () => {
   const { branch } = play("Free play", "timeout 2", "deliver");
   const ticks = passTicks(branch, 1, 0).filter(({ action }) => action.kind === "tick");
-  assert.deepEqual(ticks.map(({ action }) => action.member).sort(), [1, 2, 3]);
+  expect(ticks.map(({ action }) => action.member).sort()).toStrictEqual([1, 2, 3]);
 });
 
 test("a partition cuts the links between two groups only, also with messages in flight", async () => {
@@ -72,21 +68,20 @@ test("a partition cuts the links between two groups only, also with messages in 
     "partition 12",
   );
   const cut = localStates.map(({ broken = [] }) => broken.map(({ to }) => to).join(""));
-  assert.deepEqual([cut, network.delay], [["345", "345", "", "", ""], 0]);
+  expect([cut, network.delay]).toStrictEqual([["345", "345", "", "", ""], 0]);
   const rows = summarizeStepRanges(presentBranch(branch).timeline);
-  assert.equal(rows.at(-1)!.description, "The links from S1 and S2 to S3, S4 and S5 break.");
-  assert.ok(verifyTrace(await saveBranch(branch), null).ok);
+  expect(rows.at(-1)!.description).toBe("The links from S1 and S2 to S3, S4 and S5 break.");
+  expect(verifyTrace(await saveBranch(branch), null).ok).toBe(true);
   for (const group of ["", "123"])
-    assert.throws(() => play("Free play", `partition ${group}`), /Mark some/);
+    expect(() => play("Free play", `partition ${group}`)).toThrow(/Mark some/);
 });
 
 test("followers that get the same empty append share one row", () => {
   const { branch } = play("A leader in the minority", "crash 1", "timeout 2", "deliver");
   const rows = summarizeStepRanges(presentBranch(branch).timeline);
-  assert.deepEqual(
+  expect(
     rows.map(({ description }) => description).filter((text) => text.includes("empty append")),
-    ["Each of S3, S4 and S5 gets S2's empty append, and commits entry 2."],
-  );
+  ).toStrictEqual(["Each of S3, S4 and S5 gets S2's empty append, and commits entry 2."]);
 });
 
 test("a member that is down is parted too, but cannot heal its links", () => {
@@ -98,16 +93,13 @@ test("a member that is down is parted too, but cannot heal its links", () => {
     "propose 1",
     "deliver",
   );
-  assert.deepEqual(
-    nodes.map(({ commit }) => commit),
-    [2, 2, 1],
-  );
-  assert.match(play("Free play", "partition 12", "crash 2", "heal").outcome!, /has not healed/);
+  expect(nodes.map(({ commit }) => commit)).toStrictEqual([2, 2, 1]);
+  expect(play("Free play", "partition 12", "crash 2", "heal").outcome!).toMatch(/has not healed/);
 });
 
 test("a switch that is taken back at once leaves a branch that can be saved", async () => {
   const { branch } = play("Free play", "propose 1", "prevote", "prevote off");
-  assert.equal((await saveBranch(branch)).variant, "raft-basic");
+  expect((await saveBranch(branch)).variant).toBe("raft-basic");
 });
 
 test.for(["Free play", "The incident"])(
@@ -115,7 +107,7 @@ test.for(["Free play", "The incident"])(
   async (title) => {
     const { branch } = play(title, "seek 0", "prevote", "timeout 2", "deliver");
     const saved = await saveBranch(branch);
-    assert.ok(saved.rules.preVote && saved.steps.length === branch.steps.length);
-    assert.ok(verifyTrace(parseTrace(JSON.stringify(saved)), null).ok);
+    expect(saved.rules.preVote && saved.steps.length === branch.steps.length).toBe(true);
+    expect(verifyTrace(parseTrace(JSON.stringify(saved)), null).ok).toBe(true);
   },
 );

@@ -1,5 +1,6 @@
-import assert from "node:assert/strict";
 import { fileURLToPath } from "node:url";
+
+import { expect } from "vitest";
 
 import type { CheckReport, PropertyResult } from "#checker/reports/check.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
@@ -22,11 +23,11 @@ export async function runCheckAndParseReport(variant: string, options: string, .
     ...options.split(" "),
     ...paths,
   );
-  assert.notEqual(code, 2, err);
+  expect(code, err).not.toBe(2);
   const report = JSON.parse(out) as CheckReport;
   const result = (name: string): PropertyResult =>
     report.results.find(({ property }) => property === name) ??
-    assert.fail(`no result for ${name}`);
+    expect.fail(`no result for ${name}`);
   const isNormalized = report.explorations.some(({ reductions }) =>
     reductions?.includes("term normalization"),
   );

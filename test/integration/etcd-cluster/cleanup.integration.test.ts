@@ -1,6 +1,5 @@
 /** Checks that an interrupted drill leaves no server or data directory behind. */
 
-import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { readFileSync, readdirSync } from "node:fs";
@@ -8,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { requireProgram } from "#test/support/programs.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
@@ -37,7 +36,7 @@ const isCleanedUp = (directory: string): boolean =>
 
 async function waitFor(description: string, condition: () => boolean): Promise<void> {
   for (let attempt = 0; !condition(); attempt += 1) {
-    assert.ok(attempt < 1200, `timed out waiting for ${description}`);
+    expect(attempt, `timed out waiting for ${description}`).toBeLessThan(1200);
     await sleep(100);
   }
 }
@@ -58,7 +57,7 @@ for (const [signal, target] of [
     const closed = once(drill, "close");
     await waitFor("the servers", () => countProcesses(directory) >= 3);
     process.kill(target === "process" ? drill.pid! : -drill.pid!, signal);
-    assert.deepEqual(await closed, [null, signal]);
+    expect(await closed).toStrictEqual([null, signal]);
     await waitFor("cleanup", () => isCleanedUp(directory));
   });
 }

@@ -3,11 +3,10 @@
  * and permission to create namespaces.
  */
 
-import assert from "node:assert/strict";
 import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { createNamespaceNetwork, type NamespaceNetwork } from "#test/tools/drill/netns.ts";
 
@@ -48,14 +47,14 @@ test("network faults and reboots make only the expected hosts unreachable", asyn
     readFrom(network, "mn-1", "mn-0"),
   ];
   const allReachable = ["mn-0", "mn-1", "mn-0"];
-  assert.deepEqual(probeLinks(), allReachable);
+  expect(probeLinks()).toStrictEqual(allReachable);
   await network.setInterfaceUp("mn-0", false);
-  assert.deepEqual(probeLinks(), ["", "mn-1", ""]);
+  expect(probeLinks()).toStrictEqual(["", "mn-1", ""]);
   await network.setInterfaceUp("mn-0", true);
-  assert.deepEqual(probeLinks(), allReachable);
+  expect(probeLinks()).toStrictEqual(allReachable);
   await network.reboot("mn-0");
   await network.setInterfaceUp("mn-0", true);
-  assert.deepEqual(probeLinks(), ["", "mn-1", ""], "the rebooted host should have no server");
+  expect(probeLinks(), "the rebooted host should have no server").toStrictEqual(["", "mn-1", ""]);
   await serve("mn-0");
-  assert.deepEqual(probeLinks(), allReachable);
+  expect(probeLinks()).toStrictEqual(allReachable);
 });

@@ -1,8 +1,6 @@
 /** Compares real etcd servers with the model. */
 
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { inspectEtcdBinary, type EtcdServerSettings } from "#test/tools/drill/cluster.ts";
 import { compareRejoinsWithModel } from "#test/tools/drill/compare.ts";
@@ -47,7 +45,7 @@ test("a member rejoins real servers as the model predicts", async (context) => {
       ({ summary, differences } = await compareRejoinsWithModel(batches, slower));
     }
     void context.annotate(summary.join(" "));
-    assert.deepEqual(differences, [], summary.join(" "));
+    expect(differences, summary.join(" ")).toStrictEqual([]);
   }
 });
 
@@ -55,9 +53,9 @@ test("a member rejoins real servers as the model predicts", async (context) => {
 const maxAttempts = 10;
 
 test("the model's counterexample for etcd#20418 yields a stale read on etcd 3.4.23", async () => {
-  assert.equal(defaults.binary.version, "3.4.23");
+  expect(defaults.binary.version).toBe("3.4.23");
   const outcomes: string[] = [];
   while (outcomes.length < maxAttempts && !outcomes.includes("stale"))
     outcomes.push(await attemptStaleRead(defaults));
-  assert.ok(outcomes.includes("stale"), outcomes.join());
+  expect(outcomes, outcomes.join()).toContain("stale");
 });

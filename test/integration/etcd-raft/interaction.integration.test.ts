@@ -3,11 +3,10 @@
  * QUORATE_RAFT_TESTDATA to a comma-separated list such as `3.6:/path/to/raft/testdata`.
  */
 
-import assert from "node:assert/strict";
 import { readFileSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { downloadEtcdRaft } from "./build.ts";
 import {
@@ -42,21 +41,23 @@ for (const entry of [`3.7:${downloadEtcdRaft()}/testdata`, ...extraTestdata]) {
     );
   test(`the model passes the interaction tests of etcd ${version}`, (context) => {
     const files = readdirSync(directory).filter((name) => name.endsWith(".txt"));
-    assert.ok(files.length > 0, `${directory} has no .txt files`);
+    expect(files.length, `${directory} has no .txt files`).toBeGreaterThan(0);
     let completed = 0;
     for (const name of files) {
       const { unsupportedFeature, difference } = runInteractionTest(
         readFileSync(join(directory, name), "utf8"),
         versions[version],
       );
-      assert.equal(difference, null, name);
+      expect(difference, name).toBeNull();
       if (unsupportedFeature === null) completed += 1;
       else {
         void context.annotate(`${name} stopped at an unsupported feature: ${unsupportedFeature}`);
-        assert.match(unsupportedFeature, knownUnsupported, name);
+        expect(unsupportedFeature, name).toMatch(knownUnsupported);
       }
     }
     void context.annotate(`${completed} of ${files.length} files ran to completion`);
-    assert.ok(2 * completed > files.length, `only ${completed} files ran to completion`);
+    expect(2 * completed, `only ${completed} files ran to completion`).toBeGreaterThan(
+      files.length,
+    );
   });
 }

@@ -1,13 +1,12 @@
 /** Tests sweeps that are distributed through a real Redis server. */
 
-import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import { Redis } from "ioredis";
-import { test, type TestContext } from "vitest";
+import { expect, test, type TestContext } from "vitest";
 
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import {
@@ -49,8 +48,8 @@ test("survives a Redis restart, and stops a disconnected worker on SIGTERM", asy
   await redis.start();
   const worker = spawnQuorate(["sweep", "--worker", "--jobs", "1"], env);
   context.onTestFinished(() => void worker.child.kill("SIGKILL"));
-  assert.equal(await sweep.ended, 0, sweep.err());
-  assert.match(sweep.out(), /^electionTick,mean s.*\n3,.*\n4,.*\n$/);
+  expect(await sweep.ended, sweep.err()).toBe(0);
+  expect(sweep.out()).toMatch(/^electionTick,mean s.*\n3,.*\n4,.*\n$/);
 
   await redis.kill();
   await pollUntil("the worker to lose Redis", 60, () =>
@@ -58,9 +57,9 @@ test("survives a Redis restart, and stops a disconnected worker on SIGTERM", asy
   );
   await sleep(2_500);
   worker.child.kill("SIGTERM");
-  assert.equal(await worker.ended, 0);
-  assert.equal(worker.err().match(/Redis/g)?.length, 1, worker.err());
-  assert.doesNotMatch(worker.err() + sweep.err(), /sesame|\n {4}at /);
+  expect(await worker.ended).toBe(0);
+  expect(worker.err().match(/Redis/g)?.length, worker.err()).toBe(1);
+  expect(worker.err() + sweep.err()).not.toMatch(/sesame|\n {4}at /);
 });
 
 test("omits the password from the error message when the connection to Redis fails", async () => {
@@ -71,10 +70,10 @@ test("omits the password from the error message when the connection to Redis fai
     "--queue",
     `redis://:secret@127.0.0.1:${port}`,
   );
-  assert.equal(code, 2);
+  expect(code).toBe(2);
   const expected =
     /^quorate: --queue redis:\/\/127\.0\.0\.1:\d+: cannot connect to Redis \(.*ECONNREFUSED.*\n$/;
-  assert.match(err, expected);
+  expect(err).toMatch(expected);
 });
 
 test("does not reuse a timed-out result in the next sweep", async (context) => {
@@ -104,7 +103,7 @@ test("does not reuse a timed-out result in the next sweep", async (context) => {
 
   const worker = spawnQuorate(["sweep", "--worker", "--jobs", "1"], env);
   context.onTestFinished(() => void worker.child.kill("SIGKILL"));
-  assert.equal(await startSweep().ended, 3);
+  expect(await startSweep().ended).toBe(3);
   worker.child.kill("SIGTERM");
   await worker.ended;
 
@@ -151,9 +150,8 @@ test("reassigns the job of a worker that is killed", async (context) => {
   );
   first.child.kill("SIGKILL");
   start("--worker", "--jobs", "1");
-  assert.equal(await sweep.ended, 3, sweep.err());
-  assert.match(
-    sweep.out(),
+  expect(await sweep.ended, sweep.err()).toBe(3);
+  expect(sweep.out()).toMatch(
     /^TimeToStableLeader,states,quorateVersion\nunknown,\d+ \(incomplete\),\S+\n$/,
   );
 });
@@ -186,9 +184,9 @@ test("a full Redis gets one message, and hands over the jobs that have finished"
   await startSweep("etcd-3.6", "2..3").ended;
   await client.config("SET", "maxmemory", "1");
   const { ended, out, err } = startSweep("etcd-3.6", "2..5");
-  assert.equal(await ended, 2, err());
-  assert.equal((out() + err()).match(/Redis is out of memory/g)?.length, 1);
-  assert.deepEqual(out().match(/\d(?=;$|: the job failed)/gm), ["4", "5"]);
+  expect(await ended, err()).toBe(2);
+  expect((out() + err()).match(/Redis is out of memory/g)?.length).toBe(1);
+  expect(out().match(/\d(?=;$|: the job failed)/gm)).toStrictEqual(["4", "5"]);
 });
 
 test("a sweep does not wait forever if Redis fills up after its jobs were queued", async (context) => {
@@ -196,8 +194,8 @@ test("a sweep does not wait forever if Redis fills up after its jobs were queued
   const { ended, out, err } = startSweep("etcd-3.6", "2..3");
   await pollUntil("the jobs to be queued", 120, () => err().includes("waiting for a worker"));
   await client.config("SET", "maxmemory", "1");
-  assert.equal(await ended, 2);
-  assert.match(out(), /Redis is out of memory/);
+  expect(await ended).toBe(2);
+  expect(out()).toMatch(/Redis is out of memory/);
 });
 
 test("a module's jobs go to the worker that has it, and fail only if none does", async (context) => {
@@ -205,8 +203,8 @@ test("a module's jobs go to the worker that has it, and fail only if none does",
   const module = join(repositoryRoot, "checker/examples/variants/keep-timer.variant.ts");
   startWorker();
   const unserved = startSweep(module, "2..3");
-  assert.equal(await unserved.ended, 2);
-  assert.match(unserved.out(), /is not loaded/);
+  expect(await unserved.ended).toBe(2);
+  expect(unserved.out()).toMatch(/is not loaded/);
   startWorker("--variant", module);
   await pollUntil(
     "both workers",
@@ -214,6 +212,6 @@ test("a module's jobs go to the worker that has it, and fail only if none does",
     async () => String(await client.client("LIST")).split(":w:").length > 2,
   );
   const { ended, out } = startSweep(module, "3..8");
-  assert.equal(await ended, 3);
-  assert.doesNotMatch(out(), /failed/);
+  expect(await ended).toBe(3);
+  expect(out()).not.toMatch(/failed/);
 });

@@ -1,10 +1,10 @@
 /** What the browser tests assert of any page. */
 
-import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { createRequire } from "node:module";
 
 import type { Page } from "playwright-core";
+import { expect } from "vitest";
 
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import {
@@ -24,11 +24,8 @@ export async function withPage(
 ): Promise<void> {
   const opened = await openHtmlInBrowser(html, options);
   await act(opened);
-  assert.deepEqual(opened.errors, []);
-  assert.deepEqual(
-    opened.requests.filter((address) => !/^(blob|data):/.test(address)),
-    [],
-  );
+  expect(opened.errors).toStrictEqual([]);
+  expect(opened.requests.filter((address) => !/^(blob|data):/.test(address))).toStrictEqual([]);
   await opened.page.close();
 }
 
@@ -48,10 +45,7 @@ export async function assertAccessible(
     `(() => { ${axe}; return axe.run(document, ${axeOptions}); })()`,
   );
   const { violations } = found as { violations: { id: string; nodes: { html: string }[] }[] };
-  assert.deepEqual(
-    violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html ?? ""}`),
-    [],
-  );
+  expect(violations.map(({ id, nodes }) => `${id}: ${nodes[0]?.html ?? ""}`)).toStrictEqual([]);
 }
 
 /** Asserts that an element of the step list is wholly visible, below the heads of the lanes. */
@@ -59,8 +53,10 @@ export async function assertInView(page: Page, selector: string): Promise<void> 
   const [box, heads, list] = await Promise.all(
     [selector, ".lane-heads", ".timeline"].map((each) => page.locator(each).first().boundingBox()),
   );
-  assert.ok(box!.y >= heads!.y + heads!.height, `${selector} is under the heads`);
-  assert.ok(box!.y + box!.height <= list!.y + list!.height, `${selector} is below the list`);
+  expect(box!.y, `${selector} is under the heads`).toBeGreaterThanOrEqual(heads!.y + heads!.height);
+  expect(box!.y + box!.height, `${selector} is below the list`).toBeLessThanOrEqual(
+    list!.y + list!.height,
+  );
 }
 
 /** Presses a button that saves a file, and returns the file's path. */
@@ -76,6 +72,6 @@ export async function saveAndReplay(page: Page, ...options: string[]): Promise<s
     await saveFile(page, "Save trace"),
     ...options,
   );
-  assert.equal(code, 0, out + err);
+  expect(code, out + err).toBe(0);
   return out;
 }

@@ -1,13 +1,12 @@
 /** Gives a teacher's lessons in the page of `quorate play`, in Chromium. */
 
-import assert from "node:assert/strict";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import { memoize } from "es-toolkit";
 import type { Page } from "playwright-core";
-import { afterAll, afterEach, describe, test } from "vitest";
+import { afterAll, afterEach, describe, expect, test } from "vitest";
 
 import type { Trace } from "#traces/format/documents.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
@@ -33,8 +32,8 @@ const writePage = memoize(async (args: string): Promise<string> => {
     "--out",
     file,
   );
-  assert.equal(code, 0, err);
-  assert.ok(out.startsWith(`Open ${file} in a browser.`));
+  expect(code, err).toBe(0);
+  expect(out.startsWith(`Open ${file} in a browser.`)).toBe(true);
   const html = readFileSync(file, "utf8");
   rmSync(directory, { recursive: true });
   return html;
@@ -73,7 +72,7 @@ describe("time runs", () => {
       (await page.locator(".row", { hasText: text }).count()) === 0;
       seconds += 1
     ) {
-      assert.ok(seconds < 200, `no row matches ${text}`);
+      expect(seconds, `no row matches ${text}`).toBeLessThan(200);
       await page.clock.runFor(1000);
       await readShownStep(page);
     }
@@ -87,25 +86,27 @@ describe("time runs", () => {
     async ([width, height]) => {
       await withPage(await writePage(""), { width, height, hasMotion: true }, async ({ page }) => {
         await page.clock.runFor(2000);
-        assert.ok((await page.locator(".packet").count()) > 0);
-        assert.ok((await page.locator(".timeline").boundingBox())!.height > 0.6 * height);
+        expect(await page.locator(".packet").count()).toBeGreaterThan(0);
+        expect((await page.locator(".timeline").boundingBox())!.height).toBeGreaterThan(
+          0.6 * height,
+        );
         const beforeCrash = await readShownStep(page);
         await page.getByLabel("Moves of S1").click();
         await page.getByRole("button", { name: "crashes" }).click();
         await page.clock.runFor(2500);
-        assert.match(await page.locator(".timer").nth(1).innerText(), /^[4-7]/);
+        expect(await page.locator(".timer").nth(1).innerText()).toMatch(/^[4-7]/);
         await playUntil(page, /is elected/);
-        assert.equal(await page.evaluate("document.documentElement.scrollWidth"), width);
+        expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(width);
 
         const saved = await saveFile(page, "Save trace");
         const { steps } = JSON.parse(readFileSync(saved, "utf8")) as Trace;
-        assert.equal(steps.length, await readShownStep(page));
-        assert.equal((await runQuorate("replay", saved)).code, 0);
+        expect(steps).toHaveLength(await readShownStep(page));
+        expect((await runQuorate("replay", saved)).code).toBe(0);
 
         await pressButton(page, "Undo");
         await page.clock.runFor(2000);
-        assert.equal(await readShownStep(page), beforeCrash);
-        assert.deepEqual(await readRoles(page), ["leader", "follower", "follower"]);
+        expect(await readShownStep(page)).toBe(beforeCrash);
+        expect(await readRoles(page)).toStrictEqual(["leader", "follower", "follower"]);
       });
     },
   );
@@ -115,20 +116,20 @@ describe("time runs", () => {
       const readTick = async () =>
         Number(/tick (\d+)/.exec(await page.innerText(".step-time"))![1]);
       await page.clock.runFor(4000);
-      assert.equal(await readTick(), 10);
+      expect(await readTick()).toBe(10);
       await page.getByLabel("Speed").selectOption("4");
       await page.clock.runFor(4300);
-      assert.equal(await readTick(), 50);
+      expect(await readTick()).toBe(50);
       await pressKeys(page, "P 1c 2t");
-      assert.deepEqual(await readRoles(page), ["down", "follower", "follower"]);
+      expect(await readRoles(page)).toStrictEqual(["down", "follower", "follower"]);
       await page.clock.runFor(60_000);
-      assert.deepEqual(await readRoles(page), ["down", "candidate", "follower"]);
+      expect(await readRoles(page)).toStrictEqual(["down", "candidate", "follower"]);
     });
   });
 
   test("with reduced motion it starts paused, and Play still advances the model", async () => {
     await withPage(await writePage(""), {}, async ({ page }) => {
-      assert.deepEqual([await page.innerText(".play"), await readShownStep(page)], ["Play", 0]);
+      expect([await page.innerText(".play"), await readShownStep(page)]).toStrictEqual(["Play", 0]);
       await stopClock(page);
       await pressKeys(page, "1c P");
       await playUntil(page, /is elected/);
@@ -145,13 +146,13 @@ describe("time runs", () => {
         });
         await pressKeys(page, "P");
       }
-      assert.match(await page.innerText("[role=status]"), /^Paused\..* limit of 10,000 steps/);
-      assert.ok((await page.locator("*").count()) < 2000);
+      expect(await page.innerText("[role=status]")).toMatch(/^Paused\..* limit of 10,000 steps/);
+      expect(await page.locator("*").count()).toBeLessThan(2000);
       await pressKeys(page, "1c");
-      assert.equal((await readRoles(page))[0], "down");
+      expect((await readRoles(page))[0]).toBe("down");
       await saveAndReplay(page);
       await pressButton(page, "Start over");
-      assert.equal(await readShownStep(page), 0);
+      expect(await readShownStep(page)).toBe(0);
     });
   });
 
@@ -170,18 +171,18 @@ describe("time runs", () => {
     await withPage(await writePage(""), { hasMotion: true }, async ({ page }) => {
       await chooseStart(page, "7. Figure 8, with the bug");
       await pressKeys(page, "nnn");
-      assert.doesNotMatch(await page.innerText("header"), /violates/);
+      expect(await page.innerText("header")).not.toMatch(/violates/);
       await playUntil(page, /violates LeaderCompleteness/);
       await page.clock.runFor(60_000);
-      assert.match(await page.innerText("header"), /violates StateMachineSafety/);
-      assert.equal(await page.innerText(".play"), "Play");
+      expect(await page.innerText("header")).toMatch(/violates StateMachineSafety/);
+      expect(await page.innerText(".play")).toBe("Play");
       await assertInView(page, "[aria-current] .description");
       await pressKeys(page, "u");
-      assert.match(await page.innerText(".lesson"), /^Step 2 of 3/);
+      expect(await page.innerText(".lesson")).toMatch(/^Step 2 of 3/);
       await pressKeys(page, "2c");
-      assert.match(await page.innerText(".lesson"), /Next returns to the lesson/);
+      expect(await page.innerText(".lesson")).toMatch(/Next returns to the lesson/);
       await pressKeys(page, "n");
-      assert.equal((await readRoles(page))[1], "follower");
+      expect((await readRoles(page))[1]).toBe("follower");
     });
   });
 });
@@ -206,21 +207,21 @@ describe("a move of several steps is completed", () => {
     await withSplit(keys, async (page) => {
       await pressKeys(page, "d");
       await page.clock.runFor(4000);
-      assert.match(await page.innerText(".moment"), partition);
-      assert.deepEqual((await readLogs(page)).slice(0, 3), ["1* 1", "1* 1", "1*"]);
+      expect(await page.innerText(".moment")).toMatch(partition);
+      expect((await readLogs(page)).slice(0, 3)).toStrictEqual(["1* 1", "1* 1", "1*"]);
     });
   });
 
   test("in a saved trace, and in the link", async () => {
     await withSplit("1m2mp P", async (page) => {
-      assert.doesNotMatch(await page.innerText(".moment"), partition);
+      expect(await page.innerText(".moment")).not.toMatch(partition);
       const saved = await saveFile(page, "Save trace");
       const { steps } = JSON.parse(readFileSync(saved, "utf8")) as Trace;
-      assert.equal(steps.filter(({ action }) => action.kind === "cut").length, 6);
+      expect(steps.filter(({ action }) => action.kind === "cut")).toHaveLength(6);
       await page.reload();
       await page.waitForSelector("html[data-ready]");
       await page.keyboard.press("End");
-      assert.match(await page.innerText(".moment"), partition);
+      expect(await page.innerText(".moment")).toMatch(partition);
     });
   });
 });
@@ -242,10 +243,9 @@ describe("a teacher's lessons", () => {
       await waitForText(page, ".row", /ignore it \(lease\)/);
       await assertInView(page, ".row:has-text('of term 154 deposes sn-2') .description");
       await pressKeys(page, "n");
-      assert.equal(await page.locator(".reset").count(), 2);
+      expect(await page.locator(".reset").count()).toBe(2);
       const conclusion = await conclude(page);
-      assert.match(
-        conclusion,
+      expect(conclusion).toMatch(
         /In etcd-3.1.4, .* 9 election rounds[^]*prevote, .* 1 election round/,
       );
       await page.waitForSelector(".tail-plot");
@@ -253,12 +253,12 @@ describe("a teacher's lessons", () => {
       const [without, withPreVote] = samples.map((text) =>
         Number(/longest ([\d.]+)\ss/.exec(text)![1]),
       );
-      assert.ok(2 * withPreVote! < without!);
+      expect(2 * withPreVote!).toBeLessThan(without!);
       // Both curves share an axis, and each ends at its longest run.
       const [long, short] = await page.$$eval("polyline.curve", (all) =>
         all.map((each) => (each as SVGPolylineElement).getBBox().width),
       );
-      assert.ok(Math.abs(short! / long! - withPreVote! / without!) < 0.02);
+      expect(Math.abs(short! / long! - withPreVote! / without!)).toBeLessThan(0.02);
       await assertAccessible(page);
       await saveAndReplay(page);
     });
@@ -273,9 +273,9 @@ describe("a teacher's lessons", () => {
       const conclusion = await conclude(page);
       await branchAfter(page, step);
       await pressKeys(page, keys);
-      assert.match(await page.innerText(".lesson"), /^You have taken over[^]*Next$/);
+      expect(await page.innerText(".lesson")).toMatch(/^You have taken over[^]*Next$/);
       await pressButton(page, "Next");
-      assert.equal(await page.innerText(".lesson"), conclusion);
+      expect(await page.innerText(".lesson")).toBe(conclusion);
     });
   });
 
@@ -285,10 +285,10 @@ describe("a teacher's lessons", () => {
       const [conclusion, end] = [await conclude(page), await readShownStep(page)];
       for (const [i, variant] of ["etcd-3.1.4", "etcd-3.4+prevote"].entries()) {
         await page.getByRole("button", { name: "Show the longest" }).nth(i).click();
-        assert.equal(await page.innerText("h1"), `Playground: ${variant}`);
+        expect(await page.innerText("h1")).toBe(`Playground: ${variant}`);
         await pressButton(page, "Undo");
-        assert.equal(await page.innerText(".lesson"), conclusion);
-        assert.equal(await readShownStep(page), end);
+        expect(await page.innerText(".lesson")).toBe(conclusion);
+        expect(await readShownStep(page)).toBe(end);
       }
     });
   });
@@ -302,13 +302,13 @@ describe("a teacher's lessons", () => {
       await withPage(await writePage(""), { width, height }, async ({ page }) => {
         await chooseStart(page, "5. The incident");
         await pressKeys(page, "nnnn");
-        assert.match(await page.innerText("[aria-current]"), /is elected/);
+        expect(await page.innerText("[aria-current]")).toMatch(/is elected/);
         await pressKeys(page, "n");
         await assertInView(page, ".row:has-text('pre-vote') .description");
         await conclude(page);
         await page.waitForSelector(".tail-plot");
         const box = (await page.locator(".timeline").boundingBox())!;
-        assert.ok(Math.min(box.height, height - box.y) > 0.6 * height);
+        expect(Math.min(box.height, height - box.y)).toBeGreaterThan(0.6 * height);
       });
     },
   );
@@ -330,8 +330,8 @@ describe("a teacher's lessons", () => {
         ] as const) {
           await chooseStart(page, title);
           const conclusion = await conclude(page);
-          assert.match(conclusion, expected);
-          assert.doesNotMatch(conclusion, /ends the lesson early/);
+          expect(conclusion).toMatch(expected);
+          expect(conclusion).not.toMatch(/ends the lesson early/);
           await saveAndReplay(page);
         }
       });
@@ -341,7 +341,7 @@ describe("a teacher's lessons", () => {
   test("a conclusion follows the run: a leader that commits with a minority is unsafe", async () => {
     await withPage(await writePage("mutant:minority-quorum"), {}, async ({ page }) => {
       await chooseStart(page, "4. A leader in the minority");
-      assert.match(await conclude(page), /The run violates/);
+      expect(await conclude(page)).toMatch(/The run violates/);
     });
   });
 
@@ -351,10 +351,10 @@ describe("a teacher's lessons", () => {
       await pressButton(page, "times out", "S2");
       await pressButton(page, "times out", "S3");
       await pressButton(page, "Deliver everything");
-      assert.deepEqual(await readRoles(page), ["down", "candidate", "candidate"]);
+      expect(await readRoles(page)).toStrictEqual(["down", "candidate", "candidate"]);
       await waitForText(page, ".row", /S3 rejects .*\(already voted for itself\)/);
-      assert.equal(await page.locator(".marker").count(), 0);
-      assert.match(await page.innerText(".subtitle"), /Network: .*1 tick/);
+      expect(await page.locator(".marker").count()).toBe(0);
+      expect(await page.innerText(".subtitle")).toMatch(/Network: .*1 tick/);
       await saveAndReplay(page);
     });
   });
@@ -362,26 +362,26 @@ describe("a teacher's lessons", () => {
   test("the keys split off a minority, whose leader cannot commit", async () => {
     await withPage(await writePage("raft-basic --members 5"), {}, async ({ page }) => {
       await pressKeys(page, "1m 2m p 1r 3t d");
-      assert.deepEqual(await readLogs(page), ["1* 1", "1* 1", "1* 2*", "1* 2*", "1* 2*"]);
-      assert.match(await page.innerText(".moment"), /Partition: S1, S2 \| S3, S4, S5/);
-      assert.equal(await page.locator(".timer").nth(2).innerText(), "leader");
-      assert.equal(await page.locator(".drawing .wall").count(), 1);
+      expect(await readLogs(page)).toStrictEqual(["1* 1", "1* 1", "1* 2*", "1* 2*", "1* 2*"]);
+      expect(await page.innerText(".moment")).toMatch(/Partition: S1, S2 \| S3, S4, S5/);
+      expect(await page.locator(".timer").nth(2).innerText()).toBe("leader");
+      expect(await page.locator(".drawing .wall").count()).toBe(1);
       await pressKeys(page, "h");
-      assert.doesNotMatch(await page.innerText(".moment"), /Partition/);
+      expect(await page.innerText(".moment")).not.toMatch(/Partition/);
     });
   });
 
   test("in Figure 8, S5 cannot win if entry 3 arrives, and votes are counted one by one", async () => {
     await withPage(await writePage("raft-basic --members 5"), {}, async ({ page }) => {
       await chooseStart(page, "6. Figure 8");
-      assert.deepEqual(await readLogs(page), ["1* 2 4", "1* 2", "1* 2", "1*", "1* 3"]);
+      expect(await readLogs(page)).toStrictEqual(["1* 2 4", "1* 2", "1* 2", "1*", "1* 3"]);
       await pressKeys(page, "1c 2a 3a 5t d");
-      assert.deepEqual(await readLogs(page), ["1* 2 4", "1* 2 4", "1* 2 4", "1*", "1* 3"]);
+      expect(await readLogs(page)).toStrictEqual(["1* 2 4", "1* 2 4", "1* 2 4", "1*", "1* 3"]);
       await chooseStart(page, "1. A first election");
       await pressKeys(page, "1t 2a 1a");
-      assert.equal(await page.innerText(".ballots"), "votes ✓✓···");
+      expect(await page.innerText(".ballots")).toBe("votes ✓✓···");
       await pressKeys(page, "3a 1a");
-      assert.equal((await readRoles(page))[0], "leader");
+      expect((await readRoles(page))[0]).toBe("leader");
     });
   });
 
@@ -389,10 +389,10 @@ describe("a teacher's lessons", () => {
     await withPage(await writePage("raft-basic --members 5"), {}, async ({ page }) => {
       await pressKeys(page, "1c s");
       await waitForText(page, ".row", /is elected/);
-      assert.equal(await page.locator(".tail-plot polyline").count(), 2);
+      expect(await page.locator(".tail-plot polyline").count()).toBe(2);
       await assertInView(page, "[aria-current] .description");
       await pressButton(page, "Close");
-      assert.equal(await page.locator(".spread").count(), 0);
+      expect(await page.locator(".spread").count()).toBe(0);
     });
   });
 
@@ -400,10 +400,10 @@ describe("a teacher's lessons", () => {
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
       await pressKeys(page, "s");
       await waitForText(page, ".spread div", /./);
-      assert.match(await page.innerText(".spread"), /Crash the leader first/);
-      assert.deepEqual(await page.locator(".spread button").allInnerTexts(), ["Close"]);
+      expect(await page.innerText(".spread")).toMatch(/Crash the leader first/);
+      expect(await page.locator(".spread button").allInnerTexts()).toStrictEqual(["Close"]);
       await pressKeys(page, "1c");
-      assert.equal(await page.locator(".spread").count(), 0);
+      expect(await page.locator(".spread").count()).toBe(0);
     });
   });
 });
@@ -411,11 +411,11 @@ describe("a teacher's lessons", () => {
 describe("the playground", () => {
   test("the first screen has large logs, and a folded table that stays open once opened", async () => {
     await withPage(await writePage(""), { width: 1366, height: 768 }, async ({ page }) => {
-      assert.ok(!(await page.isVisible(".state")));
-      assert.ok((await page.locator(".entry").first().boundingBox())!.height > 30);
+      expect(await page.isVisible(".state")).toBe(false);
+      expect((await page.locator(".entry").first().boundingBox())!.height).toBeGreaterThan(30);
       await page.getByText("State of each member").click();
       await pressKeys(page, "1c");
-      assert.ok(await page.isVisible(".state"));
+      expect(await page.isVisible(".state")).toBe(true);
     });
   });
 
@@ -423,7 +423,7 @@ describe("the playground", () => {
     const html = await writePage("raft-basic --members 5");
     await withPage(html, { width: 1366, height: 768 }, async ({ page }) => {
       await pressKeys(page, "n nnn n nnn");
-      assert.match(await page.innerText("[aria-current]"), /ticks pass/);
+      expect(await page.innerText("[aria-current]")).toMatch(/ticks pass/);
       await assertInView(page, ".row:has-text('is elected') .description");
     });
   });
@@ -432,8 +432,8 @@ describe("the playground", () => {
     await withPage(await writePage(""), {}, async ({ page }) => {
       await pressKeys(page, "1c 2t d");
       const out = await saveAndReplay(page);
-      assert.match(out, /S1 crashes[^]*S2 campaigns/);
-      assert.doesNotMatch(out, /\d{4} crashes/);
+      expect(out).toMatch(/S1 crashes[^]*S2 campaigns/);
+      expect(out).not.toMatch(/\d{4} crashes/);
     });
   });
 
@@ -447,22 +447,22 @@ describe("the playground", () => {
       html = readFileSync(await saveFile(page, "Save page"), "utf8");
     });
     await withPage(html, { hash: "?from=mail" }, async ({ page }) => {
-      assert.deepEqual(await readRows(page), rows);
+      expect(await readRows(page)).toStrictEqual(rows);
       await pressKeys(page, "uuuuu");
       await page.reload();
       await page.waitForSelector("html[data-ready]");
-      assert.equal(await readShownStep(page), 0);
+      expect(await readShownStep(page)).toBe(0);
       await pressKeys(page, "2t");
       rows = await readRows(page);
       html = readFileSync(await saveFile(page, "Save page"), "utf8");
     });
-    await withPage(html, {}, async ({ page }) => assert.deepEqual(await readRows(page), rows));
+    await withPage(html, {}, async ({ page }) => expect(await readRows(page)).toStrictEqual(rows));
   });
 
   test("a switch saves as a trace, unless an earlier step differs in the new variant", async () => {
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
       await pressKeys(page, "1r d 1c v 2t d");
-      assert.match(await saveAndReplay(page), /prevote/);
+      expect(await saveAndReplay(page)).toMatch(/prevote/);
       await pressKeys(page, "v");
       await pressButton(page, "Save trace");
       await waitForText(page, "[role=status]", /one variant, and step \d+ differs in raft-basic/);
@@ -472,20 +472,20 @@ describe("the playground", () => {
   test("the arrow keys go through a member's menu, and a leader's has no timeout", async () => {
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
       await page.getByLabel("Moves of S1").press("Enter");
-      assert.doesNotMatch(await page.innerText(":popover-open"), /times out/);
+      expect(await page.innerText(":popover-open")).not.toMatch(/times out/);
       for (const key of ["ArrowDown", "ArrowDown", "ArrowUp", "Enter"])
         await page.keyboard.press(key);
-      assert.equal((await readRoles(page))[0], "down");
+      expect((await readRoles(page))[0]).toBe("down");
     });
   });
 
   test("only a digit underlines a member, and the legend has no term's color", async () => {
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
-      assert.equal(await page.locator(".chosen").count(), 0);
+      expect(await page.locator(".chosen").count()).toBe(0);
       await pressKeys(page, "2r");
-      assert.equal(await page.locator(".head:has(.chosen) b").innerText(), "S2");
+      expect(await page.locator(".head:has(.chosen) b").innerText()).toBe("S2");
       await page.waitForSelector(".legend .band");
-      assert.equal(await page.locator(".legend [class*=term-]").count(), 0);
+      expect(await page.locator(".legend [class*=term-]").count()).toBe(0);
     });
   });
 
@@ -497,9 +497,9 @@ describe("the playground", () => {
           all.map((each) => each.getBoundingClientRect().toJSON() as DOMRect),
         );
       const [heads, badges] = [await locate(".head"), await locate(".head .term-chip")];
-      assert.ok(heads.at(-1)!.right - heads[0]!.left > 390 / 2);
-      assert.ok(badges.slice(1).every(({ left }, i) => left > badges[i]!.right));
-      assert.equal(await page.locator(".label.message").count(), 0);
+      expect(heads.at(-1)!.right - heads[0]!.left).toBeGreaterThan(390 / 2);
+      expect(badges.slice(1).every(({ left }, i) => left > badges[i]!.right)).toBe(true);
+      expect(await page.locator(".label.message").count()).toBe(0);
     });
   });
 
@@ -508,7 +508,7 @@ describe("the playground", () => {
       await pressKeys(page, "1c");
       await chooseStart(page, "1. A first election");
       await chooseStart(page, "Free play");
-      assert.deepEqual(await readRoles(page), ["down", "follower", "follower"]);
+      expect(await readRoles(page)).toStrictEqual(["down", "follower", "follower"]);
     });
   });
 
@@ -517,14 +517,14 @@ describe("the playground", () => {
       await page.getByLabel("Lesson").focus();
       await pressKeys(page, "2c");
       await page.keyboard.press("ArrowRight");
-      assert.equal(await page.getByLabel("Lesson").inputValue(), "0");
+      expect(await page.getByLabel("Lesson").inputValue()).toBe("0");
       await pressKeys(page, "g?");
-      assert.ok(await page.isVisible("#help"));
-      assert.match(await page.innerText(":popover-open"), /times out/);
+      expect(await page.isVisible("#help")).toBe(true);
+      expect(await page.innerText(":popover-open")).toMatch(/times out/);
       await assertAccessible(page);
       await page.keyboard.press("Escape");
       await pressKeys(page, "3c");
-      assert.deepEqual(await readRoles(page), ["leader", "down", "down"]);
+      expect(await readRoles(page)).toStrictEqual(["leader", "down", "down"]);
     });
   });
 
@@ -544,7 +544,7 @@ describe("the playground", () => {
           return `${arrow.classList[1]} ${lane?.textContent}`;
         }),
       );
-      assert.deepEqual(ends, ["inFlight S2", "inFlight S3", "lost S4", "dropped S5"]);
+      expect(ends).toStrictEqual(["inFlight S2", "inFlight S3", "lost S4", "dropped S5"]);
     });
   });
 
@@ -558,12 +558,15 @@ describe("the playground", () => {
       await withPage(await writePage("raft-basic"), { width, height, scheme }, async ({ page }) => {
         await chooseStart(page, "7. Figure 8, with the bug");
         await pressKeys(page, "1c 2l 3l 5t d");
-        assert.deepEqual(await page.locator("tr:has(.conflict) th").allInnerTexts(), ["S1", "S5"]);
+        expect(await page.locator("tr:has(.conflict) th").allInnerTexts()).toStrictEqual([
+          "S1",
+          "S5",
+        ]);
         for (const selector of [".timeline", ".member-logs", ".parties", ".toolbar"]) {
           const box = (await page.locator(selector).first().boundingBox())!;
-          assert.ok(box.y >= 0 && box.y + box.height <= height + 1, selector);
+          expect(box.y >= 0 && box.y + box.height <= height + 1, selector).toBe(true);
         }
-        assert.ok((await page.locator(".timeline").boundingBox())!.height > height / 2);
+        expect((await page.locator(".timeline").boundingBox())!.height).toBeGreaterThan(height / 2);
         await assertAccessible(page, scheme);
       });
     },
@@ -577,7 +580,7 @@ describe("the playground", () => {
         await pressButton(page, "gets a read", "mn-0");
         await pressKeys(page, "d");
         await waitForText(page, ".row", /read index/);
-        assert.equal(await page.evaluate("document.documentElement.scrollWidth"), 390);
+        expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(390);
         await saveAndReplay(page);
       },
     );
@@ -598,7 +601,7 @@ describe("the playground", () => {
     [["etcd-9"], /unknown variant/],
   ] as const)("play %j is a usage error", async ([args, message]) => {
     const { code, err } = await runQuorate("play", ...args);
-    assert.equal(code, 2);
-    assert.match(err, message);
+    expect(code).toBe(2);
+    expect(err).toMatch(message);
   });
 });

@@ -1,9 +1,7 @@
 /** Tests that the first screen of a counterexample's page shows why it is a violation, in Chromium. */
 
-import assert from "node:assert/strict";
-
 import type { Page } from "playwright-core";
-import { afterAll, test } from "vitest";
+import { afterAll, expect, test } from "vitest";
 
 import type { UserProperty } from "#checker/api.ts";
 import type { Trace } from "#traces/format/documents.ts";
@@ -33,22 +31,20 @@ const readVisible = (page: Page, selector: string): Promise<string[]> =>
 test("conflicting entries, the votes and each view of the membership precede the difference", async () => {
   const model = "mutant:reconfigures-before-committing competing-changes";
   await withFirstScreen(await findViolation(model, "LeaderCompleteness"), async (page) => {
-    assert.deepEqual(await readVisible(page, ".conflict"), ["1 remove mn-1", "2"]);
-    assert.deepEqual(await readVisible(page, ".votes"), [
+    expect(await readVisible(page, ".conflict")).toStrictEqual(["1 remove mn-1", "2"]);
+    expect(await readVisible(page, ".votes")).toStrictEqual([
       "Votes:mn-0mn-3 of the voters mn-0, mn-3, sn-2",
     ]);
-    assert.deepEqual(await readVisible(page, ".views dt"), [
+    expect(await readVisible(page, ".views dt")).toStrictEqual([
       "mn-0 sees",
       "mn-1 and sn-2 see",
       "mn-3 sees",
     ]);
-    assert.ok(
-      (await readVisible(page, ".differences tr")).includes("index of the pending change 3 2"),
-    );
-    assert.match(await page.innerText(".differences"), /changes in the log\s+remove mn-0\s+none/);
+    expect(await readVisible(page, ".differences tr")).toContain("index of the pending change 3 2");
+    expect(await page.innerText(".differences")).toMatch(/changes in the log\s+remove mn-0\s+none/);
     const readTip = (answer: string) =>
       page.locator(`.drawing .${answer} .tip`).last().getAttribute("d");
-    assert.notEqual(await readTip("granted"), await readTip("rejected"));
+    expect(await readTip("granted")).not.toBe(await readTip("rejected"));
     await assertAccessible(page);
   });
 });
@@ -56,9 +52,9 @@ test("conflicting entries, the votes and each view of the membership precede the
 test("an entry that was committed and then forgotten has a row of its own", async () => {
   const trace = await findViolation("amnesia.mjs restarted-pair.json", "StateMachineSafety");
   await withFirstScreen(trace, async (page) => {
-    assert.deepEqual(await readVisible(page, "tr:has(.conflict) th"), ["a", "b, earlier"]);
+    expect(await readVisible(page, "tr:has(.conflict) th")).toStrictEqual(["a", "b, earlier"]);
     await page.keyboard.press("Home");
-    assert.equal(await page.locator(".conflict, .parties").count(), 0);
+    expect(await page.locator(".conflict, .parties").count()).toBe(0);
   });
 });
 
@@ -68,7 +64,7 @@ test("a branch with five members shows two leaders, and who voted for both", asy
   });
   await withFirstScreen(trace, async (page) => {
     for (const key of ["g", "0", "Enter", ..."1t2td"]) await page.keyboard.press(key);
-    assert.deepEqual(await readVisible(page, ".vote"), [
+    expect(await readVisible(page, ".vote")).toStrictEqual([
       ...["mn-0, for both", "sn-4, for both", "mn-3"],
       ...["mn-1", "sn-4, for both", "mn-0, for both"],
     ]);
@@ -91,9 +87,9 @@ test("a user's invariant shows the state, in which a learner is not a follower",
   };
   const trace = await findViolation("etcd-3.6 learner.json", property);
   await withFirstScreen(trace, async (page) => {
-    assert.match((await readVisible(page, ".state tbody tr"))[0]!, /^role .*learner/);
-    assert.match((await readVisible(page, ".views dd")).join(), /; learners c/);
-    assert.match(await page.innerText(".lane-heads"), /learner/);
-    assert.equal(await page.locator(".drawing .band.learner").count(), 1);
+    expect((await readVisible(page, ".state tbody tr"))[0]!).toMatch(/^role .*learner/);
+    expect((await readVisible(page, ".views dd")).join()).toMatch(/; learners c/);
+    expect(await page.innerText(".lane-heads")).toMatch(/learner/);
+    expect(await page.locator(".drawing .band.learner").count()).toBe(1);
   });
 });

@@ -1,7 +1,6 @@
 /** Tests campaigns, voting, term changes and restarts, one step at a time. */
-import assert from "node:assert/strict";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "#model/cluster/variants.ts";
 import { computeMaxElectionTimeout, createTimeoutWithLowerBound } from "#model/raft/election.ts";
@@ -49,8 +48,10 @@ test("every rule has a description and distinct values", () => {
     ...requiredRuleDefinitions,
     ...optionalRuleDefinitions,
   })) {
-    assert.match(description, /[.?]$/);
-    assert.ok(values.length > 1 && new Set<unknown>(values).size === values.length, description);
+    expect(description).toMatch(/[.?]$/);
+    expect(values.length > 1 && new Set<unknown>(values).size === values.length, description).toBe(
+      true,
+    );
   }
 });
 
@@ -84,13 +85,13 @@ test("starting a pre-vote keeps the term and the vote, unless a rule changes the
     node: { role: "preCandidate", term: 5, vote: 2, lead: 0, timeoutOpen: false },
     sent: [{ type: "MsgPreVote", term: 6 }, { context: "" }],
   });
-  assert.equal(timeOut({ preCandidateKeeps: "votesAndLead" }).node.lead, 2);
+  expect(timeOut({ preCandidateKeeps: "votesAndLead" }).node.lead).toBe(2);
   const rejectedBefore = { ...expiring, votes: [{ from: 3, granted: false }] };
   assertFieldsEqual(tickOnce(rejectedBefore, { preVote: true, preCandidateKeeps: "lead" }).node, {
     lead: 2,
     votes: [{ from: 1 }],
   });
-  assert.equal(timeOut({}, "candidate").node.role, "preCandidate");
+  expect(timeOut({}, "candidate").node.role).toBe("preCandidate");
 });
 
 test("a member that is not eligible to campaign does not start an election when it ticks", () => {
@@ -106,7 +107,7 @@ test("a member that is not eligible to campaign does not start an election when 
     { kind: "changeNotApplied", term: 5, count: 1 },
     { kind: "switchedConfiguration", voters: [1, 2, 3] },
   ]);
-  assert.equal(tickOnce({}).node.electionElapsed, 1);
+  expect(tickOnce({}).node.electionElapsed).toBe(1);
 });
 
 test("a new leader of etcd 3.1 finds its uncommitted membership change, and refuses another", () => {
@@ -126,9 +127,9 @@ test("a new leader of etcd 3.1 finds its uncommitted membership change, and refu
   };
   const propose = (commit: number) =>
     applyInputToNode(elect(commit).node, { kind: "propose", change }, etcd3_1_4RaftRules).logged;
-  assert.deepEqual(propose(6), []);
-  assert.deepEqual(propose(5), ["refusedChange"]);
-  assert.equal(elect(4).panic, "unexpected multiple uncommitted config entry");
+  expect(propose(6)).toStrictEqual([]);
+  expect(propose(5)).toStrictEqual(["refusedChange"]);
+  expect(elect(4).panic).toBe("unexpected multiple uncommitted config entry");
 });
 
 test("a candidate wins with a quorum of votes, and counts each voter once", () => {
@@ -154,9 +155,9 @@ test("a candidate wins with a quorum of votes, and counts each voter once", () =
     pendingConfIndex: 0,
     progress: [{ state: "probe" }, {}, {}],
   });
-  assert.ok(
+  expect(
     deliverToNode(candidate, "MsgVoteResp", {}, etcd3_6RaftRules).node.progress[0]!.recentActive,
-  );
+  ).toBe(true);
   assertFieldsEqual(
     deliverToNode({ ...candidate, ...buildNodeMembershipFields([1, 3], [2]) }, "MsgVoteResp", {
       from: 3,
@@ -167,18 +168,16 @@ test("a candidate wins with a quorum of votes, and counts each voter once", () =
     role: "candidate",
     term: 6,
   });
-  assert.deepEqual(deliverToNode(candidate, "MsgPreVoteResp").node, candidate);
+  expect(deliverToNode(candidate, "MsgPreVoteResp").node).toStrictEqual(candidate);
   const afterRejection = deliverToNode(candidate, "MsgVoteResp", { reject: true }).node;
-  assert.deepEqual(deliverToNode(afterRejection, "MsgVoteResp").node, afterRejection);
-  assert.equal(
+  expect(deliverToNode(afterRejection, "MsgVoteResp").node).toStrictEqual(afterRejection);
+  expect(
     deliverToNode({ ...candidate, ...buildNodeMembershipFields([1, 3], [2]) }, "MsgVoteResp").node
       .role,
-    "candidate",
-  );
-  assert.match(
+  ).toBe("candidate");
+  expect(
     deliverToNode({ ...candidate, ...buildNodeMembershipFields([2]) }, "MsgVoteResp").panic!,
-    /nil pointer/,
-  );
+  ).toMatch(/nil pointer/);
 });
 
 test("the tally rule decides when a campaign is lost or won", () => {
@@ -193,7 +192,7 @@ test("the tally rule decides when a campaign is lost or won", () => {
     },
   );
   const ahead = { ...candidate, votes: [1, 3].map((from) => ({ from, granted: true })) };
-  assert.equal(deliverToNode(ahead, "MsgVoteResp").node.role, "leader");
+  expect(deliverToNode(ahead, "MsgVoteResp").node.role).toBe("leader");
   assertFieldsEqual(deliverToNode(ahead, "MsgVoteResp", {}, { tally: "exactly" }).node.votes, [
     { from: 1 },
     { from: 2 },
@@ -251,22 +250,21 @@ test("records the sender as the leader only for messages that a leader sends, ex
   const findTypesThatSetLeader = (term: number, rules = {}) =>
     messageTypes.filter((type) => deliverToNode(candidate, type, { term }, rules).node.lead === 2);
   for (const term of [5, 6])
-    assert.deepEqual(findTypesThatSetLeader(term), ["MsgApp", "MsgHeartbeat", "MsgSnap"]);
-  assert.ok(findTypesThatSetLeader(6, etcd3_1_4RaftRules).includes("MsgAppResp"));
-  assert.ok(!findTypesThatSetLeader(6, etcd3_1_4RaftRules).includes("MsgVote"));
+    expect(findTypesThatSetLeader(term)).toStrictEqual(["MsgApp", "MsgHeartbeat", "MsgSnap"]);
+  expect(findTypesThatSetLeader(6, etcd3_1_4RaftRules)).toContain("MsgAppResp");
+  expect(findTypesThatSetLeader(6, etcd3_1_4RaftRules)).not.toContain("MsgVote");
 });
 
 test("replies to a message with a lower term only if the rules require it for that message type", () => {
   const findAnsweredTypes = (rules = {}) =>
     messageTypes.filter((type) => deliverToNode({}, type, { term: 4 }, rules).sent.length > 0);
-  assert.deepEqual(findAnsweredTypes(), ["MsgApp", "MsgPreVote", "MsgHeartbeat"]);
-  assert.deepEqual(
+  expect(findAnsweredTypes()).toStrictEqual(["MsgApp", "MsgPreVote", "MsgHeartbeat"]);
+  expect(
     findAnsweredTypes({
       checkQuorum: false,
       lowerTermPreVote: "ignored",
     }),
-    [],
-  );
+  ).toStrictEqual([]);
   assertAcceptsAndRejects(
     (rules: FixtureOverrides<RaftRules>) =>
       deliverToNode({}, "MsgApp", { term: 4 }, { checkQuorum: false, ...rules }).sent.length > 0,
@@ -285,10 +283,9 @@ test("drops responses from non-members", () => {
       deliverToNode(buildNodeMembershipFields([1, 3]), type, { term: 6 }).node.term === 5,
     { yes: responses, no: ["MsgApp", "MsgReadIndexResp"] },
   );
-  assert.equal(
+  expect(
     deliverToNode(buildNodeMembershipFields([1, 3], [2]), "MsgAppResp", { term: 6 }).node.term,
-    6,
-  );
+  ).toBe(6);
 });
 
 test("a new term draws a new timeout, and a heartbeat resets only the elapsed ticks", () => {
@@ -296,8 +293,8 @@ test("a new term draws a new timeout, and a heartbeat resets only the elapsed ti
   const fresh = { electionElapsed: 0, timeout: 5, timeoutOpen: true };
   assertFieldsEqual(deliverToNode(timer, "MsgAppResp", { term: 6 }).node, fresh);
   assertFieldsEqual(deliverToNode(timer, "MsgHeartbeat").node, { ...timer, electionElapsed: 0 });
-  assert.equal(computeMaxElectionTimeout(buildRules()), 9);
-  assert.equal(createTimeoutWithLowerBound(9, buildRules()).timeoutOpen, false);
+  expect(computeMaxElectionTimeout(buildRules())).toBe(9);
+  expect(createTimeoutWithLowerBound(9, buildRules()).timeoutOpen).toBe(false);
 });
 
 test("a response with a higher term makes a member a follower in that term", () => {
@@ -326,9 +323,11 @@ test("a restart keeps only the hard state and the log", () => {
   });
   const reboot = (rules: FixtureOverrides<RaftRules> = {}, before = node) =>
     applyInputToNode(before, { kind: "restart", advance: 3 }, rules);
-  assert.deepEqual(reboot().node, buildNode({ lead: 0, vote: 1, commit: 6, electionElapsed: 3 }));
-  assert.deepEqual(reboot().logged, ["switchedConfiguration", "becameFollower", "newRaft"]);
-  assert.deepEqual(reboot(etcd3_1_4RaftRules).logged, ["becameFollower", "newRaft"]);
+  expect(reboot().node).toStrictEqual(
+    buildNode({ lead: 0, vote: 1, commit: 6, electionElapsed: 3 }),
+  );
+  expect(reboot().logged).toStrictEqual(["switchedConfiguration", "becameFollower", "newRaft"]);
+  expect(reboot(etcd3_1_4RaftRules).logged).toStrictEqual(["becameFollower", "newRaft"]);
   const grown = buildNode({
     ...buildNodeMembershipFields([1, 2], [], { kind: "addVoter", member: 3 }),
     commit: 6,
@@ -345,10 +344,9 @@ test("a restart keeps only the hard state and the log", () => {
 test("stepNodeUnfrozen matches stepNode, and errors other than library panics are rethrown", () => {
   const node = buildNode({ ...expiring, ...buildNodeMembershipFields([1, 2, 3]), commit: 6 });
   const input: NodeInput = { kind: "tick", fires: true, draws: "open" };
-  assert.deepEqual(
-    stepNodeUnfrozen(node, input, buildRules()),
+  expect(stepNodeUnfrozen(node, input, buildRules())).toStrictEqual(
     stepNode(node, input, buildRules()),
   );
-  assert.equal(stepNodeWithoutApplying(node, input, buildRules()).node.applied, 3);
-  assert.throws(() => applyInputToNode({}, { kind: "unknown" } as never), /unhandled case/);
+  expect(stepNodeWithoutApplying(node, input, buildRules()).node.applied).toBe(3);
+  expect(() => applyInputToNode({}, { kind: "unknown" } as never)).toThrow(/unhandled case/);
 });

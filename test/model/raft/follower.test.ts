@@ -1,7 +1,6 @@
 /** Tests the follower's message handlers, one step at a time. */
-import assert from "node:assert/strict";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { etcd3_1_4RaftRules, etcd3_4RaftRules, etcd3_5RaftRules } from "#model/cluster/variants.ts";
 import { findConflictByTerm } from "#model/raft/log.ts";
@@ -66,12 +65,11 @@ test("rejects a mismatched append with a hint that gives the last index at which
   assertFieldsEqual(deliverToNode({}, "MsgApp", mismatch, etcd3_5RaftRules).sent, [
     { rejectHint: 3, logTerm: 4 },
   ]);
-  assert.deepEqual(
+  expect(
     [5, 4, 3, 2].map((term) =>
       findConflictByTerm(buildLog("33|4455"), asLogIndex(6), asTerm(term)),
     ),
-    [6, 4, 2, 1],
-  );
+  ).toStrictEqual([6, 4, 2, 1]);
 });
 
 test("a rejected append resets the election timer", () => {
@@ -87,8 +85,8 @@ test("a heartbeat raises the commit index, and causes a panic if that index is b
     node: { commit: 6 },
     sent: [{ type: "MsgHeartbeatResp", context: "a" }],
   });
-  assert.equal(deliverToNode({}, "MsgHeartbeat", { commit: 1 }).node.commit, 3);
-  assert.equal(deliverToNode({ commit: 7 }, "MsgHeartbeat", { commit: 7 }).panic, null);
+  expect(deliverToNode({}, "MsgHeartbeat", { commit: 1 }).node.commit).toBe(3);
+  expect(deliverToNode({ commit: 7 }, "MsgHeartbeat", { commit: 7 }).panic).toBeNull();
   assertFieldsEqual(deliverToNode({}, "MsgHeartbeat", { term: 6, commit: 7 }), {
     node: buildNode(),
     sent: [],
@@ -107,8 +105,7 @@ test("a snapshot replaces the log only if the log lacks the snapshot's last entr
     logged: ["fastForwarded", "ignoredSnapshot"],
     sent: [{ index: 5 }],
   });
-  assert.deepEqual(
-    deliverToNode({}, "MsgSnap", { index: 6, logTerm: 4 }).node,
+  expect(deliverToNode({}, "MsgSnap", { index: 6, logTerm: 4 }).node).toStrictEqual(
     buildNode({ commit: 6, log: buildLog("444444|") }),
   );
   const membership = { voters: [1, 2], learners: [3] };
@@ -150,13 +147,13 @@ test("forwards requests to its leader, or drops them if it has none", () => {
     applyInputToNode({}, { kind: "readIndex", context: "a" }, etcd3_5RaftRules).sent,
     [{ from: 1, context: "a" }],
   );
-  assert.deepEqual(applyInputToNode({}, { kind: "propose" }).sent[0]!.entries, []);
-  assert.deepEqual(deliverToNode({}, "MsgReadIndexResp", { context: "a", index: 4 }).readStates, [
-    { context: "a", index: 4 },
-  ]);
-  assert.match(deliverToNode({}, "MsgTransferLeader").panic!, /term should not be set/);
-  assert.equal(deliverToNode({ role: "candidate" }, "MsgProp").error, "raft proposal dropped");
-  assert.equal(deliverToNode({ role: "candidate" }, "MsgProp", {}, etcd3_1_4RaftRules).error, null);
+  expect(applyInputToNode({}, { kind: "propose" }).sent[0]!.entries).toStrictEqual([]);
+  expect(
+    deliverToNode({}, "MsgReadIndexResp", { context: "a", index: 4 }).readStates,
+  ).toStrictEqual([{ context: "a", index: 4 }]);
+  expect(deliverToNode({}, "MsgTransferLeader").panic!).toMatch(/term should not be set/);
+  expect(deliverToNode({ role: "candidate" }, "MsgProp").error).toBe("raft proposal dropped");
+  expect(deliverToNode({ role: "candidate" }, "MsgProp", {}, etcd3_1_4RaftRules).error).toBeNull();
 });
 
 test("MsgTimeoutNow makes a voting follower campaign without a pre-vote", () => {
@@ -164,13 +161,13 @@ test("MsgTimeoutNow makes a voting follower campaign without a pre-vote", () => 
   for (const rules of [etcd3_4RaftRules, etcd3_5RaftRules]) {
     const { sent, logged } = deliverToNode({}, "MsgTimeoutNow", {}, rules);
     assertFieldsEqual(sent, [request, request]);
-    assert.equal(logged.includes("startingElection"), rules === etcd3_5RaftRules);
+    expect(logged.includes("startingElection")).toBe(rules === etcd3_5RaftRules);
   }
   const learner = buildNodeMembershipFields([2, 3], [1]);
   assertFieldsEqual(deliverToNode(learner, "MsgTimeoutNow").events, [
     { kind: "timeoutNowToLearner", from: 2 },
   ]);
-  assert.deepEqual(deliverToNode(learner, "MsgTimeoutNow", {}, etcd3_5RaftRules).logged, [
+  expect(deliverToNode(learner, "MsgTimeoutNow", {}, etcd3_5RaftRules).logged).toStrictEqual([
     "startedElectionForTransfer",
     "notPromotable",
   ]);
@@ -188,16 +185,20 @@ test("a membership change takes effect when it is applied", () => {
   ] as const;
   for (const [kind, member, voters, learners] of cases) {
     const node = buildNode(buildNodeMembershipFields([1, 3], [2], { kind, member }));
-    assert.deepEqual(membershipOf(node, buildRules()), { voters: [1, 3], learners: [2] });
-    assert.deepEqual(membershipOf(buildNode({ ...node, commit: 6, applied: 6 }), buildRules()), {
-      voters,
-      learners,
-    });
-    assert.deepEqual(compactLog(node.log, asLogIndex(6)), {
+    expect(membershipOf(node, buildRules())).toStrictEqual({ voters: [1, 3], learners: [2] });
+    expect(membershipOf(buildNode({ ...node, commit: 6, applied: 6 }), buildRules())).toStrictEqual(
+      {
+        voters,
+        learners,
+      },
+    );
+    expect(compactLog(node.log, asLogIndex(6))).toStrictEqual({
       base: { term: 5, last: 6, membership: { voters, learners } },
       runs: [],
     });
-    assert.deepEqual(listUnappliedConfChanges(buildNode({ ...node, commit: 6, applied: 6 })), []);
+    expect(listUnappliedConfChanges(buildNode({ ...node, commit: 6, applied: 6 }))).toStrictEqual(
+      [],
+    );
   }
-  assert.deepEqual(compactLog(buildLog("4455"), asLogIndex(3)), buildLog("445|5"));
+  expect(compactLog(buildLog("4455"), asLogIndex(3))).toStrictEqual(buildLog("445|5"));
 });

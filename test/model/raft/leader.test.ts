@@ -1,7 +1,6 @@
 /** Tests the leader's handlers, one step at a time. */
-import assert from "node:assert/strict";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "#model/cluster/variants.ts";
 import { canProposeConfChange } from "#model/raft/leader.ts";
@@ -42,7 +41,7 @@ function respond(...args: Parameters<typeof deliverToNode>) {
 
 test("sends heartbeats periodically, with the commit index capped at the peer's match index", () => {
   const waiting = tickOnce(buildLeader({}, { match: 4 }), { heartbeatTick: 2 });
-  assert.deepEqual(waiting.sent, []);
+  expect(waiting.sent).toStrictEqual([]);
   assertFieldsEqual(tickOnce(waiting.node, { heartbeatTick: 2 }), {
     node: { heartbeatElapsed: 0, electionElapsed: 2 },
     sent: [2, 3].map((to) => buildMessage("MsgHeartbeat", { from: 1, to, commit: 4 })),
@@ -56,14 +55,13 @@ test("steps down unless a quorum of voters was active during an election timeout
     sent: [],
     logged: ["quorumNotActive", "becameFollower", "lostLeader"],
   });
-  assert.equal(tickOnce(due, { checkQuorum: false }).node.role, "leader");
+  expect(tickOnce(due, { checkQuorum: false }).node.role).toBe("leader");
   assertFieldsEqual(tickOnce(withActivePeer).node, {
     leadTransferee: 0,
     progress: [true, false, false].map((recentActive) => ({ recentActive })),
   });
-  assert.equal(tickOnce(withActivePeer, etcd3_1_4RaftRules).node.progress[0]!.recentActive, false);
-  assert.equal(
-    tickOnce({ ...withActivePeer, ...buildNodeMembershipFields([1, 3], [2]) }).node.role,
+  expect(tickOnce(withActivePeer, etcd3_1_4RaftRules).node.progress[0]!.recentActive).toBe(false);
+  expect(tickOnce({ ...withActivePeer, ...buildNodeMembershipFields([1, 3], [2]) }).node.role).toBe(
     "follower",
   );
 });
@@ -82,9 +80,9 @@ test("replicates a proposal, unless it is transferring leadership or has been re
       entries: [{ term: 5, last: 7 }],
     })),
   });
-  assert.deepEqual(propose({ ...leader, pendingConfIndex: 9 }).logged, []);
+  expect(propose({ ...leader, pendingConfIndex: 9 }).logged).toStrictEqual([]);
   for (const peer of [probing, fullWindow, { state: "snapshot" } as const])
-    assert.deepEqual(propose(buildLeader({}, peer)).sent, []);
+    expect(propose(buildLeader({}, peer)).sent).toStrictEqual([]);
   for (const fields of [{ leadTransferee: 2 }, { progress: leader.progress.slice(1) }])
     assertFieldsEqual(propose({ ...leader, ...fields }), {
       sent: [],
@@ -94,14 +92,13 @@ test("replicates a proposal, unless it is transferring leadership or has been re
 
 test("commits only entries of its own term that a quorum of voters has replicated", () => {
   const node = buildLeader({ commit: 1 }, probing);
-  assert.equal(respond(node, "MsgAppResp", { index: 4 }).node.commit, 4);
-  assert.equal(respond(node, "MsgAppResp", { index: 3 }).node.commit, 1);
-  assert.equal(
+  expect(respond(node, "MsgAppResp", { index: 4 }).node.commit).toBe(4);
+  expect(respond(node, "MsgAppResp", { index: 3 }).node.commit).toBe(1);
+  expect(
     respond({ ...node, ...buildNodeMembershipFields([1, 3], [2]), commit: 3 }, "MsgAppResp", {
       index: 6,
     }).node.commit,
-    3,
-  );
+  ).toBe(3);
   assertFieldsEqual(respond(node, "MsgAppResp", { from: 4 }).events, [
     { kind: "noProgress", peer: 4 },
   ]);
@@ -113,29 +110,24 @@ test("an accepted append ends probing and frees space in the in-flight window", 
     peer: { state: "replicate", match: 2, inflights: [3, 4], paused: false, recentActive: true },
     logged: [],
   });
-  assert.deepEqual(
+  expect(
     respond(
       buildLeader({}, probing),
       "MsgAppResp",
       { index: 2 },
       { ...single, appendsAfterAccept: "once" },
     ).peer.inflights,
-    [3],
-  );
-  assert.deepEqual(
+  ).toStrictEqual([3]);
+  expect(
     respond(buildLeader({}, fullWindow), "MsgAppResp", { index: 4 }).peer.inflights,
-    [5, 6],
-  );
+  ).toStrictEqual([5, 6]);
   const known = buildLeader({}, { ...probing, match: 6 });
   assertFieldsEqual(respond(known, "MsgAppResp", { index: 6 }).peer, {
     state: "probe",
     paused: true,
   });
-  assert.equal(
-    respond(known, "MsgAppResp", { index: 6 }, etcd3_6RaftRules).peer.state,
-    "replicate",
-  );
-  assert.equal(respond(known, "MsgAppResp", { index: 5 }, etcd3_6RaftRules).peer.state, "probe");
+  expect(respond(known, "MsgAppResp", { index: 6 }, etcd3_6RaftRules).peer.state).toBe("replicate");
+  expect(respond(known, "MsgAppResp", { index: 5 }, etcd3_6RaftRules).peer.state).toBe("probe");
 });
 
 test("sends the commit index after an ack if the peer was paused (in 3.6, if the peer has not been sent that index)", () => {
@@ -160,8 +152,8 @@ test("sends the commit index after an ack if the peer was paused (in 3.6, if the
       no: [{ sentCommit: 5 }, { sentCommit: 4, next: 5 }],
     },
   );
-  assert.equal(becomeProbe(buildPeerProgress(2, { match: 2, sentCommit: 5 })).sentCommit, 2);
-  assert.deepEqual(becomeProbe(buildPeerProgress(2)), buildPeerProgress(2, { state: "probe" }));
+  expect(becomeProbe(buildPeerProgress(2, { match: 2, sentCommit: 5 })).sentCommit).toBe(2);
+  expect(becomeProbe(buildPeerProgress(2))).toStrictEqual(buildPeerProgress(2, { state: "probe" }));
 });
 
 test("a heartbeat response allows one more append", () => {
@@ -176,17 +168,16 @@ test("a heartbeat response allows one more append", () => {
       sent: [{ entries: [] }],
     },
   );
-  assert.deepEqual(
+  expect(
     respond(buildLeader({}, { match: 5, inflights: [6] }), "MsgHeartbeatResp").peer.inflights,
-    [6],
-  );
+  ).toStrictEqual([6]);
   const known = buildLeader({}, { ...probing, match: 6 });
   assertFieldsEqual(respond(known, "MsgHeartbeatResp", {}, etcd3_6RaftRules), {
     peer: { paused: false },
     sent: [{ entries: [] }],
   });
-  assert.deepEqual(respond(known, "MsgHeartbeatResp").sent, []);
-  assert.deepEqual(respond(leader, "MsgHeartbeatResp", {}, etcd3_6RaftRules).sent, []);
+  expect(respond(known, "MsgHeartbeatResp").sent).toStrictEqual([]);
+  expect(respond(leader, "MsgHeartbeatResp", {}, etcd3_6RaftRules).sent).toStrictEqual([]);
 });
 
 test("a rejected append lowers the peer's next index, unless the rejection is stale", () => {
@@ -204,8 +195,8 @@ test("a rejected append lowers the peer's next index, unless the rejection is st
   assertFieldsEqual(reject(probing, { rejectHint: 5, logTerm: 4 }).sent, [{ index: 3 }]);
   assertFieldsEqual(reject({ ...probing, match: 2 }, {}).sent, [{ index: 0 }]);
   assertFieldsEqual(reject({ ...probing, match: 2 }, {}, etcd3_6RaftRules).sent, [{ index: 2 }]);
-  assert.deepEqual(reject({}, {}).sent, []);
-  assert.deepEqual(reject(probing, { index: 5 }).sent, []);
+  expect(reject({}, {}).sent).toStrictEqual([]);
+  expect(reject(probing, { index: 5 }).sent).toStrictEqual([]);
 });
 
 const compacted = { log: buildLog("444|555") };
@@ -223,7 +214,7 @@ test("sends a snapshot to an active peer that needs compacted entries", () => {
       { kind: "pausedForSnapshot", pendingSnapshot: 3, waiting: true },
     ],
   });
-  assert.deepEqual(respond(node, "MsgHeartbeatResp").sent, [
+  expect(respond(node, "MsgHeartbeatResp").sent).toStrictEqual([
     buildMessage("MsgSnap", { from: 1, to: 2, index: 3, logTerm: 4 }),
   ]);
   assertFieldsEqual(
@@ -237,10 +228,9 @@ test("sends a snapshot to an active peer that needs compacted entries", () => {
     respond(buildLeader(compacted, { ...probing, next: 4 }), "MsgHeartbeatResp").sent,
     [{ type: "MsgApp", entries: [{ last: 6 }] }],
   );
-  assert.deepEqual(
+  expect(
     respond(buildLeader(compacted, { match: 0, next: 2 }), "MsgAppResp", { index: 1 }).sent,
-    [],
-  );
+  ).toStrictEqual([]);
 });
 
 test("resumes replication after a snapshot is acknowledged or its status is reported", () => {
@@ -260,14 +250,14 @@ test("resumes replication after a snapshot is acknowledged or its status is repo
     respond(node, "MsgSnapStatus", createSnapshotStatusMessage(node, asNodeId(2), true)),
     { peer: { ...probing, next: 1 }, logged: ["snapshotFailed"] },
   );
-  assert.deepEqual(respond(leader, "MsgSnapStatus").node, leader);
-  assert.ok(
-    !stillNeedsPendingSnapshot(
+  expect(respond(leader, "MsgSnapStatus").node).toStrictEqual(leader);
+  expect(
+    stillNeedsPendingSnapshot(
       buildPeerProgress(2, probing),
       node.log,
       buildRules(etcd3_6RaftRules),
     ),
-  );
+  ).toBe(false);
 });
 
 test("accepts one membership change at a time", () => {
@@ -336,13 +326,13 @@ test("transfers leadership to a voter as soon as the voter has caught up", () =>
     { kind: "sentTimeoutNow", to: 2 },
   ]);
   for (const fields of [{ index: 5 }, { index: 6, from: 3 }])
-    assert.deepEqual(respond(node, "MsgAppResp", fields).sent, []);
+    expect(respond(node, "MsgAppResp", fields).sent).toStrictEqual([]);
   assertFieldsEqual(transfer(node).events, [{ kind: "transferAlreadyPending", to: 2 }]);
   assertFieldsEqual(transfer(node, 1).events, [
     { kind: "transferAborted", to: 2 },
     { kind: "transferToSelf" },
   ]);
-  assert.deepEqual(transfer(buildLeader(buildNodeMembershipFields([1, 3], [2]))).logged, [
+  expect(transfer(buildLeader(buildNodeMembershipFields([1, 3], [2]))).logged).toStrictEqual([
     "transferToLearner",
   ]);
 });
@@ -364,19 +354,18 @@ test("a quorum of heartbeat responses releases a read and all earlier ones", () 
     const rules = { heartbeatContext };
     const { node, sent } = read(read(leader, "a", rules).node, "b", rules);
     assertFieldsEqual(sent, [{ context: second }, { context: second }]);
-    assert.deepEqual(tickOnce(node, rules).sent, sent);
+    expect(tickOnce(node, rules).sent).toStrictEqual(sent);
     assertFieldsEqual(respond(node, "MsgHeartbeatResp", { context: first }, rules), {
       ...answered("a"),
       node: { reads: { pending: [{ context: "b", acks: [1] }] } },
     });
     const done = respond(node, "MsgHeartbeatResp", { context: second }, rules);
     assertFieldsEqual(done, answered("a", "b"));
-    assert.equal(done.node.reads?.count, heartbeatContext === "number" ? 2 : undefined);
-    assert.equal(
-      read(node, "a", rules).node.reads!.pending.length,
+    expect(done.node.reads?.count).toBe(heartbeatContext === "number" ? 2 : undefined);
+    expect(read(node, "a", rules).node.reads!.pending).toHaveLength(
       heartbeatContext === "number" ? 3 : 2,
     );
-    assert.equal(respond(node, "MsgAppResp", { term: 6 }, rules).node.reads, undefined);
+    expect(respond(node, "MsgAppResp", { term: 6 }, rules).node.reads).toBeUndefined();
   }
 });
 
@@ -401,7 +390,7 @@ test("serves reads immediately with lease-based reads or as the only voter", () 
 
 test("handles a read before the first commit of its term according to the earlyRead rule", () => {
   const early = buildLeader({ commit: 3 }, probing);
-  assert.deepEqual(read(early, "a", { earlyRead: "dropped" }).node, early);
+  expect(read(early, "a", { earlyRead: "dropped" }).node).toStrictEqual(early);
   assertFieldsEqual(read(early, "a", { earlyRead: "answered" }).node.reads, {
     pending: [{ index: 3 }],
   });
@@ -410,5 +399,5 @@ test("handles a read before the first commit of its term according to the earlyR
     pending: answered("a", "b").readStates,
     postponed: [],
   });
-  assert.deepEqual(respond(node, "MsgAppResp", { term: 6 }).node.reads, node.reads);
+  expect(respond(node, "MsgAppResp", { term: 6 }).node.reads).toStrictEqual(node.reads);
 });

@@ -1,8 +1,6 @@
 /** Tests the result of a step after a panic and after role changes. */
 
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { buildModelSetup } from "#test/support/model.ts";
 import type { Member } from "#model/cluster/member.ts";
@@ -24,9 +22,9 @@ test("a panic leaves the member unchanged and sends no messages", () => {
     commit,
   });
   const result = stepNode(node, { kind: "deliver", message, draws: "open" }, rules);
-  assert.match(result.panic ?? "", /out of range/);
-  assert.equal(result.node, node);
-  assert.deepEqual([result.sent, result.events], [[], []]);
+  expect(result.panic ?? "").toMatch(/out of range/);
+  expect(result.node).toBe(node);
+  expect([result.sent, result.events]).toStrictEqual([[], []]);
 });
 
 test("draws a random election timeout at each role change, and keeps the last one", () => {
@@ -37,10 +35,12 @@ test("draws a random election timeout at each role change, and keeps the last on
     { kind: "tick", fires: false, draws: [5, 6, 7] },
     soleMemberRules,
   );
-  assert.deepEqual(
-    [elected.node.role, elected.drawn, elected.node.timeout, elected.node.timeoutOpen],
-    ["leader", 2, 6, false],
-  );
+  expect([
+    elected.node.role,
+    elected.drawn,
+    elected.node.timeout,
+    elected.node.timeoutOpen,
+  ]).toStrictEqual(["leader", 2, 6, false]);
   const open = stepNode(waiting, { kind: "tick", fires: false, draws: "open" }, soleMemberRules);
-  assert.deepEqual([open.drawn, open.node.timeoutOpen], [0, true]);
+  expect([open.drawn, open.node.timeoutOpen]).toStrictEqual([0, true]);
 });

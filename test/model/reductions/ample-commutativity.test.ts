@@ -4,10 +4,8 @@
  * from its state (see partial-order.ts).
  */
 
-import assert from "node:assert/strict";
-
 import fc from "fast-check";
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { computeSuccessors } from "#model/system/successors.ts";
 import type { ClusterAction } from "#model/cluster/actions.ts";
@@ -82,7 +80,7 @@ function assertCommute(system: ClusterTransitionSystem, ample: Step, other: Step
     if (endKeys.includes(key(withoutBudgets(ample.after)))) return;
     // Otherwise the two steps concern equal messages of different ages.
   }
-  assert.ok(ampleFirst.length > 0, `${label}: the ample step disables the other step`);
+  expect(ampleFirst.length, `${label}: the ample step disables the other step`).toBeGreaterThan(0);
   const isReceiver = ({ node }: State["localStates"][number]): boolean =>
     node.id === ampleAction.member;
   if (otherFirst.length === 0 && other.after.localStates.find(isReceiver)?.advancing === true) {
@@ -92,10 +90,10 @@ function assertCommute(system: ClusterTransitionSystem, ample: Step, other: Step
     return;
   }
   const endKeys = (otherFirst.length === 0 ? [other] : otherFirst).map(({ after }) => key(after));
-  assert.ok(
+  expect(
     ampleFirst.some(({ after }) => endKeys.includes(key(after))),
     label,
-  );
+  ).toBe(true);
 }
 
 /**
@@ -108,12 +106,12 @@ function assertCommutesWithAdvance(
   delivered: State,
   next: readonly Step[],
 ): void {
-  assert.ok(next.length > 0, `${delivery} is blocked, but no tick advance is enabled`);
+  expect(next.length, `${delivery} is blocked, but no tick advance is enabled`).toBeGreaterThan(0);
   for (const { action, after } of next) {
     const advanceAfterDelivery = listSteps(system, delivered).find(
       (step) => step.action === action,
     );
-    assert.ok(advanceAfterDelivery !== undefined, `${action} is disabled after ${delivery}`);
+    expect.assert(advanceAfterDelivery !== undefined, `${action} is disabled after ${delivery}`);
     const steps = listSteps(system, after);
     const deliveryAfterAdvance = steps.filter((step) => step.action === delivery);
     const advances = steps.filter(({ kind }) => kind === "advance");
@@ -122,9 +120,8 @@ function assertCommutesWithAdvance(
       continue;
     }
     const endKeys = deliveryAfterAdvance.map((step) => clusterStateKey(step.after));
-    assert.ok(
-      endKeys.includes(clusterStateKey(advanceAfterDelivery.after)),
-      `${delivery} and ${action}`,
+    expect(endKeys, `${delivery} and ${action}`).toContain(
+      clusterStateKey(advanceAfterDelivery.after),
     );
   }
 }
@@ -187,5 +184,5 @@ test("an ample delivery commutes with every other step", (context) => {
     createSeededFastCheckOptions(context, runs),
   );
   void context.annotate(`${compared} pairs of steps`);
-  assert.ok(compared > 0, "no delivery was ample");
+  expect(compared, "no delivery was ample").toBeGreaterThan(0);
 });

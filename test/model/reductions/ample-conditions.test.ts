@@ -4,9 +4,7 @@
  * with all other steps.
  */
 
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { computeSuccessors } from "#model/system/successors.ts";
 import type { ClusterAction } from "#model/cluster/actions.ts";
@@ -110,7 +108,7 @@ test("the chosen ample step commutes with every other step", async (context) => 
       const steps = listSteps(cluster, state);
       const ample = findAmpleStep(cluster, state, steps);
       if (ample !== null) {
-        assert.equal(findNonCommutingStep(cluster, steps, ample), null);
+        expect(findNonCommutingStep(cluster, steps, ample)).toBeNull();
         compared += 1;
       }
       const step = steps[choice % Math.max(1, steps.length)];
@@ -119,7 +117,7 @@ test("the chosen ample step commutes with every other step", async (context) => 
     }
   });
   void context.annotate(`${compared} ample steps checked`);
-  assert.ok(compared > 0, "no step was ample");
+  expect(compared, "no step was ample").toBeGreaterThan(0);
 });
 
 const [follower, , leader] = createCluster(
@@ -326,11 +324,10 @@ test("a delivery is ample only under the preconditions of the soundness argument
     conditions = {},
     expected,
   } of cases) {
-    assert.equal(
+    expect(
       isAmpleDelivery(node, message, step, { ...permissive, ...conditions }),
-      expected,
       description,
-    );
+    ).toBe(expected);
   }
 });
 
@@ -355,5 +352,5 @@ test("a response is not ample if a partition or the tick advance after a restart
       null
     );
   };
-  assert.deepEqual([isAmple(0, 0), isAmple(1, 0), isAmple(0, 1)], [true, false, false]);
+  expect([isAmple(0, 0), isAmple(1, 0), isAmple(0, 1)]).toStrictEqual([true, false, false]);
 });

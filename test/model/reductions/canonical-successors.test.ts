@@ -3,10 +3,8 @@
  * offset.
  */
 
-import assert from "node:assert/strict";
-
 import fc from "fast-check";
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { canonicalizeState, computeSuccessors } from "#model/system/successors.ts";
 import { clusterStateKey } from "#model/cluster/cluster.ts";
@@ -49,10 +47,8 @@ function hitsBound(system: ClusterTransitionSystem, state: State): boolean {
  */
 function assertCommutes(system: ClusterTransitionSystem, state: State): void {
   const form = canonicalizeState(system, state);
-  assert.equal(
-    canonicalKeyOf(system, form),
+  expect(canonicalKeyOf(system, form), "canonicalization is not idempotent").toBe(
     clusterStateKey(form),
-    "canonicalization is not idempotent",
   );
   const [concrete, reduced] = [state, form].map((from) => computeSuccessors(system, from));
   const hitsCapacity = reduced?.refused.includes("capacity") === true;
@@ -61,8 +57,8 @@ function assertCommutes(system: ClusterTransitionSystem, state: State): void {
     (successors?.steps ?? [])
       .map(({ after, edgeLabels }) => `${edgeLabels} ${canonicalKeyOf(system, after)}`)
       .toSorted();
-  assert.deepEqual(keys(reduced), keys(concrete));
-  assert.deepEqual(reduced?.refused.toSorted(), concrete?.refused.toSorted());
+  expect(keys(reduced)).toStrictEqual(keys(concrete));
+  expect(reduced?.refused.toSorted()).toStrictEqual(concrete?.refused.toSorted());
 }
 
 function walk(
@@ -116,7 +112,7 @@ test("the canonical order of unordered messages is the same for small and large 
     });
     return canonicalKeyOf(system, { ...initial, localStates });
   });
-  assert.equal(new Set(forms).size, 1);
+  expect(new Set(forms).size).toBe(1);
 });
 
 const { maxLength, runs } = selectBySuite({
@@ -158,7 +154,7 @@ test("a walk that starts at a different term has the same canonical forms", (con
           walk(start, walkChoices, (system, state) => keys.push(canonicalKeyOf(system, state)));
           return keys;
         });
-        assert.deepEqual(shiftedForms, forms);
+        expect(shiftedForms).toStrictEqual(forms);
       },
     ),
     { ...createSeededFastCheckOptions(context, runs), endOnFailure: true },

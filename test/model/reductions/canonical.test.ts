@@ -1,7 +1,6 @@
 /** Tests the canonicalizer. See model/reductions/canonical.ts for the terminology. */
-import assert from "node:assert/strict";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
 import { createInitialEnvironment } from "#model/cluster/environment.ts";
@@ -104,9 +103,9 @@ test("states that differ only in the numbering of terms and log indexes have the
     ],
   });
   const canonicalize = createCanonicalize();
-  assert.deepEqual(canonicalize(build(9, 40)).members, buildMembers([build(2, largeGap + 1)]));
-  assert.equal(canonicalize(build(2, largeGap + 1)).relabeling, null);
-  assert.equal(canonicalize(build(2, largeGap)).relabeling?.boundHit, "largeGap");
+  expect(canonicalize(build(9, 40)).members).toStrictEqual(buildMembers([build(2, largeGap + 1)]));
+  expect(canonicalize(build(2, largeGap + 1)).relabeling).toBeNull();
+  expect(canonicalize(build(2, largeGap)).relabeling?.boundHit).toBe("largeGap");
 });
 
 test("re-sorts an inbox after renumbering only if the network is unordered", () => {
@@ -116,8 +115,8 @@ test("re-sorts an inbox after renumbering only if the network is unordered", () 
   ];
   const listTerms = (order: "any" | "fifo") =>
     createCanonicalize({ order })({ inbox }).members[0]!.inbox.map(({ message }) => message.term);
-  assert.deepEqual(listTerms("any"), [6, 7]);
-  assert.deepEqual(listTerms("fifo"), [7, 6]);
+  expect(listTerms("any")).toStrictEqual([6, 7]);
+  expect(listTerms("fifo")).toStrictEqual([7, 6]);
 });
 
 test("rounds the minimum index of a pending read up to the next index that occurs in the state", () => {
@@ -127,7 +126,7 @@ test("rounds the minimum index of a pending read up to the next index that occur
     stale: { processIndex: 1, index: 1, floor: 2 },
   };
   const { relabeling } = createCanonicalize({}, { hasClients: true })({}, {}, {});
-  assert.deepEqual(relabeling!.applyShared!({ ...environment, clients: clients as never }), {
+  expect(relabeling!.applyShared!({ ...environment, clients: clients as never })).toStrictEqual({
     ...environment,
     clients: {
       committed: largeGap + 1,
@@ -147,29 +146,28 @@ test("a progress search ignores a permanently crashed member", () => {
       { up: false, ...fields },
       { term: 9 },
     ).nodes.map(({ term }) => term);
-  assert.deepEqual(listTerms(progress, true), [5, 2]);
-  assert.deepEqual(listTerms(progress, false), [2, 6]);
-  assert.deepEqual(listTerms({}, true), [2, 6]);
-  assert.deepEqual(listTerms(progress, true, { applied: 0 }), [5, 2]);
+  expect(listTerms(progress, true)).toStrictEqual([5, 2]);
+  expect(listTerms(progress, false)).toStrictEqual([2, 6]);
+  expect(listTerms({}, true)).toStrictEqual([2, 6]);
+  expect(listTerms(progress, true, { applied: 0 })).toStrictEqual([5, 2]);
 });
 
 test("discards commit indexes only until a leader has committed an entry of its term", () => {
-  assert.equal(createCanonicalize(progress)({}, {}, {}).nodes[0]!.commit, 0);
-  assert.notEqual(createCanonicalize(safety)({}, {}, {}).nodes[0]!.commit, 0);
+  expect(createCanonicalize(progress)({}, {}, {}).nodes[0]!.commit).toBe(0);
+  expect(createCanonicalize(safety)({}, {}, {}).nodes[0]!.commit).not.toBe(0);
   for (const { commit } of createCanonicalize(progress)(leader, { lead: 0 }).nodes)
-    assert.notEqual(commit, 0);
+    expect(commit).not.toBe(0);
 });
 
 test("safety and progress searches merge the terms of entries once no member can append in those terms", () => {
   for (const config of [progress, safety, { ...safety, symmetry: false }]) {
-    assert.equal(createCanonicalize(config)({}, {}, {}).nodes[0]!.log.runs.length, 1);
-    assert.equal(
-      createCanonicalize(config)({ role: "candidate" }, {}, {}).nodes[0]!.log.runs.length,
-      2,
-    );
+    expect(createCanonicalize(config)({}, {}, {}).nodes[0]!.log.runs).toHaveLength(1);
+    expect(
+      createCanonicalize(config)({ role: "candidate" }, {}, {}).nodes[0]!.log.runs,
+    ).toHaveLength(2);
   }
   for (const symmetry of [false, true])
-    assert.equal(createCanonicalize({ symmetry })({}, {}, {}).nodes[0]!.log.runs.length, 2);
+    expect(createCanonicalize({ symmetry })({}, {}, {}).nodes[0]!.log.runs).toHaveLength(2);
 });
 
 test("symmetry reduction sorts the members and permutes their clocks accordingly", () => {
@@ -188,24 +186,23 @@ test("symmetry reduction sorts the members and permutes their clocks accordingly
     boundHit: null,
     alternative: undefined,
   });
-  assert.deepEqual(
-    relabeling!.applyShared!({ ...environment, clocks: [1, 0, 0] }).clocks,
-    [0, 0, 1],
-  );
+  expect(relabeling!.applyShared!({ ...environment, clocks: [1, 0, 0] }).clocks).toStrictEqual([
+    0, 0, 1,
+  ]);
 });
 
 test("symmetry reduction breaks ties by commit index only in a safety search or if there are client reads", () => {
   const members = [4, 3, 5].map((commit) => ({ commit, lead: 0 }));
-  assert.equal(
+  expect(
     createCanonicalize({ symmetry: true })(...members).relabeling!.processIndexes,
-    undefined,
-  );
-  assert.deepEqual(
+  ).toBeUndefined();
+  expect(
     createCanonicalize({ symmetry: true }, { hasClients: true })(...members).relabeling!
       .processIndexes,
-    [1, 0, 2],
-  );
-  assert.deepEqual(createCanonicalize(safety)(...members).relabeling!.processIndexes, [1, 0, 2]);
+  ).toStrictEqual([1, 0, 2]);
+  expect(createCanonicalize(safety)(...members).relabeling!.processIndexes).toStrictEqual([
+    1, 0, 2,
+  ]);
 });
 
 const stale: MemberFixtureOverrides = { role: "preCandidate", lead: 0, log: buildLog("444") };
@@ -217,12 +214,11 @@ test("caches relabelings, and gives different relabelings different keys", () =>
     [{}, {}, stale],
   ];
   const canonicalize = createCanonicalize(safety);
-  assert.equal(
-    new Set(states.map((state) => canonicalize(...state).relabeling!.key)).size,
+  expect(new Set(states.map((state) => canonicalize(...state).relabeling!.key)).size).toBe(
     states.length,
   );
   for (const cached of [canonicalize, createCanonicalize(progress)])
-    assert.equal(cached({}, {}, stale).relabeling, cached({}, {}, stale).relabeling);
+    expect(cached({}, {}, stale).relabeling).toBe(cached({}, {}, stale).relabeling);
 });
 
 test("when an index gap of unknown length shrinks by one, a safety search explores both a small and a large gap, and other searches report the largeGap bound", () => {
@@ -233,13 +229,13 @@ test("when an index gap of unknown length shrinks by one, a safety search explor
   };
   const { relabeling, nodes } = createCanonicalize(safety)(member, member, member);
   assertFieldsEqual(relabeling, { boundHit: null, alternative: { boundHit: null } });
-  assert.equal(nodes[0]!.commit, largeGap + 1);
-  assert.equal(relabeling!.alternative!.apply(0, buildMember(member)).node.commit, 2);
+  expect(nodes[0]!.commit).toBe(largeGap + 1);
+  expect(relabeling!.alternative!.apply(0, buildMember(member)).node.commit).toBe(2);
   assertFieldsEqual(createCanonicalize({ symmetry: true })(member, member, member).relabeling, {
     boundHit: "largeGap",
     alternative: undefined,
   });
-  assert.equal(createCanonicalize(safety)({}, {}, {}).relabeling!.alternative, undefined);
+  expect(createCanonicalize(safety)({}, {}, {}).relabeling!.alternative).toBeUndefined();
 });
 
 test("a safety search without symmetry also explores both lengths of a term gap that shrinks by one", () => {
@@ -248,8 +244,8 @@ test("a safety search without symmetry also explores both lengths of a term gap 
   const { relabeling } = createCanonicalize({ abstraction: "safety" }, options)(...members);
   const measureGap = ({ apply }: NonNullable<typeof relabeling>): number =>
     apply(2, buildMember(members[2])).node.term - apply(0, buildMember(members[0])).node.term;
-  assert.equal(relabeling!.boundHit, null);
-  assert.deepEqual([relabeling!, relabeling!.alternative!].map(measureGap), [largeGap, 2]);
+  expect(relabeling!.boundHit).toBeNull();
+  expect([relabeling!, relabeling!.alternative!].map(measureGap)).toStrictEqual([largeGap, 2]);
   assertFieldsEqual(createCanonicalize(progress, options)(...members).relabeling, {
     boundHit: "largeGap",
     alternative: undefined,
@@ -261,14 +257,15 @@ test("reports the largeGap bound even when other reductions also apply", () => {
   const short = { commit: last, log: { base: { term: 4, last }, runs: [] } };
   const long = { ...short, log: { ...short.log, runs: [{ term: 5, last: last + 1 }] } };
   const canonicalize = createCanonicalize(safety);
-  assert.equal(canonicalize(long, long, { ...stale, ...short }).relabeling!.boundHit, "largeGap");
-  assert.equal(
-    canonicalize({ ...leader, ...long, progress: [] }, long, long).relabeling!.boundHit,
+  expect(canonicalize(long, long, { ...stale, ...short }).relabeling!.boundHit).toBe("largeGap");
+  expect(canonicalize({ ...leader, ...long, progress: [] }, long, long).relabeling!.boundHit).toBe(
     "largeGap",
   );
 });
 
 test("symmetry reduction sorts members by their election timers", () => {
   const members = [2, 1, 3].map((electionElapsed) => ({ electionElapsed, lead: 0 }));
-  assert.deepEqual(createCanonicalize(safety)(...members).relabeling!.processIndexes, [1, 0, 2]);
+  expect(createCanonicalize(safety)(...members).relabeling!.processIndexes).toStrictEqual([
+    1, 0, 2,
+  ]);
 });

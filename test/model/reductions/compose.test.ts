@@ -4,9 +4,7 @@
  * message is one that can never have an effect (see dead-messages.ts).
  */
 
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
 import { stepWithoutOutput, type RaftStepResult } from "#model/raft/inputs.ts";
@@ -116,12 +114,12 @@ test("delivering a response is not ample if a conflicting step can happen first"
       no: [pause],
     },
   );
-  assert.ok(!hasAmple(withMessage({}, "MsgReadIndexResp"), buildCluster()));
+  expect(hasAmple(withMessage({}, "MsgReadIndexResp"), buildCluster())).toBe(false);
   const replacement: ScenarioFixtureOverrides = { start: "replace-member", steps: ["add"] };
-  assert.ok(!hasAmple(heartbeatResponse, buildCluster({}, replacement)));
-  assert.ok(hasAmple(heartbeatResponse, buildCluster({ delay: "sync" }, replacement)));
-  assert.ok(hasAmple(lateGrant, buildCluster({ order: "any" })));
-  assert.ok(!hasAmple(withMessage({}, "MsgPreVoteResp"), buildCluster({ order: "any" })));
+  expect(hasAmple(heartbeatResponse, buildCluster({}, replacement))).toBe(false);
+  expect(hasAmple(heartbeatResponse, buildCluster({ delay: "sync" }, replacement))).toBe(true);
+  expect(hasAmple(lateGrant, buildCluster({ order: "any" }))).toBe(true);
+  expect(hasAmple(withMessage({}, "MsgPreVoteResp"), buildCluster({ order: "any" }))).toBe(false);
 });
 
 test("a fast-forward tick after a restart is ample unless the timeout may expire", () => {
@@ -135,8 +133,8 @@ test("a fast-forward tick after a restart is ample unless the timeout may expire
   );
   // A sole voter sends nothing as it elects itself. A learner may time out without any effect.
   const due = { advancing: true, pendingAdvanceTicks: 2, electionElapsed: 4 };
-  assert.ok(!hasAmple({ ...due, timeoutOpen: false, ...buildNodeMembershipFields([1]) }));
-  assert.ok(!hasAmple({ ...due, ...buildNodeMembershipFields([2, 3], [1]) }));
+  expect(hasAmple({ ...due, timeoutOpen: false, ...buildNodeMembershipFields([1]) })).toBe(false);
+  expect(hasAmple({ ...due, ...buildNodeMembershipFields([2, 3], [1]) })).toBe(false);
 });
 
 function isDead(
@@ -206,26 +204,25 @@ test("a response to a leader is not dead if the log may grow or a read ID may be
     yes: [{}],
     no: [reusingIds, { budgets: { proposals: 1 } }, { budgets: { compactions: 1 } }, { steps: [] }],
   });
-  assert.ok(!isDead(response, {}, { dup: 1 }));
-  assert.ok(isDead(withMessage({}, "MsgAppResp"), {}, { dup: 1 }));
-  assert.ok(isDead(withMessage(activeLeader, "MsgHeartbeatResp"), reusingIds));
+  expect(isDead(response, {}, { dup: 1 })).toBe(false);
+  expect(isDead(withMessage({}, "MsgAppResp"), {}, { dup: 1 })).toBe(true);
+  expect(isDead(withMessage(activeLeader, "MsgHeartbeatResp"), reusingIds)).toBe(true);
 });
 
 test("an abstraction is applied only if it is requested and sound", () => {
   const isAbstracted = (config: SearchConfigOverrides): boolean =>
     selectReductions(buildFixtureSetup(config)).includes("unread values");
   for (const loss of [0, 1]) {
-    assert.equal(isAbstracted({ loss }), false);
-    assert.equal(isAbstracted({ loss, abstraction: "safety", dup: 1 }), false);
-    assert.equal(isAbstracted({ loss, abstraction: "safety" }), true);
+    expect(isAbstracted({ loss })).toBe(false);
+    expect(isAbstracted({ loss, abstraction: "safety", dup: 1 })).toBe(false);
+    expect(isAbstracted({ loss, abstraction: "safety" })).toBe(true);
   }
-  assert.equal(buildCluster({ termNormalization: false }).canonical, null);
-  assert.deepEqual(buildCluster().canonical!.symmetries, []);
-  assert.deepEqual(buildCluster({ abstraction: "progress" }).canonical!.symmetries, []);
-  assert.equal(
-    buildCluster({ symmetry: true, abstraction: "safety", loss: 1 }).canonical!.symmetries.length,
-    5,
-  );
+  expect(buildCluster({ termNormalization: false }).canonical).toBeNull();
+  expect(buildCluster().canonical!.symmetries).toStrictEqual([]);
+  expect(buildCluster({ abstraction: "progress" }).canonical!.symmetries).toStrictEqual([]);
+  expect(
+    buildCluster({ symmetry: true, abstraction: "safety", loss: 1 }).canonical!.symmetries,
+  ).toHaveLength(5);
 });
 
 const receive = (config: SearchConfigOverrides, fields: MemberFixtureOverrides, message: Message) =>
@@ -242,12 +239,11 @@ test("with free timers, a dead message is dropped on arrival", () => {
     },
   );
   const heartbeat = buildMessage("MsgHeartbeat");
-  assert.deepEqual(
-    receive(free, { electionElapsed: 1 }, heartbeat),
+  expect(receive(free, { electionElapsed: 1 }, heartbeat)).toStrictEqual(
     receive(free, { electionElapsed: 2 }, heartbeat),
   );
   const down = { up: false, electionElapsed: 2 };
-  assert.deepEqual(receive(free, down, heartbeat), buildMember(down));
+  expect(receive(free, down, heartbeat)).toStrictEqual(buildMember(down));
 });
 
 test("a safety search explores one delivery order in a stable cluster with lossless FIFO links", () => {
@@ -260,8 +256,8 @@ test("a safety search explores one delivery order in a stable cluster with lossl
       no: [{}, { ...safety, order: "any" }, { ...safety, loss: 1 }],
     },
   );
-  assert.ok(!hasAmple(withMessage({}, "MsgHeartbeat"), buildCluster(safety)));
-  assert.ok(!hasAmple({ isInStableCluster: true }, buildCluster(safety)));
+  expect(hasAmple(withMessage({}, "MsgHeartbeat"), buildCluster(safety))).toBe(false);
+  expect(hasAmple({ isInStableCluster: true }, buildCluster(safety))).toBe(false);
 });
 
 test("a fast-forward tick after a restart is not ample if it sends pre-vote requests", () => {
@@ -271,5 +267,5 @@ test("a fast-forward tick after a restart is not ample if it sends pre-vote requ
     electionElapsed: 4,
     timeoutOpen: false,
   };
-  assert.ok(!hasAmple(expiring, buildCluster({}, {}, { preVote: true })));
+  expect(hasAmple(expiring, buildCluster({}, {}, { preVote: true }))).toBe(false);
 });

@@ -2,9 +2,8 @@
  * Tests which reductions are selected for a configuration. See model/reductions/applicability.ts
  * for the soundness arguments.
  */
-import assert from "node:assert/strict";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
 import type { InitialMemberSpec } from "#model/cluster/scenarios.ts";
@@ -61,45 +60,41 @@ const withCondition = (condition: string) => ({
 });
 
 test("every reduction applies to every built-in etcd variant", () => {
-  for (const { name, rules } of etcdVariants) assert.deepEqual(listExcluded(rules), [], name);
+  for (const { name, rules } of etcdVariants) expect(listExcluded(rules), name).toStrictEqual([]);
 });
 
 test("applies only term normalization to a variant module", () => {
-  assert.deepEqual(listExcluded({ module: "hash" }), allArguments.slice(1));
+  expect(listExcluded({ module: "hash" })).toStrictEqual(allArguments.slice(1));
 });
 
 test("disables a reduction if its soundness argument does not cover the scenario or the network", () => {
   for (const fault of [...lastingFaults, { unlimitedFaults: true } as const])
-    assert.deepEqual(listExcluded({}, fault), ["stableTimers"]);
-  assert.deepEqual(listExcluded({}, { steps: ["add"] }), ["symmetry", "stableTimers"]);
-  assert.deepEqual(listExcluded({}, { voters: [1, 2] }), ["symmetry", "stableTimers"]);
-  assert.deepEqual(listExcluded({}, { budgets: { powerLosses: 1 } }), [
+    expect(listExcluded({}, fault)).toStrictEqual(["stableTimers"]);
+  expect(listExcluded({}, { steps: ["add"] })).toStrictEqual(["symmetry", "stableTimers"]);
+  expect(listExcluded({}, { voters: [1, 2] })).toStrictEqual(["symmetry", "stableTimers"]);
+  expect(listExcluded({}, { budgets: { powerLosses: 1 } })).toStrictEqual([
     "renumbering",
     "symmetry",
     "partialOrder",
     "stableTimers",
     "deadMessages",
   ]);
-  assert.deepEqual(listExcluded({}, { budgets: { inputs: 1 } }), allArguments.slice(1));
+  expect(listExcluded({}, { budgets: { inputs: 1 } })).toStrictEqual(allArguments.slice(1));
   for (const name of budgetDefinitions.map(({ name }): string => name)) {
     if (name === "powerLosses" || name === "inputs") continue;
-    assert.deepEqual(
-      listExcluded({}, { budgets: { [name]: 1 } }),
-      [
-        ...({ heartbeats: ["partialOrder"], reconfigurations: ["symmetry"] }[name] ?? []),
-        "stableTimers",
-      ],
-      name,
-    );
+    expect(listExcluded({}, { budgets: { [name]: 1 } }), name).toStrictEqual([
+      ...({ heartbeats: ["partialOrder"], reconfigurations: ["symmetry"] }[name] ?? []),
+      "stableTimers",
+    ]);
   }
-  assert.deepEqual(listExcluded({}, {}, { timers: "free" }), ["partialOrder", "stableTimers"]);
+  expect(listExcluded({}, {}, { timers: "free" })).toStrictEqual(["partialOrder", "stableTimers"]);
 });
 
 test("a membership change in an initial log disables symmetry and the timer reductions", () => {
   const log = [{ term: 5, last: 10, change: { kind: "remove", member: 3 } } as const];
   const cluster = withCondition("up").cluster.map((member) => ({ ...member, log }));
-  assert.deepEqual(listExcluded({}, withCondition("up")), []);
-  assert.deepEqual(listExcluded({}, { cluster }), ["symmetry", "stableTimers"]);
+  expect(listExcluded({}, withCondition("up"))).toStrictEqual([]);
+  expect(listExcluded({}, { cluster })).toStrictEqual(["symmetry", "stableTimers"]);
 });
 
 test("each reduction is selected when requested and disabled by its option", () => {
@@ -124,25 +119,23 @@ test("each reduction is selected when requested and disabled by its option", () 
   for (const name of Object.keys(requests) as ReductionName[]) {
     const [config, scenario] = requests[name];
     const { option, description } = reductionRegistry[name];
-    assert.match(description, /^[A-Z].+\.$/);
-    assert.ok(select(config, scenario).includes(name), name);
-    assert.ok(!select({ ...config, ...reductionSwitches[option] }, scenario).includes(name), name);
+    expect(description).toMatch(/^[A-Z].+\.$/);
+    expect(select(config, scenario)).toContain(name);
+    expect(select({ ...config, ...reductionSwitches[option] }, scenario)).not.toContain(name);
   }
-  assert.deepEqual(select(off), []);
-  assert.deepEqual(select({}), ["lazy timeouts", "term normalization", "partial order"]);
-  assert.deepEqual(select({ timers: "free" }), ["term normalization", "dead messages"]);
+  expect(select(off)).toStrictEqual([]);
+  expect(select({})).toStrictEqual(["lazy timeouts", "term normalization", "partial order"]);
+  expect(select({ timers: "free" })).toStrictEqual(["term normalization", "dead messages"]);
 });
 
 test("a requested reduction is not selected unless its preconditions hold", () => {
   const progress = { abstraction: "progress" } as const;
-  assert.ok(!select({ symmetry: true }, { flappingLinks: links }).includes("symmetry"));
-  assert.ok(!select({ ...progress, loss: 1 }).includes("stable leader"));
-  assert.ok(!select({ ...progress, delay: 2 }).includes("stable leader"));
-  assert.ok(!select(progress, withCondition("down")).includes("stable leader"));
-  assert.ok(
-    !select({ ...progress, termNormalization: false }, withCondition("down")).includes(
-      "down members",
-    ),
+  expect(select({ symmetry: true }, { flappingLinks: links })).not.toContain("symmetry");
+  expect(select({ ...progress, loss: 1 })).not.toContain("stable leader");
+  expect(select({ ...progress, delay: 2 })).not.toContain("stable leader");
+  expect(select(progress, withCondition("down"))).not.toContain("stable leader");
+  expect(select({ ...progress, termNormalization: false }, withCondition("down"))).not.toContain(
+    "down members",
   );
   assertAcceptsAndRejects(
     (fields: ScenarioFixtureOverrides) =>

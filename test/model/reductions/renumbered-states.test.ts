@@ -4,9 +4,7 @@
  * renumbering.ts).
  */
 
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { canonicalizeState } from "#model/system/successors.ts";
 import { buildModelSetup } from "#test/support/model.ts";
@@ -45,20 +43,20 @@ function computeGaps(positions: readonly number[]): readonly number[] {
 const largeGap = 2 ** 20;
 
 test("adjacent indexes stay adjacent, and every larger gap gets the same fixed length", () => {
-  assert.deepEqual(computeGaps([1, 2, 3]), [1, 1, 1]);
-  assert.deepEqual(computeGaps([1, 3, 4]), [1, largeGap, 1]);
-  assert.deepEqual(computeGaps([2_602_517, 2_602_518, 2_603_551]), [1 + largeGap, 1, largeGap]);
+  expect(computeGaps([1, 2, 3])).toStrictEqual([1, 1, 1]);
+  expect(computeGaps([1, 3, 4])).toStrictEqual([1, largeGap, 1]);
+  expect(computeGaps([2_602_517, 2_602_518, 2_603_551])).toStrictEqual([1 + largeGap, 1, largeGap]);
   for (const gap of [2, 3, 100, largeGap, 2 * largeGap])
-    assert.deepEqual(computeGaps([1, 1 + gap]), [1, largeGap]);
+    expect(computeGaps([1, 1 + gap])).toStrictEqual([1, largeGap]);
 });
 
 test("isWithinLargeGap is set if a gap is slightly shorter than largeGap, but not if it equals largeGap or is much shorter", () => {
   const isHit = (positions: readonly number[]): boolean | undefined =>
     computeTermIndexRenumbering([buildSignature(5, positions)])?.isWithinLargeGap;
-  assert.equal(isHit([1, largeGap]), true);
-  assert.equal(isHit([1, largeGap - 200]), true);
-  assert.equal(isHit([1, 1 + largeGap, 2 + 2 * largeGap]), false);
-  assert.equal(isHit([1, 400]), false);
+  expect(isHit([1, largeGap])).toBe(true);
+  expect(isHit([1, largeGap - 200])).toBe(true);
+  expect(isHit([1, 1 + largeGap, 2 + 2 * largeGap])).toBe(false);
+  expect(isHit([1, 400])).toBe(false);
 });
 
 test("mayBeSmall is set only if exactly one gap of length largeGap has shrunk, and by only one entry", () => {
@@ -72,15 +70,12 @@ test("mayBeSmall is set only if exactly one gap of length largeGap has shrunk, a
       (numbering?.indexOf(largeGap) ?? 0) - (numbering?.indexOf(1) ?? 0),
     ];
   };
-  assert.deepEqual(
-    [renumber([1, largeGap], false), renumber([1, largeGap], true)],
-    [
-      [true, largeGap],
-      [true, 1],
-    ],
-  );
-  assert.equal(renumber([1, largeGap - 1, largeGap], false)[0], false);
-  assert.equal(renumber([1, largeGap, 2 * largeGap - 1], false)[0], false);
+  expect([renumber([1, largeGap], false), renumber([1, largeGap], true)]).toStrictEqual([
+    [true, largeGap],
+    [true, 1],
+  ]);
+  expect(renumber([1, largeGap - 1, largeGap], false)[0]).toBe(false);
+  expect(renumber([1, largeGap, 2 * largeGap - 1], false)[0]).toBe(false);
 });
 
 const createAsyncCluster = (): ClusterTransitionSystem =>
@@ -135,8 +130,8 @@ test("renumbering keeps a stale message's term above 0 and below the current ter
   ] as const) {
     const { localStates } = canonicalizeState(system, withStaleRequest(system, term, staleTerm));
     const request = localStates[2]?.inbox[0]?.message.term ?? noTerm;
-    assert.ok(request > noTerm, `${term} ${staleTerm}`);
-    assert.ok(request < (localStates[2]?.node.term ?? 0), `${term} ${staleTerm}`);
+    expect(request > noTerm, `${term} ${staleTerm}`).toBe(true);
+    expect(request < (localStates[2]?.node.term ?? 0), `${term} ${staleTerm}`).toBe(true);
   }
 });
 
@@ -156,16 +151,14 @@ test("renumbering preserves the order of a peer's next index and the leader's la
   const keys = [1000, 1001, 500_000].map((next) =>
     clusterStateKey(canonicalizeState(system, withNextIndex(next))),
   );
-  assert.equal(
-    new Set(keys).size,
+  expect(new Set(keys).size, "indexes far from all others must have the same canonical form").toBe(
     1,
-    "indexes far from all others must have the same canonical form",
   );
   const [next, end] = [1000, 2_603_551].map((index) => {
     const { node } = canonicalizeState(system, withNextIndex(index)).localStates[leader] ?? {};
     return [node?.progress[0]?.next ?? 0, node?.log.runs[0]?.last ?? 0] as const;
   });
-  assert.ok(next !== undefined && end !== undefined);
-  assert.ok(next[0] < next[1], "the next index must stay below the last index");
-  assert.equal(end[0], end[1], "the next index must stay equal to the last index");
+  expect.assert(next !== undefined && end !== undefined);
+  expect(next[0] < next[1], "the next index must stay below the last index").toBe(true);
+  expect(end[0], "the next index must stay equal to the last index").toBe(end[1]);
 });

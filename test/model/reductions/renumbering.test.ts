@@ -2,9 +2,8 @@
  * Tests the renumbering of terms and log indexes. See model/reductions/canonical.ts for the
  * terminology, and {@link TermIndexSignature} for signatures.
  */
-import assert from "node:assert/strict";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import {
   committedEntryInCurrentTerm,
@@ -60,45 +59,45 @@ function readSignature(
 }
 
 test("a canonical state needs no renumbering, unless the scenario has client reads", () => {
-  assert.equal(renumber({ positions: [0, 1, 2, largeGap + 2], commits: [0] }), null);
-  assert.equal(renumber({ liveTerms: [0, 2] }, { termsMayDiverge: true }), null);
-  assert.equal(renumber({ liveTerms: [1, 3] }, { termsMayDiverge: true }), null);
-  assert.equal(computeTermIndexRenumbering([serialize({ liveTerms: [1, 9] }, true)]), null);
-  assert.notEqual(computeTermIndexRenumbering([serialize({})], { hasClients: true }), null);
-  assert.equal(serialize({ liveTerms: [] }, true), emptyTermIndexSignature);
+  expect(renumber({ positions: [0, 1, 2, largeGap + 2], commits: [0] })).toBeNull();
+  expect(renumber({ liveTerms: [0, 2] }, { termsMayDiverge: true })).toBeNull();
+  expect(renumber({ liveTerms: [1, 3] }, { termsMayDiverge: true })).toBeNull();
+  expect(computeTermIndexRenumbering([serialize({ liveTerms: [1, 9] }, true)])).toBeNull();
+  expect(computeTermIndexRenumbering([serialize({})], { hasClients: true })).not.toBe(null);
+  expect(serialize({ liveTerms: [] }, true)).toBe(emptyTermIndexSignature);
 });
 
 test("a member that stays in term 0 keeps it, but the gap above it gets a fixed length", () => {
   for (const abstractsTerms of [false, true]) {
     const state = { liveTerms: [0, 20], extents: [extent(1, 1, 1), extent(19, 2, 2)] };
     const { termOf, entryTermOf } = renumber(state, { termsMayDiverge: true, abstractsTerms });
-    assert.deepEqual([0, 20].map(termOf), [0, largeGap + 2]);
-    assert.deepEqual([1, 19].map(entryTermOf), [1, largeGap + 1]);
+    expect([0, 20].map(termOf)).toStrictEqual([0, largeGap + 2]);
+    expect([1, 19].map(entryTermOf)).toStrictEqual([1, largeGap + 1]);
   }
 });
 
 test("shifts live terms, and merges dead terms whose entries do not overlap", () => {
   const extents = [extent(2, 1, 3), extent(4, 4, 6), extent(5, 6, 7), extent(9, 8, 8)];
   const numbering = renumber({ liveTerms: [9, 20], extents });
-  assert.deepEqual([0, 2, 4, 5, 9].map(numbering.entryTermOf), [0, 1, 1, 2, 3]);
-  assert.deepEqual([0, 9, 20].map(numbering.termOf), [0, 3, 14]);
-  assert.equal(
+  expect([0, 2, 4, 5, 9].map(numbering.entryTermOf)).toStrictEqual([0, 1, 1, 2, 3]);
+  expect([0, 9, 20].map(numbering.termOf)).toStrictEqual([0, 3, 14]);
+  expect(
     renumber({ liveTerms: [9], extents, appending: [10] }, { abstractsTerms: true }).entryTermOf(9),
-    2,
-  );
-  assert.equal(
+  ).toBe(2);
+  expect(
     renumber({ liveTerms: [9], extents, appending: [10, 9] }, { abstractsTerms: true }).entryTermOf(
       9,
     ),
-    3,
-  );
+  ).toBe(3);
 });
 
 test("dead terms stay distinct if they overlap across members", () => {
   const signatures = [3, 5].map((end) =>
     serialize({ liveTerms: [9], extents: [extent(2, 1, end), extent(4, end + 1, 8)] }),
   );
-  assert.deepEqual([2, 4, 9].map(computeTermIndexRenumbering(signatures)!.entryTermOf), [1, 2, 3]);
+  expect([2, 4, 9].map(computeTermIndexRenumbering(signatures)!.entryTermOf)).toStrictEqual([
+    1, 2, 3,
+  ]);
 });
 
 test("abstracts gaps of three or more terms if terms may diverge", () => {
@@ -106,17 +105,16 @@ test("abstracts gaps of three or more terms if terms may diverge", () => {
     { liveTerms: [5, 7, 11], extents: [extent(2, 1, 1), extent(10, 2, 2)] },
     { termsMayDiverge: true },
   );
-  assert.deepEqual([5, 7, 10, 11].map(numbering.termOf), [2, 4, largeGap + 4, largeGap + 5]);
-  assert.equal(numbering.isWithinLargeGap, false);
-  assert.equal(
-    renumber({ liveTerms: [1, largeGap] }, { termsMayDiverge: true }).isWithinLargeGap,
+  expect([5, 7, 10, 11].map(numbering.termOf)).toStrictEqual([2, 4, largeGap + 4, largeGap + 5]);
+  expect(numbering.isWithinLargeGap).toBe(false);
+  expect(renumber({ liveTerms: [1, largeGap] }, { termsMayDiverge: true }).isWithinLargeGap).toBe(
     true,
   );
 });
 
 test("keeps adjacent indexes adjacent and abstracts longer gaps", () => {
   const numbering = renumber({ positions: [10, -1, 2, 4, 5] });
-  assert.deepEqual([0, 1, 2, 4, 5, 10].map(numbering.indexOf), [
+  expect([0, 1, 2, 4, 5, 10].map(numbering.indexOf)).toStrictEqual([
     0,
     1,
     2,
@@ -124,8 +122,8 @@ test("keeps adjacent indexes adjacent and abstracts longer gaps", () => {
     largeGap + 3,
     2 * largeGap + 3,
   ]);
-  assert.deepEqual([3, 4, 6].map(numbering.ceilingOf), [4, 4, 10].map(numbering.indexOf));
-  assert.throws(() => numbering.indexOf(3), /index 3/);
+  expect([3, 4, 6].map(numbering.ceilingOf)).toStrictEqual([4, 4, 10].map(numbering.indexOf));
+  expect(() => numbering.indexOf(3)).toThrow(/index 3/);
 });
 
 test("keeps the boundary between two runs of entries only if their terms stay distinct", () => {
@@ -137,7 +135,7 @@ test("keeps the boundary between two runs of entries only if their terms stay di
       { index: 7, before: 3, after: 5 },
     ],
   });
-  assert.deepEqual([7, 8].map(numbering.indexOf), [largeGap + 1, largeGap + 2]);
+  expect([7, 8].map(numbering.indexOf)).toStrictEqual([largeGap + 1, largeGap + 2]);
 });
 
 test("sets isWithinLargeGap if an index falls just inside an abstracted gap", () => {
@@ -149,27 +147,25 @@ test("sets isWithinLargeGap if an index falls just inside an abstracted gap", ()
     assertFieldsEqual(renumber({ positions }), { isWithinLargeGap: true, mayBeSmall: false });
   for (const positions of [[largeGap + 2], [largeGap - 1024]])
     assertFieldsEqual(renumber({ positions }), { isWithinLargeGap: false, mayBeSmall: false });
-  assert.equal(renumber({ positions: [largeGap] }, { termsMayDiverge: true }).mayBeSmall, true);
-  assert.equal(
+  expect(renumber({ positions: [largeGap] }, { termsMayDiverge: true }).mayBeSmall).toBe(true);
+  expect(
     computeTermIndexRenumbering([serialize({ positions: [largeGap] })])!.indexOf(largeGap),
-    largeGap + 1,
-  );
-  assert.deepEqual(
+  ).toBe(largeGap + 1);
+  expect(
     [largeGap, largeGap + 5].map(
       renumber({ positions: [largeGap, largeGap + 5] }, { isSmall: true }).indexOf,
     ),
-    [2, largeGap + 2],
-  );
+  ).toStrictEqual([2, largeGap + 2]);
 });
 
 test("discards commit indexes unless an append starts below one of them", () => {
-  assert.equal(renumber({ commits: [0, 4], appends: [4] }).commitOf(4), 0);
-  assert.equal(renumber({ positions: [4] }).commitOf(4), largeGap + 1);
+  expect(renumber({ commits: [0, 4], appends: [4] }).commitOf(4)).toBe(0);
+  expect(renumber({ positions: [4] }).commitOf(4)).toBe(largeGap + 1);
   const numbering = computeTermIndexRenumbering([
     serialize({ commits: [0, 4], appends: [9] }),
     serialize({ appends: [3, 8] }),
   ])!;
-  assert.deepEqual([4, 5].map(numbering.commitOf), [largeGap + 1, largeGap + 2]);
+  expect([4, 5].map(numbering.commitOf)).toStrictEqual([largeGap + 1, largeGap + 2]);
 });
 
 test("different renumberings have different keys", () => {
@@ -185,7 +181,7 @@ test("different renumberings have different keys", () => {
   const keys = cases.map(
     (fields) => renumber({ liveTerms: [5], ...fields }, { termsMayDiverge: true }).key,
   );
-  assert.equal(new Set(keys).size, cases.length);
+  expect(new Set(keys).size).toBe(cases.length);
 });
 
 test("a signature lists the terms and indexes of the log and the inbox", () => {
@@ -204,7 +200,7 @@ test("a signature lists the terms and indexes of the log and the inbox", () => {
     }),
     buildInFlightMessage("MsgProp", { term: 0 }),
   ];
-  assert.deepEqual(readSignature({ role: "candidate", inbox }), {
+  expect(readSignature({ role: "candidate", inbox })).toStrictEqual({
     liveTerms: [5],
     extents: [
       [2, 10, 10],
@@ -260,7 +256,7 @@ test("a leader's signature includes the indexes in its leader-specific state", (
 test("the log term of a rejection belongs to the index of its hint", () => {
   const rejection = { term: 7, reject: true, logTerm: 2, index: 30, rejectHint: 10 };
   const inbox = [buildInFlightMessage("MsgAppResp", rejection)];
-  assert.deepEqual(readSignature({ inbox }).extents?.[0], [2, 10, 10]);
+  expect(readSignature({ inbox }).extents?.[0]).toStrictEqual([2, 10, 10]);
 });
 
 test("a term that a module may copy stays apart, and a merged one stays recognizable", () => {
@@ -271,10 +267,7 @@ test("a term that a module may copy stays apart, and a merged one stays recogniz
     return terms.map((term) => numbering?.termOf(term) ?? term);
   }
   const numbers = number([2, 4, 6, 8, 10, 12], [1, 4]);
-  assert.deepEqual(numbers.map(isMergedTerm), [false, true, true, false, false, false]);
-  assert.deepEqual(
-    numbers.slice(1).map((n, i) => Math.sign(n - numbers[i]!)),
-    [1, 0, 1, 1, 1],
-  );
-  assert.deepEqual(number(numbers, [1, 2, 3, 4]), numbers);
+  expect(numbers.map(isMergedTerm)).toStrictEqual([false, true, true, false, false, false]);
+  expect(numbers.slice(1).map((n, i) => Math.sign(n - numbers[i]!))).toStrictEqual([1, 0, 1, 1, 1]);
+  expect(number(numbers, [1, 2, 3, 4])).toStrictEqual(numbers);
 });

@@ -1,7 +1,6 @@
 /** Tests the detection of stable clusters, in which the leader can no longer change. */
-import assert from "node:assert/strict";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
 import type { InFlightMessage } from "#model/cluster/member.ts";
@@ -51,8 +50,8 @@ test("the reduction applies only if heartbeats and their responses arrive within
       { delay: 2 },
     ],
   });
-  assert.equal(createReduction({ delay: 1 }, { heartbeatTick: 3 }), null);
-  assert.equal(createReduction({ skew: 2 }, { electionTick: 4 }), null);
+  expect(createReduction({ delay: 1 }, { heartbeatTick: 3 })).toBeNull();
+  expect(createReduction({ skew: 2 }, { electionTick: 4 })).toBeNull();
 });
 
 test("a follower in a stable cluster is connected and cannot time out before the next heartbeat", () => {
@@ -87,7 +86,9 @@ test("a cluster is not stable if a message in flight can raise the term or start
       buildInFlightMessage("MsgPreVoteResp", { term: 6, reject: true }),
     ],
   });
-  assert.ok(!mayBeStable({ ...leader, inbox: [buildInFlightMessage("MsgApp", { term: 6 })] }));
+  expect(mayBeStable({ ...leader, inbox: [buildInFlightMessage("MsgApp", { term: 6 })] })).toBe(
+    false,
+  );
 });
 
 test("a cluster is stable only if a message from the latest leader arrives before the member times out", () => {
@@ -106,7 +107,7 @@ test("a cluster is stable only if a message from the latest leader arrives befor
       ],
     },
   );
-  assert.ok(mayBeStable({ electionElapsed: 3, inbox: [heartbeat] }));
+  expect(mayBeStable({ electionElapsed: 3, inbox: [heartbeat] })).toBe(true);
 });
 
 test("an election that may be decided before the leader's message arrives prevents stability", () => {
@@ -141,21 +142,20 @@ test("if a round trip can take a whole election timeout, a leader is stable only
       no: [leader, late],
     },
   );
-  assert.ok(mayBeStable(late));
-  assert.ok(
+  expect(mayBeStable(late)).toBe(true);
+  expect(
     mayBeStable(late, createReduction({ delay: 1 }, { electionTick: 4, checkQuorum: false })!),
-  );
+  ).toBe(true);
 });
 
 test("a cluster is stable only if all members agree on the leader and the term", () => {
-  assert.equal(findLeader([leader, {}, {}]), 1);
-  assert.equal(
-    findLeader([{ lead: 2 }, { ...leader, lead: 2 }, { term: 4, inbox: [heartbeat] }]),
+  expect(findLeader([leader, {}, {}])).toBe(1);
+  expect(findLeader([{ lead: 2 }, { ...leader, lead: 2 }, { term: 4, inbox: [heartbeat] }])).toBe(
     2,
   );
   for (const third of [{ lead: 2 }, { term: 4 }, { up: false }])
-    assert.equal(findLeader([leader, {}, third]), null);
-  assert.equal(findLeader([{ lead: 2 }, {}, {}]), null);
+    expect(findLeader([leader, {}, third])).toBeNull();
+  expect(findLeader([{ lead: 2 }, {}, {}])).toBeNull();
 });
 
 test("a pre-candidate prevents stability only if it may still be granted a pre-vote", () => {
@@ -193,16 +193,14 @@ test("a pre-candidate prevents stability only if it may still be granted a pre-v
       ],
     },
   );
-  assert.equal(findLeader([leader, withPreVoteRequest({ term: 5 }), {}]), 1);
-  assert.equal(
+  expect(findLeader([leader, withPreVoteRequest({ term: 5 }), {}])).toBe(1);
+  expect(
     findLeader([{ ...leader, ...withPreVoteRequest(), ...leaseEnding }, {}, preCandidate]),
-    1,
-  );
-  assert.equal(
+  ).toBe(1);
+  expect(
     findLeader(
       [leader, withPreVoteRequest(), preCandidate],
       createReduction({}, { checkQuorum: false })!,
     ),
-    null,
-  );
+  ).toBeNull();
 });

@@ -1,9 +1,8 @@
 /**
  * Tests the symmetry reduction, which merges states that differ only by a permutation of members.
  */
-import assert from "node:assert/strict";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import {
   computeMemberSortKey,
@@ -32,12 +31,12 @@ test("members are interchangeable unless the scenario distinguishes them", () =>
     [0, 2],
     [1, 3],
   ];
-  assert.deepEqual(classify({ budgets: { proposals: 1 } }), [[0, 1, 2, 3]]);
+  expect(classify({ budgets: { proposals: 1 } })).toStrictEqual([[0, 1, 2, 3]]);
   for (const name of ["crashes", "restarts", "partitions", "heals"])
-    assert.deepEqual(classify({ budgets: { [name]: 1 } }), byTarget);
-  assert.deepEqual(classify({ unlimitedFaults: true }), byTarget);
-  assert.deepEqual(classify({ unlimitedFaults: true, memberOverrides: { 1: {} } }), [[1, 3]]);
-  assert.deepEqual(classify({ flappingLinks: [{ from: 1, to: 4, oneWay: true }] }), [[1, 2]]);
+    expect(classify({ budgets: { [name]: 1 } })).toStrictEqual(byTarget);
+  expect(classify({ unlimitedFaults: true })).toStrictEqual(byTarget);
+  expect(classify({ unlimitedFaults: true, memberOverrides: { 1: {} } })).toStrictEqual([[1, 3]]);
+  expect(classify({ flappingLinks: [{ from: 1, to: 4, oneWay: true }] })).toStrictEqual([[1, 2]]);
 });
 
 test("sort keys distinguish states, but do not depend on member IDs", () => {
@@ -64,33 +63,33 @@ test("sort keys distinguish states, but do not depend on member IDs", () => {
     { serverReads: { count: 1, waiting: [] } },
     { inbox: inbox.slice(0, 1) },
   ];
-  assert.equal(countKeys(all, false), coarse.length);
-  assert.equal(countKeys(all, true), all.length);
-  assert.deepEqual(
-    keyOf({ id: 3, vote: 3, lead: 1, inbox }),
+  expect(countKeys(all, false)).toBe(coarse.length);
+  expect(countKeys(all, true)).toBe(all.length);
+  expect(keyOf({ id: 3, vote: 3, lead: 1, inbox })).toStrictEqual(
     keyOf({ vote: 1, inbox: inbox.toReversed() }),
   );
-  assert.deepEqual(keyOf({}).numbers, [0, 5, 6, 3]);
+  expect(keyOf({}).numbers).toStrictEqual([0, 5, 6, 3]);
 });
 
 test("findSortingPermutation sorts interchangeable members by their keys, and leaves ties in place", () => {
   const key = (text: string, ...numbers: number[]) => ({ text, numbers });
   const sort = (...keys: MemberSortKey[]) => findSortingPermutation(keys, [[0, 1, 3]]);
-  assert.deepEqual(sort(key("b", 1), key("c", 0), key("z"), key("a", 2)), [1, 3, 2, 0]);
-  assert.deepEqual(sort(key("a", 1, 10), key("a", 1, 9), key("z"), key("a", 2, 1)), [1, 0, 2, 3]);
-  assert.equal(sort(key("a", 1), key("a", 1), key("z"), key("a", 1)), null);
-  assert.throws(() => sort(key("a"), key("a")), /sort key/);
+  expect(sort(key("b", 1), key("c", 0), key("z"), key("a", 2))).toStrictEqual([1, 3, 2, 0]);
+  expect(sort(key("a", 1, 10), key("a", 1, 9), key("z"), key("a", 2, 1))).toStrictEqual([
+    1, 0, 2, 3,
+  ]);
+  expect(sort(key("a", 1), key("a", 1), key("z"), key("a", 1))).toBeNull();
+  expect(() => sort(key("a"), key("a"))).toThrow(/sort key/);
 });
 
 test("listSymmetryPermutations returns every permutation of interchangeable members except the identity", () => {
-  assert.deepEqual(
+  expect(
     listSymmetryPermutations(5, [
       [0, 1],
       [3, 4],
     ]).map((processIndexes) => processIndexes.join("")),
-    ["01243", "10234", "10243"],
-  );
-  assert.equal(listSymmetryPermutations(3, [[0, 1, 2]]).length, 5);
+  ).toStrictEqual(["01243", "10234", "10243"]);
+  expect(listSymmetryPermutations(3, [[0, 1, 2]])).toHaveLength(5);
 });
 
 test("permuting members updates every member ID in the state and keeps lists sorted", () => {

@@ -1,8 +1,6 @@
 /** Tests the message delayer of the stale read drill, without starting etcd servers. */
 
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import type { MemberName } from "./cluster.ts";
 import { createMessageDelayer } from "./stale-read.ts";
@@ -16,15 +14,15 @@ test("delays messages after the first ReadIndex request, and releases them in or
   delay("mn-0", "sn-2", "c2");
   send("mn-0", "c2", "before");
   send("mn-1", "c2", "other sender", readIndex);
-  assert.equal(isDelaying(), false);
+  expect(isDelaying()).toBe(false);
   send("mn-0", "c2", "request", readIndex);
-  assert.equal(isDelaying(), true);
+  expect(isDelaying()).toBe(true);
   for (const name of ["first", "second"]) send("mn-0", "c2", name);
   send("mn-1", "c2", "other delayed");
   send("mn-1", "a0", "other receiver");
-  assert.deepEqual(arrived.splice(0), ["before", "other sender", "request", "other receiver"]);
+  expect(arrived.splice(0)).toStrictEqual(["before", "other sender", "request", "other receiver"]);
   release("mn-0", performance.now());
-  assert.deepEqual(arrived.splice(0), ["first", "second"]);
+  expect(arrived.splice(0)).toStrictEqual(["first", "second"]);
   end();
-  assert.deepEqual(arrived, ["other delayed"]);
+  expect(arrived).toStrictEqual(["other delayed"]);
 });

@@ -1,11 +1,10 @@
 /** Tests that reports and variant files survive a round trip through JSON. */
 
-import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 
 import fc from "fast-check";
-import { test, type TestContext } from "vitest";
+import { expect, test, type TestContext } from "vitest";
 
 import { replay } from "#checker/api.ts";
 import { etcdVariants } from "#model/cluster/variants.ts";
@@ -110,7 +109,7 @@ const variantFile: fc.Arbitrary<VariantFile & QuorateDocument> = fc.record({
 function assertRoundTrip(context: TestContext, arbitrary: fc.Arbitrary<QuorateDocument>): void {
   const roundTrips = fc.property(arbitrary, (document) => {
     const value: unknown = JSON.parse(JSON.stringify({ ...document, quorateVersion }));
-    assert.deepEqual(parseByFormat(document.format, serializeQuorateDocument(document)), {
+    expect(parseByFormat(document.format, serializeQuorateDocument(document))).toStrictEqual({
       ok: true,
       value,
     });
@@ -127,8 +126,8 @@ test("a trace that an earlier release wrote in version 3 replays, with message I
   const parse = (bug: string) =>
     parseTraceDocument(String(text).replace('"bug": null', `"bug": ${bug}`));
   const parsed = parse("null");
-  assert.ok(parsed.ok);
-  assert.equal(parsed.value.version, 4);
-  assert.ok(replay(parsed.value).ok);
-  assert.equal(parse('"minorityQuorum"').ok, false);
+  expect.assert(parsed.ok);
+  expect(parsed.value.version).toBe(4);
+  expect(replay(parsed.value).ok).toBe(true);
+  expect(parse('"minorityQuorum"').ok).toBe(false);
 });

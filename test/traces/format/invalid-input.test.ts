@@ -1,9 +1,7 @@
 /** Tests how the reader handles malformed and malicious JSON input. */
 
-import assert from "node:assert/strict";
-
 import fc from "fast-check";
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import type { Result } from "#traces/util/result.ts";
 import { parseDocument, parseTraceDocument } from "#traces/format/read.ts";
@@ -29,7 +27,7 @@ const variant = {
 };
 
 function errorOf(parsed: Result<unknown>): string {
-  assert.ok(!parsed.ok, "expected a parse error");
+  expect.assert(!parsed.ok, "expected a parse error");
   return parsed.error;
 }
 
@@ -42,7 +40,7 @@ test("parses a valid variant file", () => {
     variantFileSchema,
     JSON.stringify({ ...variant, description: "…", rules }),
   );
-  assert.deepEqual(parsed, { ok: true, value: { ...variant, description: "…", rules } });
+  expect(parsed).toStrictEqual({ ok: true, value: { ...variant, description: "…", rules } });
 });
 
 test("reports the location and the expected value when schema validation fails", () => {
@@ -65,9 +63,9 @@ test("reports the location and the expected value when schema validation fails",
       'name: expected a name of 1 to 200 characters without control characters, got "a\\nb".',
     ],
   ];
-  for (const [changes, error] of cases) assert.equal(errorOfVariant(changes), error);
+  for (const [changes, error] of cases) expect(errorOfVariant(changes)).toBe(error);
   const module = errorOfVariant({ rules: { module: "0".repeat(24) } });
-  assert.match(module, /^rules: unknown field "module"; expected one of "checkQuorum", /);
+  expect(module).toMatch(/^rules: unknown field "module"; expected one of "checkQuorum", /);
 });
 
 test("an error in a step includes the step's index", () => {
@@ -76,50 +74,46 @@ test("an error in a step includes the step's index", () => {
     steps: [{ ...toyLassoTrace.steps[0], action: {} }],
   };
   const error = errorOf(parseTraceDocument(JSON.stringify(broken)));
-  assert.equal(error, 'steps[0].action: missing required field "kind".');
+  expect(error).toBe('steps[0].action: missing required field "kind".');
 });
 
 test("reports truncated or empty input as invalid JSON", () => {
   const text = serializeQuorateDocument(toyLassoTrace);
   for (const length of [1, 20, 500, text.length - 3]) {
-    assert.match(
-      errorOf(parseTraceDocument(text.slice(0, length))),
+    expect(errorOf(parseTraceDocument(text.slice(0, length)))).toMatch(
       /^invalid JSON( at position \d+)?: [a-z]/,
     );
   }
-  assert.equal(errorOf(parseTraceDocument(" \n")), "invalid JSON: the input is empty.");
-  assert.equal(
-    errorOf(parseTraceDocument("{ x")),
+  expect(errorOf(parseTraceDocument(" \n"))).toBe("invalid JSON: the input is empty.");
+  expect(errorOf(parseTraceDocument("{ x"))).toBe(
     "invalid JSON at position 2: expected property name or '}'.",
   );
 });
 
 test("ignores a leading byte order mark", () => {
-  assert.ok(parseTraceDocument(`\ufeff${serializeQuorateDocument(toyLassoTrace)}`).ok);
+  expect(parseTraceDocument(`\ufeff${serializeQuorateDocument(toyLassoTrace)}`).ok).toBe(true);
 });
 
 test("rejects a key named __proto__ at any depth", () => {
   const text = serializeQuorateDocument(toyLassoTrace);
   const first = text.replace("{", '{"__proto__": {"format": "quorate-trace"},');
-  assert.match(
-    errorOf(parseTraceDocument(first)),
+  expect(errorOf(parseTraceDocument(first))).toMatch(
     /^top level: the key "__proto__" is not allowed/,
   );
   const nested = text.replace('"changes":{', '"changes":{"__proto__": {"x": 1},');
-  assert.match(
-    errorOf(parseTraceDocument(nested)),
+  expect(errorOf(parseTraceDocument(nested))).toMatch(
     /^steps\[0\]\.changes: the key "__proto__" is not allowed/,
   );
   const name = errorOfVariant({ rules: JSON.parse('{"constructor": 1}') as object });
-  assert.match(name, /^rules: unknown field "constructor"/);
-  assert.equal(Object.hasOwn(Object.prototype, "x"), false);
+  expect(name).toMatch(/^rules: unknown field "constructor"/);
+  expect(Object.hasOwn(Object.prototype, "x")).toBe(false);
 });
 
 test("returns an error instead of throwing for invalid numbers and deeply nested input", () => {
   const text = serializeQuorateDocument(toyLassoTrace);
   for (const number of ["1e999", "-1", "1.5", "9007199254740993", "null", '"7"', "[]"]) {
     const error = errorOf(parseTraceDocument(text.replace(/"tickMs": 300/, `"tickMs": ${number}`)));
-    assert.match(error, /^scenarioSettings\.tickMs: expected an integer from .+, got .+/);
+    expect(error).toMatch(/^scenarioSettings\.tickMs: expected an integer from .+, got .+/);
   }
   const deep = '{"a":'.repeat(50_000) + "1" + "}".repeat(50_000);
   for (const format of formats) errorOf(parseByFormat(format, deep));
@@ -130,7 +124,7 @@ test("returns a one-line error for arbitrary input", (context) => {
   fc.assert(
     fc.property(anyText, fc.constantFrom(...formats), (text, format) => {
       const error = errorOf(parseByFormat(format, text));
-      assert.match(error, /^[^\n]+: [^\n]+[.?]$/);
+      expect(error).toMatch(/^[^\n]+: [^\n]+[.?]$/);
     }),
     createSeededFastCheckOptions(context, 100),
   );

@@ -3,10 +3,8 @@
  * small state machine in toy-machine.ts.
  */
 
-import assert from "node:assert/strict";
-
 import fc from "fast-check";
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import type { Trace } from "#traces/format/documents.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";
@@ -79,11 +77,11 @@ const isRecomputed = ([first, position]: Path): boolean =>
 
 test("parses and replays a recorded lasso", () => {
   const parsed = parseTraceDocument(serializeQuorateDocument(toyLassoTrace));
-  assert.ok(parsed.ok, JSON.stringify(parsed));
+  expect.assert(parsed.ok, JSON.stringify(parsed));
   const replayed = replayTraceSteps(parsed.value, toyMachine);
-  assert.ok(replayed.ok, JSON.stringify(replayed));
-  assert.equal(replayed.path.states.length, toyLassoTrace.steps.length + 1);
-  assert.equal(replayed.path.states.length, toyLassoTrace.steps.length + 1);
+  expect.assert(replayed.ok, JSON.stringify(replayed));
+  expect(replayed.path.states).toHaveLength(toyLassoTrace.steps.length + 1);
+  expect(replayed.path.states).toHaveLength(toyLassoTrace.steps.length + 1);
 });
 
 test("parses and replays random walks", (context) => {
@@ -92,7 +90,7 @@ test("parses and replays random walks", (context) => {
       const trace = recordToyWalk(
         walkToyMachine(choices.length, (count, position) => (choices[position] ?? 0) % count),
       );
-      assert.equal(findReplayError(serializeQuorateDocument(trace)), null);
+      expect(findReplayError(serializeQuorateDocument(trace))).toBeNull();
     }),
     createSeededFastCheckOptions(context, 100),
   );
@@ -103,16 +101,16 @@ const fieldStride = selectBySuite({ fast: 17, slow: 1 });
 test("rejects a lasso in which any recomputed field was edited", () => {
   const original = toJson(toyLassoTrace);
   const all = listPaths(original).filter(isRecomputed);
-  assert.ok(all.length > 500);
+  expect(all.length).toBeGreaterThan(500);
   const paths = all.filter((_, i) => i % fieldStride === 0);
-  assert.equal(findReplayError(JSON.stringify(original)), null);
+  expect(findReplayError(JSON.stringify(original))).toBeNull();
   for (const path of paths) {
     const changed = JSON.stringify(editPath(original, path, perturb));
     // A later release may add a descriptive field to a step or to a member's identity.
     const mayGrow = /^(steps|members),\d+$/.test(path.join());
-    assert.equal(findReplayError(changed) === null, mayGrow, `changed ${JSON.stringify(path)}`);
+    expect(findReplayError(changed) === null, `changed ${JSON.stringify(path)}`).toBe(mayGrow);
     const removed = JSON.stringify(editPath(original, path, () => undefined));
-    assert.notEqual(findReplayError(removed), null, `removed ${JSON.stringify(path)}`);
+    expect(findReplayError(removed), `removed ${JSON.stringify(path)}`).not.toBe(null);
   }
 });
 
@@ -138,8 +136,7 @@ test("reports the path of a mismatch with the recorded and computed values", () 
     [["members", 1, "id"], "8296553e8d2c027e", /^members\[1\]\.id: recorded "8296553e8d2c027e", c/],
   ];
   for (const [path, value, expected] of cases) {
-    assert.match(
-      findReplayError(JSON.stringify(editPath(original, path, () => value))) ?? "",
+    expect(findReplayError(JSON.stringify(editPath(original, path, () => value))) ?? "").toMatch(
       expected,
     );
   }
@@ -150,8 +147,7 @@ test("reports a disabled action with the bounds that apply", () => {
   const position = toyLassoTrace.steps.findIndex(({ action }) => action.kind === "deliver");
   const action: Path = ["steps", position, "action"];
   const old = editPath(original, [...action, "message", "term"], () => 150);
-  assert.equal(
-    findReplayError(JSON.stringify(old)),
+  expect(findReplayError(JSON.stringify(old))).toBe(
     `steps[${position}].action: mn-1 cannot deliver this MsgVote in this state. ` +
       "These bounds disable some steps here: delay.",
   );
@@ -160,8 +156,7 @@ test("reports a disabled action with the bounds that apply", () => {
     ["steps", 1],
     () => (original as { steps: Json[] }).steps[0] ?? null,
   );
-  assert.equal(
-    findReplayError(JSON.stringify(early)),
+  expect(findReplayError(JSON.stringify(early))).toBe(
     'steps[1].action: mn-0 cannot take this "tick" action in this state. ' +
       "These bounds disable some steps here: skew.",
   );
@@ -170,9 +165,8 @@ test("reports a disabled action with the bounds that apply", () => {
 test("rejects a lasso if its cycle does not return to an equivalent state or a member never ticks", () => {
   const early = recordToyLasso(toyMachine, toyLassoPath, 1);
   const unclosed = replayTraceSteps(early, toyMachine);
-  assert.ok(!unclosed.ok);
-  assert.match(
-    unclosed.error,
+  expect.assert(!unclosed.ok);
+  expect(unclosed.error).toMatch(
     /^claim\.cycle: after iteration 1 \(steps\[28\]\) the cluster has not returned/,
   );
 });

@@ -1,12 +1,11 @@
 /** Keeps the files in traces/schema current, and checks that documents lead an editor to them. */
 
-import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
 import { Ajv2020 } from "ajv/dist/2020.js";
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { schemasByFormat, toPublishedSchema } from "./schemas.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
@@ -26,24 +25,26 @@ test("the schema files are current", async () => {
       writeFileSync(path, await format(json, { parser: "json", printWidth: 160 }));
     }
     const isCurrent = JSON.stringify(JSON.parse(readFileSync(path, "utf8"))) === json;
-    assert.ok(isCurrent, `${name} has changed: run this test with UPDATE=1 and review the diff`);
+    expect(isCurrent, `${name} has changed: run this test with UPDATE=1 and review the diff`).toBe(
+      true,
+    );
     names.push(name);
   }
-  assert.deepEqual(readdirSync(directory).sort(), names.sort());
+  expect(readdirSync(directory).sort()).toStrictEqual(names.sort());
 });
 
 test("each schema is a valid JSON Schema, which the reader of documents takes for granted", () => {
   const ajv = new Ajv2020();
   for (const [format, schema] of Object.entries(schemasByFormat))
-    assert.equal(ajv.validateSchema(schema), true, `${format}: ${ajv.errorsText()}`);
+    expect(ajv.validateSchema(schema), `${format}: ${ajv.errorsText()}`).toBe(true);
 });
 
 /** Follows `$schema` as an editor does for a document at `path`. */
 function assertNamesItsSchema(path: string, text: string): void {
   const { $schema, format } = JSON.parse(text) as { $schema?: string; format: string };
-  assert.ok($schema !== undefined, `${path}: missing "$schema"`);
+  expect.assert($schema !== undefined, `${path}: missing "$schema"`);
   const schema = readFileSync(new URL($schema, pathToFileURL(path)), "utf8");
-  assert.equal((JSON.parse(schema) as { title: string }).title, format, path);
+  expect((JSON.parse(schema) as { title: string }).title, path).toBe(format);
 }
 
 test("every example names its schema", () => {
@@ -60,9 +61,9 @@ test("a document names its schema, unless that would reveal a directory of the u
   const out = join(repositoryRoot, "some where", "out");
   assertNamesItsSchema(join(out, "a.json"), serializeQuorateDocument(toyLassoTrace, out));
   for (const elsewhere of [undefined, join(repositoryRoot, "..", "out")])
-    assert.doesNotMatch(serializeQuorateDocument(toyLassoTrace, elsewhere), /\$schema/);
+    expect(serializeQuorateDocument(toyLassoTrace, elsewhere)).not.toMatch(/\$schema/);
 });
 
 test("the schema of a trace has no member numbers", () => {
-  assert.doesNotMatch(JSON.stringify(schemasByFormat["quorate-trace"]), /a member number/);
+  expect(JSON.stringify(schemasByFormat["quorate-trace"])).not.toMatch(/a member number/);
 });

@@ -1,8 +1,7 @@
-import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 
 import { omit } from "es-toolkit";
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { readTraceFile, runReplayCommand } from "#checker/cli/commands/replay.ts";
 import type { Trace } from "#traces/format/documents.ts";
@@ -18,9 +17,11 @@ const livelock = readTraceFile(path);
 
 test("a cycle appears once, without its earlier repetitions", () => {
   const lines = formatCounterexample(livelock);
-  assert.ok(lines.length <= 19 && lines.every(({ length }) => length <= 80), lines.join("\n"));
-  assert.match(lines.join("\n"), /repeats every 3.0 s, 2 terms higher/);
-  assert.equal(lines.filter((line) => line.includes("is elected")).length, 2);
+  expect(lines.length <= 19 && lines.every(({ length }) => length <= 80), lines.join("\n")).toBe(
+    true,
+  );
+  expect(lines.join("\n")).toMatch(/repeats every 3.0 s, 2 terms higher/);
+  expect(lines.filter((line) => line.includes("is elected"))).toHaveLength(2);
 });
 
 test("the table, replay, the page and the file give a cycle one position", async () => {
@@ -30,22 +31,22 @@ test("the table, replay, the page and the file give a cycle one position", async
   const positions = [...lines, await renderTracePage(livelock)]
     .join()
     .match(/cycle of steps \d+ to \d+/g);
-  assert.deepEqual(positions, Array(3).fill(`cycle of steps ${start + 1} to ${end}`));
-  assert.deepEqual(getTraceTimeline(livelock).loop, { from: start, length: end - start });
+  expect(positions).toStrictEqual(Array(3).fill(`cycle of steps ${start + 1} to ${end}`));
+  expect(getTraceTimeline(livelock).loop).toStrictEqual({ from: start, length: end - start });
   for (const { stepNumber, repeats = false } of withEvents(livelock).events!)
-    assert.equal(repeats, stepNumber > start && stepNumber <= end);
+    expect(repeats).toBe(stepNumber > start && stepNumber <= end);
 });
 
 test("the legend says what a cell holds", () => {
   const claim = { ...livelock.claim, property: "ElectionSafety" };
-  assert.match(formatCounterexample(livelock).join(), /Each cell is role.* and term/);
-  assert.match(formatCounterexample({ ...livelock, claim }).join(), /role.*, term and vote/);
+  expect(formatCounterexample(livelock).join()).toMatch(/Each cell is role.* and term/);
+  expect(formatCounterexample({ ...livelock, claim }).join()).toMatch(/role.*, term and vote/);
 });
 
 test("replay prints the table", () => {
   const lines: string[] = [];
   runReplayCommand(path, (line) => lines.push(line));
-  assert.ok(lines.join("\n").endsWith(formatCounterexample(livelock).join("\n")));
+  expect(lines.join("\n").endsWith(formatCounterexample(livelock).join("\n"))).toBe(true);
 });
 
 test.for([
@@ -54,11 +55,11 @@ test.for([
 ] as const)("the table and the page show the difference %j", async ([values, expected, cells]) => {
   const step = { ...livelock.steps[0]!, differs: ["timeout"], ...values };
   const trace = { ...livelock, steps: livelock.steps.with(0, step) };
-  assert.ok(formatCounterexample(trace).join("\n").includes(expected));
+  expect(formatCounterexample(trace).join("\n")).toContain(expected);
   const [rows, panel] = (await renderTracePage(trace)).split('class="panel"');
   const shows = (html: string) =>
     html.replaceAll(/(<[^>]*>)+/g, " ").includes(`election timeout ${cells}`);
-  assert.deepEqual([shows(rows!), shows(panel!)], [false, true]);
+  expect([shows(rows!), shows(panel!)]).toStrictEqual([false, true]);
 });
 
 test("a row says so if a member grants a vote that its state does not record", () => {
@@ -71,20 +72,19 @@ test("a row says so if a member grants a vote that its state does not record", (
     summarizeStepRanges(buildTraceTimeline(trace))
       .map(({ description }) => description)
       .join();
-  assert.match(tell({ ...livelock, steps }), /votes for \S+ without recording the vote/);
-  assert.doesNotMatch(tell(livelock), /without recording/);
+  expect(tell({ ...livelock, steps })).toMatch(/votes for \S+ without recording the vote/);
+  expect(tell(livelock)).not.toMatch(/without recording/);
 });
 
 test("a row says so if a member wins with a vote of another term", () => {
   const step = livelock.steps.find(({ changes }) => changes.leader?.[1])!;
-  assert.ok(step.action.kind === "deliver");
+  expect.assert(step.action.kind === "deliver");
   const action = { ...step.action, message: { ...step.action.message, term: 1 } };
   const { steps } = buildTraceTimeline({
     ...livelock,
     steps: livelock.steps.with(step.index, { ...step, action }),
   });
-  assert.match(
-    steps[step.index]!.description,
+  expect(steps[step.index]!.description).toMatch(
     /is elected without another member's vote for term 152/,
   );
 });
@@ -98,35 +98,36 @@ test("a log shows its snapshot, its changes and its commit index", () => {
       { term: 2, last: 9 },
     ],
   };
-  assert.deepEqual(
-    [undefined, 0, 3, 4, 10].map((commit) => formatLog(log, commit)),
-    ["s 1 1c (2x6)", "|s 1 1c (2x6)", "s 1 1c|(2x6)", "s 1 1c 2|(2x5)", "s 1 1c (2x6) ?|"],
-  );
+  expect([undefined, 0, 3, 4, 10].map((commit) => formatLog(log, commit))).toStrictEqual([
+    "s 1 1c (2x6)",
+    "|s 1 1c (2x6)",
+    "s 1 1c|(2x6)",
+    "s 1 1c 2|(2x5)",
+    "s 1 1c (2x6) ?|",
+  ]);
 });
 
 test("a module's values cannot control the terminal", () => {
-  assert.equal(formatValue({ "a\u001b": "b\n" }), "{a  b }");
+  expect(formatValue({ "a\u001b": "b\n" })).toBe("{a  b }");
 });
 
 test("the page of a matching trace quotes each line of the log with its number and time", async () => {
   const log = readFileSync("traces/examples/incident.txt", "utf8").split("\n");
   const html = await renderTracePage(readTraceFile("traces/examples/incident.trace.json"));
   const [page = ""] = html.split('class="panel"');
-  assert.match(
-    page,
+  expect(page).toMatch(
     /Counterexample: [^]*125 of 125 election lines match[^]*9 election rounds, and exceeds ElectionRounds:8 at step 165/,
   );
-  assert.doesNotMatch(page, /violates/);
+  expect(page).not.toMatch(/violates/);
   const quotes = [...page.matchAll(/incident\.txt:(\d+)<\/span><code title="([^"]+)">(\S+) /g)];
-  assert.match(
-    page,
+  expect(page).toMatch(
     />mn-0 \[logterm: 151, index: 2603551, vote: sn-2\] ignored MsgVote from mn-1 \[logterm: 151, index: 2602517\] at term 151: lease is not expired/,
   );
-  assert.equal(quotes.length, 125);
+  expect(quotes).toHaveLength(125);
   for (const [, line, text, member] of quotes)
-    for (const part of [member!, text!]) assert.ok(log[Number(line) - 1]!.includes(part), line);
+    for (const part of [member!, text!]) expect(log[Number(line) - 1]!, line).toContain(part);
   const times = [...page.matchAll(/"log-time">(\S+) on <.*?>(.*?)'s<.*?incident\.txt:(\d+)/g)];
-  assert.ok(times.length > 9);
+  expect(times.length).toBeGreaterThan(9);
   for (const [, time, member, line] of times)
-    assert.ok(log[Number(line) - 1]!.includes(`${time} ${member}`), line);
+    expect(log[Number(line) - 1]!, line).toContain(`${time} ${member}`);
 });

@@ -1,8 +1,6 @@
 /** Tests the export of traces as log lines, and the summaries of their steps. */
 
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { formatTraceAsLogLines } from "#traces/render/text-export.ts";
 import { summarizeStepRanges } from "#traces/render/summarize.ts";
@@ -13,22 +11,21 @@ import { toyLassoTrace, walkToyMachine, recordToyWalk } from "#test/traces/forma
 test("prefixes each exported log line with its tick and member", () => {
   const log = formatTraceAsLogLines(toyLassoTrace);
   assertMatchesGolden("toy-lasso.log", log);
-  for (const line of log.trimEnd().split("\n")) assert.match(line, /^tick \d+ [\w-]+: \S/);
+  for (const line of log.trimEnd().split("\n")) expect(line).toMatch(/^tick \d+ [\w-]+: \S/);
 });
 
 test("summarizes steps without log lines in one sentence", () => {
   const summaries = summarizeStepRanges(
     buildTraceTimeline(recordToyWalk(walkToyMachine(6, () => 0))),
   );
-  assert.deepEqual(summaries, [
+  expect(summaries).toStrictEqual([
     { kind: "routine", firstStep: 0, lastStep: 5, description: "2 ticks pass." },
   ]);
 });
 
 test("describes a lost message", () => {
   const path = walkToyMachine(12, (count, i) => (i === 7 ? count - 1 : 0));
-  assert.match(
-    buildTraceTimeline(recordToyWalk(path)).steps[7]!.description,
+  expect(buildTraceTimeline(recordToyWalk(path)).steps[7]!.description).toMatch(
     /sn-2 misses mn-0's vote request, which is lost/,
   );
 });
@@ -39,10 +36,10 @@ test("summarizeStepRanges covers each step once, and never marks a step with log
   const covered = summaries.flatMap(({ firstStep, lastStep }) =>
     steps.slice(firstStep, lastStep + 1),
   );
-  assert.deepEqual(covered, steps);
+  expect(covered).toStrictEqual(steps);
   const routine = summaries.filter(({ kind }) => kind === "routine");
   const lines = routine.flatMap(({ firstStep, lastStep }) =>
     steps.slice(firstStep, lastStep + 1).flatMap((step) => step.lines),
   );
-  assert.deepEqual(lines, []);
+  expect(lines).toStrictEqual([]);
 });

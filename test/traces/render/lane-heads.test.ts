@@ -1,8 +1,6 @@
 /** Tests what a page reads from a trace: timers, the sides of a partition, and the cycle. */
 
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import type { PartialMemberState } from "#traces/format/election-events.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
@@ -20,34 +18,34 @@ function readStart(fields: object, settings: Partial<Trace> = {}) {
 }
 
 test("a timeout is a range until it is drawn, and a module can widen it", () => {
-  assert.deepEqual(readStart({}), {
+  expect(readStart({})).toStrictEqual({
     elapsed: 2,
     timeout: { min: 6, max: 9 },
     lease: 3,
     longest: 9,
   });
-  assert.deepEqual(readStart({ timeoutOpen: false })!.timeout, { min: 6, max: 6 });
-  assert.deepEqual(readStart({ maxTimeout: 30 })!.timeout, { min: 6, max: 30 });
+  expect(readStart({ timeoutOpen: false })!.timeout).toStrictEqual({ min: 6, max: 6 });
+  expect(readStart({ maxTimeout: 30 })!.timeout).toStrictEqual({ min: 6, max: 30 });
 });
 
 test("a member's own settings decide its range and its lease", () => {
   const memberOverrides = { "mn-0": { electionTick: 6, checkQuorum: false } };
   const scenarioSettings = { ...incidentTrace.scenarioSettings, memberOverrides };
   const { timeout, lease } = readStart({}, { scenarioSettings })!;
-  assert.deepEqual([timeout, lease], [{ min: 6, max: 11 }, null]);
+  expect([timeout, lease]).toStrictEqual([{ min: 6, max: 11 }, null]);
 });
 
 test("no timer is shown that cannot expire, or whose ticks were not counted", () => {
-  assert.equal(readStart({ role: "leader" }), null);
-  assert.equal(readStart({ up: false }), null);
-  assert.equal(readStart({}, { network: { ...incidentTrace.network, timers: "free" } }), null);
+  expect(readStart({ role: "leader" })).toBeNull();
+  expect(readStart({ up: false })).toBeNull();
+  expect(readStart({}, { network: { ...incidentTrace.network, timers: "free" } })).toBeNull();
   const readWith = (voters: string[], learners: string[]) =>
     readStart({
       applied: 1,
       log: { base: { term: 1, last: 1, membership: { voters, learners } }, runs: [] },
     })!.timeout;
-  assert.equal(readWith(["sn-2"], ["mn-0"]), null);
-  assert.notEqual(readWith(["sn-2", "mn-0"], []), null);
+  expect(readWith(["sn-2"], ["mn-0"])).toBeNull();
+  expect(readWith(["sn-2", "mn-0"], [])).not.toBe(null);
 });
 
 test("each campaign of the incident starts within the range shown, and each lease is seen", () => {
@@ -56,12 +54,10 @@ test("each campaign of the incident starts within the range shown, and each leas
     timeline.steps
       .filter(({ events }) => events.some(({ kind }) => kind === wanted))
       .map(({ index, member }) => readTimers(timeline, index - 1, member)!);
-  assert.deepEqual(
+  expect(
     listTimersBefore("campaign").map(({ elapsed, timeout }) => timeout!.min - elapsed),
-    Array(9).fill(1),
-  );
-  assert.deepEqual(
-    listTimersBefore("ignoredInLease").map(({ lease }) => lease! > 0),
+  ).toStrictEqual(Array(9).fill(1));
+  expect(listTimersBefore("ignoredInLease").map(({ lease }) => lease! > 0)).toStrictEqual(
     Array(6).fill(true),
   );
 });
@@ -78,5 +74,8 @@ test.for<[PartialMemberState, string, number]>([
   [cutFrom("ac", true), "abc", 2],
 ])("if b has %j, the sides are %s, with %i other broken links", ([b, expected, count]) => {
   const { sides, links } = findSides(new Map(Object.entries({ a: {}, b, c: {} })));
-  assert.deepEqual([sides.map((side) => side.join("")).join("|"), links.length], [expected, count]);
+  expect([sides.map((side) => side.join("")).join("|"), links.length]).toStrictEqual([
+    expected,
+    count,
+  ]);
 });

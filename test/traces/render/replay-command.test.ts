@@ -1,9 +1,7 @@
 /** Tests the command with which a page offers to replay its trace. */
 
-import assert from "node:assert/strict";
-
 import { renderToString } from "preact-render-to-string";
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import type { Trace } from "#traces/format/documents.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
@@ -17,11 +15,10 @@ function readCommand(trace: Trace): string | undefined {
 }
 
 test("a mutant is built in, so only the trace of a user's module needs --variant", () => {
-  assert.match(figure8Trace.variant, /^mutant:/);
-  assert.equal(readCommand(figure8Trace), "quorate replay a.json");
+  expect(figure8Trace.variant).toMatch(/^mutant:/);
+  expect(readCommand(figure8Trace)).toBe("quorate replay a.json");
   const rules = { ...figure8Trace.rules, module: "0123456789abcdef" };
-  assert.equal(
-    readCommand({ ...figure8Trace, variant: "own", rules }),
+  expect(readCommand({ ...figure8Trace, variant: "own", rules })).toBe(
     "quorate replay a.json --variant MODULE",
   );
 });

@@ -1,6 +1,4 @@
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { check } from "#test/support/api.ts";
 
@@ -19,7 +17,7 @@ test("reports progress properties as unknown when an incomplete search finds no 
     { variant: "etcd-3.5", scenario: "rejoin" },
     { properties, maxStates: 20 },
   );
-  assert.equal(results.length, properties.length);
+  expect(results).toHaveLength(properties.length);
   for (const { property, verdict, worst } of results)
-    assert.deepEqual([verdict, worst], ["unknown", undefined], property);
+    expect([verdict, worst], property).toStrictEqual(["unknown", undefined]);
 });

@@ -1,8 +1,6 @@
 /** Rounds and step-downs are counted from states and messages, whatever a module logs. */
 
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { writeModule } from "#test/checker/variants/modules.support.ts";
 import { runCheckAndParseReport } from "#test/checker/variants/support.ts";
@@ -16,17 +14,17 @@ async function decide(variant: string, scenario: string, property: string): Prom
 
 test("a round counts if its winner resigns in the same step", async () => {
   const variant = findCase("resign-once.mjs");
-  assert.equal(await decide(variant, "sole-voter.json", "ElectionRounds:1"), "violated");
-  assert.equal(await decide(variant, "sole-voter.json", "ElectionRounds:2"), "holds");
+  expect(await decide(variant, "sole-voter.json", "ElectionRounds:1")).toBe("violated");
+  expect(await decide(variant, "sole-voter.json", "ElectionRounds:2")).toBe("holds");
 });
 
 test("a failed quorum check is no step-down, even if it is not logged", async () => {
   const verdict = await decide(findCase("silent.mjs"), "leader-cut-off.json", "StepDowns:0");
-  assert.equal(verdict, "holds");
+  expect(verdict).toBe("holds");
 });
 
 test("a leader that resigns early steps down, even if it logs a failed quorum check", async () => {
   const variant = writeModule(`if (input.kind === "tick" && node.role === "leader" && node.id === 1)
     return base({ ...node, electionElapsed: 9, progress: [] }, input, rules)`);
-  assert.equal(await decide(variant, "leader-cut-off.json", "StepDowns:0"), "violated");
+  expect(await decide(variant, "leader-cut-off.json", "StepDowns:0")).toBe("violated");
 });

@@ -4,11 +4,10 @@
  * mn-0, mn-1 and sn-2.
  */
 
-import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import type { LogFindings } from "#traces/logs/findings.ts";
 import { analyzeLogHistory } from "#checker/incident/diagnosis/analysis.ts";
@@ -44,18 +43,16 @@ const formatCapnslog = (lines: readonly (readonly [seconds: number, text: string
 
 test("reports the leader, the outage and the restart in the logs of etcd#9464", async () => {
   const { leader, end, outages, downtimes } = await explainPath(incident);
-  assert.deepEqual([leader, end.term], ["mn-0", 159]);
-  assert.deepEqual(
+  expect([leader, end.term]).toStrictEqual(["mn-0", 159]);
+  expect(
     outages.map(({ previousLeader, durationMs }) => [
       previousLeader,
       Math.round(durationMs / 1000),
     ]),
-    [["sn-2", 13]],
-  );
-  assert.deepEqual(
-    downtimes.map(({ member, exit, ongoing }) => [member, exit, ongoing]),
-    [["mn-1", "stopped", false]],
-  );
+  ).toStrictEqual([["sn-2", 13]]);
+  expect(downtimes.map(({ member, exit, ongoing }) => [member, exit, ongoing])).toStrictEqual([
+    ["mn-1", "stopped", false],
+  ]);
 });
 
 test("finds every leadership change and campaign in the logs of etcd#9464", async () => {
@@ -64,16 +61,16 @@ test("finds every leadership change and campaign in the logs of etcd#9464", asyn
     filterElectionEventsByKind(kind, electionEvents).map(
       ({ member, term }) => `${formatNames([member])} ${term}`,
     );
-  assert.equal(list("campaign").length, 10);
-  assert.deepEqual(list("elected"), ["mn-0 152", "sn-2 153", "mn-0 159"]);
-  assert.deepEqual(list("deposed"), ["sn-2 151", "mn-0 152", "sn-2 153"]);
-  assert.deepEqual(list("falseLead"), ["sn-2 152", "mn-0 153", "sn-2 154"]);
-  assert.equal(filterElectionEventsByKind("ignoredInLease", electionEvents).length, 6);
+  expect(list("campaign")).toHaveLength(10);
+  expect(list("elected")).toStrictEqual(["mn-0 152", "sn-2 153", "mn-0 159"]);
+  expect(list("deposed")).toStrictEqual(["sn-2 151", "mn-0 152", "sn-2 153"]);
+  expect(list("falseLead")).toStrictEqual(["sn-2 152", "mn-0 153", "sn-2 154"]);
+  expect(filterElectionEventsByKind("ignoredInLease", electionEvents)).toHaveLength(6);
 });
 
 test("estimates the timers that the logs of etcd#9464 do not state", async () => {
   const { history, electionEvents } = analyzeLogHistory(await readLogHistoryOrThrow(incident));
-  assert.deepEqual(estimateTimers(history.members, electionEvents), {
+  expect(estimateTimers(history.members, electionEvents)).toStrictEqual({
     source: "estimate",
     electionTick: 5,
     tickMs: 300,
@@ -82,18 +79,19 @@ test("estimates the timers that the logs of etcd#9464 do not state", async () =>
 
 test("every statement about an outage cites lines, with names in place of IDs", async () => {
   const { cause, events } = (await explainPath(incident)).outages[0]!;
-  for (const { message, evidence } of [cause, ...events]) assert.ok(evidence.length > 0, message);
+  for (const { message, evidence } of [cause, ...events])
+    expect(evidence.length, message).toBeGreaterThan(0);
   const { line, message } = events.at(-1)!.evidence[0]!;
-  assert.deepEqual([line, message], [298, "mn-0 became leader at term 159"]);
+  expect([line, message]).toStrictEqual([298, "mn-0 became leader at term 159"]);
 });
 
 test("does not report a killed leader as the current leader", async () => {
   const { end, downtimes } = await explainPath(join(repositoryRoot, "checker/examples/two-killed"));
-  assert.equal(end.state, "none");
-  assert.deepEqual(
-    downtimes.map(({ member, exit }) => `${member} ${exit}`),
-    ["a unlogged", "b unlogged"],
-  );
+  expect(end.state).toBe("none");
+  expect(downtimes.map(({ member, exit }) => `${member} ${exit}`)).toStrictEqual([
+    "a unlogged",
+    "b unlogged",
+  ]);
 });
 
 test("reports each safety invariant that the logs violate", async () => {
@@ -101,24 +99,15 @@ test("reports each safety invariant that the logs violate", async () => {
     "a.log": `${a} became leader at term 3\n`,
     "b.log": `${b} became leader at term 3\n`,
   });
-  assert.deepEqual(
-    twoLeaders.violations.map(({ invariant }) => invariant),
-    ["ElectionSafety"],
-  );
+  expect(twoLeaders.violations.map(({ invariant }) => invariant)).toStrictEqual(["ElectionSafety"]);
   const vote = (from: string): string =>
     `${a} [logterm: 2, index: 9, vote: 0] cast MsgVote for ${from} [logterm: 2, index: 9] at term 3\n`;
   const votes = await explainFiles({ "a.log": vote(b) + vote(c) });
-  assert.deepEqual(
-    votes.violations.map(({ invariant }) => invariant),
-    ["VoteOncePerTerm"],
-  );
+  expect(votes.violations.map(({ invariant }) => invariant)).toStrictEqual(["VoteOncePerTerm"]);
   const decreasing = await explainFiles({
     "a.log": `${a} became follower at term 5\n${a} became follower at term 4\n`,
   });
-  assert.deepEqual(
-    decreasing.violations.map(({ invariant }) => invariant),
-    ["TermMonotonic"],
-  );
+  expect(decreasing.violations.map(({ invariant }) => invariant)).toStrictEqual(["TermMonotonic"]);
 });
 
 test("orders events causally despite clock skew, and reports the skew", async () => {
@@ -141,16 +130,16 @@ test("orders events causally despite clock skew, and reports the skew", async ()
     "a.log": formatCapnslog(early),
     "b.log": formatCapnslog(late),
   });
-  assert.match(notes.join(), /clock of \w+ is about 40 s/);
-  assert.deepEqual([leader, end.term], [a, 3]);
+  expect(notes.join()).toMatch(/clock of \w+ is about 40 s/);
+  expect([leader, end.term]).toStrictEqual([a, 3]);
 });
 
 test("names the member whose log is missing", async () => {
   const { end, notes } = await explainFiles({
     "b.log": formatCapnslog([[1, `raft.node: ${b} lost leader ${a} at term 3`]]),
   });
-  assert.equal(end.state, "unknown");
-  assert.deepEqual(notes, [`No log was given for ${a}.`]);
+  expect(end.state).toBe("unknown");
+  expect(notes).toStrictEqual([`No log was given for ${a}.`]);
 });
 
 test("prefers a member's long outage to a leadership transfer", async () => {
@@ -169,14 +158,14 @@ test("prefers a member's long outage to a leadership transfer", async () => {
     ]),
   });
   const { outages, analyzed } = describeIncident(history);
-  assert.equal(outages[0]!.cause.kind, "transfer");
-  assert.equal(outages[analyzed!]!.cause.kind, "leaderLostQuorum");
+  expect.assert(outages[0]!.cause.kind === "transfer");
+  expect(outages[analyzed!]!.cause.kind).toBe("leaderLostQuorum");
 });
 
 test("does not present a timer from an option as an estimate", async () => {
   const logs = analyzeLogHistory(await readLogHistoryOrThrow(incident));
   const describeSource = (options: TimerOptions) =>
     describeTimerSource(resolveTimers(logs.history.members, logs.electionEvents, options));
-  assert.equal(describeSource({}), "estimated from the logs");
-  assert.equal(describeSource({ heartbeatInterval: 250 }), "partly estimated from the logs");
+  expect(describeSource({})).toBe("estimated from the logs");
+  expect(describeSource({ heartbeatInterval: 250 })).toBe("partly estimated from the logs");
 });

@@ -4,10 +4,9 @@
  * output, and review the diff before you commit it.
  */
 
-import assert from "node:assert/strict";
 import { readFileSync, writeFileSync } from "node:fs";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { readHistoryFromFiles } from "#traces/logs/parse/read-logs.ts";
 import { describeIncident } from "#checker/incident/render/findings.ts";
@@ -51,5 +50,5 @@ if (process.env["UPDATE"] === "1") {
   });
 } else {
   for (const { title, expected, logs } of cases)
-    test(title, async () => assert.equal(await listStatements(logs), expected));
+    test(title, async () => expect(await listStatements(logs)).toBe(expected));
 }

@@ -1,4 +1,4 @@
-import assert from "node:assert/strict";
+import { expect } from "vitest";
 
 import { readIncidentCorpus, type IncidentRecording } from "#test/tools/incidents/recording.ts";
 import { explainLogs, scoreExplanation, pickWorstGrade } from "#test/tools/incidents/score.ts";
@@ -16,6 +16,6 @@ export async function assertCorrectForAllLogLayouts(recording: IncidentRecording
   for (const { label, logs } of generateRearrangedLogs(recording)) {
     const score = scoreExplanation(await explainLogs(logs), recording.truth);
     const details = `${recording.truth.schedule.seed}, ${label}: ${JSON.stringify(score)}`;
-    assert.equal(pickWorstGrade(score), "right", details);
+    expect(pickWorstGrade(score), details).toBe("right");
   }
 }

@@ -3,11 +3,10 @@
  * hand-written, and the `everyday/` cases were recorded on real servers.
  */
 
-import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { brotliDecompressSync } from "node:zlib";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { explainLogs } from "#test/tools/incidents/score.ts";
 
@@ -33,7 +32,7 @@ for (const { name, why, leader: expected, logs } of JSON.parse(
     for (const field of ["state", "member", "term"] as const) {
       if (expected[field] === undefined) continue;
       const accepted = String(expected[field]).split("|");
-      assert.ok(accepted.includes(String(leader[field])), `${leader.message}\n${why}`);
+      expect(accepted, `${leader.message}\n${why}`).toContain(String(leader[field]));
     }
   });
 }

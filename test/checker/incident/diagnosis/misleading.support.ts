@@ -1,8 +1,7 @@
 /** Logs that invite a wrong answer. Those in JSON are shortened recordings of etcd 3.7.4. */
 
-import assert from "node:assert/strict";
-
 import { mapValues } from "es-toolkit";
+import { expect } from "vitest";
 
 import { replay } from "#checker/api.ts";
 import { createOutageScenario } from "#checker/incident/diagnosis/outage-scenario.ts";
@@ -20,7 +19,7 @@ export async function findTrace(files: LogFiles) {
   const { logs, facts } = await explain(files);
   const { trace, message } = (await reproduceOutage(logs.history))!;
   if (trace === null) return { message, down: null };
-  assert.ok(replay(trace).ok, "the trace does not replay");
+  expect(replay(trace).ok, "the trace does not replay").toBe(true);
   const { cluster = [] } = createOutageScenario(trace, facts, logs);
   return {
     message,

@@ -4,11 +4,10 @@
  * servers. They are stored in samples/operations.json.br, keyed by scenario and file name.
  */
 
-import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { brotliDecompressSync } from "node:zlib";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import type { IncidentOptions } from "#checker/incident/diagnosis/incident.ts";
 import { computeCausalOrder } from "#traces/logs/history/causal-order.ts";
@@ -37,40 +36,37 @@ const listMembersDown = ({ downtimes }: LogFindings): string[] =>
 
 test("names the survivor of a forced recovery as the leader", async () => {
   const explanation = await explainRecording("etcd-forced-recovery");
-  assert.equal(explanation.leader, "n2");
-  assert.deepEqual(listMembersDown(explanation), ["n1", "n3"]);
+  expect(explanation.leader).toBe("n2");
+  expect(listMembersDown(explanation)).toStrictEqual(["n1", "n3"]);
 });
 
 test("reports no leader while a majority of the members is down", async () => {
   const explanation = await explainRecording("etcd-slow-sync-without-quorum");
-  assert.equal(explanation.end.state, "none");
-  assert.deepEqual(listMembersDown(explanation), ["n2", "n3"]);
+  expect(explanation.end.state).toBe("none");
+  expect(listMembersDown(explanation)).toStrictEqual(["n2", "n3"]);
 });
 
 test("quotes the fatal error of a member that cannot start", async () => {
   const { downtimes } = await explainRecording("etcd-crash-loop");
   const crash = downtimes.findLast(({ exit }) => exit === "crashed");
-  assert.match(crash!.evidence[0]!.message, /open \/nope: no such file/);
+  expect(crash!.evidence[0]!.message).toMatch(/open \/nope: no such file/);
 });
 
 test("reports a member that is down after another one was replaced", async () => {
-  assert.ok(listMembersDown(await explainRecording("etcd-replaced-member")).includes("n3"));
+  expect(listMembersDown(await explainRecording("etcd-replaced-member"))).toContain("n3");
 });
 
 test("finds no clock offset when an upgrade changes the timestamp format", async () => {
   const history = await readHistoryFromTexts(recordings["etcd-upgrade"]!);
   const { offsets } = computeCausalOrder(history).clocks;
-  assert.deepEqual(
-    offsets.map(({ offsetMs }) => offsetMs),
-    [0, 0],
-  );
+  expect(offsets.map(({ offsetMs }) => offsetMs)).toStrictEqual([0, 0]);
 });
 
 test("reports when each member starts again", async () => {
   const { downtimes } = await explainRecording("etcd-staggered-start");
   const text = downtimes.map(({ message }) => message).join("\n");
-  assert.match(text, /restarted at 19:29:57/);
-  assert.match(text, /restarted at 19:30:36/);
+  expect(text).toMatch(/restarted at 19:29:57/);
+  expect(text).toMatch(/restarted at 19:30:36/);
 });
 
 const lossAndElection = (lostAt: string, electedAt: string, lastAt = electedAt): LogFiles => ({
@@ -86,9 +82,8 @@ test("measures an outage across a year boundary when the timestamps have no year
   const measure = async (lostAt: string, electedAt: string) =>
     (await explainFiles(lossAndElection(lostAt, electedAt))).outages[0]!;
   const ordinary = await measure("Mar 30 23:59:50", "Mar 31 00:00:10");
-  assert.ok(ordinary.durationMs >= 20_000);
-  assert.equal(
-    (await measure("Dec 31 23:59:50", "Jan  1 00:00:10")).durationMs,
+  expect(ordinary.durationMs).toBeGreaterThanOrEqual(20_000);
+  expect((await measure("Dec 31 23:59:50", "Jan  1 00:00:10")).durationMs).toBe(
     ordinary.durationMs,
   );
 });
@@ -101,7 +96,7 @@ test("keeps a warning in its place across a year boundary", async () => {
     ].join("\n"),
   });
   const electedMs = members[0]!.raft[0]!.timestamp!.ms;
-  assert.equal(sources[0]!.serverWarnings[0]!.timestamp!.ms - electedMs, 20_000);
+  expect(sources[0]!.serverWarnings[0]!.timestamp!.ms - electedMs).toBe(20_000);
 });
 
 test("timers from the options date an outage as those from the logs do", async () => {
@@ -113,15 +108,14 @@ test("timers from the options date an outage as those from the logs do", async (
   const history = await readHistoryFromTexts(files);
   const measure = (options: IncidentOptions) =>
     describeIncident(history, options).findings.outages[0]!.durationMs;
-  assert.notEqual(measure({}), logged.outages[0]!.durationMs);
+  expect(measure({})).not.toBe(logged.outages[0]!.durationMs);
   for (const options of [{ heartbeatInterval: 500 }, { electionTick: 50 }])
-    assert.equal(measure(options), logged.outages[0]!.durationMs);
+    expect(measure(options)).toBe(logged.outages[0]!.durationMs);
 });
 
 test("prints dates if the logs span several days", async () => {
   const files = lossAndElection("Mar  3 10:00:00", "Mar  3 10:00:20", "Mar  9 10:00:00");
-  assert.match(
-    (await explainFiles(files)).outages[0]!.message,
+  expect((await explainFiles(files)).outages[0]!.message).toMatch(
     /\(03-03 09:59:5\d to 03-03 10:00:20\)/,
   );
 });
@@ -136,6 +130,6 @@ test("infers etcd 3.1 or 3.2 only if a deposed leader records the sender of a re
     ];
     return (await readHistoryFromTexts({ "a.log": lines.join("\n") })).members[0]!.version;
   };
-  assert.equal(await inferVersion("MsgAppResp"), "3.1-3.2");
-  assert.notEqual(await inferVersion("MsgHeartbeat"), "3.1-3.2");
+  expect(await inferVersion("MsgAppResp")).toBe("3.1-3.2");
+  expect(await inferVersion("MsgHeartbeat")).not.toBe("3.1-3.2");
 });

@@ -1,12 +1,11 @@
 /** Tests the exit codes, reports and errors of `quorate validate`. */
 
-import assert from "node:assert/strict";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { UsageError } from "#traces/util/usage-error.ts";
 import {
@@ -38,16 +37,15 @@ async function run(
 
 test("prints a valid report and exits 0", async () => {
   const result = await run([incident], { format: "json" });
-  assert.equal(result.code, 0);
+  expect(result.code).toBe(0);
   const parsed = parseDocument(logValidationReportSchema, result.out);
-  assert.ok(parsed.ok, parsed.ok ? "" : parsed.error);
-  assert.equal(parsed.value.verdict, "consistent");
+  expect.assert(parsed.ok, parsed.ok ? "" : parsed.error);
+  expect(parsed.value.verdict).toBe("consistent");
 });
 
 test("says what it checked, and what it did not", async () => {
   const { out } = await run([incident], {});
-  assert.match(
-    out.replaceAll(/\s+/g, " "),
+  expect(out.replaceAll(/\s+/g, " ")).toMatch(
     /^The logs violate none of 9 invariants.* lines: ElectionSafety, .* not matched with the model/,
   );
 });
@@ -67,11 +65,9 @@ test("throws UsageError for unreadable logs and invalid options", async (context
     [[incident], { member: ["mn-0"] }, /--member mn-0: expected NAME=ID with a hexadecimal ID/],
   ];
   for (const [paths, overrides, expected] of cases) {
-    await assert.rejects(run(paths, overrides), (error) => {
-      assert.ok(error instanceof UsageError);
-      assert.match(error.message, expected);
-      return true;
-    });
+    const running = run(paths, overrides);
+    await expect(running).rejects.toThrow(UsageError);
+    await expect(running).rejects.toThrow(expected);
   }
 });
 
@@ -84,6 +80,6 @@ test("does not exit 0 if a log of another cluster is left unchecked", async (con
       findRecording(seed).logs[0]!.text.replaceAll(/kv|http:\/\//g, `$&${seed}-`),
     );
   const { code, out } = await run([directory], {});
-  assert.equal(code, 3);
-  assert.match(out, /belongs to another cluster/);
+  expect(code).toBe(3);
+  expect(out).toMatch(/belongs to another cluster/);
 });

@@ -4,11 +4,10 @@
  * voters. A fifth member is then added, and finally the leader and a follower are removed.
  */
 
-import assert from "node:assert/strict";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { validateLogs } from "#checker/incident/invariants/validate.ts";
 import { selectBySuite } from "#test/support/suite.ts";
@@ -20,7 +19,7 @@ const recorded = await readLogHistoryOrThrow(
 );
 
 test("accepts a history with membership changes and snapshots", () => {
-  assert.equal(validateLogs(recorded).verdict, "consistent");
+  expect(validateLogs(recorded).verdict).toBe("consistent");
 });
 
 const seedCount = selectBySuite({ fast: 3, slow: 10 });
@@ -30,7 +29,7 @@ for (const variant of ["etcd-3.4", "etcd-3.5", "etcd-3.6"]) {
     const seeds = Array.from({ length: seedCount }, (_, i) => i + 1);
     for (const history of seeds.map((seed) => generateMembershipChangeLogs(variant, seed, 1500))) {
       const { verdict, violations } = validateLogs(history);
-      assert.deepEqual([verdict, violations], ["consistent", []]);
+      expect([verdict, violations]).toStrictEqual(["consistent", []]);
     }
   });
 }

@@ -4,9 +4,7 @@
  * as a violation.
  */
 
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { findInvariantViolationsInLogs } from "#checker/incident/invariants/log-invariants.ts";
 import { readHistoryFromTexts, sampleMemberId } from "#test/traces/logs/parse/fixtures.ts";
@@ -48,8 +46,10 @@ const pidOf = (lines: readonly string[], i: number): number =>
   lines.slice(0, i + 2).filter((text) => text.startsWith("newRaft")).length + 10;
 
 test("accepts a restart at the previous term if the member crashed right after becoming a candidate", async () => {
-  assert.deepEqual(await findViolations([...startupLines(2), candidate, ...startupLines(2)]), []);
-  assert.deepEqual(
+  expect(await findViolations([...startupLines(2), candidate, ...startupLines(2)])).toStrictEqual(
+    [],
+  );
+  expect(
     await findViolations([
       ...startupLines(2),
       candidate,
@@ -57,34 +57,30 @@ test("accepts a restart at the previous term if the member crashed right after b
       `${sampleMemberId} became follower at term 3`,
       voteFor(peerId),
     ]),
-    [],
-  );
+  ).toStrictEqual([]);
 });
 
 test("reports a violation if a restart loses a term that a peer has already seen", async () => {
   const voteResponse = `${sampleMemberId} received MsgVoteResp from ${peerId} at term 3`;
-  assert.deepEqual(
+  expect(
     await findViolations([...startupLines(2), candidate, voteResponse, ...startupLines(2)]),
-    ["TermMonotonic"],
-  );
+  ).toStrictEqual(["TermMonotonic"]);
   const voteRequest = `${peerId} [term: 2] received a MsgVote message with higher term from ${sampleMemberId} [term: 3]`;
-  assert.deepEqual(
+  expect(
     await findViolations([...startupLines(2), candidate, ...startupLines(2)], [voteRequest]),
-    ["TermMonotonic"],
-  );
+  ).toStrictEqual(["TermMonotonic"]);
 });
 
 test("reports a violation if the term decreases without a restart, or by more than one across a restart", async () => {
-  assert.deepEqual(
+  expect(
     await findViolations([
       ...startupLines(2),
       candidate,
       `${sampleMemberId} became follower at term 2`,
     ]),
-    ["TermMonotonic"],
-  );
+  ).toStrictEqual(["TermMonotonic"]);
   const twice = [candidate, `${sampleMemberId} became candidate at term 4`];
-  assert.deepEqual(await findViolations([...startupLines(2), ...twice, ...startupLines(2)]), [
+  expect(await findViolations([...startupLines(2), ...twice, ...startupLines(2)])).toStrictEqual([
     "TermMonotonic",
   ]);
 });

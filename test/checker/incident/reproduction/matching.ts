@@ -1,7 +1,8 @@
 /** Checks a trace against logs, independently of the search that found it. */
 
-import assert from "node:assert/strict";
 import { basename } from "node:path";
+
+import { expect } from "vitest";
 
 import { replay } from "#checker/api.ts";
 import type { Trace } from "#traces/format/documents.ts";
@@ -14,16 +15,13 @@ import type { LogHistory } from "#traces/logs/history/history.ts";
  */
 export function assertTraceMatchesLogs(trace: Trace, history: LogHistory): void {
   const parsed = parseTraceDocument(JSON.stringify(trace));
-  assert.ok(parsed.ok, parsed.ok ? "" : JSON.stringify(parsed));
+  expect(parsed.ok, parsed.ok ? "" : JSON.stringify(parsed)).toBe(true);
   const replayed = replay(trace);
-  assert.ok(replayed.ok, replayed.ok ? "" : JSON.stringify(replayed));
-  assert.ok(trace.history !== undefined);
+  expect(replayed.ok, replayed.ok ? "" : JSON.stringify(replayed)).toBe(true);
+  expect.assert(trace.history !== undefined);
   const { lines, clockStartMs, toleranceMs } = trace.history;
   const stepTimesMs = trace.steps.map(({ timeMs }) => timeMs!);
-  assert.deepEqual(
-    stepTimesMs,
-    stepTimesMs.toSorted((a, b) => a - b),
-  );
+  expect(stepTimesMs).toStrictEqual(stepTimesMs.toSorted((a, b) => a - b));
 
   for (const { step, file, line } of lines) {
     const { member, log } = trace.steps[step]!;
@@ -32,15 +30,15 @@ export function assertTraceMatchesLogs(trace: Trace, history: LogHistory): void 
       ?.raft.find(
         ({ location: place }) => basename(place.file) === basename(file) && place.line === line,
       );
-    assert.ok(
+    expect.assert(
       logged?.timestamp != null && log.includes(logged.text.trim()),
       `${file}:${line} is not printed by the trace`,
     );
     const lateMs = clockStartMs[member]! + stepTimesMs[step]! - Math.floor(logged.timestamp.ms);
-    assert.ok(
+    expect(
       lateMs >= -toleranceMs && lateMs < logged.timestamp.resolutionMs,
       `${file}:${line} is ${lateMs} ms late`,
-    );
+    ).toBe(true);
   }
   // The phase of a member's ticks changes when it restarts or resumes.
   const runs = new Map(trace.members.map(({ name }) => [name, [[] as number[]]]));
@@ -53,9 +51,9 @@ export function assertTraceMatchesLogs(trace: Trace, history: LogHistory): void 
     own.map((run) => [name, run] as const),
   )) {
     const phases = times.map((ms, tick) => ms - tick * trace.scenarioSettings.tickMs);
-    assert.ok(
-      Math.max(...phases) - Math.min(...phases) <= toleranceMs,
+    expect(
+      Math.max(...phases) - Math.min(...phases),
       `${name} does not tick at regular intervals`,
-    );
+    ).toBeLessThanOrEqual(toleranceMs);
   }
 }

@@ -1,8 +1,6 @@
 /** Tests who may campaign while changes are uncommitted, and that files may list members in any order. */
 
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import { resolveModelOptions } from "#checker/plan/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
@@ -16,7 +14,7 @@ test.for([
 ] as const)("%s in %s: %s holds", async ([variant, name, property]) => {
   const scenario = findCase(`${name}.json`);
   const { results } = await check({ variant, scenario }, { properties: [property] });
-  assert.equal(results[0]!.verdict, "holds");
+  expect(results[0]!.verdict).toBe("holds");
 });
 
 test("the order of voters, learners and joint changes in a file does not matter", () => {
@@ -34,8 +32,7 @@ test("the order of voters, learners and joint changes in a file does not matter"
     });
     return createUnreducedCluster(setup).initial;
   }
-  assert.deepEqual(
-    createMembers((items) => items.toReversed()),
+  expect(createMembers((items) => items.toReversed())).toStrictEqual(
     createMembers((items) => items),
   );
 });

@@ -1,8 +1,6 @@
 /** Tests the parsing of common log formats and their timestamps. */
 
-import assert from "node:assert/strict";
-
-import { test } from "vitest";
+import { expect, test } from "vitest";
 
 import {
   electedLeaderLine,
@@ -198,20 +196,19 @@ test("parses the same Raft lines in every format", async () => {
       "mn-0.log": `${lines.join("\n")}\n`,
     });
     const [member] = members;
-    assert.equal(members.length, 1, format);
-    assert.equal(member?.id, sampleMemberId, format);
-    assert.deepEqual(
+    expect(members, format).toHaveLength(1);
+    expect(member?.id, format).toBe(sampleMemberId);
+    expect(
       member?.raft.map(({ parsed: { kind } }) => kind),
-      ["becameFollower", "electedLeader"],
       format,
-    );
+    ).toStrictEqual(["becameFollower", "electedLeader"]);
     const [first] = member?.raft ?? [];
-    assert.equal(first?.timestamp?.basis ?? null, basis, format);
+    expect(first?.timestamp?.basis ?? null, format).toBe(basis);
     if (resolutionMs !== undefined)
-      assert.equal(first?.timestamp?.resolutionMs, resolutionMs, format);
-    assert.equal(member?.processes[0]?.pid, pid ?? null, format);
-    if (version !== undefined) assert.equal(member?.version, version, format);
-    assert.equal(sources[0]?.noise, 0, format);
+      expect(first?.timestamp?.resolutionMs, format).toBe(resolutionMs);
+    expect(member?.processes[0]?.pid, format).toBe(pid ?? null);
+    if (version !== undefined) expect(member?.version, format).toBe(version);
+    expect(sources[0]?.noise, format).toBe(0);
   }
 });
 
@@ -226,10 +223,8 @@ test("parses equivalent zap timestamps to the same instant", async () => {
     const { members } = await readHistoryFromTexts({
       "a.log": formatZapLine(timestamp, '"logger":"raft",', becameFollowerLine),
     });
-    assert.equal(
-      members[0]?.raft[0]?.timestamp?.ms,
+    expect(members[0]?.raft[0]?.timestamp?.ms, timestamp).toBe(
       Date.UTC(2026, 2, 13, 5, 51, 9, 500),
-      timestamp,
     );
   }
 });
