@@ -40,4 +40,13 @@ export default defineConfig(
       ],
     },
   },
+  {
+    files: ["test/**/*.test.ts"],
+    rules: {
+      "no-restricted-imports": [
+        "error",
+        { patterns: [{ regex: "^node:assert", message: "Use vitest's expect." }] },
+      ],
+    },
+  },
 );

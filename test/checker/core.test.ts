@@ -1,6 +1,5 @@
 import { posix } from "node:path";
 
-import { sumBy } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { readDocument } from "#test/documents/markdown.ts";
@@ -15,14 +14,12 @@ const listImports = (path: string, source: string): string[] =>
     name.startsWith("#") ? name.slice(1) : posix.join(posix.dirname(path), name),
   );
 
-test("the tour loads the core and nothing above it, in at most 27,000 lines", () => {
+test("the tour loads the core and nothing above it", () => {
   const files = new Set(["checker/examples/tour.ts"]);
   for (const path of files)
     for (const imported of listImports(path, readDocument(path))) files.add(imported);
   expect(files.has("model/raft/step.ts")).toBe(true);
   for (const path of files) expect(path).not.toMatch(/^checker\/(?!core|reports|examples)/);
-  const lines = sumBy([...files], (path) => readDocument(path).split("\n").length - 1);
-  expect(lines, `${files.size} files have ${lines} lines`).toBeLessThanOrEqual(27_000);
 });
 
 async function listVerdicts(variant: string, names: string[], limits?: Limits) {

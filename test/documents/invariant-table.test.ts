@@ -1,17 +1,18 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
 import { findInvariant, propertyCatalog } from "#checker/core/properties/properties.ts";
 
-test("the guide's table of invariants follows their definitions; UPDATE=1 rewrites it", () => {
-  const page = new URL("../../checker/docs/properties.md", import.meta.url);
+test("the guide's table of invariants follows their definitions", async () => {
+  const page = join(import.meta.dirname, "../../checker/docs/properties.md");
   const head = "| Invariant | Statement |\n| --- | --- |\n";
   const rows = propertyCatalog
     .filter(({ name }) => findInvariant(name) !== null)
     .map(({ name, description }) => `| \`${name}\` | ${description.replace(/\.$/, "")} |\n`);
   const table = `${head}${rows.join("")}\n`;
-  if (process.env["UPDATE"] === "1")
-    writeFileSync(page, readFileSync(page, "utf8").replace(/\| Invariant \|.*?\n\n/s, table));
-  expect(readFileSync(page, "utf8")).toContain(table);
+  const current = readFileSync(page, "utf8").replace(/\| Invariant \|.*?\n\n/s, table);
+  expect(current).toContain(table);
+  await expect(current).toMatchFileSnapshot(page);
 });

@@ -1,10 +1,11 @@
 /** Keeps the files in traces/schema current, and checks that documents lead an editor to them. */
 
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
 import { Ajv2020 } from "ajv/dist/2020.js";
+import { format } from "prettier";
 import { expect, test } from "vitest";
 
 import { schemasByFormat, toPublishedSchema } from "./schemas.ts";
@@ -20,14 +21,7 @@ test("the schema files are current", async () => {
     const name = (schema as { $id?: string }).$id!;
     const path = join(directory, name);
     const json = JSON.stringify(toPublishedSchema(schema));
-    if (process.env["UPDATE"] === "1") {
-      const { format } = await import("prettier");
-      writeFileSync(path, await format(json, { parser: "json", printWidth: 160 }));
-    }
-    const isCurrent = JSON.stringify(JSON.parse(readFileSync(path, "utf8"))) === json;
-    expect(isCurrent, `${name} has changed: run this test with UPDATE=1 and review the diff`).toBe(
-      true,
-    );
+    await expect(await format(json, { parser: "json", printWidth: 160 })).toMatchFileSnapshot(path);
     names.push(name);
   }
   expect(readdirSync(directory).sort()).toStrictEqual(names.sort());

@@ -5,12 +5,11 @@ import { expect, test } from "vitest";
 import { formatTraceAsLogLines } from "#traces/render/text-export.ts";
 import { summarizeStepRanges } from "#traces/render/summarize.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
-import { assertMatchesGolden } from "#test/traces/golden.ts";
 import { toyLassoTrace, walkToyMachine, recordToyWalk } from "#test/traces/format/toy-traces.ts";
 
-test("prefixes each exported log line with its tick and member", () => {
+test("prefixes each exported log line with its tick and member", async () => {
   const log = formatTraceAsLogLines(toyLassoTrace);
-  assertMatchesGolden("toy-lasso.log", log);
+  await expect(log).toMatchFileSnapshot("../../golden/toy-lasso.log");
   for (const line of log.trimEnd().split("\n")) expect(line).toMatch(/^tick \d+ [\w-]+: \S/);
 });
 

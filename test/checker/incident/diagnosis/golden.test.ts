@@ -1,25 +1,26 @@
 /**
  * Runs the cases in golden.txt. A case has a `# title`, one or more `==> file <==` sections, a
- * `----` line and the expected statements. Run with `UPDATE=1` to rewrite the expected
+ * `----` line and the expected statements. Run with `-u` to rewrite the expected
  * output, and review the diff before you commit it.
  */
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
 import { readHistoryFromFiles } from "#traces/logs/parse/read-logs.ts";
 import { describeIncident } from "#checker/incident/render/findings.ts";
 
-const file = new URL("golden.txt", import.meta.url);
+const file = join(import.meta.dirname, "golden.txt");
 
 const cases = readFileSync(file, "utf8")
   .split(/^# /m)
   .slice(1)
   .map((text) => {
-    const [given = "", expected = ""] = text.split(/^----\n/m);
-    const [title = "", ...logs] = given.split(/^==> (.*) <==\n/m);
-    return { title: title.trim(), given, expected: expected.trim(), logs };
+    const [given = ""] = text.split(/^----\n/m);
+    const [, ...logs] = given.split(/^==> (.*) <==\n/m);
+    return { given, logs };
   });
 
 /** @param logs - File names, each followed by the file's content. */
@@ -41,14 +42,9 @@ async function listStatements(logs: readonly string[]): Promise<string> {
   );
 }
 
-if (process.env["UPDATE"] === "1") {
-  test("rewrites the expected statements", async () => {
-    const texts = [];
-    for (const { given, logs } of cases)
-      texts.push(`# ${given}----\n${await listStatements(logs)}\n`);
-    writeFileSync(file, texts.join("\n"));
-  });
-} else {
-  for (const { title, expected, logs } of cases)
-    test(title, async () => expect(await listStatements(logs)).toBe(expected));
-}
+test("each handwritten log gets the statements that were reviewed", async () => {
+  const texts = [];
+  for (const { given, logs } of cases)
+    texts.push(`# ${given}----\n${await listStatements(logs)}\n`);
+  await expect(texts.join("\n")).toMatchFileSnapshot(file);
+});
