@@ -17,7 +17,8 @@ import { resolveVariant } from "#checker/plan/options/setup.ts";
 import { createThreadPoolExecutor, type JobOutcome } from "#checker/cli/sweep/executor.ts";
 import { readSweepPlan, type SweepJob } from "#checker/cli/sweep/plan.ts";
 import { createRedisQueueExecutor, runRedisQueueWorker } from "#checker/cli/sweep/queue.ts";
-import { getQuorateSourceHash, openResultCache } from "#checker/cli/sweep/store.ts";
+import { openResultCache } from "#checker/cli/sweep/store.ts";
+import { getQuorateSourceHash } from "#traces/util/package-files.ts";
 import { loadUserFile, UsageError } from "#traces/util/usage-error.ts";
 import {
   addQuietOption,

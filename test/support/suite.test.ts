@@ -1,0 +1,11 @@
+/** One test of each suite. suites.integration.test.ts checks which of them each script runs. */
+
+import { expect, test } from "vitest";
+
+import { extendedTest, selectBySuite, slowTest } from "./suite.ts";
+
+const size = selectBySuite({ fast: "small", slow: "full" });
+
+test("the fast suite is selected", () => expect(["small", "full"]).toContain(size));
+slowTest("the slow suite is selected, with full sizes", () => expect(size).toBe("full"));
+extendedTest("the extended suite is selected, with full sizes", () => expect(size).toBe("full"));

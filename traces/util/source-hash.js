@@ -1,0 +1,55 @@
+/**
+ * Identifies a version of quorate's sources by a hash. The build stores that hash in dist/, so a
+ * program can tell that the sources were edited since. This file is JavaScript because the build
+ * runs without tsx.
+ */
+
+import { createHash } from "node:crypto";
+import { existsSync, readFileSync, readdirSync } from "node:fs";
+import { join, sep } from "node:path";
+
+/** The build writes this file last, so a build that failed halfway has none. */
+export const sourceHashFile = "dist/source-hash";
+
+const sourceDirectories = ["model", "checker", "traces"];
+const buildSettings = [".ci/build.js", "package.json", "package-lock.json", "tsconfig.json"];
+
+/**
+ * Hashes every input of the build. The result is the same on every system.
+ *
+ * @param {string} root - The top directory of a clone.
+ * @returns {string} 24 hexadecimal digits.
+ */
+export function hashSourceFiles(root) {
+  const sources = sourceDirectories
+    .flatMap((top) => listFiles(root, top))
+    .filter((path) => /\.(tsx?|js|css)$/.test(path) && !path.includes("node_modules"));
+  const settings = buildSettings.filter((path) => existsSync(join(root, path)));
+
+  const hash = createHash("sha256");
+  for (const path of [...sources.sort(), ...settings]) {
+    const text = readFileSync(join(root, path), "latin1").replaceAll("\r\n", "\n");
+    hash.update(`\0${path}\0`).update(text, "latin1");
+  }
+  return hash.digest("hex").slice(0, 24);
+}
+
+/**
+ * Tests whether dist/ was built from the sources as they are now.
+ *
+ * @param {string} root - The top directory of a clone.
+ */
+export function isBuildCurrent(root) {
+  const path = join(root, sourceHashFile);
+  return existsSync(path) && readFileSync(path, "utf8") === hashSourceFiles(root);
+}
+
+/**
+ * @param {string} root
+ * @param {string} directory
+ * @returns {string[]} Paths from `root`, with forward slashes.
+ */
+function listFiles(root, directory) {
+  const names = readdirSync(join(root, directory), { recursive: true, encoding: "utf8" });
+  return names.map((name) => `${directory}/${name.replaceAll(sep, "/")}`);
+}
