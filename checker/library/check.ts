@@ -12,7 +12,7 @@ import {
 import { check as runPlan } from "#checker/plan/check.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { askForPicture, planQuestion } from "#checker/plan/comparison.ts";
-import { summarizeRow } from "#checker/plan/summary.ts";
+import { summarizeRow } from "#checker/plan/json-summary.ts";
 import type { RowSummary } from "#checker/reports/check.ts";
 import type { CheckResult as PlanResult } from "#checker/plan/results.ts";
 import { rejectUnusedSkips } from "#checker/plan/skip.ts";

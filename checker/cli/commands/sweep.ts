@@ -31,6 +31,7 @@ import { formatCsvTable, type TextTable } from "#checker/cli/output/table.ts";
 import { applyLabel, labelRows, listVariedParameters } from "#checker/plan/comparison.ts";
 import { listTimeoutNotes } from "#checker/plan/options/timers.ts";
 import { exitCodes } from "#checker/plan/verdict.ts";
+import { isOptional } from "#checker/plan/status.ts";
 import { isOnlyEstimated, summarizeCheck } from "#checker/plan/summary.ts";
 import { formatVerdict, joinParagraphs } from "#checker/cli/output/check-report.ts";
 import {
@@ -290,7 +291,7 @@ function formatStates(cells: readonly SweepCell[]): string {
 
 /** Returns the titles and texts of a cell. A value without conditions stands alone. */
 function listCsvFields(title: string, { text, result }: ComparisonCell): [string, string][] {
-  if (result?.property !== title || result.optional)
+  if (result?.property !== title || isOptional(result))
     return [[title === "Safety" ? "safety" : title, text]];
   const { property, verdict, worst, recovery } = result;
   const isPlain = listQualifications(result).length === 0 && !result.assumes;

@@ -2,15 +2,14 @@
 
 import { compact, difference, intersection, uniq, uniqBy } from "es-toolkit";
 
-import { isSampledScope } from "#checker/methods/scopes.ts";
+import { findVerdict } from "#checker/plan/evidence.ts";
+import { identifyPropertyTopic, type Topic, type VariantSummary } from "#checker/plan/summary.ts";
 import {
   countSearchedStates,
-  findVerdict,
   isTimedSample,
-  type SummaryRow,
+  type SearchedResult,
   type TaskResult,
-  type VariantSummary,
-} from "#checker/plan/summary.ts";
+} from "#checker/plan/task-result.ts";
 import { decideVerdict } from "#checker/plan/verdict.ts";
 import { labelSeparator, summarySeparator, type CheckReport } from "#checker/reports/check.ts";
 import { formatEstimatedTime } from "#checker/reports/estimate.ts";
@@ -31,14 +30,15 @@ import {
   notePowerLosses,
 } from "./result-text.ts";
 import {
-  describeRow,
+  describeTopic,
   formatFooter,
   hasEvidence,
+  isFruitlessSample,
   listNotes,
   listOmissions,
   selectShown,
   survivesFaults,
-} from "./row-text.ts";
+} from "./topic-text.ts";
 import { formatSplitTable, type VerdictCell } from "./table.ts";
 
 /** A check, and the report that has its searches. The checks of a sweep that have one name share a row. */
@@ -49,17 +49,20 @@ export interface ComparisonCell extends VerdictCell {
   readonly result?: TaskResult;
 }
 
-const getTitle = ({ topic, title }: SummaryRow): string => (topic === "safety" ? "Safety" : title);
+const getTitle = ({ kind, title }: Topic): string => (kind === "safety" ? "Safety" : title);
 
 /** Returns the table as data. The samples that found nothing have no column. */
 export function tabulateComparison(checks: readonly VariantSummary[]) {
-  const all = checks.flatMap(({ rows }) => rows).filter(hasEvidence);
-  const titles = uniq(all.filter(({ topic }) => topic !== "samples").map(getTitle));
+  const all = checks.flatMap(({ topics }) => topics).filter(hasEvidence);
+  const columns = uniqBy(
+    all.filter(({ kind }) => kind !== "samples"),
+    ({ id }) => id,
+  );
   const rows = [...groupToMap(checks, ({ name }) => name)].map(([label, group]) => {
-    const answers = group.flatMap((check) => check.rows);
-    return { label, cells: titles.map((title) => selectCell(answers, title)) };
+    const topics = group.flatMap((check) => check.topics);
+    return { label, cells: columns.map(({ id }) => selectCell(topics, id)) };
   });
-  return { titles, rows };
+  return { titles: columns.map(getTitle), rows };
 }
 
 /** Without these conditions a verdict would claim too much, so they stand in its cell. */
@@ -67,20 +70,21 @@ const listConditions = (result: TaskResult): string[] =>
   compact([describeCollisions(result), ...notePowerLosses(result)]);
 
 /** If several checks of a row have a column, its cell shows the worst result. */
-function selectCell(rows: readonly SummaryRow[], title: string): ComparisonCell {
-  let own = rows.filter((row) => getTitle(row) === title);
+function selectCell(topics: readonly Topic[], columnId: string): ComparisonCell {
+  let own = topics.filter(({ id }) => id === columnId);
   if (own.length === 0)
-    own = rows.filter(
-      ({ topic, results }) =>
-        topic === "samples" && results.some(({ property }) => property === title),
+    own = topics.filter(
+      ({ kind, results }) =>
+        kind === "samples" &&
+        results.some(({ property }) => identifyPropertyTopic(property) === columnId),
     );
   const answered = own.filter(findVerdict);
   const { culprit } = decideVerdict(answered.map(({ evidence }) => evidence[0]!));
-  const row = answered.find(({ evidence }) => evidence[0] === culprit) ?? answered.at(-1);
-  if (row === undefined) return { text: own.length > 0 ? "not checked" : "-" };
-  const result = row.evidence[0]!;
+  const topic = answered.find(({ evidence }) => evidence[0] === culprit) ?? answered.at(-1);
+  if (topic === undefined) return { text: own.length > 0 ? "not checked" : "-" };
+  const result = topic.evidence[0]!;
   if (result.verdict !== "estimated" || result.recovery!.atLeast.length > 0) {
-    const { text, verdict } = describeRow(row);
+    const { text, verdict } = describeTopic(topic);
     return { text: [text, ...listConditions(result)].join("; "), verdict, result };
   }
   const { meanMs, p99Ms } = result.recovery!;
@@ -89,8 +93,8 @@ function selectCell(rows: readonly SummaryRow[], title: string): ComparisonCell 
 
 /** Returns the paragraphs that follow the answer. */
 export function formatComparison(checks: readonly ComparedCheck[]): string[][] {
-  const rows = checks.flatMap((check) => check.rows);
-  const cited = rows.flatMap((row) => (survivesFaults(row) ? row.results : row.evidence));
+  const topics = checks.flatMap((check) => check.topics);
+  const cited = topics.flatMap((topic) => (survivesFaults(topic) ? topic.results : topic.evidence));
   // The answer says all about a livelock in the scenario. Of other equal outcomes, one is explained.
   const culprits = uniqBy(
     compact(checks.map(({ culprit }) => culprit)),
@@ -131,14 +135,14 @@ function formatTable(checks: readonly VariantSummary[]): string[] {
 
 /** Returns what the cells rest on, as lists of phrases under their titles. */
 export function describeComparison(checks: readonly ComparedCheck[]): Record<string, string[]> {
-  const rows = checks.flatMap((check) => check.rows).filter(findVerdict);
+  const topics = checks.flatMap((check) => check.topics).filter(findVerdict);
   // What holds on a milder network is not what a cell shows.
-  const shown = rows.flatMap((row) =>
-    selectShown(row)
-      .filter(({ task }, i) => i === 0 || !task?.without)
-      .map((result) => ({ ...result, title: getTitle(row) })),
+  const shown = topics.flatMap((topic) =>
+    selectShown(topic)
+      .filter(({ task }, i) => i === 0 || !task.without)
+      .map((result) => ({ ...result, title: getTitle(topic) })),
   );
-  const inScenario = shown.filter(({ task }) => task?.kind === "scenario");
+  const inScenario = shown.filter(({ task }) => task.kind === "scenario");
   const name = (some: readonly { variant: string }[]) =>
     formatList(
       nameRows(
@@ -158,21 +162,20 @@ export function describeComparison(checks: readonly ComparedCheck[]): Record<str
       });
     });
   /** Lists the bounds of a result, apart from those of its row's scenario. */
-  const listOwnBounds = (result: TaskResult) =>
+  const listOwnBounds = (result: SearchedResult) =>
     difference(
       listBounds(result),
       inScenario.filter(({ variant }) => variant === result.variant).flatMap(listBounds),
     );
   const proofs = shown.filter(
-    ({ verdict, basis }) => verdict === "holds" && basis!.kind === "proof",
+    ({ verdict, basis }) => verdict === "holds" && basis.kind === "proof",
   );
-  const sampled = rows.filter(
-    (row) =>
-      survivesFaults(row) || (row.evidence[0]!.optional && isSampledScope(row.evidence[0]!.task!)),
+  const sampled = topics.filter(
+    (topic) => survivesFaults(topic) || isFruitlessSample(topic.evidence[0]!),
   );
-  const simulations = shown.filter(({ task }) => task?.kind === "latency");
-  const notes = checks.flatMap(({ rows, culprit, report }) =>
-    rows.filter(hasEvidence).flatMap((row) => listNotes(row, culprit, report)),
+  const simulations = shown.filter(({ task }) => task.kind === "latency");
+  const notes = checks.flatMap(({ topics, culprit, report }) =>
+    topics.filter(hasEvidence).flatMap((topic) => listNotes(topic, culprit, report)),
   );
   const remarks = shown.flatMap((each) =>
     difference(listQualifications(each), listConditions(each)).map((text) => ({ ...each, text })),
@@ -195,7 +198,7 @@ export function describeComparison(checks: readonly ComparedCheck[]): Record<str
     Proved: attribute(
       proofs.map((each) => {
         const where =
-          each.task!.kind === "scenario" ? "in the scenario" : describeEvidence(each, "");
+          each.task.kind === "scenario" ? "in the scenario" : describeEvidence(each, "");
         return {
           ...each,
           text: [where, ...listOwnBounds(each), ...notePowerLosses(each)].join(summarySeparator),
@@ -203,12 +206,12 @@ export function describeComparison(checks: readonly ComparedCheck[]): Record<str
       }),
     ),
     Tested: attribute(
-      sampled.map((row) => {
-        const { text, bases } = describeRow(row);
-        bases.push(...row.evidence.filter(isTimedSample).flatMap(listBounds));
+      sampled.map((topic) => {
+        const { text, bases } = describeTopic(topic);
+        bases.push(...topic.evidence.filter(isTimedSample).flatMap(listBounds));
         return {
-          variant: row.evidence[0]!.variant,
-          title: getTitle(row),
+          variant: topic.evidence[0]!.variant,
+          title: getTitle(topic),
           text: `${text} ${bases.join("; ")}`,
         };
       }),
@@ -225,22 +228,21 @@ export function describeComparison(checks: readonly ComparedCheck[]): Record<str
   };
 }
 
-function nameScenarios(results: readonly TaskResult[]): string {
-  const names = uniq(results.map(({ task }) => task!.label));
+function nameScenarios(results: readonly SearchedResult[]): string {
+  const names = uniq(results.map(({ task }) => task.label));
   if (names.length > maxDetailedRows) return `${names.length} scenarios, such as ${names[0]}`;
   return `the scenario${names.length > 1 ? "s" : ""} ${formatList(names)}`;
 }
 
-const listBounds = ({ task }: TaskResult): string[] =>
-  task!.assumptions.summary.split(summarySeparator);
+const listBounds = ({ task }: SearchedResult): readonly string[] => task.assumptions.brief;
 
 /** A footer has a phrase for each of this many rows at most. */
 const maxDetailedRows = 6;
 
 /** Returns for each result the bounds that all of them have, and then its other bounds. */
 function separateSharedBounds(
-  results: readonly TaskResult[],
-  list: (result: TaskResult) => string[],
+  results: readonly SearchedResult[],
+  list: (result: SearchedResult) => string[],
 ) {
   if (results.length === 0) return [];
   const shared = results.map(list).reduce(intersection);

@@ -4,8 +4,7 @@ import { stripVTControlCharacters } from "node:util";
 
 import type { CheckReport } from "#checker/reports/check.ts";
 import { formatTaskBounds } from "./bounds.ts";
-import { listObstacles, isInconclusiveVerdict } from "#checker/plan/verdict.ts";
-import { summarizeCheck, type TaskResult } from "#checker/plan/summary.ts";
+import { joinResults, type TaskResult } from "#checker/plan/task-result.ts";
 import { formatCheckReport } from "./check-report.ts";
 import { describeResult } from "./result-text.ts";
 import { quorateVersion } from "#traces/util/version.ts";
@@ -16,7 +15,7 @@ import { quorateVersion } from "#traces/util/version.ts";
  * with the text report, less its counterexample, and the full bounds.
  */
 export function formatGithubAnnotations(report: CheckReport): string {
-  const obstacles = listObstacles(summarizeCheck(report).results);
+  const obstacles = joinResults(report).filter(({ preventsPass }) => preventsPass);
   const paragraphs = [
     formatCheckReport(report, () => undefined, false),
     ...formatTaskBounds(report),
@@ -40,7 +39,7 @@ function formatAnnotation(result: TaskResult): string {
   if (reason !== undefined) lines.push(reason);
   if (trace !== undefined) lines.push(`trace: ${trace}`);
   const title = escapeProperty(`quorate: ${property} ${verdict} (${variant}, ${scope})`);
-  return `::${isInconclusiveVerdict(verdict) ? "warning" : "error"} title=${title}::${escapeData(lines.join("\n"))}`;
+  return `::${verdict === "violated" ? "error" : "warning"} title=${title}::${escapeData(lines.join("\n"))}`;
 }
 
 const escapeData = (text: string): string =>

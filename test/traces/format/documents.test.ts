@@ -8,7 +8,7 @@ import { expect, test, type TestContext } from "vitest";
 
 import { replay } from "#checker/api.ts";
 import { etcdVariants } from "#model/cluster/variants.ts";
-import type { RecoveryTimeEstimate, CheckReport } from "#checker/reports/check.ts";
+import type { RecoveryTimeEstimate, ResultStatus, CheckReport } from "#checker/reports/check.ts";
 import type { VariantFile } from "#traces/format/input-files.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";
 import { serializeQuorateDocument, type QuorateDocument } from "#traces/format/write.ts";
@@ -53,6 +53,11 @@ const result = fc.record(
     method,
     property: name,
     verdict,
+    status: fc.constantFrom<ResultStatus>(
+      { kind: "holds" },
+      { kind: "vacuous", excusedBy: "anyAnswer" },
+      { kind: "notChecked", cause: "quick", isRequired: false },
+    ),
     worst,
     atLeast: count,
     recovery,
@@ -61,7 +66,7 @@ const result = fc.record(
     reason: name,
     notes: fc.array(name, { maxLength: 2 }),
   },
-  { requiredKeys: ["variant", "taskId", "role", "scope", "property", "verdict"] },
+  { requiredKeys: ["variant", "taskId", "role", "scope", "property", "verdict", "status"] },
 );
 
 const exploration = fc.record(

@@ -3,14 +3,9 @@
 import { compact, partition, uniq, uniqBy } from "es-toolkit";
 
 import { isSampledScope } from "#checker/methods/scopes.ts";
-import {
-  findStopReason,
-  isLeftToFullCheck,
-  type SummaryRow,
-  type TaskResult,
-  type VariantSummary,
-} from "#checker/plan/summary.ts";
-import { isVacuousClaim } from "#checker/plan/verdict.ts";
+import { isOptional, wasLeftOut } from "#checker/plan/status.ts";
+import type { Topic, VariantSummary } from "#checker/plan/summary.ts";
+import { findStopReason, type SearchedResult, type TaskResult } from "#checker/plan/task-result.ts";
 import type { CheckReport } from "#checker/reports/check.ts";
 import { formatList, wrapText } from "#traces/util/format.ts";
 import { groupToMap } from "#traces/util/group.ts";
@@ -24,13 +19,17 @@ import {
 } from "./result-text.ts";
 import type { VerdictCell } from "./table.ts";
 
-export const hasEvidence = ({ evidence }: SummaryRow): boolean => evidence.length > 0;
+export const hasEvidence = ({ evidence }: Topic): boolean => evidence.length > 0;
 
 /** Says what was planned and left out, with one entry for each reason that the first line does not give. */
-export function listOmissions({ name: variant, rows, results, culprit }: VariantSummary) {
-  const isOmitted = ({ isStopped, notChecked, basis, reason }: TaskResult) =>
-    !isStopped && (notChecked ? reason !== culprit?.reason : basis?.missesChange);
-  function describe(some: readonly SummaryRow[], opening: string): string[] {
+export function listOmissions({ name: variant, topics, results, culprit }: VariantSummary) {
+  function isOmitted({ isStopped, status, reason }: TaskResult): boolean {
+    if (isStopped) return false;
+    return status.kind === "notChecked"
+      ? reason !== culprit?.reason
+      : status.kind === "missedChange";
+  }
+  function describe(some: readonly Topic[], opening: string): string[] {
     const omitted = some.flatMap(({ title, results }) =>
       results.filter(isOmitted).map((each) => ({ ...each, title })),
     );
@@ -39,35 +38,38 @@ export function listOmissions({ name: variant, rows, results, culprit }: Variant
         `${opening}${formatList(uniq(group.map(({ title }) => title)))}: ${reason}`,
     );
   }
-  const open = rows.filter(({ evidence }) => evidence[0]?.verdict !== "violated");
+  const open = topics.filter(({ evidence }) => evidence[0]?.verdict !== "violated");
   const [answered, unanswered] = partition(open, hasEvidence);
   const texts = [...describe(unanswered, ""), ...describe(answered, "further searches for ")];
-  const quick = results.find(isLeftToFullCheck)?.reason;
+  const quick = results.find((result) => wasLeftOut(result, "quick"))?.reason;
   return compact([...texts, quick]).map((text) => ({ variant, text }));
 }
 
-/** Tests whether a row has everyday faults, and none of them keeps the check from passing. */
-export const survivesFaults = ({ topic, results }: SummaryRow): boolean =>
-  topic === "everydayFaults" &&
-  results.every((each) => each.optional ?? (each.verdict === "holds" || isVacuousClaim(each)));
+/** Tests whether a topic has everyday faults, and none of them keeps the check from passing. */
+export const survivesFaults = ({ kind, results }: Topic): boolean =>
+  kind === "everydayFaults" &&
+  results.every((each) => isOptional(each) || each.verdict === "holds" || isLeftToOtherTasks(each));
 
-export const selectShown = (row: SummaryRow): readonly TaskResult[] =>
-  survivesFaults(row) ? [] : row.evidence;
+/** A module's invariant need not be exercised by every everyday fault. */
+const isLeftToOtherTasks = ({ status }: TaskResult): boolean =>
+  status.kind === "vacuous" && status.excusedBy === "sameProperty";
 
-/** Returns the verdict of a row, and what that rests on: one phrase for each search. */
-export function describeRow(row: SummaryRow): VerdictCell & { bases: string[] } {
-  if (survivesFaults(row)) return describeEverydayFaults(row);
-  const [first] = row.evidence as [TaskResult];
+export const selectShown = (topic: Topic): readonly SearchedResult[] =>
+  survivesFaults(topic) ? [] : topic.evidence;
+
+/** Returns the verdict of a topic, and what that rests on: one phrase for each search. */
+export function describeTopic(topic: Topic): VerdictCell & { bases: string[] } {
+  if (survivesFaults(topic)) return describeEverydayFaults(topic);
+  const [first] = topic.evidence as [SearchedResult];
   const text = describeVerdict(first);
   // The samples that the check has added, and that found nothing, share one phrase.
-  const samples = row.evidence.filter(({ optional, task }) => optional && isSampledScope(task!));
-  const bases = row.evidence.flatMap((result) => {
+  const samples = topic.evidence.filter(isFruitlessSample);
+  const bases = topic.evidence.flatMap((result) => {
     if (samples.indexOf(result) > 0) return [];
     const evidence = result === samples[0] ? describeSamples(samples) : describeEvidence(result);
     const own = describeVerdict(result);
-    const isNamed = row.topic !== "property" && result.verdict === "violated";
-    const isProved =
-      result.verdict === "holds" && result.basis?.kind === "proof" && !result.assumes;
+    const isNamed = topic.kind !== "property" && result.verdict === "violated";
+    const isProved = result.verdict === "holds" && result.basis.kind === "proof" && !result.assumes;
     let start = own === text || isProved ? "" : `${own} `;
     if (isNamed) start = `${result.property}, `;
     return [start + evidence, ...listQualifications(result), ...notePowerLosses(result)].join("; ");
@@ -75,10 +77,13 @@ export function describeRow(row: SummaryRow): VerdictCell & { bases: string[] } 
   return { ...toVerdictCell(first, text), bases };
 }
 
-function describeEverydayFaults({ results }: SummaryRow): ReturnType<typeof describeRow> {
+export const isFruitlessSample = ({ status, task }: SearchedResult): boolean =>
+  status.kind === "noneFound" && isSampledScope(task);
+
+function describeEverydayFaults({ results }: Topic): ReturnType<typeof describeTopic> {
   const count = (some: readonly TaskResult[]) => uniqBy(some, ({ taskId }) => taskId).length;
   const planned = results.filter(
-    ({ notChecked }) => !["excluded", "zeroBudget", "noQuorum"].some((each) => each === notChecked),
+    (result) => !wasLeftOut(result, "excluded", "zeroBudget", "noQuorum"),
   );
   const [all, open] = [count(planned), count(planned.filter(isCutShort))];
   if (open === all) return { text: "not decided", bases: [`in ${all} searches of 2 or 3 members`] };
@@ -96,30 +101,36 @@ const isUndecided = ({ verdict }: TaskResult): boolean => verdict === "unknown";
 const isCutShort = (each: TaskResult): boolean =>
   isUndecided(each) && each.basis?.kind !== "sample";
 
-/** Lists the caveats of a row. */
-export function listNotes(row: SummaryRow, culprit: TaskResult | undefined, report: CheckReport) {
-  const { variant, taskId, verdict, scope } = row.evidence[0]!;
+/** Lists the caveats of a topic. */
+export function listNotes(topic: Topic, culprit: TaskResult | undefined, report: CheckReport) {
+  const { variant, taskId, verdict, scope } = topic.evidence[0]!;
   // A limit ends many searches at once, and the first line says so for all of them.
   const getCause = (result: TaskResult) => findStopReason(result, report) ?? result.reason;
-  const texts = selectShown(row).flatMap((result) => {
-    const { reason, notes = [], task, optional, suspected } = result;
-    if (suspected || (row.topic === "everydayFaults" && result.verdict === "violated")) return [];
+  const texts = selectShown(topic).flatMap((result) => {
+    const { reason, notes = [], task, status } = result;
+    if (
+      status.kind === "suspected" ||
+      (topic.kind === "everydayFaults" && result.verdict === "violated")
+    )
+      return [];
     if (result.verdict !== "unknown" || result === culprit) return notes;
     if (culprit?.verdict === "unknown" && getCause(result) === getCause(culprit)) return [];
     // Why a proof has failed is for --verbose, and a sample is not expected to decide anything.
-    if (optional && task?.kind !== "scenario" && task?.kind !== "latency") return [];
-    // The rows of one sample share their reason, which then appears once.
-    return [`${task?.kind === "sample" ? "sample" : row.title}: ${reason}`];
+    if (isOptional(result) && task.kind !== "scenario" && task.kind !== "latency") return [];
+    // The topics of one sample share their reason, which then appears once.
+    return [`${task.kind === "sample" ? "sample" : topic.title}: ${reason}`];
   });
-  texts.push(...row.evidence.flatMap(({ task }) => task?.notes ?? []));
-  const vacuous = row.results.filter(
+  texts.push(...topic.evidence.flatMap(({ task }) => task.notes));
+  const vacuous = topic.results.filter(
     (each) => each.taskId === taskId && each.verdict === "vacuous",
   );
   if (verdict === "holds" && vacuous.length > 0) {
-    const where = row.topic === "everydayFaults" ? ` if ${scope}` : "";
+    const where = topic.kind === "everydayFaults" ? ` if ${scope}` : "";
     texts.push(`no state exercises ${formatList(vacuous.map(({ property }) => property))}${where}`);
   }
-  const open = row.results.filter((each) => survivesFaults(row) && isUndecided(each) && each.basis);
+  const open = topic.results.filter(
+    (each) => survivesFaults(topic) && isUndecided(each) && each.basis,
+  );
   for (const [reason, group] of groupToMap(open, explainEverydayFault))
     texts.push(`undecided ${formatList(uniq(group.map((each) => `if ${each.scope}`)))}: ${reason}`);
   return texts.map((text) => ({ variant, text }));
