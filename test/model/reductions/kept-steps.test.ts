@@ -59,7 +59,11 @@ const comparisons: Record<ReductionName, Comparison> = {
   "lazy timeouts": { scenario: leaderless, networks: timed },
   "term normalization": { scenario: leaderless, networks: all },
   symmetry: { scenario: leaderless, request: { symmetry: true }, networks: all },
-  "partial order": { scenario: createScenario("---", 2), request: { maxCampaigns: 1 }, networks: timed },
+  "partial order": {
+    scenario: createScenario("---", 2),
+    request: { maxCampaigns: 1 },
+    networks: timed,
+  },
   "unread values": { scenario: leaderless, request: { abstraction: "progress" }, networks: timed },
   "stable leader": { scenario: leaderless, request: { abstraction: "safety" }, networks: timed },
   "down members": {
@@ -131,7 +135,8 @@ function search(setup: ModelSetup) {
       steps += 1;
       const kind = describeStep(state.localStates[processIndex]!, transition);
       if (kind !== null && !hasServedAllReads(state)) kinds.add(kind);
-      for (const form of listCanonicalForms(cluster, after)) states.set(clusterStateKey(form), form);
+      for (const form of listCanonicalForms(cluster, after))
+        states.set(clusterStateKey(form), form);
     }
   }
   return { graph: { steps, states: [...states.keys()].sort() }, kinds: [...kinds].sort() };
@@ -154,7 +159,10 @@ describe.for(Object.keys(comparisons) as ReductionName[])("%s", (name) => {
     const setup = buildSetup(comparison, network);
     const switchOff = reductionSwitches[reductionRegistry[name].option];
     const reduced = search(setup);
-    const full = search({ ...setup, searchConfig: overrideSearchConfig(setup.searchConfig, switchOff) });
+    const full = search({
+      ...setup,
+      searchConfig: overrideSearchConfig(setup.searchConfig, switchOff),
+    });
 
     expect(reduced.kinds).toEqual(full.kinds);
     // The comparison shows nothing unless the reduction did something, and some step was at stake.

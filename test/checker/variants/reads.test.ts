@@ -1,0 +1,79 @@
+/** Tests which of a module's answers to reads are judged. */
+
+import { describe, expect, test } from "vitest";
+
+import { resolveModelOptions } from "#checker/plan/options/setup.ts";
+import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import type { Member } from "#model/cluster/member.ts";
+import { advanceReadLoop } from "#model/cluster/reads.ts";
+import { asLogIndex, asNodeId } from "#model/raft/ids.ts";
+import { findCase } from "#test/support/corpus.ts";
+import { slowTest } from "#test/support/suite.ts";
+import { checkPart, createScenario } from "./designs.support.ts";
+
+const property = "LinearizableReads";
+
+describe("the read loop", () => {
+  /** Lets a follower with the open read "2.1" take a step, which may change its leader. */
+  function advance(variant: string, lead: number, answers: number[], change: Partial<Member> = {}) {
+    const setup = resolveModelOptions(variant, { scenario: createScenario("Lff") });
+    const { initial, rules } = createUnreducedCluster(setup);
+    const follower = initial[0].localStates[1]!;
+    const before = { ...follower, serverReads: { count: 1, waiting: ["2.1"] }, ...change };
+    const localState = { ...before, node: { ...before.node, lead: asNodeId(lead) } };
+    const readStates = answers.map((index) => ({ context: "2.1", index: asLogIndex(index) }));
+    const { next, read } = advanceReadLoop(
+      before,
+      { kind: "deliver", localState, readStates },
+      rules,
+    );
+    return { served: read.servedIndex, isFinished: read.isFinished, loop: next.serverReads };
+  }
+  const module = findCase("two-answers");
+  const [closed, late] = [
+    { count: 1, waiting: [] },
+    { count: 1, waiting: [], late: ["2.1"] },
+  ];
+
+  test.for(["etcd-3.6", "mutant:commit-taken-from-message"])(
+    "of %s uses the last answer, and gives up when the leader changes",
+    (variant) => {
+      expect(advance(variant, 1, [0, 2])).toEqual({ served: 2, isFinished: true, loop: closed });
+      expect(advance(variant, 3, [0])).toEqual({ served: null, isFinished: true, loop: closed });
+    },
+  );
+
+  test("of a module judges the lowest answer of a step", () => {
+    expect(advance(module, 1, [2, 0, 1]).served).toBe(0);
+  });
+
+  test("of a module judges an answer during and after a change of leader", () => {
+    const answered = { served: 0, isFinished: true, loop: closed };
+    expect(advance(module, 3, [0])).toEqual(answered);
+    expect(advance(module, 3, [])).toEqual({ served: null, isFinished: false, loop: late });
+    expect(advance(module, 1, [0], { serverReads: late })).toEqual(answered);
+  });
+
+  test("of a module forgets a late read in a crash", () => {
+    const crashed = advance(module, 1, [], { serverReads: late, up: false });
+    expect(crashed).toEqual({ served: null, isFinished: true, loop: closed });
+  });
+});
+
+test.for([
+  ["answers-and-sends", "Lff"],
+  ["two-answers", "Lff"],
+  ["held-read", "--"],
+])("a search finds the stale read of %s", async ([name, members]) => {
+  const part = { scenario: createScenario(members!), reads: 1, property };
+  expect((await checkPart(findCase(name!), part)).verdict).toBe("fail");
+});
+
+slowTest.for(["held-read", "two-answers", "second-read"])(
+  "a quick check finds the stale read of %s",
+  async (name) => {
+    const { results } = await checkPart(findCase(name), { quick: true });
+    const violated = results.filter(({ verdict }) => verdict === "violated");
+    expect(violated.map((result) => result.property)).toContain(property);
+  },
+);
