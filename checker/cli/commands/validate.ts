@@ -79,7 +79,8 @@ export async function runValidateLogsCommand(
   const { classifyFiles } = await import("#checker/jepsen/client-files.ts");
   const { parseMemberAlias } = await import("#traces/logs/parse/member-names.ts");
   const { notText } = await import("#traces/logs/files/lines.ts");
-  const { noEtcdLine, readHistoryFromFiles } = await import("#traces/logs/parse/read-logs.ts");
+  const { readHistoryFromFiles } = await import("#traces/logs/parse/read-logs.ts");
+  const { noEtcdLine } = await import("#traces/logs/parse/unread.ts");
   const { countLinesToValidate, validateLogs } =
     await import("#checker/incident/invariants/validate.ts");
   const { listRepairNotes } = await import("#checker/incident/render/repairs.ts");

@@ -9,7 +9,8 @@ import { toComparableVersion } from "#traces/logs/history/versions.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import type { MemberDowntime } from "./lifecycle.ts";
 import { placeWarnings } from "./warnings.ts";
-import { type DataPeriod, hadData } from "#traces/logs/history/lineages.ts";
+import { hadData } from "#traces/logs/history/data-periods.ts";
+import type { DataPeriod } from "#traces/logs/history/lineages.ts";
 
 /** A filter by level hides a start that succeeds and, in the text format, the end of an alarm. */
 export const hasInfoLines = ({ history }: LogAnalysis): boolean =>

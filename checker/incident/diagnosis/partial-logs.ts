@@ -6,7 +6,7 @@ import { findTermJumps, readOwnTerm, type LineTopic } from "#traces/logs/history
 import type { LogAnalysis } from "./analysis.ts";
 import { listWatchers, type LeaderOutage } from "./leadership.ts";
 import { listMembers } from "./lifecycle.ts";
-import { firstLeaderTerm } from "#traces/logs/history/lineages.ts";
+import { firstLeaderTerm } from "#traces/logs/history/data-periods.ts";
 import { listPossibleLogs } from "#traces/logs/history/membership.ts";
 import type { Outage } from "./outages.ts";
 

@@ -7,7 +7,7 @@ import { difference } from "es-toolkit";
 
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
 import { isIntervalOngoing } from "#traces/logs/history/intervals.ts";
-import { hadData } from "#traces/logs/history/lineages.ts";
+import { hadData } from "#traces/logs/history/data-periods.ts";
 import { createVoterLookup, hasId } from "#traces/logs/history/membership.ts";
 import { findRemoval, type LogEvidence } from "./lifecycle.ts";
 

@@ -4,7 +4,8 @@ import { sortBy, uniqBy } from "es-toolkit";
 
 import type { LogStatement } from "#traces/logs/findings.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
-import { hasOtherClusterId, type DataPeriod } from "#traces/logs/history/lineages.ts";
+import { hasOtherClusterId } from "#traces/logs/history/data-periods.ts";
+import type { DataPeriod } from "#traces/logs/history/lineages.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { analyzeLogHistory, type LogAnalysis } from "#checker/incident/diagnosis/analysis.ts";
 import { citeLine, formatAtTime } from "./quotes.ts";

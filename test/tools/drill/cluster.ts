@@ -223,7 +223,9 @@ export class EtcdCluster {
 
   private recordLine(member: MemberName, text: string): void {
     appendFileSync(this.logFileOf(member), `${text}\n`);
-    for (const { parsed, wrappers } of extractLogMessages(text)) {
+    for (const message of extractLogMessages(text)) {
+      const wrappers = message.kind === "unknownRaft" ? [] : message.wrappers;
+      const parsed = message.kind === "raft" ? message.parsed : null;
       const printedMs = parseLogLineMetadata(wrappers).timestamp?.ms;
       // With capnslog, etcd 3.4 prints Raft's lines with whole seconds, which is too coarse.
       const isPrecise = printedMs !== undefined && printedMs % 1000 !== 0;

@@ -55,17 +55,23 @@ export async function readLines(
 
 /** Yields text as UTF-8. For any other content, it throws. */
 async function* convertToUtf8(chunks: AsyncIterable<Uint8Array>): AsyncGenerator<Buffer> {
-  let utf16: TextDecoder | null | undefined;
+  let convert: ((chunk: Buffer) => Buffer) | null = null;
   for await (const { buffer, byteOffset, length } of chunks) {
     const chunk = Buffer.from(buffer, byteOffset, length);
-    if (utf16 === undefined) {
-      const encoding = { fffe: "utf-16le", feff: "utf-16be" }[chunk.toString("hex", 0, 2)];
-      utf16 = encoding === undefined ? null : new TextDecoder(encoding);
-      const problem = utf16 === null ? describeUnsupportedFormat(chunk) : null;
-      if (problem !== null) throw new Error(problem);
-    }
-    yield utf16 === null ? chunk : Buffer.from(utf16.decode(chunk, { stream: true }));
+    convert ??= selectConversion(chunk);
+    yield convert(chunk);
   }
+}
+
+/** Recognizes UTF-16 by its byte order mark, and takes any other text for UTF-8. */
+function selectConversion(firstChunk: Buffer): (chunk: Buffer) => Buffer {
+  const encoding = { fffe: "utf-16le", feff: "utf-16be" }[firstChunk.toString("hex", 0, 2)];
+  if (encoding === undefined) {
+    assertPlainText(firstChunk);
+    return (chunk) => chunk;
+  }
+  const decoder = new TextDecoder(encoding);
+  return (chunk) => Buffer.from(decoder.decode(chunk, { stream: true }));
 }
 
 /** The compression ratio is limited only after this many bytes have been decompressed. */
@@ -94,13 +100,16 @@ export async function* decompress(chunks: FileChunks): AsyncGenerator<Uint8Array
   }
 }
 
+/** Reports a file that is of another kind, such as a picture, as opposed to a log in a wrong format. */
+export class NotALogError extends Error {}
+
 export const notText = "not a text file";
 
-/** Returns the problem if the start of a file is not text, or else null. */
-function describeUnsupportedFormat(chunk: Buffer): string | null {
+/** Throws if the first chunk of a file is an archive, compressed, or binary. */
+function assertPlainText(chunk: Buffer): void {
   const magic = chunk.toString("hex", 0, 4);
   if (magic === "504b0304" || chunk.toString("latin1", 257, 262) === "ustar")
-    return "archives are not supported; extract the files and pass the directory";
+    throw new Error("archives are not supported; extract the files and pass the directory");
   for (const [program, prefix] of Object.entries({
     zstd: "28b52ffd",
     xz: "fd377a58",
@@ -108,14 +117,22 @@ function describeUnsupportedFormat(chunk: Buffer): string | null {
     lz4: "04224d18",
   }))
     if (magic.startsWith(prefix))
-      return `${program} compression is not supported; decompress the file with ${program} -d`;
+      throw new Error(
+        `${program} compression is not supported; decompress the file with ${program} -d`,
+      );
   // A third may be control characters, because a power loss can leave NUL bytes in a log.
   const head = chunk.subarray(0, 4096);
-  const controls = head.filter((byte) => byte < 9 || (byte > 13 && byte < 27));
+  const controls = head.filter(isUnusualControl);
   // Compressed data is random, so about 40% of its bytes are invalid in UTF-8.
   const invalid = head.toString().split("\uFFFD").length - 1;
-  return 3 * (controls.length + invalid) <= head.length ? null : notText;
+  if (3 * (controls.length + invalid) > head.length) throw new NotALogError(notText);
 }
+
+const [tab, carriageReturn, escape] = [9, 13, 27];
+
+/** Logs contain the white space from a tab to a carriage return, and the escapes of colors. */
+const isUnusualControl = (byte: number): boolean =>
+  byte < tab || (byte > carriageReturn && byte < escape);
 
 /** Strips a trailing carriage return and ANSI escape sequences. */
 function stripTerminalCodes(text: string): string {

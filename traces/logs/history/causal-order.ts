@@ -1,10 +1,15 @@
 /**
  * Merges the log lines of all members into one sequence that respects the happened-before relation.
- * The order is derived from the messages that members exchanged, and from their timestamps after
- * correction for clock skew.
+ * Timestamps alone cannot, because clocks differ and may count only whole seconds:
+ *
+ *     a1.log   05:51:10  a1 […] sent MsgVote request to b2 at term 8
+ *     b2.log   05:51:09  b2 […] cast MsgVote for a1 […] at term 8
+ *
+ * So a line that reports a message is held back until the sender's line for it has been placed. Other
+ * lines are ordered by their timestamps, after a correction for clock skew.
  */
 
-import { difference, sortBy } from "es-toolkit";
+import { partition, sortBy } from "es-toolkit";
 
 import { estimateClockSkew, type ClockSkewEstimate } from "./clock-skew.ts";
 import type {
@@ -81,83 +86,131 @@ function findSendingLine(
   { from, to, sent, received, isCertain }: SendReceiveEdge,
   clocks: ClockSkewEstimate,
 ): readonly (readonly [RaftLogLine, RaftLogLine])[] {
-  const arrivedMs = clocks.toReferenceMs(to, received.timestamp) ?? Number.NaN;
-  const halfResolutionMs = ({ timestamp }: RaftLogLine): number =>
-    (timestamp?.resolutionMs ?? 0) / 2;
-  const isInTime = (line: RaftLogLine): boolean =>
-    (clocks.toReferenceMs(from, line.timestamp) ?? Number.NaN) <=
-    arrivedMs + halfResolutionMs(line) + halfResolutionMs(received);
+  /** Returns how long after the receipt a line seems to have been written, or null if that is unknown. */
+  function measureLatenessMs({ timestamp }: RaftLogLine): number | null {
+    const sentMs = clocks.toReferenceMs(from, timestamp);
+    const arrivedMs = clocks.toReferenceMs(to, received.timestamp);
+    return sentMs === null || arrivedMs === null ? null : sentMs - arrivedMs;
+  }
+  function isInTime(line: RaftLogLine): boolean {
+    const latenessMs = measureLatenessMs(line);
+    return latenessMs !== null && latenessMs <= halfResolutionMs(line) + halfResolutionMs(received);
+  }
   const line = sent.findLast(isInTime) ?? sent[0]!;
+
   // A candidate repeats its requests, and its log may begin after the one that was received.
-  const sentMs = clocks.toReferenceMs(from, line.timestamp) ?? Number.NaN;
-  return !isCertain && sentMs > arrivedMs + maxClockErrorMs ? [] : [[received, line]];
+  const latenessMs = measureLatenessMs(line);
+  const isOtherRequest = !isCertain && latenessMs !== null && latenessMs > maxClockErrorMs;
+  return isOtherRequest ? [] : [[received, line]];
 }
+
+const halfResolutionMs = ({ timestamp }: RaftLogLine): number => (timestamp?.resolutionMs ?? 0) / 2;
 
 interface QueuedLine extends Omit<HistoryEvent, "position" | "timeMs"> {
-  /** The sort key: the latest timestamp among this line and the member's earlier lines. */
-  readonly rank: number;
+  /** The time by which the line is sorted. It can be infinite, to put the line first or last. */
+  readonly sortMs: number;
 }
 
+/** Lists a member's lines. One whose time is missing or goes back is sorted with the line before it. */
 function buildQueue(member: MemberHistory, clocks: ClockSkewEstimate): readonly QueuedLine[] {
   const lines = sortBy([...member.raft, ...member.server], ["order"]);
-  let rank = -Infinity;
+  let latestMs: number | null = null;
   return lines.map((line, i) => {
     const ms = clocks.toReferenceMs(member.id, line.timestamp);
-    rank = ms === null ? rank : Math.max(rank, ms);
-    // A rejected flag has no timestamp. After an unlogged exit, it must not preempt the peers' reports.
-    const [before, own] = [member.processes[line.process - 1], member.processes[line.process]!];
-    const isLate = ms === null && own.first === line.location && own.end && before?.end === null;
-    if (!isLate || rank === -Infinity) return { member, line, ms, rank };
+    if (ms !== null) latestMs = Math.max(latestMs ?? ms, ms);
+    if (latestMs === null) return { member, line, ms, sortMs: -Infinity };
+    if (ms !== null || !isFailedStartAfterUnloggedExit(member, line))
+      return { member, line, ms, sortMs: latestMs };
+
     const next = lines.slice(i).find(({ timestamp }) => timestamp !== null)?.timestamp ?? null;
-    return { member, line, ms, rank: clocks.toReferenceMs(member.id, next) ?? Infinity };
+    return { member, line, ms, sortMs: clocks.toReferenceMs(member.id, next) ?? Infinity };
   });
 }
 
 /**
- * Merges the members' queues. A line that records the receipt of a message is held back until the
- * line that records its sending has been placed.
+ * Recognizes a line without a timestamp that must be sorted with the next line instead:
+ *
+ *     cedar.log   10:00:02  c3 became leader at term 2
+ *     ash.log     10:00:10  lost the TCP streaming connection with peer c3
+ *     cedar.log             flag provided but not defined: -x
+ *
+ * cedar was killed without a word, and only ash's line shows when. If the failed start were placed at
+ * 10:00:02, that report would come too late to count.
  */
+function isFailedStartAfterUnloggedExit(
+  { processes }: MemberHistory,
+  line: HistoryEvent["line"],
+): boolean {
+  const own = processes[line.process]!;
+  return (
+    own.first === line.location && own.end !== null && processes[line.process - 1]?.end === null
+  );
+}
+
+/** Merges the members' queues, each of which keeps its order. */
 function mergeQueues(
   queues: readonly (readonly QueuedLine[])[],
   senderByLine: CausallyOrderedEvents["senderByLine"],
 ): readonly HistoryEvent[] {
-  const heads = queues.map(() => 0);
-  const done = new Set<HistoryEvent["line"]>();
+  const cursors = queues.map((lines) => ({ lines, index: 0 }));
+  const placed = new Set<HistoryEvent["line"]>();
+  function isReady({ line }: QueuedLine): boolean {
+    const sending = senderByLine.get(line);
+    return sending === undefined || placed.has(sending);
+  }
+
   const all: HistoryEvent[] = [];
   let originMs: number | null = null;
   let timeMs = 0;
   for (;;) {
-    const waiting = queues.flatMap((items, queue) => items[heads[queue]!] ?? []);
-    if (waiting.length === 0) return all;
-    const ready = waiting.filter(
-      ({ line }) => !senderByLine.has(line) || done.has(senderByLine.get(line)!),
-    );
-    // If all lines are held back, the logs contradict each other, and timestamps decide.
-    const earliest = (ready.length > 0 ? ready : waiting).reduce((a, b) =>
-      isBefore(b, a) ? b : a,
-    );
-    // Which request a lease line answers is a guess, which must not hold a log back for long.
-    const overdue = difference(waiting, ready).find(
-      ({ line, ms }) =>
-        line.source === "raft" &&
-        line.parsed.kind === "leaseNotExpired" &&
-        (ms ?? Infinity) + maxClockErrorMs < earliest.rank,
-    );
-    const next = overdue ?? earliest;
+    const heads = cursors.flatMap(({ lines, index }) => lines[index] ?? []);
+    if (heads.length === 0) return all;
+
+    const next = chooseNextLine(heads, isReady);
+    cursors.find(({ lines, index }) => lines[index] === next)!.index += 1;
     const { member, line, ms } = next;
-    heads[queues.findIndex((items, queue) => items[heads[queue]!] === next)]! += 1;
-    done.add(line);
-    originMs ??= ms;
-    timeMs = Math.max(timeMs + causalOrderTimeIncrementMs, ms === null ? 0 : ms - originMs!);
+    placed.add(line);
+
+    timeMs += causalOrderTimeIncrementMs;
+    if (ms !== null) {
+      originMs ??= ms;
+      timeMs = Math.max(timeMs, ms - originMs);
+    }
     all.push({ member, line, ms, timeMs, position: all.length });
   }
 }
 
-function isBefore(a: QueuedLine, b: QueuedLine): boolean {
-  if (a.rank !== b.rank) return a.rank < b.rank;
-  const [first, second] = [a.line.location, b.line.location];
-  // If one log merely follows the other in a file, that says nothing about their order in time.
-  const isAbove =
-    (a.member.raft.at(-1)?.location.line ?? 0) < (b.member.raft[0]?.location.line ?? 0);
-  return first.file === second.file && first.line < second.line && !(isAbove && a.ms !== null);
+/** Chooses among the next lines of all members. A line is ready unless it waits for its sender's. */
+function chooseNextLine(
+  heads: readonly QueuedLine[],
+  isReady: (line: QueuedLine) => boolean,
+): QueuedLine {
+  const [ready, heldBack] = partition(heads, isReady);
+  // If all lines are held back, the logs contradict each other, and timestamps decide.
+  const candidates = ready.length > 0 ? ready : heldBack;
+  const earliest = candidates.reduce((best, line) => (isBefore(line, best) ? line : best));
+
+  // Which request a line about a lease answers is a guess, which must not hold a log back for long.
+  const overdue = heldBack.find(
+    ({ line, ms }) =>
+      line.source === "raft" &&
+      line.parsed.kind === "leaseNotExpired" &&
+      ms !== null &&
+      ms + maxClockErrorMs < earliest.sortMs,
+  );
+  return overdue ?? earliest;
 }
+
+/** Of lines with the same time, the order in a shared file counts, as a collector wrote them. */
+function isBefore(a: QueuedLine, b: QueuedLine): boolean {
+  if (a.sortMs !== b.sortMs) return a.sortMs < b.sortMs;
+
+  const [first, second] = [a.line.location, b.line.location];
+  if (first.file !== second.file || first.line >= second.line) return false;
+  // In `cat a.log b.log`, all of a's lines are above b's, which says nothing about their order in time.
+  // A line without a timestamp has nothing else to go by.
+  return a.ms === null || !isWhollyAbove(a.member, b.member);
+}
+
+const isWhollyAbove = (upper: MemberHistory, lower: MemberHistory): boolean =>
+  (upper.raft.at(-1)?.location.line ?? 0) < (lower.raft[0]?.location.line ?? 0);

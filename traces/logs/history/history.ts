@@ -103,7 +103,7 @@ export interface RaftLogLine extends CommonLogLineFields {
   readonly source: "raft";
   readonly parsed: ParsedRaftLine;
   /** The release that the line's caller field implies, such as "3.5". */
-  readonly family?: string | null;
+  readonly callerRelease?: string | null;
   /** Whether the Raft lines just before this one were dropped to bound memory use. */
   readonly followsGap?: boolean | undefined;
 }
@@ -234,7 +234,7 @@ export interface ServerWarning extends Pick<CommonLogLineFields, "location" | "t
   readonly origin: string | null;
   readonly pid: number | null;
   /** The ID of the member in whose log the line stands, or null if that is unknown. */
-  writer: string | null;
+  readonly writer: string | null;
   readonly isAboutPeer: boolean;
   readonly failure: ConnectionFailure | null;
   /** The IDs of the member that wrote the line and of its cluster. Each is null unless it is stated. */

@@ -18,7 +18,7 @@ export const compareByStartTime = (a: TimeInterval, b: TimeInterval): number =>
 export const containsTime = ({ startMs, endMs }: TimeInterval, timeMs: number): boolean =>
   startMs <= timeMs && timeMs <= endMs;
 
-/** Returns true if the intervals intersect. */
+/** Intervals that only touch at an end count as overlapping. */
 export const intervalsOverlap = (a: TimeInterval, b: TimeInterval): boolean =>
   a.startMs <= b.endMs && b.startMs <= a.endMs;
 

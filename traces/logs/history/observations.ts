@@ -16,14 +16,15 @@ import {
 import type { LogHistory, MemberHistory, RaftLogLine, ServerLogEvent } from "./history.ts";
 import { compareByStartTime } from "./intervals.ts";
 import { findLineages, type Lineages } from "./lineages.ts";
-import {
+import type {
+  LoggedElectionEvent,
+  LoggedLeaderClaim,
+  MemberLeaderlessInterval,
   MemberLogSummary,
-  type LoggedLeaderClaim,
-  type MemberLeaderlessInterval,
-  type RaftLineInterpretations,
-  type LoggedElectionEvent,
+  RaftLineInterpretations,
 } from "./member-summary.ts";
 import { createVoterLookup } from "./membership.ts";
+import { summarizeMemberLog } from "./summarize-member.ts";
 import { inferElectionMs } from "./timers.ts";
 import type { ElectionEvent } from "#traces/format/election-events.ts";
 import { hasCutRaftLines, measureCoverage, type LogCoverage } from "./coverage.ts";
@@ -80,23 +81,20 @@ export function collectLogObservations(
   const wonTerms = new Set(
     raftEvents("becameLeader").map(({ member, line }) => `${line.parsed.fields.term} ${member.id}`),
   );
-  const interpretations: RaftLineInterpretations = new Map();
-  // A pager or a filter may keep only part of the lines that list the voters, which a leader is among.
-  const listLoggedVoters = createVoterLookup(history.members, order.all);
-  const lacksVoter =
-    serverEvents("started").length + serverEvents("removed").length === 0 &&
-    raftEvents("electedLeader").some(
-      ({ line, timeMs }) => listLoggedVoters(timeMs)?.includes(line.parsed.fields.lead) === false,
-    );
   const memberIds = [...history.members, ...history.absent].map(({ id }) => id);
-  const listVoters =
-    lacksVoter || history.sources.some(hasCutRaftLines)
-      ? () => (memberIds.length > 2 ? memberIds : null)
-      : listLoggedVoters;
+  const listLoggedVoters = createVoterLookup(history.members, order.all);
+  const areListsDamaged =
+    history.sources.some(hasCutRaftLines) ||
+    omitsLeader(listLoggedVoters, { serverEvents, raftEvents });
+  // Every member that is mentioned then counts as a voter. Fewer than three are probably not all.
+  const listVoters = areListsDamaged
+    ? () => (memberIds.length > 2 ? memberIds : null)
+    : listLoggedVoters;
+
   const lastMs = order.all.at(-1)?.timeMs ?? 0;
-  const facts = { history, wonTerms, interpretations, electionMs, lastMs };
+  const facts = { history, wonTerms, electionMs, lastMs };
   const summaries = history.members.map((member) =>
-    new MemberLogSummary(member, facts).summarize(order.byMember.get(member.id)!),
+    summarizeMemberLog(member, order.byMember.get(member.id)!, facts),
   );
   const listSignsOf = memoize((member: string) =>
     summaries.flatMap((own) => own.listContacts(member)).sort((a, b) => a.timeMs - b.timeMs),
@@ -113,7 +111,7 @@ export function collectLogObservations(
       (history.absent.length === 0 && summaries.length >= (history.clusterSize ?? 0)),
     coverage: measureCoverage(history, summaries, electionMs),
     order,
-    interpretations,
+    interpretations: new Map(summaries.flatMap(({ interpretations }) => [...interpretations])),
     serverEvents,
     raftEvents,
     electionMs,
@@ -129,6 +127,20 @@ export function collectLogObservations(
       .flatMap(({ claims }) => claims)
       .sort((a, b) => a.event.timeMs - b.event.timeMs),
   };
+}
+
+/**
+ * A leader is a voter. If the lists omit one, and the server's lines that would report a change of
+ * membership are missing too, a filter has kept only part of those lists.
+ */
+function omitsLeader(
+  listVoters: LogObservations["listVoters"],
+  { serverEvents, raftEvents }: Pick<LogObservations, "serverEvents" | "raftEvents">,
+): boolean {
+  if (serverEvents("started").length + serverEvents("removed").length > 0) return false;
+  return raftEvents("electedLeader").some(
+    ({ line, timeMs }) => listVoters(timeMs)?.includes(line.parsed.fields.lead) === false,
+  );
 }
 
 export const filterElectionEventsByKind = <Kind extends ElectionEvent["kind"]>(

@@ -76,8 +76,10 @@ const releasesByWording: readonly (readonly [string, Wording])[] = [
 
 /** Returns the range of releases that print all the lines, or null if all do, or none. */
 function inferReleases(raft: readonly RaftLogLine[]): string | null {
-  const fromCaller = raft.findLast(({ family }) => family != null)?.family;
-  if (fromCaller != null) return fromCaller;
+  // zap's caller field, such as "etcdserver/zap_raft.go:77", identifies a single release.
+  const release = raft.findLast(({ callerRelease }) => callerRelease != null)?.callerRelease;
+  if (release != null) return release;
+
   const ranges = releasesByWording.flatMap(([range, matches]) =>
     raft.some(({ parsed }, i) => matches(parsed, raft[i - 1]?.parsed, raft[i - 2]?.parsed))
       ? range

@@ -1,100 +1,94 @@
 /**
- * Extracts the server's message from a log line. The message may be inside nested JSON objects, or
- * follow a prefix added by a logger, the journal or a log shipper.
+ * Finds etcd's message in a line, however it was wrapped. Each tool that a line passes through adds a
+ * *wrapper*: a prefix of text, or an object with fields. This line has a prefix and an object:
+ *
+ *     Mar 13 05:51:09 host k3s[77]: {"level":"info","ts":"…","msg":"a1 became leader at term 7"}
+ *
+ * We do not know every tool, so we unwrap whatever looks like a wrapper until we find etcd's own
+ * words. The wrappers are kept, because they tell when and where the line was logged (see origin.ts).
  */
-
-import { attempt } from "es-toolkit";
 
 import { parseRaftLine, type ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import type { ServerLogEvent } from "#traces/logs/history/history.ts";
+import { beginsLikeJsonObject, listJsonObjects, parseKeyValueLine } from "./embedded-fields.ts";
 import {
   mayContainEtcdServerEvent,
   parseEtcdServerEvents,
   serverLineMarkers,
 } from "./server-lines.ts";
-import { parseServerWarning, warningMarkers, type ParsedWarning } from "./server-warnings.ts";
+import { parseServerWarning, warningMarkers, type WarningContent } from "./server-warnings.ts";
 import type { StructuredLogFields } from "./structured-fields.ts";
 
 /** The text prefixes and structured objects that enclose a log message, outermost first. */
 export type LogMessageWrappers = readonly (string | StructuredLogFields)[];
 
-/** A log message from etcd. */
-export interface ExtractedLogMessage {
-  /** The enclosing prefixes and objects, which may contain host names and timestamps. */
+export interface RaftMessage {
+  readonly kind: "raft";
   readonly wrappers: LogMessageWrappers;
-  /** The message without its wrappers. */
   readonly text: string;
-  /** The parsed Raft line, or null if the message is not a recognized etcd Raft line. */
-  readonly parsed: ParsedRaftLine | null;
-  /** The etcd server events that the message reports. */
-  readonly events: readonly ServerLogEvent[];
-  /** Any fields that follow the message, such as `channel=system node=1`. */
+  readonly parsed: ParsedRaftLine;
+  /** Whatever follows the message, such as `channel=system node=1`. */
   readonly suffix: string;
-  /** If present, this is a warning. What else its line shows is a separate message. */
-  readonly warning?: ParsedWarning;
 }
+
+/** A message that begins like one of Raft's but matches no template, usually because it was cut. */
+interface UnknownRaftMessage {
+  readonly kind: "unknownRaft";
+  readonly text: string;
+}
+
+export interface ServerMessage {
+  readonly kind: "server";
+  readonly wrappers: LogMessageWrappers;
+  readonly text: string;
+  /** At least one event. */
+  readonly events: readonly ServerLogEvent[];
+}
+
+/** If a warning also reports an event, its line yields a second message for that. */
+export interface WarningMessage {
+  readonly kind: "warning";
+  readonly wrappers: LogMessageWrappers;
+  readonly warning: WarningContent;
+}
+
+export type ExtractedLogMessage = RaftMessage | UnknownRaftMessage | ServerMessage | WarningMessage;
 
 type Messages = readonly ExtractedLogMessage[];
 
-/** Tests whether a message was parsed. An unparsed message is a Raft line in an unknown format. */
-export const isRecognizedLogMessage = ({ parsed, events }: ExtractedLogMessage): boolean =>
-  parsed !== null || events.length > 0;
+/** Returns the messages in a line, in order. There can be many, since a JSON export may be one line. */
+export function extractLogMessages(line: string): Messages {
+  return relevantText.test(line) ? searchText(line, [], 0) : [];
+}
+
+/** Returns the object that directly encloses a message, or null if the line is plain text. */
+export const findInnermostFields = (wrappers: LogMessageWrappers): StructuredLogFields | null =>
+  wrappers.findLast((wrapper) => typeof wrapper !== "string") ?? null;
+
+// Unwrapping
 
 /** The maximum depth to which nested JSON values and JSON-encoded strings are searched. */
 const maxDepth = 12;
 
 /**
- * Returns the messages in a line, in order. A line that contains several JSON objects can yield
- * several messages.
+ * Tries the most structured reading of a text first. A plainer reading would often find the message
+ * too, but without its fields, such as the peer that it is about.
  */
-export function extractLogMessages(line: string): Messages {
-  return relevantText.test(line) ? searchText(line, [], 0) : [];
-}
-
-/** Returns the messages in the JSON objects of a text or, if those have none, in the text itself. */
 function searchText(text: string, wrappers: LogMessageWrappers, depth: number): Messages {
-  const results: ExtractedLogMessage[] = [];
-  let from = 0;
-  let failures = 0;
-  for (const { index: offset } of text.matchAll(jsonObjectStart)) {
-    if (depth > maxDepth || failures === maxJsonFailures) break;
-    if (offset < from) continue;
-    const object = parseJsonObjectAt(text, offset);
-    if (object === null) {
-      // A Ruby or Python literal is not valid JSON, but may contain a JSON object.
-      failures += 1;
-      continue;
-    }
-    const prefix = text.slice(from, offset);
-    from = object.end;
-    let found = searchValue(object.value, [...wrappers, prefix], depth + 1);
+  const objects = depth > maxDepth ? [] : listJsonObjects(text);
+  const inJson = objects.flatMap(({ fields, start }, i) => {
+    const prefix = text.slice(objects[i - 1]?.end ?? 0, start);
+    const found = searchValue(fields, [...wrappers, prefix], depth + 1);
+    if (found.length > 0 || prefix === "") return found;
     // In zap's console format, the message precedes an object that holds only its fields.
-    if (found.length === 0 && prefix !== "")
-      found = searchPlainText(prefix, [...wrappers, object.value]);
-    for (const message of found) results.push(message);
-  }
-  if (results.length > 0) return results;
-  // The entire line was a JSON object without a known message, so do not search it as plain text.
-  if (from === text.length && text.search(jsonObjectStart) === 0) return [];
-  const pairs = parseKeyValueLine(text);
-  if (pairs !== null) {
-    const innerWrappers = [...wrappers, text.slice(0, pairs.offset), pairs.fields];
-    // A supervisor such as k0s logs each of etcd's entries as its own message.
-    const found =
-      pairs.message.startsWith("{") && depth <= maxDepth
-        ? searchText(pairs.message, innerWrappers, depth + 1)
-        : searchPlainText(pairs.message, innerWrappers);
-    if (found.length > 0) return found;
-  }
-  return searchPlainText(stripBrackets(text), wrappers);
+    return searchPlainText(prefix, [...wrappers, fields]);
+  });
+  const isAllJson = objects.at(-1)?.end === text.length && beginsLikeJsonObject(text);
+  if (inJson.length > 0 || isAllJson) return inJson;
+
+  const inPairs = searchKeyValueLine(text, wrappers, depth);
+  return inPairs.length > 0 ? inPairs : searchPlainText(stripBrackets(text), wrappers);
 }
-
-/** Removes the brackets that some loggers put around the message, after the level and package. */
-const stripBrackets = (text: string): string =>
-  text.endsWith("]") ? text.replace(/^(.{0,200}?\[[a-z]+\] [\w/]+: )\[(.*)\]$/, "$1$2") : text;
-
-/** The search for JSON in a line stops after this many parse failures. */
-const maxJsonFailures = 4;
 
 /** The keys that usually hold the message. If an object has none, all its values are searched. */
 const messageKeys = ["msg", "message", "MESSAGE", "log", "@message", "textPayload"];
@@ -105,6 +99,7 @@ function searchValue(value: unknown, wrappers: LogMessageWrappers, depth: number
     return lines.flatMap((line) => searchText(line, wrappers, depth + 1));
   }
   if (typeof value !== "object" || value === null || depth > maxDepth) return [];
+
   const fields = value as StructuredLogFields;
   const key = messageKeys.find((name) => typeof fields[name] === "string");
   const children = key === undefined ? Object.values(fields) : [fields[key]];
@@ -112,44 +107,29 @@ function searchValue(value: unknown, wrappers: LogMessageWrappers, depth: number
   return children.flatMap((child) => searchValue(child, inner, depth + 1));
 }
 
+function searchKeyValueLine(text: string, wrappers: LogMessageWrappers, depth: number): Messages {
+  const line = parseKeyValueLine(text);
+  if (line === null) return [];
+
+  const inner = [...wrappers, text.slice(0, line.offset), line.fields];
+  // A supervisor such as k0s logs each of etcd's JSON entries as a message of its own.
+  if (line.message.startsWith("{") && depth <= maxDepth)
+    return searchText(line.message, inner, depth + 1);
+  return searchPlainText(line.message, inner);
+}
+
+/** Some loggers put the message in brackets, as in `[info] raft: [a1 became leader at term 7]`. */
+const stripBrackets = (text: string): string =>
+  text.endsWith("]") ? text.replace(/^(.{0,200}?\[[a-z]+\] [\w/]+: )\[(.*)\]$/, "$1$2") : text;
+
 function searchPlainText(text: string, wrappers: LogMessageWrappers): Messages {
+  // A server's line can look like an unknown one of Raft, as in "peer 9c64fba479c5e94 became active".
   const raft = findRaftMessage(text, wrappers);
-  const message = raft?.parsed != null ? raft : (findServerMessage(text, wrappers) ?? raft);
+  const message = raft?.kind === "raft" ? raft : (findServerMessage(text, wrappers) ?? raft);
   return [findWarning(text, wrappers), message].filter((found) => found !== null);
 }
 
-/** Returns the object that directly encloses a message, or null if the line is plain text. */
-export const findInnermostFields = (wrappers: LogMessageWrappers): StructuredLogFields | null =>
-  wrappers.findLast((wrapper) => typeof wrapper !== "string") ?? null;
-
-function findWarning(text: string, wrappers: LogMessageWrappers): ExtractedLogMessage | null {
-  const warning = parseServerWarning(text, findInnermostFields(wrappers));
-  if (warning === null) return null;
-  const before = [...wrappers, warning.prefix];
-  const prefixes = before.filter((wrapper) => typeof wrapper === "string").join("");
-  if (otherProgramPattern.test(prefixes)) return null;
-  return { wrappers: before, text, parsed: null, events: [], suffix: "", warning };
-}
-
-/** Searches the text for a message that reports etcd server events. */
-function findServerMessage(text: string, wrappers: LogMessageWrappers): ExtractedLogMessage | null {
-  const fields = findInnermostFields(wrappers);
-  const isFatal = fatalLevel.test(text.slice(0, maxPrefixLength));
-  if (fields === null && !isFatal && !mayContainEtcdServerEvent(text)) return null;
-  // A structured message has no prefix, except in zap's tab-separated console format.
-  const hasNoPrefix = fields !== null && !text.includes("\t");
-  for (const offset of hasNoPrefix ? [findCapnslogPrefixEnd(text) ?? 0] : listStartOffsets(text)) {
-    const body = text.slice(offset, offset + maxMessageLength).trimEnd();
-    const events = parseEtcdServerEvents(body, fields, isFatal);
-    if (events.length === 0 || (fields === null && isFromOtherProgram(text, events))) continue;
-    const before = [...wrappers, text.slice(0, offset)];
-    return { wrappers: before, text: body, parsed: null, events, suffix: "" };
-  }
-  return null;
-}
-
-/** Only this many characters of a server message are parsed, to bound the cost of long lines. */
-const maxMessageLength = 4000;
+// Raft's messages
 
 /** The beginnings of the Raft messages that do not begin with a member ID. */
 const raftOpenings =
@@ -168,155 +148,117 @@ const raftMessageStart = new RegExp(
   String.raw`(?<![\w.\-])(?:raft\.node: [0-9a-f]{1,16} |newRaft [0-9a-f]{1,16} \[|${raftOpenings}|[0-9a-f]{1,16} (?:${raftPredicates}))`,
 );
 
-/**
- * Matches text that every line with a known message contains. Most lines of a log have none, and are
- * skipped without parsing their JSON.
- */
-const relevantText = new RegExp(
-  String.raw`raft\.node: |newRaft |${raftOpenings}|${raftPredicates}|${serverLineMarkers}|${warningMarkers}|C \\?\| |FATAL|PANIC`,
-);
-
-/** Finds a Raft message in text, or returns null. */
-function findRaftMessage(text: string, outer: LogMessageWrappers): ExtractedLogMessage | null {
-  const offset = text.search(raftMessageStart);
-  if (offset === -1) return null;
-  const wrappers = [...outer, text.slice(0, offset)];
-  const remainder = text.slice(offset).trimEnd();
-  const parsed = parseRaftLine(remainder);
-  if (parsed !== null) return { wrappers, text: remainder, parsed, events: [], suffix: "" };
-  const end = remainder.search(suffixStart);
-  const body = end === -1 ? remainder : remainder.slice(0, end);
-  const suffix = remainder.slice(body.length);
-  return { wrappers, text: body, parsed: parseRaftLine(body), events: [], suffix };
-}
-
-/** Matches text that follows a Raft message, such as a table border, a quote or extra fields. */
+/** Matches what may follow a Raft message: a field, a table's border, a quote, or an escaped newline. */
 const suffixStart = /\s+[\w.-]+=\S|\s*\\?\||\s*["'`<>;]|\\[nrt]/;
 
-/** Tests whether a generic event, such as a panic, was logged by another program. */
-const isFromOtherProgram = (text: string, [event]: readonly ServerLogEvent[]): boolean =>
-  event !== undefined &&
-  ["panic", "stopping"].includes(event.kind) &&
-  otherProgramPattern.test(text) &&
-  !etcdSourcePattern.test(text);
+function findRaftMessage(
+  line: string,
+  outer: LogMessageWrappers,
+): RaftMessage | UnknownRaftMessage | null {
+  const offset = line.search(raftMessageStart);
+  if (offset === -1) return null;
+  const wrappers = [...outer, line.slice(0, offset)];
 
-/** Matches the prefix that the old logger of etcd prints. */
-const etcdSourcePattern = /\d [\d:]{8} etcd\w*: /;
+  // Some messages contain what looks like a suffix, such as `voters=(…)`, so the whole is tried first.
+  const rest = line.slice(offset).trimEnd();
+  const whole = parseRaftLine(rest);
+  if (whole !== null) return { kind: "raft", wrappers, text: rest, parsed: whole, suffix: "" };
 
-/** Matches the journal prefix of a process other than etcd, or the klog prefix of Kubernetes. */
-const otherProgramPattern = new RegExp(
-  String.raw`^.{0,200}?(?:\s(?!\S*(?:etcd|k0s|k3s|rke2|podman|docker|conmon))[\w.@-]+\[\d+\]: |` +
-    String.raw`\b[IWEF]\d{4} \d\d:\d\d:\d\d\.)`,
-);
-
-/** Returns the offset after capnslog's level and package prefix, or null if there is none. */
-function findCapnslogPrefixEnd(text: string): number | null {
-  const match = text.includes("|") ? /(?:^|\s)[CEWNIDT] \\?\| (?:[\w./-]+: )?/.exec(text) : null;
-  return match === null ? null : match.index + match[0].length;
+  const end = rest.search(suffixStart);
+  const text = end === -1 ? rest : rest.slice(0, end);
+  const parsed = parseRaftLine(text);
+  if (parsed === null) return { kind: "unknownRaft", text };
+  return { kind: "raft", wrappers, text, parsed, suffix: rest.slice(text.length) };
 }
+
+// The server's messages
 
 /** Matches the levels that end the process, as capnslog and zap's console format print them. */
 const fatalLevel = /(?:^|[\d.] )C \| |\t(?:fatal|panic|FATAL|PANIC)\t/;
 const maxPrefixLength = 300;
 
-/** Matches a journal prefix, which ends with `program[pid]: `. */
+/** Only this many characters of a server message are parsed, to bound the cost of long lines. */
+const maxMessageLength = 4000;
+
+function findServerMessage(line: string, outer: LogMessageWrappers): ServerMessage | null {
+  const fields = findInnermostFields(outer);
+  const isFatal = fatalLevel.test(line.slice(0, maxPrefixLength));
+  if (fields === null && !isFatal && !mayContainEtcdServerEvent(line)) return null;
+
+  // A field's value has at most capnslog's prefix. Only zap's console format has both tabs and fields.
+  const isFieldValue = fields !== null && !line.includes("\t");
+  const offsets = isFieldValue ? [findCapnslogPrefixEnd(line) ?? 0] : listStartOffsets(line);
+  for (const offset of offsets) {
+    const text = line.slice(offset, offset + maxMessageLength).trimEnd();
+    const events = parseEtcdServerEvents(text, fields, isFatal);
+    const [event] = events;
+    if (event === undefined || (fields === null && isExitOfOtherProgram(line, event))) continue;
+    return { kind: "server", wrappers: [...outer, line.slice(0, offset)], text, events };
+  }
+  return null;
+}
+
+/** Matches the journal's prefix, as in `Mar 13 05:51:09 host etcd[846]: `. */
 const journalPrefix = /^.{0,200}?[\w)]\[\d+\]: /;
-const delimiter = /^\s*|[:|\])>"}Z\d]\s+|\t/g;
+
+/** Matches how a prefix may end, as in `INFO: `, `etcd_1 | `, `[m1] `, `>> ` or `05:51:09Z `. */
+const prefixEnd = /^\s*|[:|\])>"}Z\d]\s+|\t/g;
 const maxStartOffsets = 12;
 
-/** Returns the offsets at which a server message may start, such as after a delimiter. */
-function listStartOffsets(text: string): readonly number[] {
-  const head = text.slice(0, maxMessageLength);
-  const end = findCapnslogPrefixEnd(head);
-  if (end !== null) return [end];
+/** Returns the offsets at which a server's message may start. A known format leaves only one. */
+function listStartOffsets(line: string): readonly number[] {
+  const head = line.slice(0, maxMessageLength);
+  const capnslogEnd = findCapnslogPrefixEnd(head);
+  if (capnslogEnd !== null) return [capnslogEnd];
   // zap's console format separates the time, the level and the caller from the message with tabs.
   if (fatalLevel.test(head)) return [head.trimEnd().lastIndexOf("\t") + 1];
+
   const from = journalPrefix.exec(head)?.[0].length ?? 0;
-  const delimiters = head.slice(from).matchAll(delimiter);
-  return [...delimiters]
+  return [...head.slice(from).matchAll(prefixEnd)]
     .slice(0, maxStartOffsets)
     .map(({ index, 0: marker }) => from + index + marker.length);
 }
 
-/** Matches the start of a JSON object: an opening brace and a quote. */
-const jsonObjectStart = /\{\s*"/g;
+/** Returns the offset after capnslog's level and package, as in `I | rafthttp: `, or null. */
+function findCapnslogPrefixEnd(line: string): number | null {
+  const match = line.includes("|") ? /(?:^|\s)[CEWNIDT] \\?\| (?:[\w./-]+: )?/.exec(line) : null;
+  return match === null ? null : match.index + match[0].length;
+}
 
-interface ParsedJsonObject {
-  readonly value: StructuredLogFields;
-  /** The offset after the closing brace. */
-  readonly end: number;
+/** Matches the journal's ` kubelet[12]: ` unless it runs etcd, or Kubernetes's `E0313 05:51:10.`. */
+const otherProgramPrefix = new RegExp(
+  String.raw`^.{0,200}?(?:\s(?!\S*(?:etcd|k0s|k3s|rke2|podman|docker|conmon))[\w.@-]+\[\d+\]: |` +
+    String.raw`\b[IWEF]\d{4} \d\d:\d\d:\d\d\.)`,
+);
+
+/** Matches the prefix of etcd's oldest logger, as in `2015/08/18 14:10:08 etcdmain: `. */
+const oldEtcdPrefix = /\d [\d:]{8} etcd\w*: /;
+
+/** Any Go program can panic or shut down in the same words as etcd. */
+const isExitOfOtherProgram = (line: string, { kind }: ServerLogEvent): boolean =>
+  (kind === "panic" || kind === "stopping") &&
+  otherProgramPrefix.test(line) &&
+  !oldEtcdPrefix.test(line);
+
+function findWarning(line: string, outer: LogMessageWrappers): WarningMessage | null {
+  const found = parseServerWarning(line, findInnermostFields(outer));
+  if (found === null) return null;
+
+  const wrappers = [...outer, found.prefix];
+  const prefixes = wrappers.filter((wrapper) => typeof wrapper === "string").join("");
+  if (otherProgramPrefix.test(prefixes)) return null;
+  return { kind: "warning", wrappers, warning: found.content };
 }
 
 /**
- * Parses the JSON object that starts at `offset`. Returns null if it is incomplete or malformed.
+ * Matches some text of every line that the searches above can find. Most lines of a log have none, and
+ * are skipped without parsing their JSON. It is built from the patterns that those searches use.
  */
-function parseJsonObjectAt(text: string, offset: number): ParsedJsonObject | null {
-  function parseUpTo(end: number): ParsedJsonObject | null {
-    const [, value] = attempt(() => JSON.parse(text.slice(offset, end)) as StructuredLogFields);
-    return value === null ? null : { value, end };
-  }
-  return (
-    (text.endsWith("}") && parseUpTo(text.length)) || parseUpTo(findJsonObjectEnd(text, offset))
-  );
-}
-
-/** Returns the offset after the brace that closes the object at `from`, or `from` if none does. */
-function findJsonObjectEnd(text: string, from: number): number {
-  let depth = 0;
-  let isQuoted = false;
-  for (let offset = from; offset < text.length; offset += 1) {
-    const character = text[offset];
-    if (character === '"') isQuoted = !isQuoted;
-    else if (isQuoted) offset += character === "\\" ? 1 : 0;
-    else if (character === "{") depth += 1;
-    else if (character === "}") {
-      depth -= 1;
-      if (depth === 0) return offset + 1;
-    }
-  }
-  return from;
-}
-
-const keyValuePattern =
-  /(?<!\w)([A-Za-z@_][\w.@-]{0,60})"?[=:] ?(?:"((?:[^"\\]|\\.)*)"?|([^\s,\]}"{[][^\s,\]}"]*))/g;
-const tidbMessagePattern = /(?<=\] )\["((?:[^"\\]|\\.)*)"\]/;
-
-interface KeyValueLine {
-  /** The position of the first pair. */
-  readonly offset: number;
-  readonly message: string;
-  readonly fields: StructuredLogFields;
-}
-
-/**
- * Parses the key-value pairs of a logrus, logfmt or TiDB line, or of truncated JSON. Returns null
- * if the line has no message.
- */
-function parseKeyValueLine(text: string): KeyValueLine | null {
-  if (!["msg", "message", '] ["'].some((marker) => text.includes(marker))) return null;
-  const head = text.slice(0, maxKeyValueLength);
-  const fields = Object.create(null) as Record<string, unknown>;
-  const tidbMessage = tidbMessagePattern.exec(head);
-  let offset = tidbMessage?.index ?? head.length;
-  for (const { index, 1: name = "", 2: quoted, 3: bare = "" } of head.matchAll(keyValuePattern)) {
-    fields[name] = quoted === undefined ? parseBareValue(bare) : unescapeValue(quoted);
-    offset = Math.min(offset, index);
-  }
-  let message = fields["msg"] ?? fields["message"];
-  if (tidbMessage !== null) {
-    message = unescapeValue(tidbMessage[1]!);
-    const prefix = head.slice(0, tidbMessage.index + 1);
-    if (/\] \[(?:FATAL|PANIC)\] \[/.test(prefix)) fields["level"] = "fatal";
-  }
-  return typeof message === "string" ? { offset, message, fields } : null;
-}
-
-const maxKeyValueLength = 10_000;
-
-const unescapeValue = (quoted: string): string => quoted.replaceAll(/\\(["\\])/g, "$1");
-
-/** Parses an unquoted value. Long runs of digits remain strings, because they may be member IDs. */
-function parseBareValue(bare: string): unknown {
-  if (/^\d{1,9}$/.test(bare)) return Number(bare);
-  return bare === "true" || bare === "false" ? bare === "true" : bare;
-}
+const relevantText = new RegExp(
+  [
+    String.raw`raft\.node: |newRaft |${raftOpenings}|${raftPredicates}`,
+    serverLineMarkers,
+    warningMarkers,
+    String.raw`C \\?\| |FATAL|PANIC`,
+  ].join("|"),
+);

@@ -1,180 +1,198 @@
 /**
- * Determines where and when a line was logged, from its prefix, its enclosing JSON objects and its
- * file path.
+ * Determines when and where a line was logged, from the prefixes and JSON objects that wrap its
+ * message. The *origin* of a line is the pod, container or host that a collector marked it with. It is
+ * "etcd-2" in each of these:
+ *
+ *     Mar 13 05:51:09 etcd-2 etcd[846]: a1 became leader at term 7
+ *     [pod/etcd-2/etcd] {"level":"info","msg":"a1 became leader at term 7"}
+ *     {"kubernetes":{"pod_name":"etcd-2"},"log":"a1 became leader at term 7"}
  */
 
-import { logFieldAsText, type StructuredLogFields } from "./structured-fields.ts";
-import type { LogTimestamp } from "#traces/logs/history/history.ts";
-import type { LogMessageWrappers } from "./extract-message.ts";
-import { parseTimestampField, extractTimestamps } from "#traces/logs/history/timestamps.ts";
+import { minBy } from "es-toolkit";
 
-export interface LogLineOrigin {
+import type { LogTimestamp } from "#traces/logs/history/history.ts";
+import { extractTimestamps, parseTimestampField } from "#traces/logs/history/timestamps.ts";
+import type { LogMessageWrappers } from "./extract-message.ts";
+import { isGenericWord } from "./generic-words.ts";
+import { logFieldAsText, type StructuredLogFields } from "./structured-fields.ts";
+
+/** A field is null if the wrappers do not show it. */
+interface LogLineMetadata {
   /** The innermost timestamp, which is closest to the time at which the line was logged. */
   readonly timestamp: LogTimestamp | null;
-  /**
-   * The timestamp added by the journal or a log shipper, or null if the line has no second
-   * timestamp.
-   */
-  readonly outer: LogTimestamp | null;
-  /** The PID of etcd itself, not of a container runtime. */
+  /** The next one, which the journal or a log shipper added. */
+  readonly outerTimestamp: LogTimestamp | null;
+  /** The process ID of etcd itself, not of a container runtime. */
   readonly pid: number | null;
-  /** The name of the pod, container or host, or null if the line has none. */
   readonly origin: string | null;
-  /** The etcd release that the caller field implies, such as "3.5", or null. */
-  readonly family: string | null;
+  /** The release of etcd that the caller field implies, such as "3.5". */
+  readonly callerRelease: string | null;
 }
 
-const timestampKeyPattern = /^@?(?:ts|time|timestamp|date|datetime|__REALTIME_TIMESTAMP)$/i;
-
-/**
- * Extracts the timestamps, process ID and host name of a log line from the prefixes and JSON
- * objects that wrap its message.
- */
-export function parseLogLineMetadata(wrappers: LogMessageWrappers): LogLineOrigin {
+/** If wrappers disagree, the outermost gives the origin, and the innermost gives everything else. */
+export function parseLogLineMetadata(wrappers: LogMessageWrappers): LogLineMetadata {
   const timestamps: LogTimestamp[] = [];
-  const names: (string | null)[] = [];
+  let origin: string | null = null;
   let pid: number | null = null;
-  let family: string | null = null;
+  let callerRelease: string | null = null;
+
   for (const wrapper of wrappers) {
     if (wrapper === "") continue;
     if (typeof wrapper === "string") {
       const prefix = extractTimestamps(wrapper);
       timestamps.push(...prefix.timestamps);
-      names.push(inferNameFromPrefix(prefix.rest));
+      origin ??= inferOriginFromPrefix(prefix.rest);
       pid = parsePidFromPrefix(wrapper) ?? pid;
-      family = inferReleaseFromCaller(wrapper) ?? family;
+      callerRelease = inferReleaseFromCaller(wrapper) ?? callerRelease;
     } else {
-      const key = Object.keys(wrapper).find((name) => timestampKeyPattern.test(name));
-      const timestamp = key === undefined ? null : parseTimestampField(wrapper[key]);
+      const timestamp = parseTimestampFromFields(wrapper);
       if (timestamp !== null) timestamps.push(timestamp);
-      names.push(inferNameFromFields(wrapper));
+      origin ??= inferOriginFromFields(wrapper);
       pid = parsePidFromFields(wrapper) ?? pid;
-      family = inferReleaseFromCaller(logFieldAsText(wrapper, "caller")) ?? family;
+      callerRelease = inferReleaseFromCaller(logFieldAsText(wrapper, "caller")) ?? callerRelease;
     }
   }
-  const [timestamp = null, outer = null] = timestamps.toReversed();
-  return { timestamp, outer, pid, origin: names.find((name) => name !== null) ?? null, family };
+
+  const [timestamp = null, outerTimestamp = null] = timestamps.reverse();
+  return { timestamp, outerTimestamp, pid, origin, callerRelease };
 }
 
-/** Matches container runtimes and shells. journald reports their PID instead of etcd's. */
-const launcherPattern =
+const timestampKey = /^@?(?:ts|time|timestamp|date|datetime|__REALTIME_TIMESTAMP)$/i;
+
+function parseTimestampFromFields(fields: StructuredLogFields): LogTimestamp | null {
+  const key = Object.keys(fields).find((name) => timestampKey.test(name));
+  return key === undefined ? null : parseTimestampField(fields[key]);
+}
+
+/** Matches container runtimes and shells. The journal reports their process ID instead of etcd's. */
+const launcher =
   /^(?:podman|docker|dockerd|conmon|containerd|crio|cri-o|kubelet|systemd|rkt|sh|bash)$/;
 
-function parsePidFromPrefix(text: string): number | null {
-  // Use the match nearest to the message, because copying and pasting sometimes joins several lines
-  // into one.
-  const match = [...text.matchAll(/(?:^|\s)([\w.@/-]+)\[(\d{1,9})\]: |\((\d{1,9})\): /g)].at(-1);
-  const digits = match?.[2] ?? match?.[3];
-  return digits === undefined || launcherPattern.test(match?.[1] ?? "") ? null : Number(digits);
+/** Matches `etcd[846]: ` or `(846): `. */
+const pidInPrefix = /(?:^|\s)([\w.@/-]+)\[(\d{1,9})\]: |\((\d{1,9})\): /g;
+
+function parsePidFromPrefix(prefix: string): number | null {
+  // Copying and pasting sometimes joins several lines, so the match nearest to the message counts.
+  const [, program = "", inBrackets, inParentheses] =
+    [...prefix.matchAll(pidInPrefix)].at(-1) ?? [];
+  const digits = inBrackets ?? inParentheses;
+  return digits === undefined || launcher.test(program) ? null : Number(digits);
 }
 
 function parsePidFromFields(fields: StructuredLogFields): number | null {
   const pid = logFieldAsText(fields, "_PID");
   const program = logFieldAsText(fields, "SYSLOG_IDENTIFIER");
-  return /^\d{1,9}$/.test(pid) && !launcherPattern.test(program) ? Number(pid) : null;
+  return /^\d{1,9}$/.test(pid) && !launcher.test(program) ? Number(pid) : null;
 }
 
-/** Infers the etcd release, such as "3.5", from a line's caller field, or returns null. */
+/**
+ * Each release gives another caller for Raft's lines:
+ *
+ *     raft/raft.go:923              3.4
+ *     etcdserver/zap_raft.go:77     3.5
+ *     v3@v3.6.0/raft.go:970         3.6, and likewise 3.7
+ */
 function inferReleaseFromCaller(text: string): string | null {
-  const caller = /(?:^|")(raft|etcdserver|v3@v(3\.[67])[.\d]*)\/([a-z_]+)\.go:/.exec(text);
-  if (caller === null) return null;
-  if (caller[1] === "raft") return "3.4";
-  if (caller[1] === "etcdserver") return caller[3] === "zap_raft" ? "3.5" : null;
-  return caller[2]!;
+  const [, directory, moduleRelease, file] =
+    /(?:^|")(raft|etcdserver|v3@v(3\.[67])[.\d]*)\/([a-z_]+)\.go:/.exec(text) ?? [];
+  if (directory === "raft") return "3.4";
+  if (directory === "etcdserver" && file === "zap_raft") return "3.5";
+  return moduleRelease ?? null;
 }
 
-/** The keys under which log shippers record the pod, container or host, most specific first. */
-const nameKeys: readonly RegExp[] = [
+/** The keys under which log shippers record the pod, the container and the host, most specific first. */
+const originKeys: readonly RegExp[] = [
   /\bpod(?:[._-]?name)?$/i,
   /\bcontainer(?:[._-]?name)?$/i,
   /(?:\b|_)(?:host|node)(?:[._-]?name)?$/i,
 ];
+const maxFieldDepth = 3;
 
-function inferNameFromFields(fields: StructuredLogFields): string | null {
-  const names = new Map<number, string>();
-  const search = (value: StructuredLogFields, path: string, depth: number): void => {
-    for (const [key, child] of Object.entries(value)) {
-      const childPath = `${path}.${key}`;
-      if (typeof child === "object" && child !== null && depth < 3) {
-        search(child as StructuredLogFields, childPath, depth + 1);
-      } else if (typeof child === "string") {
-        const rank = nameKeys.findIndex((pattern) => pattern.test(childPath));
-        // Skip a value with a port: it is the address of a peer, not the name of the member that
-        // logged the line.
-        const name = rank === -1 || /:\d+$/.test(child) ? null : inferMemberNameFromPath(child);
-        if (name !== null && !names.has(rank)) names.set(rank, name);
-      }
+function inferOriginFromFields(fields: StructuredLogFields): string | null {
+  const candidates = listOriginCandidates(fields, "", 0);
+  return minBy(candidates, ({ rank }) => rank)?.name ?? null;
+}
+
+/** Lists the names in nested fields such as `kubernetes.pod.name`, each with its key's rank. */
+function listOriginCandidates(
+  fields: StructuredLogFields,
+  parentPath: string,
+  depth: number,
+): { name: string; rank: number }[] {
+  const candidates = [];
+  for (const [key, value] of Object.entries(fields)) {
+    const path = `${parentPath}.${key}`;
+    if (typeof value === "object" && value !== null && depth < maxFieldDepth) {
+      for (const nested of listOriginCandidates(value as StructuredLogFields, path, depth + 1))
+        candidates.push(nested);
+    } else if (typeof value === "string") {
+      const rank = originKeys.findIndex((pattern) => pattern.test(path));
+      // A value with a port is the address of a peer, and not the place where the line was logged.
+      const name = rank === -1 || /:\d+$/.test(value) ? null : inferMemberNameFromPath(value);
+      if (name !== null) candidates.push({ name, rank });
     }
-  };
-  search(fields, "", 0);
-  return names.get(0) ?? names.get(1) ?? names.get(2) ?? null;
+  }
+  return candidates;
 }
-
-/**
- * Matches a logger's level and package prefix, which does not identify the member that logged the
- * line.
- */
-const loggerPrefix = /[CEWNIDT] \\?\| (?:[\w./-]+: )?$|\[\S+\] \w+ -> \w+ \w+ $/;
-
-/**
- * Matches the program in a journal's prefix, unless its name can tell members apart, as "etcd-2"
- * can. On CoreOS, the program is "etcd2" on every host.
- */
-const otherUnit = /\s(?:etcd2|(?!\S*etcd)[\w.@-]*[a-z])\[\d+\]: /;
-
-function inferNameFromPrefix(text: string): string | null {
-  if (!/[a-z\d]/i.test(text) || text.length > maxPrefixLength || isSentence(text)) return null;
-  const words = text
-    .replace(loggerPrefix, "")
-    .replace(otherUnit, " ")
-    .replace(/\b[AP]M(?=\w)/g, " ")
-    .split(/[\s|<>"'`()[\]{},;=\\]+|:(?=\D|$|\d+:)/);
-  const names = words.map(inferMemberNameFromPath).filter((name) => name !== null);
-  const etcdNames = names.filter((name) => name.includes("etcd"));
-  // Prefer a name with a digit. Members and hosts are usually numbered, and services are not.
-  const numbered = [...etcdNames, ...names].find((name) => /\d/.test(name));
-  return numbered ?? etcdNames[0] ?? names[0] ?? null;
-}
-
-/**
- * Tests whether text is prose that a user added, as opposed to a log prefix. Four lowercase words
- * in a row count as prose.
- */
-const isSentence = (text: string): boolean => /(?:(?<![\w.:/-])[a-z]+ ){4}/.test(text);
 
 const maxPrefixLength = 1000;
 
-/** Matches words that are not member names, such as levels, packages and common file names. */
-const genericWordPattern = new RegExp(
-  "^(?:\\^c|\\d+(?:st|nd|rd|th)|january|february|march|april|june|july|august|september|october|november|december|\\d+:\\d+|[\\d:.+-]*[:+-]|\\d*z?|[a-z]|\\W+|info|warn(?:ing)?|error|err|debug|debu|notice|fatal|panic|" +
-    "stdout|stderr|std|raft(?:\\d*|log)|sender|etcd(?:server|main)?|server|rafthttp|wal|embed|line|am|pm|utc|mon|tue|wed|" +
-    "thu|fri|sat|sun|localhost|k3s|rke2|k8s|pods?|containers?|namespace|kube-system|var|data|tmp|" +
-    "logs?|text|txt|messages|syslog|journal|journalctl|output|out|stdin|current|previous|" +
-    "previous\\.insecure|podlogs|kernel|systemd|podman|dockerd?|conmon|containerd|msg|message|level|ts|" +
-    "time|logger|caller|[\\w.-]+@v\\d\\S*|bash|sh|\\S+\\.(?:go|rs):?\\d*|zap_raft)$",
-  "i",
-);
+/** Four lower-case words in a row are a remark that a user has added, and not a prefix. */
+const prose = /(?:(?<![\w.:/-])[a-z]+ ){4}/;
+
+/** Matches a logger's level and package: `I | raft: `, or Fabric's `[orderer.…] Step -> INFO 02d `. */
+const loggerPrefix = /[CEWNIDT] \\?\| (?:[\w./-]+: )?$|\[\S+\] \w+ -> \w+ \w+ $/;
 
 /**
- * Returns the last component of a pod name, host or path that is not a generic word such as "logs",
- * or null if there is none.
+ * Matches the program in the journal's prefix, as in ` k3s-server[77]: `, unless its name can tell
+ * members apart, as "etcd-2" can. On CoreOS, the program is "etcd2" on every host.
  */
-export function inferMemberNameFromPath(path: string): string | null {
-  const [file = "", ...directories] = path.split(/[/\\]/).toReversed();
-  const parts = [file.replace(fileSuffixes, ""), ...directories];
-  return parts.map(extractPodName).find((part) => !genericWordPattern.test(part)) ?? null;
+const programName = /\s(?:etcd2|(?!\S*etcd)[\w.@-]*[a-z])\[\d+\]: /;
+
+/** Matches the rest of a 12-hour time that runs into the next word. */
+const halfOfDay = /\b[AP]M(?=\w)/g;
+
+/** Words end at spaces, brackets, quotes and colons. A port stays with its host, as in `etcd:2379`. */
+const wordSeparator = /[\s|<>"'`()[\]{},;=\\]+|:(?=\D|$|\d+:)/;
+
+/** Picks the word that is most likely a host's name, from a prefix without its timestamps. */
+function inferOriginFromPrefix(prefix: string): string | null {
+  if (!/[a-z\d]/i.test(prefix) || prefix.length > maxPrefixLength || prose.test(prefix))
+    return null;
+
+  const names = prefix
+    .replace(loggerPrefix, "")
+    .replace(programName, " ")
+    .replace(halfOfDay, " ")
+    .split(wordSeparator)
+    .map(inferMemberNameFromPath)
+    .filter((name) => name !== null);
+
+  // Members and hosts are usually numbered, and services are not. Next best is a name with "etcd".
+  const byPreference = [...names.filter((name) => name.includes("etcd")), ...names];
+  return byPreference.find((name) => /\d/.test(name)) ?? byPreference[0] ?? null;
 }
 
+/** Matches extensions and the marks of rotation, as in `.log.1.gz` or `.log-20260313`. */
 const fileSuffixes =
   /(?:\.(?:log|txt|text|journal|ndjson|jsonl?|old|bak|gz|\d+|\d{8}-\d{6})|-\d{8})+$/;
 
 /**
- * Extracts the pod or service name from a path component, or returns the component unchanged.
- * Kubernetes names directories NAMESPACE_POD_UID and files POD_NAMESPACE_CONTAINER-ID. Docker Swarm
- * uses SERVICE.NUMBER.TASK-ID@HOST.
+ * Returns the last part of a path that could name a member, such as "infra1" in `infra1/logs/etcd.log`.
+ * Returns null if all parts are generic words.
  */
+export function inferMemberNameFromPath(path: string): string | null {
+  const [file = "", ...directories] = path.split(/[/\\]/).toReversed();
+  const parts = [file.replace(fileSuffixes, ""), ...directories];
+  return parts.map(extractPodName).find((part) => !isGenericWord(part)) ?? null;
+}
+
+/** Kubernetes names a directory NAMESPACE_POD_UID, and a file POD_NAMESPACE_CONTAINER-ID. */
+const podDirectory = /^[^_]+_([^_]+)_[0-9a-f-]{32,36}$/;
+const podFile = /^([^_]+)_[^_]+_.*-[0-9a-f]{64}$/;
+/** Docker Swarm names a task SERVICE.NUMBER.ID@HOST. */
+const swarmTask = /^(.+\.\d+)\.[a-z0-9]{25}(?:@.*)?$/;
+
+/** Extracts the pod or service from a part of a path. Any other part is returned as it is. */
 const extractPodName = (part: string): string =>
-  /^[^_]+_([^_]+)_[0-9a-f-]{32,36}$/.exec(part)?.[1] ??
-  /^([^_]+)_[^_]+_.*-[0-9a-f]{64}$/.exec(part)?.[1] ??
-  /^(.+\.\d+)\.[a-z0-9]{25}(?:@.*)?$/.exec(part)?.[1] ??
-  part;
+  (podDirectory.exec(part) ?? podFile.exec(part) ?? swarmTask.exec(part))?.[1] ?? part;

@@ -1,46 +1,110 @@
-/** Types for parsed log lines that have not yet been assigned to a member and a process. */
+/**
+ * The types that the stages of reading pass to each other. read-logs.ts lists those stages.
+ *
+ * A *record* is one thing that a line says, with all that the line itself tells about who wrote it
+ * and when. Most lines yield no record. A start-up line that states the version, the name and the
+ * settings yields one for each.
+ */
 
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
+import type { SourceLocation } from "#traces/logs/findings.ts";
 import type {
   FileParseReport,
+  LogTimestamp,
   ServerLogEvent,
   ServerWarning,
 } from "#traces/logs/history/history.ts";
-import type { LogLineOrigin } from "./origin.ts";
-import type { SourceLocation } from "#traces/logs/findings.ts";
+import type { FilePath, MemberId, MemberKey } from "#traces/logs/history/identifiers.ts";
 
-export interface LogRecord extends LogLineOrigin {
+/** What any line may tell about who wrote it, and when. A field is null if the line does not say. */
+export interface LineSource {
   readonly location: SourceLocation;
+  readonly timestamp: LogTimestamp | null;
+  /** The pod, container or host that the line, or the heading above it, is marked with. */
+  readonly origin: string | null;
+  readonly pid: number | null;
+  /** The ID that the line gives for its own writer. */
+  readonly statedId: MemberId | null;
+}
+
+interface CommonRecordFields extends LineSource {
+  /** The message, without the logger's prefix. */
   readonly text: string;
-  readonly parsed: ParsedRaftLine | null;
-  readonly event: ServerLogEvent | null;
-  /** The ID of the member that wrote the line, or null if the line does not identify it. */
-  readonly owner: string | null;
-  /** The line's Raft group, or null. Some databases run several groups in one process. */
+  /** A second timestamp, which the journal or a log shipper added. */
+  readonly outerTimestamp: LogTimestamp | null;
+  /** One of {@link startupStages}, or null for any other line. */
+  readonly startupStage: StartupStage | null;
+  /** Whether there is a sign that etcd wrote the line, and not another program in its pod. */
+  readonly showsEtcd: boolean;
+}
+
+export interface RaftRecord extends CommonRecordFields {
+  readonly source: "raft";
+  readonly parsed: ParsedRaftLine;
+  readonly event?: never;
+  /** The release that the line's caller field implies, such as "3.5". */
+  readonly callerRelease: string | null;
+  /** The line's Raft group, if it names one. Some databases run several groups in one process. */
   readonly group: string | null;
-  /**
-   * The position of the line in the server's fixed sequence of startup lines, or null if it is not
-   * a startup line. A stage that repeats or decreases indicates a restart.
-   */
-  readonly stage: number | null;
-  readonly followsGap?: boolean;
-  /** Whether the line, or the usage after it, shows that etcd wrote it, and not a sidecar. */
-  showsEtcd?: boolean;
-  /** If present, the record only stands for this warning while its writer is inferred. */
-  readonly warning?: ServerWarning;
+  /** Whether the Raft lines just before this one were dropped to bound memory use. */
+  readonly followsGap: boolean;
 }
 
-/** The records of one member from one log file, in file order. */
-export interface MemberLogRecords {
-  readonly file: string;
-  readonly id: string;
-  readonly records: LogRecord[];
+export interface ServerRecord extends CommonRecordFields {
+  readonly source: "server";
+  readonly event: ServerLogEvent;
+  readonly parsed?: never;
 }
 
+export type LogRecord = RaftRecord | ServerRecord;
+
+/**
+ * The lines that a starting server logs, numbered in their order. Any of them may be missing. If a
+ * stage repeats, or an earlier one follows, the server has started again.
+ */
+export const startupStages = {
+  /** `etcd Version: 3.4.23`, or `Running:` since 3.5. */
+  version: 0,
+  /** `starting an etcd server`, or the rejection of an option. */
+  options: 1,
+  /** `restarting member 4bc7141c11bf71da in cluster …`. */
+  member: 2,
+  /** `newRaft 4bc7141c11bf71da [peers: …]`. */
+  raft: 3,
+} as const;
+
+export type StartupStage = (typeof startupStages)[keyof typeof startupStages];
+
+export type UnattributedWarning = Omit<ServerWarning, "writer">;
+
+/** What one file says. It is not yet known whether it is a log of etcd, or who wrote its lines. */
 export interface ParsedLogFile {
-  records: readonly LogRecord[];
-  /** Each later stage of reading adds its warnings. */
-  readonly report: FileParseReport & { readonly warnings: string[] };
+  /** In the order of the file. */
+  readonly records: readonly LogRecord[];
+  readonly serverWarnings: readonly UnattributedWarning[];
+  readonly report: Omit<FileParseReport, "serverWarnings">;
   /** Whether the file has a line that only etcd writes. */
-  readonly isEtcdLog: boolean;
+  readonly showsEtcd: boolean;
+  /** Why the file could not be read to its end, or null if it could. */
+  readonly readFailure: ReadFailure | null;
+}
+
+export interface ReadFailure {
+  /** "notALog" is for a picture, a trace or the like. "unreadable" content may well be a log. */
+  readonly kind: "notALog" | "unreadable";
+  readonly reason: string;
+}
+
+/** The records that one member wrote to one file. */
+export interface MemberLogRecords {
+  readonly file: FilePath;
+  readonly id: MemberKey;
+  /** In the order of the file. */
+  readonly records: readonly LogRecord[];
+}
+
+/** Tells the user what a stage of reading did to a file's lines, such as sorting them. */
+export interface FileNote {
+  readonly file: FilePath;
+  readonly message: string;
 }

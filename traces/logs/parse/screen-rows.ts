@@ -1,89 +1,176 @@
 /**
- * Restores lines that were copied from a screen. A terminal wraps a long line into rows, which are
- * joined again. A pager cuts it, so that its last word, such as a term, may be incomplete.
+ * Restores lines that were copied from a screen. A terminal *wraps* a long line into several rows,
+ * which we join again:
+ *
+ *     Mar 13 05:51:09 host etcd[846]: a1 became follower at te
+ *     rm 151
+ *
+ * A pager *cuts* it instead. We then drop its last word, because "term 15" may have been "term 151":
+ *
+ *     Mar 13 05:51:09 host etcd[846]: a1 became follower at term 15>
+ *
+ * Both show in the first rows of a file: none is longer than the screen, and several are just as long.
  */
 
 import { uniqBy } from "es-toolkit";
 
-import { extractLogMessages, isRecognizedLogMessage } from "./extract-message.ts";
+import { extractLogMessages } from "./extract-message.ts";
 
-/** The width of the screen is inferred from this many rows at the start of a file. */
-const sampleRows = 1000;
+type Layout =
+  | { readonly kind: "wholeLines" }
+  | { readonly kind: "cut"; readonly width: number }
+  | WrappedLayout;
+
+interface WrappedLayout {
+  readonly kind: "wrapped";
+  readonly width: number;
+  /** How the lines of this file begin (see {@link toOpening}). */
+  readonly openings: ReadonlySet<string>;
+}
+
+/** The layout is inferred from this many rows at the start of a file. */
+const sampleSize = 1000;
 const maxScreenWidth = 500;
 const maxJoinedLength = 20_000;
-const tabWidth = 8;
+
+/** Matches what a pager puts where it has cut a line. */
+const cutMark = /(?:>|…|\.\.\.)$/;
+
+/** Turns the rows of a file into lines, each with the one-based number of its first row. */
+export class LineRestorer {
+  /** The number of lines that may have lost their end. */
+  cutLines = 0;
+
+  readonly #onLine: (text: string, number: number) => void;
+  /** The rows that are held back until the layout is known. */
+  readonly #sample: string[] = [];
+  #layout: Layout | null = null;
+  #rowNumber = 0;
+  /** The wrapped line that the next row may continue: its last row, and what precedes that. */
+  #pending: { head: string; lastRow: string; readonly number: number } | null = null;
+
+  constructor(onLine: (text: string, number: number) => void) {
+    this.#onLine = onLine;
+  }
+
+  add(row: string): void {
+    if (this.#layout !== null) {
+      this.#read(row, this.#layout);
+      return;
+    }
+    this.#sample.push(row);
+    if (this.#sample.length === sampleSize || row.length > maxScreenWidth) this.#endSample();
+  }
+
+  finish(): void {
+    if (this.#layout === null) this.#endSample();
+    this.#flush();
+  }
+
+  #endSample(): void {
+    const layout = detectLayout(this.#sample);
+    this.#layout = layout;
+    for (const row of this.#sample.splice(0)) this.#read(row, layout);
+  }
+
+  #read(row: string, layout: Layout): void {
+    this.#rowNumber += 1;
+    if (layout.kind === "wrapped") {
+      this.#readWrapped(row, layout);
+    } else if (layout.kind === "cut" && row.length === layout.width) {
+      this.cutLines += 1;
+      this.#onLine(row.replace(cutMark, "").replace(/[\w.-]*$/, ""), this.#rowNumber);
+    } else {
+      this.#emit(row, this.#rowNumber);
+    }
+  }
+
+  #readWrapped(row: string, layout: WrappedLayout): void {
+    const line = this.#pending;
+    if (
+      line !== null &&
+      line.head.length < maxJoinedLength &&
+      continues(line.lastRow, row, layout)
+    ) {
+      line.head += restoreSpace(line.lastRow, layout.width);
+      line.lastRow = row;
+      return;
+    }
+    this.#flush();
+    this.#pending = { head: "", lastRow: row, number: this.#rowNumber };
+  }
+
+  #flush(): void {
+    const line = this.#pending;
+    this.#pending = null;
+    if (line !== null) this.#emit(line.head + line.lastRow, line.number);
+  }
+
+  #emit(line: string, number: number): void {
+    if (isUnfinishedEntry(line)) this.cutLines += 1;
+    this.#onLine(line, number);
+  }
+}
+
+function detectLayout(rows: readonly string[]): Layout {
+  const width = Math.max(...rows.map(({ length }) => length));
+  const fullRows = rows.filter(({ length }) => length === width);
+  if (width > maxScreenWidth || !showsEdgeOfScreen(fullRows)) return { kind: "wholeLines" };
+
+  // `less -S` marks every cut, whatever the next row looks like.
+  if (fullRows.every((row) => row.endsWith(">"))) return { kind: "cut", width };
+
+  // What follows a full row is the rest of its line if it neither begins like a line nor has a time.
+  const openings = learnOpenings(rows, width);
+  const rests = rows.filter(
+    (row, i) => rows[i - 1]?.length === width && !openings.has(toOpening(row)) && !hasTime(row),
+  );
+  const isWrapped = rests.length > minShareOfRests * fullRows.length;
+  return isWrapped ? { kind: "wrapped", width, openings } : { kind: "cut", width };
+}
+
+/**
+ * The share of the full rows that a rest must follow. It is well below 1 because a rest can contain a
+ * time, and above 0 because a log of cut lines can contain a stray row, such as one of a stack trace.
+ */
+const minShareOfRests = 1 / 4;
 
 /** This many different messages do not all have the greatest length by chance. */
 const minDifferentMessages = 3;
 
-interface Screen {
-  readonly width: number;
-  /** The shapes with which lines begin, or null if long lines were cut rather than wrapped. */
-  readonly openings: ReadonlySet<string> | null;
+/** Tests whether the longest rows end at a screen's edge, and are not just one message repeated. */
+function showsEdgeOfScreen(longestRows: readonly string[]): boolean {
+  if (longestRows.length < 2) return false;
+  return (
+    longestRows.some(isBroken) ||
+    longestRows.every((row) => cutMark.test(row)) ||
+    uniqBy(longestRows, toShape).length >= minDifferentMessages
+  );
 }
 
-/** Returns the text without the dates, IDs and numbers in which similar lines differ. */
-const toShape = (text: string): string =>
-  text.replace(/^[A-Z][a-z]{2} +(?=\d)/, "Jan ").replaceAll(/\b[0-9a-f]+\b|\d+/g, "0");
-
-const toOpening = (row: string): string => toShape(row.slice(0, 24)).slice(0, 5);
-
-/** Programs measure a row in characters, in bytes, or in columns with its tabs expanded. */
-function isFull(row: string, width: number): boolean {
-  const lengths = row.split("\t").map((part) => Buffer.byteLength(part));
-  return lengths.reduce((end, length) => end + tabWidth - (end % tabWidth) + length) >= width;
-}
-
-/** Tests whether a row lacks the room for the first word of the next one. */
-const mayContinue = (row: string, next: string, width: number): boolean =>
-  row !== "" && next !== "" && isFull(`${row} ${next.split(" ", 1)[0]}`, width);
-
-/** A terminal drops the space at the end of a row. */
-const restoreSpace = (row: string, width: number): string =>
-  isFull(row, width) || row.endsWith(" ") ? row : `${row} `;
+const isBroken = (row: string): boolean =>
+  isUnfinishedEntry(row) || extractLogMessages(row).some(({ kind }) => kind === "unknownRaft");
 
 /** Tests whether a line begins an entry of etcd's JSON logger, but does not finish it. */
 const isUnfinishedEntry = (line: string): boolean =>
   !line.includes("}") && /\{\\*"level\\*":\\*"\w+\\*",\\*"ts/.test(line);
 
-const isBroken = (line: string): boolean =>
-  isUnfinishedEntry(line) ||
-  extractLogMessages(line).some((found) => !found.warning && !isRecognizedLogMessage(found));
-
 const hasTime = (row: string): boolean => /\d\d:\d\d:\d\d/.test(row);
 
-const cutMark = /(?:>|…|\.\.\.)$/;
+/** Hides the months, IDs and numbers in which similar lines differ: "Mar 13 05:51" is "Jan 0 0:0". */
+const toShape = (text: string): string =>
+  text.replace(/^[A-Z][a-z]{2} +(?=\d)/, "Jan ").replaceAll(/\b[0-9a-f]+\b|\d+/g, "0");
 
-/** Returns the screen that the rows were copied from, or null if they are whole lines. */
-function detectScreen(rows: readonly string[]): Screen | null {
-  const width = Math.max(...rows.map(({ length }) => length));
-  if (width > maxScreenWidth) return null;
-  const full = rows.filter(({ length }) => length === width);
-  if (full.length < 2) return null;
-  const hasEdge =
-    full.some(isBroken) ||
-    full.every((row) => cutMark.test(row)) ||
-    uniqBy(full, toShape).length >= minDifferentMessages;
-  if (!hasEdge) return null;
-  // An opening is known from a row that cannot continue another.
-  const starts = rows.filter((row, i) => !mayContinue(rows[i - 1] ?? "", row, width));
-  const entries = starts.filter(hasTime);
-  const openings = new Set([
-    ...(entries.length > 0 ? entries : starts).map(toOpening),
-    ...loggerOpenings,
-  ]);
-  const rests = rows.filter(
-    (row, i) => rows[i - 1]?.length === width && !openings.has(toOpening(row)),
-  );
-  // Unlike whole lines, the rests of lines do not begin with a time.
-  const isWrapped = rests.filter((row) => !hasTime(row)).length > full.length / 4;
-  return {
-    width,
-    openings: isWrapped && !full.every((row) => row.endsWith(">")) ? openings : null,
-  };
-}
+/** An opening is this much of a row's shape, such as "0-0-0" for a date or `{"lev` for JSON. */
+const openingLength = 5;
+/** Enough of a row to yield that much shape, even if it begins with an ID of 16 digits. */
+const openingSourceLength = 24;
 
-const loggerOpenings = [
+const toOpening = (row: string): string =>
+  toShape(row.slice(0, openingSourceLength)).slice(0, openingLength);
+
+/** How the lines of etcd's loggers and of the journal begin. */
+const wellKnownOpenings = [
   '{"level"',
   "2006-01-02",
   "raft2006/01/02",
@@ -93,68 +180,34 @@ const loggerOpenings = [
   "-- Boot",
 ].map(toOpening);
 
-/** Turns the rows of a file into lines, each with the one-based number of its first row. */
-export class LineRestorer {
-  /** The number of lines that may have lost their end. */
-  cutLines = 0;
-  #sample: string[] | null = [];
-  #screen: Screen | null = null;
-  #rowNumber = 0;
-  #pending: { head: string; lastRow: string; readonly number: number } | null = null;
-
-  constructor(readonly onLine: (text: string, number: number) => void) {}
-
-  add(row: string): void {
-    if (this.#sample === null) this.#read(row);
-    else if (this.#sample.push(row) === sampleRows || row.length > maxScreenWidth)
-      this.#endSample();
-  }
-
-  finish(): void {
-    this.#endSample();
-    this.#flush();
-  }
-
-  #endSample(): void {
-    const rows = this.#sample;
-    if (rows === null) return;
-    this.#sample = null;
-    this.#screen = detectScreen(rows);
-    for (const row of rows) this.#read(row);
-  }
-
-  #read(row: string): void {
-    const number = ++this.#rowNumber;
-    const { width = Infinity, openings = null } = this.#screen ?? {};
-    if (openings === null) {
-      const isCut = row.length === width;
-      if (isCut || isUnfinishedEntry(row)) this.cutLines += 1;
-      this.onLine(isCut ? row.replace(cutMark, "").replace(/[\w.-]*$/, "") : row, number);
-      return;
-    }
-    const pending = this.#pending;
-    if (
-      pending !== null &&
-      pending.head.length < maxJoinedLength &&
-      mayContinue(pending.lastRow, row, width) &&
-      (!openings.has(toOpening(row)) || row.length < minLineLength)
-    ) {
-      pending.head += restoreSpace(pending.lastRow, width);
-      pending.lastRow = row;
-      return;
-    }
-    this.#flush();
-    this.#pending = { head: "", lastRow: row, number };
-  }
-
-  #flush(): void {
-    if (this.#pending === null) return;
-    const { head, lastRow, number } = this.#pending;
-    this.#pending = null;
-    if (isUnfinishedEntry(head + lastRow)) this.cutLines += 1;
-    this.onLine(head + lastRow, number);
-  }
+/** Learns how lines begin from the rows that cannot continue another, preferably those with a time. */
+function learnOpenings(rows: readonly string[], width: number): ReadonlySet<string> {
+  const starts = rows.filter((row, i) => !mayWrapBetween(rows[i - 1] ?? "", row, width));
+  const timedStarts = starts.filter(hasTime);
+  const examples = timedStarts.length > 0 ? timedStarts : starts;
+  return new Set([...examples.map(toOpening), ...wellKnownOpenings]);
 }
 
 /** A shorter row is the rest of a line, however it begins. */
 const minLineLength = 10;
+
+/** Tests whether `row` continues the line of the row above it. */
+const continues = (above: string, row: string, { width, openings }: WrappedLayout): boolean =>
+  mayWrapBetween(above, row, width) &&
+  (row.length < minLineLength || !openings.has(toOpening(row)));
+
+/** Tests whether a row lacks the room for the first word of the next one. */
+const mayWrapBetween = (row: string, next: string, width: number): boolean =>
+  row !== "" && next !== "" && isFull(`${row} ${next.split(" ", 1)[0]}`, width);
+
+/** A terminal drops the space at the end of a row. */
+const restoreSpace = (row: string, width: number): string =>
+  isFull(row, width) || row.endsWith(" ") ? row : `${row} `;
+
+const tabWidth = 8;
+
+/** Programs measure a row in characters, bytes or columns. Bytes with expanded tabs are the most. */
+function isFull(row: string, width: number): boolean {
+  const lengths = row.split("\t").map((part) => Buffer.byteLength(part));
+  return lengths.reduce((end, length) => end + tabWidth - (end % tabWidth) + length) >= width;
+}

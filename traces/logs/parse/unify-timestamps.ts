@@ -1,74 +1,120 @@
 /**
- * Makes timestamps comparable by inferring year rollovers and missing time zones from other lines.
- * The timestamps are corrected in place. The events of one line share theirs.
+ * Makes timestamps comparable by inferring a missing year or time zone from other lines. Each function
+ * returns corrected copies, or its argument if there is nothing to correct.
  */
-
-import { compact, uniq } from "es-toolkit";
 
 import type { LogTimestamp, MemberHistory } from "#traces/logs/history/history.ts";
 import type { LogRecord, ParsedLogFile } from "./record.ts";
 
-type MutableTimestamp = { -readonly [Key in keyof LogTimestamp]: LogTimestamp[Key] };
+type Correction = (timestamp: LogTimestamp) => LogTimestamp;
 
-const listTimestamps = (lines: readonly Pick<LogRecord, "timestamp">[]): MutableTimestamp[] =>
-  uniq(compact(lines.map(({ timestamp }) => timestamp)));
-
-/**
- * The length of a year. It has 366 days, because timestamps without a year are parsed as dates in a
- * leap year.
- */
-const yearMs = 366 * 86_400_000;
-
-/**
- * If timestamps without a year span December and January, adds a year to those from January
- * through June.
- */
-export function rollOverNewYear(logs: readonly ParsedLogFile[]): void {
-  const timestamps: MutableTimestamp[] = logs.flatMap(({ records, report }) => [
-    ...listTimestamps([...records, ...report.serverWarnings]),
-    ...uniq(compact(records.map(({ outer }) => outer))),
-    ...(report.lastInfoTimes ?? []),
-  ]);
-  const withoutYear = timestamps.filter(({ basis }) => basis === "localWithoutYear");
-  const months = withoutYear.map(({ ms }) => new Date(ms).getUTCMonth());
-  if (!months.includes(11) || !months.includes(0)) return;
-  for (const [i, timestamp] of withoutYear.entries()) if (months[i]! < 6) timestamp.ms += yearMs;
+function correctLines<Line extends { readonly timestamp: LogTimestamp | null }>(
+  lines: readonly Line[],
+  correct: Correction,
+): Line[] {
+  return lines.map((line) => {
+    const timestamp = line.timestamp && correct(line.timestamp);
+    return timestamp === line.timestamp ? line : { ...line, timestamp };
+  });
 }
 
+/** Timestamps without a year are parsed as dates in a leap year. */
+const yearMs = 366 * 86_400_000;
+const [january, july, december] = [0, 6, 11];
+
 /**
- * Fills in missing time zones from the same member's other lines or, failing that, from the lines
- * of another member. Timestamps with and without a zone are mixed when an upgrade switches etcd to
- * the zap logger.
+ * The journal omits the year, so `Jan 01 00:00:01` seems to come long before `Dec 31 23:59:59`. If the
+ * logs have both months, this moves the timestamps from January through June to the next year.
  */
-export function assignMissingTimeZones(members: readonly MemberHistory[]): void {
-  const hasZone = ({ basis }: LogTimestamp): boolean => basis === "instant";
-  const logs = members.map(({ raft, server }) => listTimestamps([...raft, ...server]));
-  const common = logs.flat().find(hasZone);
-  if (common === undefined) return;
-  for (const timestamps of logs) {
-    const { utcOffsetMs } = timestamps.find(hasZone) ?? common;
-    for (const timestamp of timestamps.filter(({ basis }) => basis === "local"))
-      Object.assign(timestamp, { ms: timestamp.ms - utcOffsetMs, utcOffsetMs, basis: "instant" });
-  }
+export function rollOverNewYear(logs: readonly ParsedLogFile[]): readonly ParsedLogFile[] {
+  const monthOf = ({ ms }: LogTimestamp) => new Date(ms).getUTCMonth();
+  const lacksYear = ({ basis }: LogTimestamp) => basis === "localWithoutYear";
+
+  const months = new Set(logs.flatMap(listTimestampsOfFile).filter(lacksYear).map(monthOf));
+  if (!months.has(december) || !months.has(january)) return logs;
+
+  const rollOver: Correction = (timestamp) =>
+    lacksYear(timestamp) && monthOf(timestamp) < july
+      ? { ...timestamp, ms: timestamp.ms + yearMs }
+      : timestamp;
+  return logs.map((log) => correctFile(log, rollOver));
+}
+
+function listTimestampsOfFile({ records, serverWarnings, report }: ParsedLogFile): LogTimestamp[] {
+  return [
+    ...records.map(({ timestamp }) => timestamp),
+    ...records.map(({ outerTimestamp }) => outerTimestamp),
+    ...serverWarnings.map(({ timestamp }) => timestamp),
+    ...(report.lastInfoTimes ?? []),
+  ].filter((timestamp) => timestamp !== null);
+}
+
+/** Corrects the timestamps that {@link listTimestampsOfFile} lists. */
+function correctFile(log: ParsedLogFile, correct: Correction): ParsedLogFile {
+  const records = log.records.map((record) => ({
+    ...record,
+    timestamp: record.timestamp && correct(record.timestamp),
+    outerTimestamp: record.outerTimestamp && correct(record.outerTimestamp),
+  }));
+  const report = {
+    ...log.report,
+    lastInfoTimes: log.report.lastInfoTimes?.map(correct) ?? null,
+  };
+  return { ...log, records, report, serverWarnings: correctLines(log.serverWarnings, correct) };
 }
 
 const minuteMs = 60_000;
 
 /**
- * Converts journal timestamps so that they can be compared with etcd's timestamps. With etcd 3.4
- * and capnslog under systemd, Raft lines have both timestamps, and server lines have only the
- * journal's. The offset between them is a whole number of minutes, because it comes from the time
- * zone and year that the journal omits.
+ * Converts the journal's timestamps to those of etcd. With etcd 3.4 and capnslog under systemd, Raft's
+ * lines have both, and the server's lines have only the journal's:
+ *
+ *     Mar 13 06:51:09 host etcd[846]: raft2026/03/13 05:51:09 INFO: a1 became follower at term 7
+ *     Mar 13 06:51:10 host etcd[846]: peer b2 became active
+ *
+ * The two differ by a year and a time zone, so their offset is a whole number of minutes.
  */
-export function alignJournalTimestamps(records: readonly LogRecord[]): void {
+export function alignJournalTimestamps(records: readonly LogRecord[]): readonly LogRecord[] {
   const shifts = new Map<LogTimestamp["basis"], Pick<LogTimestamp, "basis" | "ms">>();
-  for (const { timestamp, outer } of records) {
-    if (timestamp === null || outer === null || timestamp.basis === outer.basis) continue;
-    const ms = Math.round((timestamp.ms - outer.ms) / minuteMs) * minuteMs;
-    if (!shifts.has(outer.basis)) shifts.set(outer.basis, { basis: timestamp.basis, ms });
+  for (const { timestamp: own, outerTimestamp: journal } of records) {
+    if (own === null || journal === null || own.basis === journal.basis) continue;
+    const ms = Math.round((own.ms - journal.ms) / minuteMs) * minuteMs;
+    if (!shifts.has(journal.basis)) shifts.set(journal.basis, { basis: own.basis, ms });
   }
-  for (const timestamp of listTimestamps(records)) {
+  if (shifts.size === 0) return records;
+
+  return correctLines(records, (timestamp) => {
     const shift = shifts.get(timestamp.basis);
-    if (shift) Object.assign(timestamp, { ms: timestamp.ms + shift.ms, basis: shift.basis });
-  }
+    if (shift === undefined) return timestamp;
+    return { ...timestamp, ms: timestamp.ms + shift.ms, basis: shift.basis };
+  });
 }
+
+/**
+ * Fills in missing time zones from the same member's other lines or, failing that, from the lines of
+ * another member. Both kinds occur when an upgrade switches etcd from capnslog to zap:
+ *
+ *     2026-03-13 06:51:09.123456 I | raft: …
+ *     {"level":"info","ts":"2026-03-13T06:51:20.123+0100", …
+ */
+export function assignMissingTimeZones(
+  members: readonly MemberHistory[],
+): readonly MemberHistory[] {
+  const ownOffsetsMs = members.map(findUtcOffsetMs);
+  const fallbackMs = ownOffsetsMs.find((offsetMs) => offsetMs !== undefined);
+  if (fallbackMs === undefined) return members;
+
+  return members.map((member, i) => {
+    const utcOffsetMs = ownOffsetsMs[i] ?? fallbackMs;
+    const addZone: Correction = (timestamp) =>
+      timestamp.basis === "local"
+        ? { ...timestamp, ms: timestamp.ms - utcOffsetMs, utcOffsetMs, basis: "instant" }
+        : timestamp;
+    const raft = correctLines(member.raft, addZone);
+    return { ...member, raft, server: correctLines(member.server, addZone) };
+  });
+}
+
+const findUtcOffsetMs = ({ raft, server }: MemberHistory): number | undefined =>
+  [...raft, ...server].find(({ timestamp }) => timestamp?.basis === "instant")?.timestamp
+    ?.utcOffsetMs;

@@ -4,13 +4,23 @@ import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 import type { FileParseReport, LogHistory } from "#traces/logs/history/history.ts";
 import { lacksRaftLines } from "#traces/logs/history/member-summary.ts";
 
+/** The reason that is given for a file that is named like a log, but has no known line. */
+export const noEtcdLine = "no line is in a format of etcd";
+
 /** An excerpt may cut its first and its last line. */
 const maxCutLines = 2;
 
-export const isMostlyUnread = ({ raft, unknownCount }: FileParseReport): boolean =>
+export const isMostlyUnread = ({
+  raft,
+  unknownCount,
+}: Pick<FileParseReport, "raft" | "unknownCount">): boolean =>
   unknownCount > Math.max(raft, maxCutLines);
 
-export function describeUnreadFile({ file, unknown, unknownCount }: FileParseReport): string {
+export function describeUnreadFile({
+  file,
+  unknown,
+  unknownCount,
+}: Pick<FileParseReport, "file" | "unknown" | "unknownCount">): string {
   const lines = formatCountWithNoun(unknownCount, "Raft line");
   return `${lines} could not be read: give one whole entry per line, as "journalctl -u etcd --no-pager" and "jq -c" do. The first is ${file}:${unknown[0]!.line}.`;
 }

@@ -1,0 +1,140 @@
+/**
+ * Bounds the memory that logs of any length take. A member that is cut off for a day logs the same
+ * campaign about every second, but only the beginning and the end of that day matter.
+ *
+ * When the limit is reached, the file with the most records gives some up. Repetitions go first, so
+ * that a long outage keeps its beginning. If that frees too little, the file's older half goes too.
+ */
+
+import { maxBy } from "es-toolkit";
+
+import type { ServerLogEvent } from "#traces/logs/history/history.ts";
+import type { LogRecord } from "./record.ts";
+
+/** A limit that the buffers of several files share. */
+export class RecordLimit {
+  readonly #buffers: RecordBuffer[] = [];
+  #room: number;
+
+  constructor(maxRecords: number) {
+    this.#room = maxRecords;
+  }
+
+  createBuffer(): RecordBuffer {
+    const buffer = new RecordBuffer(this);
+    this.#buffers.push(buffer);
+    return buffer;
+  }
+
+  /** Makes room for one more record in any of the buffers. */
+  reserve(): void {
+    if (this.#room <= 0) this.#room += maxBy(this.#buffers, ({ size }) => size)!.shrink();
+    this.#room -= 1;
+  }
+}
+
+/** The records of one file, in its order. */
+export class RecordBuffer {
+  readonly #limit: RecordLimit;
+  #records: LogRecord[] = [];
+  #dropped = 0;
+
+  constructor(limit: RecordLimit) {
+    this.#limit = limit;
+  }
+
+  get size(): number {
+    return this.#records.length;
+  }
+
+  add(record: LogRecord): void {
+    this.#limit.reserve();
+    this.#records.push(record);
+  }
+
+  /** Notes that a later line has shown the last record to be etcd's. */
+  markLastAsEtcd(): void {
+    const last = this.#records.pop();
+    if (last !== undefined) this.#records.push({ ...last, showsEtcd: true });
+  }
+
+  /** Drops about a quarter of the records or more, and returns their number. */
+  shrink(): number {
+    const oldSize = this.size;
+    this.#records = dropRepetitions(this.#records);
+    if (this.size > 0.75 * oldSize)
+      this.#records = dropOlderHalf(this.#records, Math.min(maxStartupRecords, oldSize / 4));
+
+    this.#dropped += oldSize - this.size;
+    return oldSize - this.size;
+  }
+
+  finish(): { readonly records: readonly LogRecord[]; readonly dropped: number } {
+    return { records: this.#records, dropped: this.#dropped };
+  }
+}
+
+/** The number of records that are kept on each side of a change, and at each end of the file. */
+const recordsAroundChange = 300;
+
+/** Keeps the records near a change. Of the others, it keeps the first of each kind after the change. */
+function dropRepetitions(records: readonly LogRecord[]): LogRecord[] {
+  const isNearChange = records.map((_, i) => i < recordsAroundChange);
+  for (const [i, record] of records.entries()) {
+    if (isChange(record) || i === records.length - 1)
+      isNearChange.fill(true, Math.max(0, i - recordsAroundChange), i + recordsAroundChange);
+  }
+
+  const kept: LogRecord[] = [];
+  const seenSinceChange = new Set<string>();
+  let hasDroppedRaftLine = false;
+  for (const [i, record] of records.entries()) {
+    if (isChange(record)) seenSinceChange.clear();
+    const key = toRepetitionKey(record);
+    const isKept = isNearChange[i] === true || !seenSinceChange.has(key);
+    seenSinceChange.add(key);
+
+    if (record.source === "server") {
+      if (isKept) kept.push(record);
+      continue;
+    }
+    // Without this mark, the gap would later be taken for a silence of the member.
+    if (isKept) kept.push(hasDroppedRaftLine ? { ...record, followsGap: true } : record);
+    hasDroppedRaftLine = !isKept;
+  }
+  return kept;
+}
+
+/** Tests whether a record shows a change of leader, process or membership. */
+function isChange(record: LogRecord): boolean {
+  if (record.source === "server")
+    return !("peer" in record.event) && record.event.kind !== "stalled";
+
+  const { source, kind, fields } = record.parsed;
+  return source === "node" || kind === "becameLeader" || "voters" in fields;
+}
+
+/** Each different report about a peer is news. All other records count as one kind. */
+const toRepetitionKey = ({ event }: LogRecord): string =>
+  event !== undefined && "peer" in event ? JSON.stringify(event) : "other";
+
+/** A server logs these only when it starts, so no later line could make up for their loss. */
+const startupEventKinds: ReadonlySet<ServerLogEvent["kind"]> = new Set([
+  "version",
+  "name",
+  "setting",
+  "memberMap",
+]);
+const maxStartupRecords = 1000;
+
+/** Drops the older half of the records, except for up to `maxSpared` that describe the server. */
+function dropOlderHalf(records: readonly LogRecord[], maxSpared: number): LogRecord[] {
+  const middle = Math.ceil(records.length / 2);
+  const spared = records
+    .slice(0, middle)
+    .filter(({ event }) => event !== undefined && startupEventKinds.has(event.kind))
+    .slice(0, maxSpared)
+    // With their stages, they would look like a start just before the newer half.
+    .map((record) => ({ ...record, startupStage: null }));
+  return [...spared, ...records.slice(middle)];
+}
