@@ -1,7 +1,7 @@
 /**
  * Tests the renumbering of terms and log indexes on hand-built states. Renumbering keeps adjacent
  * indexes adjacent, and gives every larger gap the same fixed length (`largeGap` in
- * renumbering.ts).
+ * gaps.ts).
  */
 
 import { expect, test } from "vitest";
@@ -13,10 +13,8 @@ import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { asLogIndex, noTerm, asTerm } from "#model/raft/ids.ts";
 import { enqueueMessage } from "#model/cluster/member.ts";
 import { createMessage } from "#model/raft/message.ts";
-import {
-  computeTermIndexRenumbering,
-  serializeTermIndexSignature,
-} from "#model/reductions/renumbering.ts";
+import { computeTermIndexRenumbering } from "#model/reductions/renumbering.ts";
+import { serializeTermIndexSignature } from "#model/reductions/term-index-signature.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import type { NodeState } from "#model/raft/node.ts";
 
@@ -63,7 +61,7 @@ test("mayBeSmall is set only if exactly one gap of length largeGap has shrunk, a
   const renumber = (positions: readonly number[], isNear: boolean) => {
     const numbering = computeTermIndexRenumbering([buildSignature(5, positions)], {
       abstractsTerms: true,
-      isSmall: isNear,
+      assumesShrunkIsSmall: isNear,
     });
     return [
       numbering?.mayBeSmall,

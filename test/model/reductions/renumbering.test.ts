@@ -1,19 +1,19 @@
 /**
- * Tests the renumbering of terms and log indexes. See model/reductions/canonical.ts for the
+ * Tests the renumbering of terms and log indexes. See model/reductions/renumbering.ts for the
  * terminology, and {@link TermIndexSignature} for signatures.
  */
 
 import { expect, test } from "vitest";
 
+import { isMergedTerm } from "#model/reductions/dead-terms.ts";
+import { computeTermIndexRenumbering } from "#model/reductions/renumbering.ts";
 import {
   committedEntryInCurrentTerm,
-  computeTermIndexRenumbering,
   createTermIndexSignatureFunction,
   emptyTermIndexSignature,
   serializeTermIndexSignature,
   type TermIndexSignature,
-  isMergedTerm,
-} from "#model/reductions/renumbering.ts";
+} from "#model/reductions/term-index-signature.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "#test/support/assertions.ts";
 import {
   buildLeader,
@@ -26,7 +26,7 @@ import {
 
 /**
  * The fixed distance that renumbering puts between two successive indexes that were not adjacent
- * (`largeGap` in renumbering.ts).
+ * (`largeGap` in gaps.ts).
  */
 const largeGap = 2 ** 20;
 const serialize = (fields: Partial<TermIndexSignature>, termsMayDiverge = false) =>
@@ -36,12 +36,12 @@ const serialize = (fields: Partial<TermIndexSignature>, termsMayDiverge = false)
   );
 const renumber = (
   fields: Partial<TermIndexSignature>,
-  { abstractsTerms = false, termsMayDiverge = false, isSmall = false } = {},
+  { abstractsTerms = false, termsMayDiverge = false, assumesShrunkIsSmall = false } = {},
 ) =>
   computeTermIndexRenumbering([serialize(fields, termsMayDiverge), emptyTermIndexSignature], {
     abstractsTerms,
     termsMayDiverge,
-    isSmall,
+    assumesShrunkIsSmall,
   })!;
 const extent = (term: number, first: number, last: number) => ({ term, first, last });
 
@@ -153,7 +153,7 @@ test("sets isWithinLargeGap if an index falls just inside an abstracted gap", ()
   ).toBe(largeGap + 1);
   expect(
     [largeGap, largeGap + 5].map(
-      renumber({ positions: [largeGap, largeGap + 5] }, { isSmall: true }).indexOf,
+      renumber({ positions: [largeGap, largeGap + 5] }, { assumesShrunkIsSmall: true }).indexOf,
     ),
   ).toStrictEqual([2, largeGap + 2]);
 });
