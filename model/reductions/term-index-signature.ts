@@ -164,7 +164,14 @@ function listNodePositions(node: NodeState): number[] {
 function listProgressPositions(progress: PeerProgress): number[] {
   const { match, next, inflights, sentCommit = match, pendingSnapshot = match } = progress;
   // An append starts at `next - 1`. No step derives `next + 1`, since `next` is only ever assigned.
-  return [...withNext(match), next - 1, next, ...inflights, sentCommit, ...withNext(pendingSnapshot)];
+  return [
+    ...withNext(match),
+    next - 1,
+    next,
+    ...inflights,
+    sentCommit,
+    ...withNext(pendingSnapshot),
+  ];
 }
 
 function computeMessageSignature(
