@@ -31,14 +31,16 @@ export function summarizeBatches(
 ): Omit<RecoveryTimeEstimate, "latencyMs" | "horizonMs"> {
   const sorted = batches.flat().sort((a, b) => a.ms - b.ms || 0);
   const unrecovered = estimateChance(batches, Infinity);
-  const estimateIfRecovered = (field: keyof Sample): Estimate | null =>
+  const estimateIfRecovered = (field: "ms" | "campaigns" | "stepDowns"): Estimate | null =>
     unrecovered.value > 0 ? null : estimateMean(batches, (sample) => sample[field]);
   const byTick = new Map<number, number>();
   for (const { ms, weight } of sorted) {
     const ticks = Math.ceil(ms / tickMs);
     if (ms < Infinity) byTick.set(ticks, (byTick.get(ticks) ?? 0) + weight / batches.length);
   }
-  const endMs = sorted.slice(0, 1 - tailEndRuns).findLast(({ ms }) => ms < Infinity)?.ms;
+  // Fewer than `tailEndRuns` runs reach the times that are dropped here.
+  const oftenReached = sorted.slice(0, -(tailEndRuns - 1));
+  const endMs = oftenReached.findLast(({ ms }) => ms < Infinity)?.ms;
   return {
     tickMs,
     distribution: [...byTick].map(([ticks, probability]) => [ticks, Math.min(1, probability)]),
@@ -80,14 +82,20 @@ export const isRarelyReached = (batches: Batches, minMs: number): boolean =>
  */
 function estimateChance(batches: Batches, minMs: number): Estimate {
   const { value, high } = estimateMean(batches, ({ ms }) => Number(ms >= minMs));
-  // Runs only get lighter as a batch goes on, so the first one that qualifies is the heaviest.
-  const fromMs = isRarelyReached(batches, minMs) ? 0 : minMs;
-  const weight = Math.max(
-    ...batches.flatMap((batch) => batch.find(({ ms }) => ms >= fromMs)?.weight ?? []),
-  );
-  const margin = Math.hypot(high - value, (maxUnseenRuns * weight) / batches.length);
+  const missedWeight = findLargestWeight(batches, isRarelyReached(batches, minMs) ? 0 : minMs);
+  const missedChance = (maxUnseenRuns * missedWeight) / batches.length;
+  // The two errors are independent, so their squares add up.
+  const margin = Math.hypot(high - value, missedChance);
   const limit = (chance: number): number => clamp(chance, 0, 1);
   return { value: limit(value), low: limit(value - margin), high: limit(value + margin) };
+}
+
+/** Returns the largest weight of any run that takes at least `minMs`. */
+function findLargestWeight(batches: Batches, minMs: number): number {
+  let largest = 0;
+  for (const batch of batches)
+    for (const { ms, weight } of batch) if (ms >= minMs) largest = Math.max(largest, weight);
+  return largest;
 }
 
 /**
