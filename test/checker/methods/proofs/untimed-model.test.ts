@@ -3,14 +3,11 @@
 import { compact, range, uniq } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
-import {
-  UntimedModel,
-  type UntimedMember,
-  type UntimedState,
-} from "#checker/methods/proofs/untimed/model.ts";
+import { UntimedModel } from "#checker/methods/proofs/untimed/model.ts";
+import type { UntimedMember, UntimedState } from "#checker/methods/proofs/untimed/state.ts";
 import { avoidTermZero, createRenumberer } from "#checker/methods/proofs/untimed/renumber.ts";
 import { UntimedSteps } from "#checker/methods/proofs/untimed/steps.ts";
-import { createStateNumbering } from "#checker/methods/proofs/untimed/symmetry.ts";
+import { StateNumbering } from "#checker/methods/proofs/untimed/symmetry.ts";
 import { emptyMember } from "#model/cluster/scenarios.ts";
 import { resolveSetupRules } from "#model/cluster/setup.ts";
 import { withTimeoutDraws } from "#model/raft/inputs.ts";
@@ -71,11 +68,11 @@ function buildState(
       i === 0
         ? buildLeader(fields?.node)
         : buildNode({ id: i + 1, lead: 1, vote: 1, commit: 6, ...fields?.node });
-    return { ...model.initial.members[i]!, ...fields, node: steps.intern(node) };
+    return { ...model.initial.members[i]!, ...fields, node: steps.interner.internNode(node) };
   });
   return {
     members,
-    messages: messages.map((each) => steps.internMessage(each)),
+    messages: messages.map((each) => steps.interner.internMessage(each)),
     budget: { ...model.initial.budget, ...budget },
   };
 }
@@ -421,7 +418,7 @@ function describeSteps([timers, change, isModule = true]: Timers): string {
   ];
   const { steps } = createModel({ edit, isModule });
   return steps
-    .deliver(steps.intern(buildNode()), steps.internMessage(buildMessage("MsgApp", { term: 4 })))
+    .deliver(steps.interner.internNode(buildNode()), steps.interner.internMessage(buildMessage("MsgApp", { term: 4 })))
     .map((step) =>
       compact([
         step.isPossibleInLease && "in",
@@ -466,7 +463,7 @@ test.for([
   "after its election, a pre-candidate that keeps %s is a %s",
   ([preCandidateKeeps, role]) => {
     const { steps } = createUntimedModel(buildSmallSetup([{}, {}], {}, { preCandidateKeeps }));
-    const node = steps.intern(buildNode({ role: "preCandidate" }));
+    const node = steps.interner.internNode(buildNode({ role: "preCandidate" }));
     expect(steps.endElection(node, node.state.vote).role).toBe(role);
   },
 );
@@ -574,8 +571,8 @@ specify(
 );
 
 test("states share a number only if they are equal up to a renaming", () => {
-  const [created, numberState] = [createModel({}), createStateNumbering(new Int32Array(3))];
-  const toNumber = (situation: Situation) => numberState(buildState(situation, created));
+  const [created, numbering] = [createModel({}), new StateNumbering(3)];
+  const toNumber = (situation: Situation) => numbering.number(buildState(situation, created));
   const nodes = [
     { commit: 5 },
     { vote: 0 },

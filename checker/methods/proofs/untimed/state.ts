@@ -1,0 +1,114 @@
+/**
+ * The states and edges of the untimed model (model.ts), and the functions that copy them.
+ *
+ * This directory refers to a member by its *index* in `members`, which is its ID minus one. The
+ * copies name every field, because that is many times faster than a spread in V8.
+ */
+
+import type { RemainingBudget } from "#model/cluster/environment.ts";
+import { createMember, type Member } from "#model/cluster/member.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import type { UntimedMessage, UntimedNode } from "./interner.ts";
+
+export interface UntimedState {
+  readonly members: readonly UntimedMember[];
+  /** The messages in flight, in the order in which they were sent. */
+  readonly messages: readonly UntimedMessage[];
+  readonly budget: RemainingBudget;
+}
+
+export interface UntimedMember {
+  readonly node: UntimedNode;
+  readonly up: boolean;
+  readonly isolated: boolean;
+  /** Whether the member may crash, restart or be isolated. */
+  readonly isTarget: boolean;
+  /** How often its leader has ticked since its timer was reset, up to a limit (silence.ts). */
+  readonly silence: number;
+  /** Whether it has taken a step that is possible only after its leader's lease has expired. */
+  readonly isLeaseExpired: boolean;
+  readonly advance: TickAdvance;
+}
+
+/**
+ * After a restart, some releases of etcd fast-forward the election timer once peers have connected.
+ * - "none": that is not due.
+ * - "pending": it is due, and the timer is at 0 until then. The advance is shorter than a timeout,
+ *   so it only raises the silence to its limit.
+ * - "late": it is due, and the timer may not be at 0. The advance may then cause a timeout, even
+ *   while messages are in flight.
+ */
+export type TickAdvance = "none" | "pending" | "late";
+
+export interface UntimedEdge {
+  readonly target: UntimedState;
+  /** The bits of `edgeLabelFlags`. Here, `time` marks the tick of any member. */
+  readonly edgeLabels: number;
+  /** The members whose timers were reset. */
+  readonly resets: MemberSet;
+}
+
+/** A set of members, in which bit `i` stands for the member with index `i`. */
+export type MemberSet = number;
+
+export const noMembers: MemberSet = 0;
+export const allMembers: MemberSet = ~0;
+export const onlyMember = (index: number): MemberSet => 1 << index;
+export const hasMember = (set: MemberSet, index: number): boolean => (set & (1 << index)) !== 0;
+
+export const memberWithId = (members: readonly UntimedMember[], id: NodeId): UntimedMember =>
+  members[id - 1]!;
+
+/** Returns the members in the form that properties read. Their timers and inboxes are empty. */
+export const toModelMembers = ({ members }: UntimedState): Member[] =>
+  members.map(({ node, up, isolated }) => ({ ...createMember(node.state), up, isolated }));
+
+export const copyMember = (
+  member: UntimedMember,
+  changes: Partial<UntimedMember>,
+): UntimedMember => ({
+  node: changes.node ?? member.node,
+  up: changes.up ?? member.up,
+  isolated: changes.isolated ?? member.isolated,
+  isTarget: member.isTarget,
+  silence: changes.silence ?? member.silence,
+  isLeaseExpired: changes.isLeaseExpired ?? member.isLeaseExpired,
+  advance: changes.advance ?? member.advance,
+});
+
+/** Returns a copy of a state in which one member is changed. */
+export const updateMember = (
+  state: UntimedState,
+  index: number,
+  changes: Partial<UntimedMember>,
+): UntimedState => ({
+  members: state.members.map((member, i) => (i === index ? copyMember(member, changes) : member)),
+  messages: state.messages,
+  budget: state.budget,
+});
+
+/** The budgets that the untimed model spends. */
+export const untimedBudgetKinds = [
+  "losses",
+  "crashes",
+  "restarts",
+  "partitions",
+  "heals",
+  "proposals",
+] as const;
+
+/** Returns a copy of a state with one less of a budget. */
+export const spend = (
+  state: UntimedState,
+  kind: (typeof untimedBudgetKinds)[number],
+): UntimedState => ({
+  members: state.members,
+  messages: state.messages,
+  budget: listSpentBudgets(state.budget)[untimedBudgetKinds.indexOf(kind)]!,
+});
+
+/** States share these objects, so that symmetry.ts can cache the number of each. */
+const listSpentBudgets = memoizeByObject((budget: RemainingBudget) =>
+  untimedBudgetKinds.map((kind) => Object.assign({}, budget, { [kind]: budget[kind] - 1 })),
+);
