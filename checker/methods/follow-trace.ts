@@ -120,7 +120,9 @@ function isMatch(action: ClusterAction, recorded: TraceStep, members: Members): 
     // A module's own input must be the same, apart from the timeouts that it draws.
     case "input":
     case "notice":
-      return "draws" in wanted && recordsAction(recorded, { ...action, draws: wanted.draws }, members);
+      return (
+        "draws" in wanted && recordsAction(recorded, { ...action, draws: wanted.draws }, members)
+      );
     // These name another member, a link or a change, which must be the same.
     case "transfer":
     case "reportSnapshot":
@@ -137,10 +139,14 @@ function isMatch(action: ClusterAction, recorded: TraceStep, members: Members): 
 const isTick = ({ kind }: { readonly kind: ClusterAction["kind"] }): boolean =>
   kind === "tick" || kind === "missedTick";
 
-const isByRecordedMember = (action: ClusterAction, recorded: TraceStep, members: Members): boolean =>
-  members[action.member - 1]!.name === recorded.member;
+const isByRecordedMember = (
+  action: ClusterAction,
+  recorded: TraceStep,
+  members: Members,
+): boolean => members[action.member - 1]!.name === recorded.member;
 
-const findRecordedMessage = ({ action }: TraceStep) => ("message" in action ? action.message : null);
+const findRecordedMessage = ({ action }: TraceStep) =>
+  "message" in action ? action.message : null;
 
 const isOnRecordedLink = ({ from, to }: Message, recorded: TraceStep, members: Members): boolean =>
   members[to - 1]!.name === recorded.member &&
@@ -175,7 +181,10 @@ function selectBestMatch(
   recorded: TraceStep,
   members: Members,
 ): ClusterStep {
-  const compared = matches.map((step) => ({ step, ...compareWithRecorded(step, recorded, members) }));
+  const compared = matches.map((step) => ({
+    step,
+    ...compareWithRecorded(step, recorded, members),
+  }));
   const [best] = sortBy(compared, [
     ({ hasSameChanges }) => !hasSameChanges,
     ({ hasSameExpiry }) => !hasSameExpiry,
@@ -196,7 +205,8 @@ function compareWithRecorded(step: ClusterStep, recorded: TraceStep, members: Me
     // Another module's own state is not comparable, and only breaks a tie.
     hasSameChanges: differing.every((field) => field === "own"),
     hasSameExpiry:
-      mayExpire && showsExpiry({ member: recorded.member, sent, changes }) === showsExpiry(recorded),
+      mayExpire &&
+      showsExpiry({ member: recorded.member, sent, changes }) === showsExpiry(recorded),
     isSameAction: recordsAction(recorded, action, members),
     hasSameRole: role === recorded.members[recorded.member]!.role,
     differingFields: differing.length,

@@ -56,7 +56,8 @@ export function contestElection(run: RandomRun): void {
   }
   run.loseAll();
 
-  for (const { id: member } of rivals) run.apply({ kind: "timeout", member, draw: run.drawTimeouts() });
+  for (const { id: member } of rivals)
+    run.apply({ kind: "timeout", member, draw: run.drawTimeouts() });
   // The loser usually misses its refusals, and so stays a candidate.
   run.deliverAll((message) => (isVote(message) && message.reject ? usually : 0));
 }

@@ -82,7 +82,9 @@ export class LeaderWatch {
 
     // A search with the shortest timeout is far smaller, and so is its counterexample.
     const { variant, scenario } = origin.setup;
-    const shortest = Math.min(...this.electionTicks.filter((ticks) => ticks >= minStableElectionTick));
+    const shortest = Math.min(
+      ...this.electionTicks.filter((ticks) => ticks >= minStableElectionTick),
+    );
     const StartSearch = await loadStartSearch();
     for (const electionTick of new Set([shortest, scenario.electionTick])) {
       const excluded = origin.excluded ?? [];
@@ -125,15 +127,13 @@ function toSmallStart(run: RandomRun): SmallStart {
   const ids = listVotersAndLearners(membership);
   const outsiders = runner.rules.members.filter((id) => id !== leader.id);
   const padding = ids.length > 1 ? [] : outsiders.slice(0, 1);
-  const members = [...ids, ...padding].map(
-    (id): StartMember => ({
-      isLearner: !oldVoters.includes(id),
-      condition: down.includes(id) || !ids.includes(id) ? "down" : "up",
-      log: execution.nodes[id - 1]!.commit < leader.commit ? "old" : "applied",
-      isAhead: false,
-      jointEffect: findJointEffect(id),
-    }),
-  );
+  const members = [...ids, ...padding].map((id): StartMember => ({
+    isLearner: !oldVoters.includes(id),
+    condition: down.includes(id) || !ids.includes(id) ? "down" : "up",
+    log: execution.nodes[id - 1]!.commit < leader.commit ? "old" : "applied",
+    isAhead: false,
+    jointEffect: findJointEffect(id),
+  }));
 
   return {
     members,

@@ -25,7 +25,10 @@ export class RarityFilter {
   takeRarest(runs: readonly RandomRun[]): RandomRun[] {
     const count = (shape: string): number => this.#timesTaken.get(shape) ?? 0;
     const runsByShape = new Map(runs.map((run) => [describeShape(run), run]));
-    const rarest = sortBy([...runsByShape], [([shape]) => count(shape)]).slice(0, attemptsPerExecution);
+    const rarest = sortBy([...runsByShape], [([shape]) => count(shape)]).slice(
+      0,
+      attemptsPerExecution,
+    );
     for (const [shape] of rarest) this.#timesTaken.set(shape, count(shape) + 1);
     return rarest.map(([, run]) => run);
   }

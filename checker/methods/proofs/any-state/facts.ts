@@ -7,15 +7,14 @@ import { announcesLeader, messageTraits, messageTypes, type Message } from "#mod
 import type { NodeState } from "#model/raft/node.ts";
 import { quorumSize } from "#model/raft/quorum.ts";
 import {
-  createTaughtNode,
+  assertClaim,
   deliver,
-  demand,
   isUnchanged,
-  listRepresentatives,
   reachesAll,
   runInput,
   type Protocol,
-} from "./steps.ts";
+} from "./checked-steps.ts";
+import { campaignerLog, createTaughtNode, listRepresentatives } from "./representatives.ts";
 
 /** @throws ProofFailure if a fact is not true of the protocol. */
 export function checkFacts(protocol: Protocol): void {
@@ -25,7 +24,9 @@ export function checkFacts(protocol: Protocol): void {
   for (const node of nodes.filter(({ term }) => term === nodes[0]!.term)) {
     checkFollowing(node, protocol);
     checkStoring(node, protocol);
-    if (node.log !== nodes[0]!.log && lastTerm(node.log) !== node.term) continue;
+
+    // The remaining checks run many ticks, so they get two logs: the campaigner's, and a current one.
+    if (node.log !== campaignerLog && lastTerm(node.log) !== node.term) continue;
     checkLease(node, protocol);
     if (node.role !== "leader") checkExpiry(node, protocol);
     if (node.role !== "candidate") continue;
@@ -43,12 +44,12 @@ function checkFollowing(before: NodeState, protocol: Protocol): void {
       const { node, sent } = deliver(before, { type, term, commit: before.commit }, protocol);
       const follows = node.role === "follower" && node.term === term && node.electionElapsed === 0;
       const answers = sent.length === 1 && sent[0]!.type === answer && sent[0]!.term === term;
-      demand(follows && answers && sent[0]!.to === node.lead, "members follow a leader (F2)");
+      assertClaim(follows && answers && sent[0]!.to === node.lead, "members follow a leader (F2)");
     }
     for (const gap of [1, 2]) {
       const { node, sent } = deliver(before, { type, term: asTerm(before.term - gap) }, protocol);
       const tells = sent.some((reply) => reply.type === "MsgAppResp" && reply.term === node.term);
-      demand(
+      assertClaim(
         isUnchanged(before, node) && (tells || type !== "MsgHeartbeat"),
         "a stale leader is told (F3)",
       );
@@ -57,7 +58,7 @@ function checkFollowing(before: NodeState, protocol: Protocol): void {
   for (const term of [before.term + 1, before.term + 2].map(asTerm)) {
     const { node, sent } = deliver(before, { type: "MsgAppResp", term }, protocol);
     const isTaught = isUnchanged(createTaughtNode(before, term, protocol.rules), node);
-    demand(isTaught && sent.length === 0, "a response teaches a higher term (F3)");
+    assertClaim(isTaught && sent.length === 0, "a response teaches a higher term (F3)");
   }
 }
 
@@ -67,7 +68,7 @@ function checkStoring(before: NodeState, protocol: Protocol): void {
   const entries = [{ term, last: incrementIndex(index) }];
   const append = { type: "MsgApp", term, index, logTerm: lastTerm(before.log), entries } as const;
   const { node, sent } = deliver(before, append, protocol);
-  demand(
+  assertClaim(
     sent.every((reply) => reply.index <= lastIndex(node.log)),
     "members store what they acknowledge (F2)",
   );
@@ -82,10 +83,10 @@ function checkLease(start: NodeState, protocol: Protocol): void {
     const result = runInput(node, { kind: "tick", fires: true }, protocol);
     node = result.node;
     const waits = isUnchanged({ ...follower, electionElapsed: ticks }, node);
-    demand(waits && result.sent.length === 0, "no timer expires early (F4)");
+    assertClaim(waits && result.sent.length === 0, "no timer expires early (F4)");
     const heard = deliver(node, { type: "MsgHeartbeat", term }, protocol);
     const isRenewed = isUnchanged(follower, heard.node) && heard.sent.length === 1;
-    demand(isRenewed, "members keep following a leader (F2)");
+    assertClaim(isRenewed, "members keep following a leader (F2)");
   }
 }
 
@@ -96,7 +97,7 @@ function checkExpiry(start: NodeState, protocol: Protocol): void {
     if (result.sent.length > 0) return;
     node = result.node;
   }
-  demand(false, "every timer expires (F4)");
+  assertClaim(false, "every timer expires (F4)");
 }
 
 /**
@@ -116,7 +117,9 @@ function checkLeading(candidate: NodeState, protocol: Protocol, pace: "slowest" 
       node = deliver(node, { type, term, from, reject, index }, protocol).node;
   };
   respond("MsgVoteResp", false);
+  // Each timeout has another state of flow control, and none may hold back a heartbeat.
   for (const state of ["probe", "replicate", "snapshot"] as const) {
+    // Late responses of any kind must not depose the leader.
     for (const type of ["MsgPreVoteResp", "MsgVoteResp", "MsgAppResp"] as const) {
       respond(type, true);
       respond(type, false);
@@ -133,7 +136,7 @@ function checkLeading(candidate: NodeState, protocol: Protocol, pace: "slowest" 
       node = result.node;
       const heartbeats = result.sent.filter(({ type }) => type === "MsgHeartbeat");
       const leads = node.role === "leader" && node.term === term;
-      demand(
+      assertClaim(
         leads && reachesAll(heartbeats, node, protocol.rules),
         "a leader stays in office (F1)",
       );

@@ -75,7 +75,8 @@ export function assertRegularTimer(
   rules: RaftRules,
 ): void {
   const counted = before.electionElapsed + (input.kind === "tick" ? 1 : 0);
-  const isRegular = electionElapsed === 0 || electionElapsed === counted || input.kind === "restart";
+  const isRegular =
+    electionElapsed === 0 || electionElapsed === counted || input.kind === "restart";
   if (!isRegular || timeout < rules.electionTick)
     throw new ProofFailure(
       "it does not cover a step that shortens the election timeout, or sets the timer to a value other than 0",
@@ -98,7 +99,9 @@ export function assertRequestsAndResponses(
   const { type, from } = input.message;
   if (isRequest(input.message)) {
     if (campaigns > 0)
-      throw new ProofFailure(`it does not cover a member that campaigns when it receives a ${type}`);
+      throw new ProofFailure(
+        `it does not cover a member that campaigns when it receives a ${type}`,
+      );
     const onlyReplies = sent.every((reply) => isResponseType(reply.type) && reply.to === from);
     if (!onlyReplies || isElected)
       throw new ProofFailure(

@@ -418,7 +418,10 @@ function describeSteps([timers, change, isModule = true]: Timers): string {
   ];
   const { steps } = createModel({ edit, isModule });
   return steps
-    .deliver(steps.interner.internNode(buildNode()), steps.interner.internMessage(buildMessage("MsgApp", { term: 4 })))
+    .deliver(
+      steps.interner.internNode(buildNode()),
+      steps.interner.internMessage(buildMessage("MsgApp", { term: 4 })),
+    )
     .map((step) =>
       compact([
         step.isPossibleInLease && "in",
