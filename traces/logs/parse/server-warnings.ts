@@ -55,6 +55,7 @@ export function parseServerWarning(
   const prefix = findPrefixByLevel(line, fields) ?? findPrefixByText(line, fields);
   if (prefix === null || isFromClientLibrary(fields)) return null;
 
+  // capnslog's "E" does not count: healthy servers log at it too, as in "forgot to set Type=notify".
   const isLoggedAsError = fields?.["level"] === "error" || /\terror\t/i.test(prefix);
   return {
     // The path of zap's caller would be taken for the name of a host.

@@ -1,0 +1,79 @@
+/** Tests what is inferred about lineages, leaders, voters and timers, each from a few lines. */
+
+import { mapValues } from "es-toolkit";
+import { expect, test } from "vitest";
+
+import { formatCapnslogLines, readHistoryFromTexts } from "#test/traces/logs/parse/fixtures.ts";
+import { collectLogObservations } from "#traces/logs/history/observations.ts";
+
+const [a, b, c] = ["aaaaaaaaaaaaaaa1", "bbbbbbbbbbbbbbb2", "ccccccccccccccc3"];
+
+type Line = readonly [seconds: number, text: string];
+
+async function observe(files: Readonly<Record<string, readonly Line[]>>) {
+  const texts = mapValues(files, (lines) => formatCapnslogLines(...lines));
+  return collectLogObservations(await readHistoryFromTexts(texts));
+}
+
+const follows = (id: string, leader: string, term: number) =>
+  `raft.node: ${id} elected leader ${leader} at term ${term}`;
+const startsEmpty = `newRaft ${a} [peers: [], term: 0, commit: 0, applied: 0, lastindex: 0, lastterm: 0]`;
+const startsRestored = `newRaft ${a} [peers: [${a},${b},${c}], term: 1, commit: 3, applied: 3, lastindex: 3, lastterm: 1]`;
+const panics =
+  "tocommit(90) is out of range [lastIndex(3)]. Was the raft log corrupted, truncated, or lost?";
+
+test.for<[string, string[], number]>([
+  ["is forced", [`forcing restart of member ${a} in cluster 5f at commit index 7`], 1],
+  ["is wiped, and finds no leader", [startsEmpty], 0],
+  ["is wiped, and follows its old leader", [startsEmpty, follows(a, b, 7)], 0],
+  ["is wiped, and follows a leader of an earlier term", [startsEmpty, follows(a, c, 2)], 1],
+  ["is wiped, and is elected", [startsEmpty, `${a} became leader at term 2`], 1],
+  ["is restored, and finds no leader", [startsRestored], 1],
+  ["is restored, and panics at its old leader's commit index", [startsRestored, panics], 0],
+])("finds the lineage of a follower that %s", async ([, texts, lineage]) => {
+  const later = texts.map((text, i): Line => [10 + i, text]);
+  const { lineageOf } = await observe({ "a.log": [[0, follows(a, b, 7)], ...later] });
+  expect(lineageOf(a)).toBe(lineage);
+});
+
+test("a follower whose data was kept joins the lineage of its leader", async () => {
+  const { lineageOf } = await observe({
+    "a.log": [
+      [0, `forcing restart of member ${a} in cluster 5f at commit index 7`],
+      [1, `${a} became leader at term 8`],
+    ],
+    "b.log": [[2, follows(b, a, 8)]],
+  });
+  expect([lineageOf(a), lineageOf(b)]).toEqual([1, 1]);
+});
+
+const campaign = (seconds: number, term: number): Line[] => [
+  [seconds, `${a} is starting a new election at term ${term - 1}`],
+  [seconds, `${a} became candidate at term ${term}`],
+  [seconds, `${a} received MsgVoteResp from ${a} at term ${term}`],
+  [seconds, `${a} [logterm: 2, index: 9] sent MsgVote request to ${b} at term ${term}`],
+  [seconds, `${a} [logterm: 2, index: 9] sent MsgVote request to ${c} at term ${term}`],
+];
+
+test.for([
+  [10, false],
+  [40, true],
+] as const)("in whole logs, a silence of %i s ends a leaderless interval: %s", async ([s, ends]) => {
+  const lost: Line = [0, `raft.node: ${a} lost leader ${b} at term 3`];
+  const { leaderless } = await observe({ "a.log": [...campaign(0, 3), lost, ...campaign(s, 4)] });
+  expect(leaderless[0]?.endedSilently).toBe(ends);
+});
+
+test.for([
+  [2, []],
+  [20, [b]],
+] as const)("a successor that is given up after %i s is claimed: %j", async ([s, leaders]) => {
+  const { claims } = await observe({
+    "a.log": [
+      [0, `${a} became follower at term 8`],
+      [0, `raft.node: ${a} changed leader from ${a} to ${b} at term 8`],
+      [s, `raft.node: ${a} lost leader ${b} at term 9`],
+    ],
+  });
+  expect(claims.filter(({ kind }) => kind === "followed").map(({ leader }) => leader)).toEqual(leaders);
+});

@@ -1,0 +1,113 @@
+/** Tests the rules by which lines are given to members, put in order and divided into processes. */
+
+import { expect, test } from "vitest";
+
+import type { LogHistory } from "#traces/logs/history/history.ts";
+import { formatCapnslogLines as log, readHistoryFromTexts } from "./fixtures.ts";
+
+const [a, b] = ["aaaaaaaaaaaaaaa1", "bbbbbbbbbbbbbbb2"];
+const signal = "received terminated signal, shutting down";
+
+/** Maps each member's ID to the numbers of its lines, in the order in which it wrote them. */
+function listLineNumbers({ members }: LogHistory): Record<string, number[]> {
+  const entries = members.map(({ id, raft, server }) => {
+    const lines = [...raft, ...server].sort((x, y) => x.order - y.order);
+    return [id, lines.map(({ location }) => location.line)] as const;
+  });
+  return Object.fromEntries(entries);
+}
+
+const readOne = (text: string) => readHistoryFromTexts({ "all.log": text });
+
+test("a line between the excerpts of two members belongs to neither", async () => {
+  const history = await readOne(
+    log(
+      [0, `${a} became follower at term 7`],
+      [1, signal],
+      [2, `${b} became follower at term 7`],
+      [3, signal],
+      [4, "etcd Version: 3.4.23"],
+    ),
+  );
+  expect(listLineNumbers(history)).toEqual({ [a]: [1], [b]: [3, 4, 5] });
+  expect(history.unattributed?.line).toBe(2);
+});
+
+test("in interleaved logs, a line without an ID belongs to nobody", async () => {
+  const history = await readOne(
+    log(
+      [0, `${a} became follower at term 7`],
+      [1, `${b} became follower at term 7`],
+      [2, `${a} became follower at term 8`],
+      [3, signal],
+    ),
+  );
+  expect(listLineNumbers(history)).toEqual({ [a]: [1, 3], [b]: [2] });
+});
+
+test("a member does not report on itself as a peer", async () => {
+  const history = await readOne(
+    log([0, `${a} became follower at term 7`], [1, `peer ${a} became inactive`], [2, signal]),
+  );
+  expect(listLineNumbers(history)).toEqual({ [a]: [1] });
+});
+
+test("an ID that was cut at the beginning of a log is no further member", async () => {
+  const text = `aaa1 became follower at term 6\n${a} became follower at term 7`;
+  expect(listLineNumbers(await readOne(text))).toEqual({ [a]: [2] });
+});
+
+test("lines that a shipper delivered late are sorted if their terms demand it", async () => {
+  const follow = (term: number) => `${a} became follower at term ${term}`;
+  const late = await readOne(log([0.1, follow(1)], [0.3, follow(3)], [0.2, follow(2)]));
+  expect(listLineNumbers(late)).toEqual({ [a]: [1, 3, 2] });
+  const clockSetBack = await readOne(log([0.1, follow(1)], [0.3, follow(2)], [0.2, follow(3)]));
+  expect(listLineNumbers(clockSetBack)).toEqual({ [a]: [1, 2, 3] });
+});
+
+test.for<[string, [pid: number, text: string][], number[]]>([
+  [
+    "a restart under the same process ID",
+    [
+      [1, "etcd Version: 3.4.23"],
+      [1, `${a} became candidate at term 3`],
+      [1, "etcd Version: 3.4.23"],
+    ],
+    [1, 1],
+  ],
+  [
+    "a wrapper that logs the first line",
+    [
+      [845, "etcd Version: 3.4.23"],
+      [846, `${a} became candidate at term 3`],
+    ],
+    [846],
+  ],
+  [
+    "a new process ID without start-up lines",
+    [
+      [845, `${a} became candidate at term 3`],
+      [846, `${a} became candidate at term 4`],
+    ],
+    [845, 846],
+  ],
+  [
+    "a process ID that returns",
+    [
+      [845, `${a} became candidate at term 3`],
+      [846, `${a} became candidate at term 4`],
+      [845, `${a} became candidate at term 5`],
+    ],
+    [845],
+  ],
+])("finds the processes of %s", async ([, lines, pids]) => {
+  const text = lines.map(([pid, line]) => `Mar 13 05:51:09 host1 etcd[${pid}]: ${line}`).join("\n");
+  const { members } = await readOne(text);
+  expect(members.flatMap(({ processes }) => processes.map(({ pid }) => pid))).toEqual(pids);
+});
+
+test("capnslog's level E is no error, since healthy servers log at it", async () => {
+  const line = "2026-01-05 10:00:01.000000 E | etcdmain: forgot to set Type=notify in systemd";
+  const { sources } = await readOne(`${log([0, `${a} became follower at term 7`])}\n${line}`);
+  expect(sources[0]?.serverWarnings).toMatchObject([{ severity: "warning" }]);
+});
