@@ -111,3 +111,16 @@ test("capnslog's level E is no error, since healthy servers log at it", async ()
   const { sources } = await readOne(`${log([0, `${a} became follower at term 7`])}\n${line}`);
   expect(sources[0]?.serverWarnings).toMatchObject([{ severity: "warning" }]);
 });
+
+test("a file is divided between members whether its newest or its oldest line is first", async () => {
+  const peerIsActive = (seconds: number) => [seconds, `peer ${b} became active`] as const;
+  const own = log([0, `${a} became follower at term 2`], ...[10, 20, 30, 37].map(peerIsActive));
+  const ofAnotherMember = log(...[25, 35, 45].map(peerIsActive), [55, signal]);
+  const lines = `${own}\n${ofAnotherMember}`.split("\n");
+
+  for (const ordered of [lines, lines.toReversed()]) {
+    const { members, unattributed } = await readOne(ordered.join("\n"));
+    expect(members.map(({ server }) => server.length)).toEqual([4]);
+    expect(ordered[unattributed!.line - 1]).toContain(signal);
+  }
+});
