@@ -45,6 +45,7 @@ function listTimestampsOfFile({ records, serverWarnings, report }: ParsedLogFile
     ...records.map(({ timestamp }) => timestamp),
     ...records.map(({ outerTimestamp }) => outerTimestamp),
     ...serverWarnings.map(({ timestamp }) => timestamp),
+    ...(report.firstInfoTimes ?? []),
     ...(report.lastInfoTimes ?? []),
   ].filter((timestamp) => timestamp !== null);
 }
@@ -58,6 +59,7 @@ function correctFile(log: ParsedLogFile, correct: Correction): ParsedLogFile {
   }));
   const report = {
     ...log.report,
+    firstInfoTimes: log.report.firstInfoTimes?.map(correct) ?? null,
     lastInfoTimes: log.report.lastInfoTimes?.map(correct) ?? null,
   };
   return { ...log, records, report, serverWarnings: correctLines(log.serverWarnings, correct) };

@@ -124,3 +124,12 @@ test("a file is divided between members whether its newest or its oldest line is
     expect(ordered[unattributed!.line - 1]).toContain(signal);
   }
 });
+
+test("a log that begins in the new year begins after one that begins in the old", async () => {
+  const { sources } = await readHistoryFromTexts({
+    "a.log": `Dec 31 23:59:59 h1 etcd[1]: I | raft: ${a} became follower at term 2`,
+    "b.log": `Jan 01 00:00:01 h2 etcd[1]: I | raft: ${b} became follower at term 2`,
+  });
+  const [oldYear, newYear] = sources.map(({ firstInfoTimes }) => firstInfoTimes![0]!.ms);
+  expect(newYear! - oldYear!).toBe(2000);
+});
