@@ -120,12 +120,11 @@ const patternMarkers = new RegExp(
 
 const unmarkedMessages = [...rulesByMessage.keys()].filter((text) => !patternMarkers.test(text));
 
+/** Finds a part of every line that a rule applies to. */
+const ruleMarkers = new RegExp([patternMarkers.source, ...unmarkedMessages.map(escapeRegExp)].join("|"));
+
 /** Tests cheaply whether a line of text may contain a server event. False positives are possible. */
-export const mayContainEtcdServerEvent = (line: string): boolean => patternMarkers.test(line);
+export const mayContainEtcdServerEvent = (line: string): boolean => ruleMarkers.test(line);
 
 /** The source of a regular expression that finds a part of every server line, whether text or JSON. */
-export const serverLineMarkers = [
-  patternMarkers.source,
-  ...unmarkedMessages.map(escapeRegExp),
-  startupLineMarkers,
-].join("|");
+export const serverLineMarkers = `${ruleMarkers.source}|${startupLineMarkers}`;

@@ -133,3 +133,14 @@ test("a log that begins in the new year begins after one that begins in the old"
   const [oldYear, newYear] = sources.map(({ firstInfoTimes }) => firstInfoTimes![0]!.ms);
   expect(newYear! - oldYear!).toBe(2000);
 });
+
+test.for([
+  ["closing etcd server", "stopping"],
+  ["configuring peer listeners", "started"],
+  ["slow fdatasync", "stalled"],
+])("reads zap's message %s without its fields", async ([message, kind]) => {
+  const { members } = await readOne(
+    log([0, `${a} became follower at term 2`]) + `\n2026-01-05T10:00:01.000Z\tinfo\tembed/etcd.go:1\t${message}`,
+  );
+  expect(members[0]?.server.map(({ event }) => event.kind)).toEqual([kind]);
+});
