@@ -94,12 +94,12 @@ function isFromClientLibrary(fields: StructuredLogFields | null): boolean {
 const maxLength = 300;
 
 function parseContent(
-  wholeMessage: string,
+  message: string,
   fields: StructuredLogFields | null,
   isLoggedAsError: boolean,
 ): WarningContent {
-  const message = wholeMessage.slice(0, maxLength).trim();
-  const withDetails = appendError(message, fields) + formatDetails(fields);
+  const beginning = message.slice(0, maxLength).trim();
+  const withDetails = appendError(message.trim(), fields) + formatDetails(fields);
 
   const searchable = dropKeys(withDetails);
   const problems = searchable.match(seriousProblem) ?? [];
@@ -111,13 +111,13 @@ function parseContent(
 
   return {
     // One message, such as "alarm raised", can report different problems.
-    message: [message.replaceAll(embeddedValue, "#"), ...problems].join(" "),
+    message: [beginning.replaceAll(embeddedValue, "#"), ...problems].join(" "),
     text: shortenMessage(withDetails),
     severity: problems.length > 0 || alarm !== null ? "serious" : ordinarySeverity,
     alarm,
-    memberId: parseLocalMemberId(message, fields),
-    clusterId: parseLocalClusterId(message, fields),
-    failure: parseConnectionFailure(wholeMessage, fields),
+    memberId: parseLocalMemberId(beginning, fields),
+    clusterId: parseLocalClusterId(beginning, fields),
+    failure: parseConnectionFailure(message, fields),
   };
 }
 

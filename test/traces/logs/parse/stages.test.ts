@@ -144,3 +144,10 @@ test.for([
   );
   expect(members[0]?.server.map(({ event }) => event.kind)).toEqual([kind]);
 });
+
+test("a long warning keeps the reason at its end", async () => {
+  const line = `2026-01-05 10:00:00.000000 W | wal: cannot write ${"/directory".repeat(40)}: no space left on device`;
+  const [warning] = (await readOne(line)).sources[0]!.serverWarnings;
+  expect(warning?.text).toMatch(/^cannot write .{40,50}….*: no space left on device$/);
+  expect(warning?.severity).toBe("serious");
+});
