@@ -77,3 +77,19 @@ test.for([
   });
   expect(claims.filter(({ kind }) => kind === "followed").map(({ leader }) => leader)).toEqual(leaders);
 });
+
+test("the cluster's size does not depend on the order of its members", async () => {
+  const starts = (id: string, peers: string[]) =>
+    `newRaft ${id} [peers: [${peers.join()}], term: 5, commit: 9, applied: 9, lastindex: 9, lastterm: 5]`;
+  const findSize = async (files: Record<string, Line[]>) => (await observe(files)).history.clusterSize;
+
+  const withoutRemovedMember = await findSize({
+    "a.log": [[20, `removed member ${c} from cluster 5f`], [30, starts(a, [a, b])]],
+    "c.log": [[0, starts(c, [a, b, c])]],
+  });
+  const besideLoneMember = await findSize({
+    "a.log": [[0, starts(a, [a, b, c])]],
+    "c.log": [[30, starts(c, [c])]],
+  });
+  expect([withoutRemovedMember, besideLoneMember]).toEqual([2, 3]);
+});
