@@ -48,13 +48,17 @@ const minSamples = 3;
 /** An estimate is rounded to a multiple of this, because operators tend to configure round values. */
 const heartbeatStepMs = 50;
 
-/** Estimates the timers, or returns null if there are too few samples. */
-export function estimateTimers(members: Members, electionEvents: readonly LoggedElectionEvent[]) {
+/**
+ * Estimates the timers, or returns null if there are too few samples.
+ *
+ * @param statedElectionTick - If it is given, only the length of a tick is estimated.
+ */
+export function estimateTimers(members: Members, electionEvents: readonly LoggedElectionEvent[], statedElectionTick?: number) {
   const intervalsMs = listRetryIntervalsMs(electionEvents);
   if (Math.min(listLeaseTicks(members).length, intervalsMs.length) < minSamples) return null;
 
   // Every heartbeat renews a lease, so the longest one is about the whole timeout.
-  const electionTick = findMaxLeaseTicks(members);
+  const electionTick = statedElectionTick ?? findMaxLeaseTicks(members);
   if (electionTick < 2) return null;
 
   const meanTicks = (electionTick + (2 * electionTick - 1)) / 2;

@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 
 import { formatCapnslogLines, readHistoryFromTexts } from "#test/traces/logs/parse/fixtures.ts";
 import { collectLogObservations } from "#traces/logs/history/observations.ts";
+import { resolveTimers } from "#traces/logs/history/timers.ts";
 
 const [a, b, c] = ["aaaaaaaaaaaaaaa1", "bbbbbbbbbbbbbbb2", "ccccccccccccccc3"];
 
@@ -92,4 +93,16 @@ test("the cluster's size does not depend on the order of its members", async () 
     "c.log": [[30, starts(c, [c])]],
   });
   expect([withoutRemovedMember, besideLoneMember]).toEqual([2, 3]);
+});
+
+test("a tick's length is estimated for the number of ticks that the user states", async () => {
+  const lease = `${b} [logterm: 2, index: 9, vote: 0] ignored MsgVote from ${a} [logterm: 2, index: 9] at term 2: lease is not expired (remaining ticks: 5)`;
+  const times = [0, 2.1, 4.2, 6.3];
+  const { history, electionEvents } = await observe({
+    "a.log": times.flatMap((seconds, i) => campaign(seconds, 3 + i)),
+    "b.log": times.map((seconds) => [seconds, lease]),
+  });
+  const estimateTickMs = (options = {}) =>
+    resolveTimers(history.members, electionEvents, options).tickMs;
+  expect([estimateTickMs(), estimateTickMs({ electionTick: 10 })]).toEqual([300, 150]);
 });
