@@ -53,7 +53,11 @@ const heartbeatStepMs = 50;
  *
  * @param statedElectionTick - If it is given, only the length of a tick is estimated.
  */
-export function estimateTimers(members: Members, electionEvents: readonly LoggedElectionEvent[], statedElectionTick?: number) {
+export function estimateTimers(
+  members: Members,
+  electionEvents: readonly LoggedElectionEvent[],
+  statedElectionTick?: number,
+) {
   const intervalsMs = listRetryIntervalsMs(electionEvents);
   if (Math.min(listLeaseTicks(members).length, intervalsMs.length) < minSamples) return null;
 

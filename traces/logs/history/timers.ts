@@ -80,7 +80,8 @@ function inferMissingTimers(
   stated: StatedTimers,
 ): ResolvedTimers {
   const { fitting, unusual } = guessTimers(members, stated);
-  const inferred = estimateTimers(members, events, stated.electionTick) ?? unusual ?? adaptDefaults(members);
+  const inferred =
+    estimateTimers(members, events, stated.electionTick) ?? unusual ?? adaptDefaults(members);
   const tickMs = stated.tickMs ?? inferred.tickMs;
   const electionTick = stated.electionTick ?? inferred.electionTick;
 

@@ -121,7 +121,9 @@ const patternMarkers = new RegExp(
 const unmarkedMessages = [...rulesByMessage.keys()].filter((text) => !patternMarkers.test(text));
 
 /** Finds a part of every line that a rule applies to. */
-const ruleMarkers = new RegExp([patternMarkers.source, ...unmarkedMessages.map(escapeRegExp)].join("|"));
+const ruleMarkers = new RegExp(
+  [patternMarkers.source, ...unmarkedMessages.map(escapeRegExp)].join("|"),
+);
 
 /** Tests cheaply whether a line of text may contain a server event. False positives are possible. */
 export const mayContainEtcdServerEvent = (line: string): boolean => ruleMarkers.test(line);

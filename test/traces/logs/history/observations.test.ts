@@ -59,11 +59,14 @@ const campaign = (seconds: number, term: number): Line[] => [
 test.for([
   [10, false],
   [40, true],
-] as const)("in whole logs, a silence of %i s ends a leaderless interval: %s", async ([s, ends]) => {
-  const lost: Line = [0, `raft.node: ${a} lost leader ${b} at term 3`];
-  const { leaderless } = await observe({ "a.log": [...campaign(0, 3), lost, ...campaign(s, 4)] });
-  expect(leaderless[0]?.endedSilently).toBe(ends);
-});
+] as const)(
+  "in whole logs, a silence of %i s ends a leaderless interval: %s",
+  async ([s, ends]) => {
+    const lost: Line = [0, `raft.node: ${a} lost leader ${b} at term 3`];
+    const { leaderless } = await observe({ "a.log": [...campaign(0, 3), lost, ...campaign(s, 4)] });
+    expect(leaderless[0]?.endedSilently).toBe(ends);
+  },
+);
 
 test.for([
   [2, []],
@@ -76,16 +79,22 @@ test.for([
       [s, `raft.node: ${a} lost leader ${b} at term 9`],
     ],
   });
-  expect(claims.filter(({ kind }) => kind === "followed").map(({ leader }) => leader)).toEqual(leaders);
+  expect(claims.filter(({ kind }) => kind === "followed").map(({ leader }) => leader)).toEqual(
+    leaders,
+  );
 });
 
 test("the cluster's size does not depend on the order of its members", async () => {
   const starts = (id: string, peers: string[]) =>
     `newRaft ${id} [peers: [${peers.join()}], term: 5, commit: 9, applied: 9, lastindex: 9, lastterm: 5]`;
-  const findSize = async (files: Record<string, Line[]>) => (await observe(files)).history.clusterSize;
+  const findSize = async (files: Record<string, Line[]>) =>
+    (await observe(files)).history.clusterSize;
 
   const withoutRemovedMember = await findSize({
-    "a.log": [[20, `removed member ${c} from cluster 5f`], [30, starts(a, [a, b])]],
+    "a.log": [
+      [20, `removed member ${c} from cluster 5f`],
+      [30, starts(a, [a, b])],
+    ],
     "c.log": [[0, starts(c, [a, b, c])]],
   });
   const besideLoneMember = await findSize({

@@ -140,7 +140,8 @@ test.for([
   ["slow fdatasync", "stalled"],
 ])("reads zap's message %s without its fields", async ([message, kind]) => {
   const { members } = await readOne(
-    log([0, `${a} became follower at term 2`]) + `\n2026-01-05T10:00:01.000Z\tinfo\tembed/etcd.go:1\t${message}`,
+    log([0, `${a} became follower at term 2`]) +
+      `\n2026-01-05T10:00:01.000Z\tinfo\tembed/etcd.go:1\t${message}`,
   );
   expect(members[0]?.server.map(({ event }) => event.kind)).toEqual([kind]);
 });
