@@ -135,6 +135,9 @@ function skipIfBudgetIsZero(
 
 /** Skips a task whose only initial state the module rules out. */
 export function skipIfExcluded(task: PlannedTask): PlannedTask {
+  // A design that cannot do without a member may well insist that this member leads.
+  if (task.skipped === "noQuorum") return task;
+
   const hasOneStart =
     !isSampledScope(task.scope) && task.scope.kind !== "anyState" && !isBaseComparison(task);
   return hasOneStart && !isStartAllowed(task.setup) ? { ...task, skipped: "excluded" } : task;

@@ -20,7 +20,7 @@ import { asAttempt, builtIn, type Executions, type TaskSpec } from "./task-spec.
 export function searchEverydayFaults(request: CheckRequest): TaskSpec[] {
   return [
     ...faults.outages.map((outage) => searchOutage(request, outage)),
-    tryFault(request, faults.splitVotes, "EventuallyStableLeader"),
+    ...faults.splitVotes.map((fault) => tryFault(request, fault, "EventuallyStableLeader")),
     tryFault(request, faults.tiedVotes, "EventuallyStableLeader"),
     ...tryReturn(request),
     ...tryJointRemoval(request),
@@ -37,14 +37,14 @@ function tryReturn(request: CheckRequest): TaskSpec[] {
   const { rules } = request.variant;
   // PreVote and the leader's lease together promise that a member which returns deposes no leader.
   if (rules.preVote && hasLease(rules))
-    return [tryFault(request, faults.followerReturns, "StepDowns:0")];
-  return [tryFault(request, faults.followerDisrupts, "EventuallyStableLeader")];
+    return faults.followerReturns.map((fault) => tryFault(request, fault, "StepDowns:0"));
+  return faults.followerDisrupts.map((fault) => tryFault(request, fault, "EventuallyStableLeader"));
 }
 
 function tryJointRemoval(request: CheckRequest): TaskSpec[] {
   const { rules } = request.variant;
   if (rules.module === undefined || !allowsJointChanges(rules)) return [];
-  return [tryFault(request, faults.jointRemoval, "EventuallyCommitted")];
+  return faults.jointRemovals.map((fault) => tryFault(request, fault, "EventuallyCommitted"));
 }
 
 /** Returns a search for the named properties and a module's own invariants, which may give up. */
