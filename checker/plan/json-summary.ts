@@ -3,14 +3,17 @@
  *
  *     "ElectionRounds": { "verdict": "holds", "worst": 1, "basis": "exhaustive", "bounds": "3 members; …" }
  *
- * checker/docs/compatibility.md promises its shape. It cites the same result as the screen.
+ * checker/docs/compatibility.md promises its shape. It cites the same result as the screen, and
+ * `bounds` has every condition that the screen attaches to that result.
  */
 
 import {
   summarizedFields,
+  summarySeparator,
   type CheckReport,
   type PropertySummary,
   type RowSummary,
+  type TaskSummary,
 } from "#checker/reports/check.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { groupToMap } from "#traces/util/group.ts";
@@ -75,7 +78,18 @@ function cite(result: TaskResult, verdict: PropertySummary["verdict"]): Property
   if (basis !== undefined) summary.basis = basis.kind;
   // What a sample calls `states` is the number of its steps, which may visit a state many times.
   if (basis !== undefined && basis.kind !== "sample") summary.states = basis.states;
-  if (task !== undefined) summary.bounds = task.assumptions.summary;
+  if (task !== undefined) summary.bounds = listBounds(result, task).join(summarySeparator);
   if (verdict === "violated" && trace !== undefined) summary.counterexample = trace;
   return summary;
+}
+
+/** Lists the bounds of a result's task, and then the conditions that the screen puts beside the verdict. */
+function listBounds({ withoutCollisions, assumes }: TaskResult, task: TaskSummary): string[] {
+  const bounds = [...task.assumptions.brief];
+  if (task.kind === "anyState") bounds.push("once faults stop");
+  if (task.maxEntries !== undefined) bounds.push(`${task.maxEntries}-entry logs`);
+  if (task.assumptions.hasPowerLosses === false) bounds.push("no power losses");
+  if (withoutCollisions) bounds.push("the count applies only if no timeouts collide");
+  if (assumes !== undefined) bounds.push(`if ${assumes.assumption}, which was only tested`);
+  return bounds;
 }
