@@ -7,11 +7,8 @@ import { assertTraceUsesVariantModule, verifyTrace } from "#checker/replay/verif
 import { parseUserProperty } from "#checker/plan/options/user-files.ts";
 import { createOptionsValidator } from "#checker/plan/options/options-validator.ts";
 import { verifyAndExportTrace } from "./export-trace.ts";
-import {
-  toStateView,
-  type StateView,
-  type UserProperty,
-} from "#checker/core/properties/user-property.ts";
+import { toStateView, type StateView } from "#checker/core/properties/views.ts";
+import type { UserProperty } from "#checker/core/properties/user-property.ts";
 import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
 import { stringSchema, toVariant } from "./arguments.ts";

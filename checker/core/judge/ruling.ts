@@ -1,9 +1,15 @@
 /** Defines what the judge is given, and what it answers. */
 
-import type { Path } from "#model/cluster/path.ts";
+import type { ClusterStep, Path } from "#model/cluster/path.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
-import type { Trace } from "#traces/format/documents.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
+import type { Trace, TraceClaim } from "#traces/format/documents.ts";
+import type { ProgressProperty } from "#checker/core/properties/progress-properties.ts";
+import {
+  userLivenessViolationText,
+  type UserLivenessProperty,
+} from "#checker/core/properties/user-property.ts";
 
 /** A path from the initial state of a model. */
 export interface Execution {
@@ -12,6 +18,17 @@ export interface Execution {
   readonly cluster: ClusterTransitionSystem;
   readonly path: Path;
 }
+
+/** Returns the quorums that the execution's variant declares, if it has its own. */
+export const getQuorum = ({ setup }: Execution) => findDeclaredQuorum(setup.variant.rules);
+
+/** Returns a test for the steps that have any of these label bits. */
+export function hasLabel(bits: number): (step: ClusterStep) => boolean {
+  return ({ edgeLabels }) => (edgeLabels & bits) !== 0;
+}
+
+/** A property of infinite executions. It is null if it is a user's, whose file was not given. */
+export type LivenessProperty = ProgressProperty | UserLivenessProperty | null;
 
 export type Ruling = Confirmation | Rejection;
 
@@ -48,3 +65,8 @@ export interface Rejection {
 
 export const refute = (objection: string): Rejection => ({ outcome: "refuted", objection });
 export const doubt = (objection: string): Rejection => ({ outcome: "undecided", objection });
+
+export function confirmLiveness(claim: TraceClaim, property: LivenessProperty): Confirmation {
+  const reason = property?.kind === "progress" ? property.violation : userLivenessViolationText;
+  return { outcome: "confirmed", claim, reason, isViolation: true };
+}

@@ -10,11 +10,11 @@ import {
   withInvariantReductions,
   withoutStateSpaceReductions,
 } from "#checker/core/exhaustive/reductions.ts";
-import { recordSteps } from "#checker/core/exhaustive/traces/progress-trace.ts";
+import { recordSteps } from "#checker/core/exhaustive/traces/record-steps.ts";
 import { claimViolation } from "#checker/core/findings/finding.ts";
 import { selectProperties, type Method } from "#checker/core/findings/method.ts";
 import { findViolations } from "#checker/core/judge/invariants.ts";
-import { isCollision } from "#checker/core/judge/progress.ts";
+import { isCollision } from "#checker/core/judge/collisions.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import { Dice } from "#checker/methods/dice.ts";
 import { startPath, type ClusterStep } from "#model/cluster/path.ts";

@@ -3,7 +3,7 @@
 import { attempt, omit } from "es-toolkit";
 
 import type { Property } from "#checker/core/properties/properties.ts";
-import { mustRecover } from "#checker/core/properties/recovery.ts";
+import { mustRecover } from "#checker/core/properties/recovery-premise.ts";
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import * as faults from "#checker/plan/everyday-faults.ts";
 import { listInitialMembers } from "#checker/plan/options/ineffective-options.ts";

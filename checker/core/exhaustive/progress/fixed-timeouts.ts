@@ -10,6 +10,7 @@ import { sortBy, uniqBy } from "es-toolkit";
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import type { ClusterEnvironment, SharedEffect } from "#model/cluster/environment.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import type { Member } from "#model/cluster/member.ts";
 import { computeMaxElectionTimeout } from "#model/raft/election.ts";
 import { lastIndex } from "#model/raft/log.ts";
 
@@ -49,18 +50,12 @@ export function listTimeoutAssignments(
   return uniqBy(assignments, String);
 }
 
-/** The actions that are taken as soon as they are enabled. */
-const immediateKinds: readonly ClusterAction["kind"][] = [
-  "deliver",
-  "peersConnect",
-  "advance",
-  "reportSnapshot",
-];
-
 /**
- * Returns the restricted cluster. The original must draw its timeouts lazily.
+ * Returns the restricted cluster. The original must draw its timeouts lazily, so that each tick of a
+ * follower comes in two versions: one on which its timeout `fires`, and one on which it does not.
  *
- * @param timeouts - If it is null, they stay random, and only the order of steps is fixed.
+ * @param timeouts - One for each member, in ticks. If it is null, they stay random, and only the order
+ *   of steps is fixed.
  * @param hasFaults - Whether faults and client requests remain possible between rounds of ticks.
  */
 export function withFixedTimeouts(
@@ -70,26 +65,19 @@ export function withFixedTimeouts(
 ): ClusterTransitionSystem {
   return {
     ...cluster,
+
     transitions(processIndex, member) {
       const enabled = cluster.transitions(processIndex, member);
-      const fires =
-        timeouts !== null &&
-        member.node.electionElapsed + 1 >= timeouts[processIndex]! &&
-        enabled.transitions.some(({ action }) => "fires" in action && action.fires);
-      // The budget may refuse this campaign, and time must then pass without it.
-      const mayWait = enabled.transitions.some(
-        (each) => each.sharedEffect?.spends === "soloCampaigns",
-      );
-      const transitions = enabled.transitions.filter(({ action }) =>
-        "fires" in action
-          ? timeouts === null || action.fires === fires || (mayWait && !action.fires)
-          : hasFaults ||
-            ["missedTick", "notice"].includes(action.kind) ||
-            immediateKinds.includes(action.kind),
-      );
+      const ticks = selectTicks(member, enabled.transitions, timeouts?.[processIndex]);
+      const transitions = enabled.transitions.filter(({ action }) => {
+        if ("fires" in action) return action.fires ? ticks.mayFire : ticks.mayWait;
+        return hasFaults || faultFreeKinds.includes(action.kind);
+      });
+      // The search takes the `ample` transition, if there is one, and no other.
       const first = transitions.findIndex(({ kind }) => immediateKinds.includes(kind));
       return { transitions, ample: first === -1 ? null : first, refused: enabled.refused };
     },
+
     guard: (environment, effect) =>
       isInTurn(environment, effect)
         ? cluster.guard(environment, effect)
@@ -97,7 +85,46 @@ export function withFixedTimeouts(
   };
 }
 
+/** The actions that are taken as soon as they are enabled. */
+const immediateKinds: readonly ClusterAction["kind"][] = [
+  "deliver",
+  "peersConnect",
+  "advance",
+  "reportSnapshot",
+];
+
+/** The actions besides ticks that occur even without faults and requests. */
+const faultFreeKinds: readonly ClusterAction["kind"][] = [
+  ...immediateKinds,
+  "missedTick",
+  "notice",
+];
+
+type Transitions = ReturnType<ClusterTransitionSystem["transitions"]>["transitions"];
+
+/** Says which versions of a member's next tick agree with its fixed timeout. */
+function selectTicks(
+  { node }: Member,
+  enabled: Transitions,
+  timeout: number | undefined,
+): { mayFire: boolean; mayWait: boolean } {
+  if (timeout === undefined) return { mayFire: true, mayWait: true };
+
+  const canFire = enabled.some(({ action }) => "fires" in action && action.fires);
+  const isDue = canFire && node.electionElapsed + 1 >= timeout;
+  // The budget for an isolated member's campaigns may refuse this one. Time must then pass without it.
+  const mayBeRefused = enabled.some(({ sharedEffect }) => sharedEffect?.spends === "soloCampaigns");
+  return { mayFire: isDue, mayWait: !isDue || mayBeRefused };
+}
+
+/**
+ * Lets members tick in the order of their numbers, and faults occur only between two rounds of ticks.
+ * A member's clock is 1 if it has ticked in this round, 0 if it has yet to, and -1 if it is down.
+ */
 function isInTurn({ clocks }: ClusterEnvironment, effect: SharedEffect): boolean {
-  if (effect.clock === "ticks") return effect.processIndex === clocks.indexOf(0);
-  return effect.spends === null || clocks.every((ticks) => ticks <= 0);
+  const nextToTick = clocks.indexOf(0);
+  if (effect.clock === "ticks") return effect.processIndex === nextToTick;
+
+  const isFaultOrRequest = effect.spends !== null;
+  return !isFaultOrRequest || clocks.every((ticks) => ticks <= 0);
 }

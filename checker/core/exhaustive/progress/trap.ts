@@ -1,5 +1,10 @@
 /**
- * Decides by exhaustive search whether a state is a trap, and verifies traces to traps.
+ * Decides by exhaustive search whether a state is a trap.
+ *
+ * A *trap* is a state from which no execution without faults reaches some goal, such as committing a
+ * write (see properties/recovery.ts). For example, a leader that never ends a failed transfer refuses
+ * every write from then on. A random execution can only suggest that the cluster is stuck. This search
+ * tries every continuation, and any that reaches the goal is a *way out*.
  *
  * The search takes every order of ticks and deliveries and every timeout on the synchronous network,
  * with the goal's request at any member and time. Whatever leaves a doubt counts as a way out: a dead
@@ -10,38 +15,25 @@
 import { omit } from "es-toolkit";
 
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
-import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
 import { overrideSearchConfig } from "#model/cluster/config.ts";
 import type { WriteHistory, ClusterEnvironment } from "#model/cluster/environment.ts";
 import type { Member } from "#model/cluster/member.ts";
-import type { ClusterStep, StepLister } from "#model/cluster/path.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
-import { drawOpenTimeout, stopFaults, withoutFaults } from "#model/cluster/stop-faults.ts";
-import type { ClusterState } from "#model/cluster/system.ts";
-import { createCanonicalizer, withWriteRenumbered } from "#model/reductions/canonical.ts";
-import type { Trace } from "#traces/format/documents.ts";
-import type { RecordableClusterModel } from "#traces/format/record.ts";
-import { formatCountWithNoun } from "#traces/util/format.ts";
-import { searchBreadthFirst } from "#checker/core/explore/bfs.ts";
-import { Search } from "#checker/core/explore/search.ts";
-import type { InvariantProperty } from "#model/system/transition-system.ts";
-import { followWrite, anyWrite } from "#checker/core/properties/client-write.ts";
-import {
-  eventuallyRecovers,
-  isExcused,
-  type RecoveryGoal,
-} from "#checker/core/properties/recovery.ts";
-import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
-import { createUnreducedStateMachine } from "#checker/core/exhaustive/traces/concretize.ts";
-import { explainBoundsHit } from "#checker/core/exhaustive/incompleteness.ts";
+import { stopFaults, withoutFaults } from "#model/cluster/stop-faults.ts";
+import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
 import { lastIndex } from "#model/raft/log.ts";
 import type { QuorumRule } from "#model/raft/rules.ts";
-
-/** A search gives up beyond this cost. Most traps have a few hundred states. */
-const maxCost = 20_000;
-
-/** The cost of a member's state, whose steps must be computed, relative to that of a cluster's. */
-const localStateCost = 15;
+import { createCanonicalizer, withWriteRenumbered } from "#model/reductions/canonical.ts";
+import type { InvariantProperty } from "#model/system/transition-system.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { formatCountWithNoun } from "#traces/util/format.ts";
+import { explainBoundsHit } from "#checker/core/exhaustive/incompleteness.ts";
+import { searchBreadthFirst } from "#checker/core/explore/bfs.ts";
+import { Search } from "#checker/core/explore/search.ts";
+import { followWrite, anyWrite } from "#checker/core/properties/client-write.ts";
+import { eventuallyRecovers, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
+import { isExcused } from "#checker/core/properties/recovery-premise.ts";
+import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
 
 export interface TrapSearchResult {
   readonly outcome: "trap" | "wayOut" | "undecided";
@@ -50,25 +42,63 @@ export interface TrapSearchResult {
   readonly cost: number;
 }
 
-/** Searches for an execution that reaches the goal if faults stop in the state of `members`. */
+/** How a search treats terms and log indexes. Each choice merges fewer states than the one before. */
+type Numbering =
+  | "renumbered"
+  /** They are renumbered in a way that lets a module copy old terms, for example from its log. */
+  | "renumberedWithCopies"
+  /** They keep their values. The graph is then finite only if no term grows in the trap. */
+  | "exact";
+
+/** Asks a search to begin again, because its numbering has turned out to be unsound. */
+interface Retry {
+  readonly outcome: "retry";
+  readonly numbering: Numbering;
+}
+
+/**
+ * Searches for an execution that reaches the goal if faults stop in the state of `members`.
+ *
+ * @param faulty - The model in which that state was reached.
+ * @param numbering - The one to try first.
+ */
 export function searchWayOut(
   faulty: Pick<ModelSetup, "variant" | "scenario">,
   members: readonly Member[],
   goal: RecoveryGoal,
-  termNormalization = true,
-  copiesTerms = false,
+  numbering: Numbering = "renumbered",
 ): TrapSearchResult {
   const setup = withoutFaults(faulty, goal.budgets ?? {});
+  const system = createSystem(setup, members, goal, numbering);
+
+  let result: TrapSearchResult | Retry;
+  try {
+    result = explore(system, goal, findDeclaredQuorum(setup.variant.rules));
+  } catch (error) {
+    if (!(error instanceof TermNormalizationError)) throw error;
+    result = { outcome: "retry", numbering: system.copiesTerms ? "exact" : "renumberedWithCopies" };
+  }
+  return result.outcome === "retry"
+    ? searchWayOut(faulty, members, goal, result.numbering)
+    : result;
+}
+
+/** Returns the synchronous model that begins with these members, and allows only the goal's request. */
+function createSystem(
+  setup: ModelSetup,
+  members: readonly Member[],
+  goal: RecoveryGoal,
+  numbering: Numbering,
+) {
+  const termNormalization = numbering !== "exact";
   const searchConfig = overrideSearchConfig(setup.searchConfig, {
     termNormalization,
     abstraction: "progress",
   });
-  // The model would start a member that has applied nothing, because it takes it for a new one.
-  const started = members.map((member) =>
-    member.up ? member : { ...member, node: omit(member.node, ["applied"]) },
-  );
-  const initial = stopFaults(started, setup);
+  const copiesTerms = numbering === "renumberedWithCopies";
   const cluster = createUnreducedCluster({ ...setup, searchConfig, copiesTerms });
+
+  const initial = stopFaults(members.map(keepDown), setup);
   const canonical = createCanonicalizer(members.length, {
     normalizesTerms: termNormalization,
     classes: [],
@@ -79,47 +109,81 @@ export function searchWayOut(
     copiesTerms: cluster.copiesTerms,
     hasClients: initial.shared.clients !== undefined,
   });
-  const writes = goal.request === "propose";
-  const system = {
-    ...(writes ? followWrite(cluster) : cluster),
+
+  const followsWrite = goal.request === "propose";
+  return {
+    ...(followsWrite ? followWrite(cluster) : cluster),
     initial: [initial],
-    canonical: writes ? withWriteRenumbered(canonical) : canonical,
-    observe: (_: number, member: Member) => withoutTimersAndInbox(member),
+    canonical: followsWrite ? withWriteRenumbered(canonical) : canonical,
+    observe: (_processIndex: number, member: Member) => withoutTimersAndInbox(member),
     observeShared: ({ write = anyWrite }: ClusterEnvironment) => write,
   };
-  try {
-    const search = new Search(system, {
-      properties: [
-        staysTrapped(goal, findDeclaredQuorum(setup.variant.rules)),
-        ...(goal.chasesLog ? [leaderIsIdle] : []),
-      ],
-    });
-    const batches = searchBreadthFirst(search);
-    let cost = 0;
-    while (!batches.next().done && search.violations[0] === null && cost <= maxCost)
-      cost = search.states + localStateCost * search.components.count;
-    const { states, expanded, violations } = search;
-    if (violations[0] !== null) return { outcome: "wayOut", states, cost };
-    if (goal.chasesLog && violations[1] !== null) return { outcome: "undecided", states, cost };
-    const boundHits = search.system.boundHits.read();
-    const isComplete = expanded === states && explainBoundsHit({ boundHits }).length === 0;
-    if (!boundHits["largeGap"]) return { outcome: isComplete ? "trap" : "undecided", states, cost };
-  } catch (error) {
-    if (!(error instanceof TermNormalizationError)) throw error;
-    if (!cluster.copiesTerms) return searchWayOut(faulty, members, goal, true, true);
-  }
-  // Normalization is unsound here. The graph is finite without it, unless terms grow in the trap.
-  return searchWayOut(faulty, members, goal, false);
 }
 
+/** The model takes a member that is down and has applied nothing for a new one, and would start it. */
+const keepDown = (member: Member): Member =>
+  member.up ? member : { ...member, node: omit(member.node, ["applied"]) };
+
+/** No goal reads these fields. Without them, the explorer evaluates a goal once for many states. */
 const withoutTimersAndInbox = (member: Member): Member => ({
   ...member,
   node: { ...member.node, electionElapsed: 0, timeout: 0, timeoutOpen: false },
   inbox: [],
 });
 
-/** If this is violated, members may commit every entry without ever having committed the whole log. */
-const leaderIsIdle: InvariantProperty<Member, WriteHistory> = {
+/** A search gives up beyond this cost. Most traps have a few hundred states. */
+const maxCost = 20_000;
+
+/** The cost of a member's state, whose steps must be computed, relative to that of a cluster's. */
+const localStateCost = 15;
+
+/** The explorer looks only for violations of invariants, so a way out is stated as one. */
+function explore(
+  system: ReturnType<typeof createSystem>,
+  goal: RecoveryGoal,
+  quorum: QuorumRule | undefined,
+): TrapSearchResult | Retry {
+  const staysTrapped = defineStaysTrapped(goal, quorum);
+  const properties = goal.chasesLog ? [staysTrapped, leaderIsIdle] : [staysTrapped];
+  const search = new Search(system, { properties });
+  const isViolated = (invariant: TrapInvariant): boolean =>
+    search.violations.some((violation, i) => violation !== null && properties[i] === invariant);
+
+  const batches = searchBreadthFirst(search);
+  let cost = 0;
+  while (!batches.next().done && !isViolated(staysTrapped) && cost <= maxCost)
+    cost = search.states + localStateCost * search.components.count;
+
+  const { states, expanded } = search;
+  if (isViolated(staysTrapped)) return { outcome: "wayOut", states, cost };
+  if (isViolated(leaderIsIdle)) return { outcome: "undecided", states, cost };
+
+  // Renumbering forgets the length of a large gap, so a follower that is catching up could seem stuck.
+  const boundHits = search.system.boundHits.read();
+  if (boundHits["largeGap"]) return { outcome: "retry", numbering: "exact" };
+
+  const isComplete = expanded === states && explainBoundsHit({ boundHits }).length === 0;
+  return { outcome: isComplete ? "trap" : "undecided", states, cost };
+}
+
+type TrapInvariant = InvariantProperty<Member, WriteHistory>;
+
+const defineStaysTrapped = (goal: RecoveryGoal, quorum: QuorumRule | undefined): TrapInvariant => ({
+  ...eventuallyRecovers,
+  source: goal.name,
+  checkState: ({ localStates, shared }) =>
+    goal.isMet?.(localStates, quorum, shared) === true || isExcused(localStates, quorum)
+      ? goal.task
+      : null,
+  checkTransition: (before, after) => (goal.isServed?.(before, after) ? goal.task : null),
+  relevant: () => true,
+});
+
+/**
+ * If a leader keeps appending entries of its own, its followers may commit every one of them, and yet
+ * never have committed its whole log. That would look like a trap for a goal that `chasesLog`.
+ */
+const leaderIsIdle: TrapInvariant = {
   ...eventuallyRecovers,
   source: "idle leader",
   checkState: null,
@@ -130,21 +194,6 @@ const leaderIsIdle: InvariantProperty<Member, WriteHistory> = {
   },
   relevant: () => true,
 };
-
-/** Returns the invariant that a way out violates. */
-const staysTrapped = (
-  goal: RecoveryGoal,
-  quorum: QuorumRule | undefined,
-): InvariantProperty<Member, WriteHistory> => ({
-  ...eventuallyRecovers,
-  source: goal.name,
-  checkState: ({ localStates, shared }) =>
-    goal.isMet?.(localStates, quorum, shared) === true || isExcused(localStates, quorum)
-      ? goal.task
-      : null,
-  checkTransition: (before, after) => (goal.isServed?.(before, after) ? goal.task : null),
-  relevant: () => true,
-});
 
 /**
  * Returns the claim of a trace and its wording, or null unless the search has shown a trap.
@@ -163,47 +212,4 @@ export function describeTrap(
       `after faults stop with a majority connected, the cluster can never ${goal.task} ` +
       `(exhaustive search, ${formatCountWithNoun(states, "state")})`,
   };
-}
-
-/**
- * Extends a model with the step "stopFaults", and with the synchronous model after that step.
- *
- * @param timeouts - The members' election timeouts at that step. A trap can depend on them, because a
- *   pre-candidate does not draw a new one.
- */
-export function withStopOfFaults(
-  machine: RecordableClusterModel,
-  faulty: Pick<ModelSetup, "variant" | "scenario">,
-  goal: RecoveryGoal,
-  timeouts: readonly number[],
-): RecordableClusterModel {
-  const setup = withoutFaults(faulty, goal.budgets ?? {});
-  const synchronous = createUnreducedStateMachine(createUnreducedCluster(setup));
-  const statesAfterStop = new WeakSet<ClusterState>();
-  function stop(before: ClusterState): ClusterStep {
-    const members = before.localStates.map((member, i) =>
-      drawOpenTimeout(member, Math.trunc(timeouts[i]!) || 0, setup.scenario.electionTick),
-    );
-    // Every step belongs to a member, so this one is attributed to the first that is running.
-    const member = (members.find(({ up }) => up) ?? members[0]!).node.id;
-    const drawn = members.map(({ node }) => node.timeout);
-    const action = { kind: "stopFaults", member, timeouts: drawn } as const;
-    return {
-      action,
-      events: [],
-      sent: [],
-      edgeLabels: 0,
-      before,
-      after: stopFaults(members, setup),
-    };
-  }
-  const successors: StepLister = (state, member) => {
-    const isAfterStop = statesAfterStop.has(state);
-    const steps = isAfterStop
-      ? synchronous.successors(state, member)
-      : [stop(state)].filter(({ action }) => member === undefined || action.member === member);
-    for (const { after } of steps) statesAfterStop.add(after);
-    return isAfterStop ? steps : [...steps, ...machine.successors(state, member)];
-  };
-  return { ...machine, successors };
 }

@@ -1,5 +1,5 @@
 /**
- * A search may run with other settings than its task has: a stricter network, a bound on campaigns,
+ * A search may run with other settings than its task has: a network without delays, a bound on campaigns,
  * one more write, or unfair timeouts for a variant that lacks randomness. Its trace keeps the settings
  * of the task too, so that the same task can be put to another variant.
  */

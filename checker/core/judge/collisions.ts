@@ -1,0 +1,78 @@
+/**
+ * Judges whether a cycle depends on timeouts that collide again and again.
+ *
+ * If messages take time, a member can time out during another's election, and so split the vote. That is
+ * a *collision* (see model/cluster/collisions.ts). A search that picks the timeouts can repeat it forever,
+ * but random timeouts would not. So such a cycle is no livelock, unless nothing in it is left to chance,
+ * as when all members always wait equally long.
+ */
+
+import { isEqual, omit } from "es-toolkit";
+
+import type { ClusterAction } from "#model/cluster/actions.ts";
+import { expireTogether } from "#model/cluster/collisions.ts";
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import { nodeStateKey } from "#model/cluster/member.ts";
+import type { ClusterStep } from "#model/cluster/path.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { isMessageType } from "#model/raft/message.ts";
+import { hasElectionInFlight } from "./election.ts";
+import { doubt, hasLabel, refute, type Execution, type Rejection } from "./ruling.ts";
+
+/** Returns an objection if random timeouts would, or might, end a cycle that repeats these steps. */
+export function objectToCollisions(
+  { cluster }: Execution,
+  steps: readonly ClusterStep[],
+): Rejection | null {
+  const suspects = steps.filter((step) => mayBeCollision(step, cluster));
+  if (suspects.length === 0) return null;
+  if (!steps.some((step) => isLeftToChance(step, cluster))) return null;
+
+  return suspects.some((step) => isCollision(step, cluster))
+    ? refute("the cycle needs endless collisions of timeouts, which the trace assumes to stop")
+    : doubt("random timeouts may end the cycle, if the module's own messages in it are a poll");
+}
+
+const isTimeout = hasLabel(edgeLabelFlags.timeout);
+
+export const isCollision = (step: ClusterStep, { steps }: ClusterTransitionSystem): boolean =>
+  isTimeout(step) && hasElectionInFlight(step.before.localStates, steps);
+
+/**
+ * Like {@link isCollision}, but allows for a module that holds its elections in ways of its own:
+ *
+ * - It may ask the others for their support on a tick that the model does not label as a timeout.
+ * - It may count their answers in `own` instead of `votes`.
+ *
+ * A harmless ping looks just the same, so such a step can only raise a doubt.
+ */
+function mayBeCollision(step: ClusterStep, { steps }: ClusterTransitionSystem): boolean {
+  const members = step.before.localStates;
+  const { role } = members[step.action.member - 1]!.node;
+  const sendsOwnMessage = step.sent.some(({ type }) => !isMessageType(type));
+  const mayAskForSupport = step.action.kind === "tick" && role !== "leader" && sendsOwnMessage;
+  if (!isTimeout(step) && !mayAskForSupport) return false;
+
+  const mayCountAnswers = hasElectionInFlight(members, steps, ({ own, votes }) => [own, votes]);
+  return mayCountAnswers || hasElectionInFlight(members, steps);
+}
+
+/** Tests whether another random timeout would have changed a step in a way that others could notice. */
+function isLeftToChance(
+  { action, before }: ClusterStep,
+  cluster: ClusterTransitionSystem,
+): boolean {
+  const member = before.localStates[action.member - 1]!;
+  if (member.isolated) return false;
+
+  const outcomes = cluster
+    .transitions(action.member - 1, member)
+    .transitions.filter((other) => isEqual(withoutChance(other.action), withoutChance(action)))
+    .map(({ localState }) => localState.node);
+  // A module may override the timeouts that were drawn, so that they differ but have no effect.
+  return new Set(outcomes.map(nodeStateKey)).size > 1 && !expireTogether(outcomes, cluster.steps);
+}
+
+/** Removes the fields of an action that say whether its timeout expires, and which new ones are drawn. */
+const withoutChance = (action: ClusterAction) =>
+  omit({ fires: null, draws: null, ...action }, ["fires", "draws"]);

@@ -1,0 +1,172 @@
+/**
+ * Judges claims that an execution has led into a dead end:
+ *
+ * - A *deadlock*: time cannot pass any more, for example because every member is down.
+ * - No stable leader can be reached any more.
+ * - A *trap*: faults have stopped, and the cluster can never reach a goal, such as committing a write.
+ *
+ * One execution cannot show what never happens, so the judge visits the concrete states that can follow
+ * (dead-end.ts). If terms grow, there are infinitely many. The judge then tries a few hundred, and confirms
+ * the claim under a premise that only a search with reductions can show (see `Premise`).
+ */
+
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import type { ClusterStep } from "#model/cluster/path.ts";
+import { withoutFaults } from "#model/cluster/stop-faults.ts";
+import type { ClusterState } from "#model/cluster/system.ts";
+import type { TraceClaim } from "#traces/format/documents.ts";
+import { followWrite } from "#checker/core/properties/client-write.ts";
+import { hasLeaderWithQuorum } from "#checker/core/properties/leaders.ts";
+import { timeDeadlockText } from "#checker/core/properties/progress-properties.ts";
+import { isGoalProperty, submitsWrite } from "#checker/core/properties/properties.ts";
+import { isExcused } from "#checker/core/properties/recovery-premise.ts";
+import { isGoalOwed, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
+import { createConcreteCluster } from "./concrete-cluster.ts";
+import { exploreDeadEnd } from "./dead-end.ts";
+import { confirmPendingWrite, findPendingWrite } from "./pending-write.ts";
+import {
+  confirmLiveness,
+  doubt,
+  getQuorum,
+  hasLabel,
+  refute,
+  type Execution,
+  type LivenessProperty,
+  type Rejection,
+  type Ruling,
+} from "./ruling.ts";
+
+/** If time has stopped, the states that follow should be finite, and the judge tries to visit them all. */
+const maxStatesWithoutTime = 200_000;
+
+/** If time passes, they may be endless, so it visits only a few. */
+const maxStatesWithTime = 500;
+
+/**
+ * Judges an execution after which time cannot pass. That violates liveness only if every member is down,
+ * because no member has to restart. Otherwise it shows only that the model has stopped.
+ */
+export function judgeDeadlock(
+  execution: Execution,
+  { kind, property: name }: TraceClaim,
+  property: LivenessProperty,
+): Ruling {
+  const { setup, path } = execution;
+  const claim = { kind, property: name };
+  if (property?.kind === "progress" && property.expectation === "alwaysReachable")
+    return judgeUnreachableLeader(execution, claim, property);
+
+  const areAllDown = path.state.localStates.every(({ up }) => !up);
+  const violation = areAllDown ? confirmFinalState(execution, claim, property) : null;
+  if (violation !== null) return violation;
+
+  const found = exploreDeadEnd(createConcreteCluster(setup), path.state, {
+    excludedLabels: edgeLabelFlags.fault,
+    isWayOut: hasLabel(edgeLabelFlags.time),
+    maxStates: maxStatesWithoutTime,
+  });
+  switch (found.outcome) {
+    case "wayOut":
+      return refute("time can pass, so there is no deadlock");
+    case "bounded":
+      return refute(
+        `the search ended at the limit ${found.bound}, so what follows is undecided; raise that limit`,
+      );
+    case "open":
+      return doubtLargeDeadEnd();
+    case "closed":
+      return { outcome: "confirmed", claim, reason: timeDeadlockText, isViolation: false };
+  }
+}
+
+/** Returns the violation that it is to stay in the last state forever, or null if that is none. */
+function confirmFinalState(
+  execution: Execution,
+  claim: TraceClaim,
+  property: LivenessProperty,
+): Ruling | null {
+  if (property === null || missesGoal(execution, property)) return confirmLiveness(claim, property);
+  if (!submitsWrite(property)) return null;
+  const write = findPendingWrite(execution, execution.path.steps.slice(-1));
+  return write === undefined ? null : confirmPendingWrite(execution, claim, write);
+}
+
+function missesGoal(
+  { cluster, path }: Execution,
+  property: NonNullable<LivenessProperty>,
+): boolean {
+  if (property.kind === "eventually") return !property.createGoal(cluster)(path.state);
+  return isGoalProperty(property) && !property.goal(path.state.localStates);
+}
+
+/** Judges the claim that no stable leader can be reached from the end of a lasso or a deadlock. */
+export function judgeUnreachableLeader(
+  execution: Execution,
+  claim: TraceClaim,
+  property: LivenessProperty,
+): Ruling {
+  const { setup, path } = execution;
+  const isLasso = claim.kind === "lasso";
+  const quorum = getQuorum(execution);
+  const hasLeader = ({ localStates }: ClusterState) => hasLeaderWithQuorum(localStates, quorum);
+
+  // A leader is no way out, because it may be unstable. So we only note it, and go on.
+  let meetsLeader = hasLeader(path.state);
+  function noteLeader({ after }: ClusterStep): boolean {
+    meetsLeader ||= hasLeader(after);
+    return false;
+  }
+  const found = exploreDeadEnd(createConcreteCluster(setup), path.state, {
+    excludedLabels: edgeLabelFlags.fault,
+    isWayOut: noteLeader,
+    maxStates: isLasso ? maxStatesWithTime : maxStatesWithoutTime,
+  });
+
+  if (found.outcome === "bounded") return refuteAtBound(found.bound, isLasso ? "trap" : "deadlock");
+  if (found.outcome === "open" && !isLasso) return doubtLargeDeadEnd();
+  const confirmation = confirmLiveness(claim, property);
+  if (found.outcome === "closed" && !meetsLeader) return confirmation;
+  return { ...confirmation, premise: "leaderIsUnreachable" };
+}
+
+/** Judges the claim that a goal cannot be reached once faults have stopped. */
+export function judgeTrap(execution: Execution, name: string, goal: RecoveryGoal): Ruling {
+  const { setup, path } = execution;
+  const step = path.steps.findIndex(({ action }) => action.kind === "stopFaults");
+  if (step === -1) return refute("faults never stop");
+  const { after: start } = path.steps[step]!;
+
+  const quorum = getQuorum(execution);
+  const owesNothing = ({ localStates, shared }: ClusterState): boolean =>
+    goal.isMet?.(localStates, quorum, shared.write) === true || isExcused(localStates, quorum);
+  const servesRequest = ({ before, after }: ClusterStep): boolean =>
+    after.localStates.some((member, i) => goal.isServed?.(before.localStates[i]!, member));
+  const noTrap = refute(
+    `the state in which faults stop is not shown to be a trap for "${goal.name}"`,
+  );
+  if (!isGoalOwed(goal, start.localStates, quorum) || owesNothing(start)) return noTrap;
+
+  const cluster = createConcreteCluster(withoutFaults(setup, goal.budgets ?? {}));
+  const found = exploreDeadEnd(goal.request === "propose" ? followWrite(cluster) : cluster, start, {
+    excludedLabels: edgeLabelFlags.repair,
+    isWayOut: (each) => owesNothing(each.after) || servesRequest(each),
+    maxStates: maxStatesWithTime,
+  });
+  if (found.outcome === "wayOut") return noTrap;
+  if (found.outcome === "bounded") return refuteAtBound(found.bound, "trap");
+
+  const confirmation = {
+    outcome: "confirmed",
+    claim: { kind: "trap", property: name, step, goal: goal.name },
+    reason: `after faults stop with a majority connected, the cluster can never ${goal.task}`,
+    isViolation: true,
+  } as const;
+  if (found.outcome === "closed") return confirmation;
+  return { ...confirmation, premise: "goalIsUnreachable" };
+}
+
+const refuteAtBound = (bound: string, deadEnd: "deadlock" | "trap"): Rejection =>
+  refute(`the limit ${bound} disables the steps that follow, so there is no ${deadEnd}`);
+
+const doubtLargeDeadEnd = (): Rejection =>
+  doubt(`more than ${maxStatesWithoutTime.toLocaleString("en")} states can follow its steps`);

@@ -1,0 +1,188 @@
+/**
+ * Judges the claim that an execution violates a progress property by going on forever.
+ *
+ * Such a trace is a *lasso*: a path, and then a cycle, of which it shows two iterations. For example, a
+ * stale member deposes the leader, another member wins, and the stale one deposes that leader too. The
+ * claim stands if the answer to three questions is yes:
+ *
+ * 1. Would repeating the cycle violate the property? For liveness, the cycle must also be *fair*: time
+ *    passes on it, and no fault occurs.
+ * 2. Can it be repeated forever, although its terms grow? (cycle.ts)
+ * 3. Can it do without endless bad luck with the random timeouts? (collisions.ts)
+ */
+
+import { assumesFairTimeouts } from "#model/cluster/collisions.ts";
+import {
+  edgeLabelFlags,
+  faultOrRepairLabels,
+  leaderChangeLabels,
+} from "#model/cluster/edge-labels.ts";
+import type { Member } from "#model/cluster/member.ts";
+import type { Path } from "#model/cluster/path.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import type { QuorumRule } from "#model/raft/rules.ts";
+import type { TraceClaim } from "#traces/format/documents.ts";
+import { repeatCycle } from "#checker/core/properties/growing-cycle.ts";
+import {
+  hasLeaderWithQuorum,
+  listMembersLinkedToLeader,
+} from "#checker/core/properties/leaders.ts";
+import type { ProgressProperty } from "#checker/core/properties/progress-properties.ts";
+import { dependsOnFairTimeouts, submitsWrite } from "#checker/core/properties/properties.ts";
+import type { UserLivenessProperty } from "#checker/core/properties/user-property.ts";
+import { objectToCollisions } from "./collisions.ts";
+import { repeatForever, type Iteration, type Repetition } from "./cycle.ts";
+import { judgeUnreachableLeader } from "./dead-end-claims.ts";
+import { confirmPendingWrite, findPendingWrite } from "./pending-write.ts";
+import {
+  confirmLiveness,
+  doubt,
+  getQuorum,
+  hasLabel,
+  refute,
+  type Execution,
+  type LivenessProperty,
+  type Ruling,
+} from "./ruling.ts";
+
+/** What an iteration shows about a property, if it is repeated forever. */
+type Evidence =
+  | "nothing"
+  | "violation"
+  /** Time passes under one leader. That is time without a stable leader only if it can be deposed. */
+  | "timeUnderOneLeader"
+  /** A client's write stays pending. What is owed to it depends on when it was submitted. */
+  | "pendingWrite"
+  /** The cycle is fair. The property is violated if no stable leader can be reached from it. */
+  | "fairCycle";
+
+/** Judges an execution that ends with two iterations of a cycle. */
+export function judgeLasso(
+  execution: Execution,
+  { kind, property: name, cycle }: TraceClaim,
+  property: LivenessProperty,
+): Ruling {
+  const { start, end } = cycle!;
+  const first = execution.path.steps.slice(start, end);
+  const second = execution.path.steps.slice(end);
+
+  const evidence = examineIteration(execution, second, property);
+  if (evidence === "nothing") return refute(`the cycle does not violate ${name}`);
+
+  const repetition = repeatOnce(execution, first, second);
+  if (repetition.outcome !== "endless") {
+    const times = `${repetition.iterations.toLocaleString("en")} times`;
+    return repetition.outcome === "ends"
+      ? refute(`the cycle cannot be repeated more than ${times}`)
+      : doubt(`the cycle was repeated ${times}, which does not show that it is endless`);
+  }
+  if (repetition.later.some((steps) => examineIteration(execution, steps, property) !== evidence))
+    return refute(`later iterations of the cycle do not violate ${name}`);
+
+  if (assumesThatCollisionsStop(execution, property)) {
+    const objection = objectToCollisions(execution, [second, ...repetition.later].flat());
+    if (objection !== null) return objection;
+  }
+
+  const claim = { kind, property: name, cycle: { start, end } };
+  switch (evidence) {
+    case "violation":
+      return confirmLiveness(claim, property);
+    case "timeUnderOneLeader":
+      return { ...confirmLiveness(claim, property), premise: "leaderIsUnstable" };
+    case "pendingWrite":
+      return confirmPendingWrite(execution, claim, findPendingWrite(execution, second)!);
+    case "fairCycle":
+      return judgeUnreachableLeader(execution, claim, property);
+  }
+}
+
+const assumesThatCollisionsStop = ({ setup }: Execution, property: LivenessProperty): boolean =>
+  assumesFairTimeouts(setup.searchConfig.network) &&
+  (property === null || dependsOnFairTimeouts(property));
+
+const getRepetitionsOfPath = memoizeByObject<Path, Record<string, Repetition>>(() => ({}));
+
+/** Caches {@link repeatForever}, because several properties are often judged on one cycle of one path. */
+function repeatOnce({ setup, path }: Execution, first: Iteration, second: Iteration): Repetition {
+  const known = getRepetitionsOfPath(path);
+  return (known[`${first.length} ${second.length}`] ??= repeatForever(setup, [first, second]));
+}
+
+function examineIteration(
+  execution: Execution,
+  steps: Iteration,
+  property: LivenessProperty,
+): Evidence {
+  // A count is stated for every execution, so its cycle need not be fair.
+  if (property?.kind === "progress" && property.expectation === "boundedCount")
+    return violatesIf(steps.some(hasLabel(property.label)));
+
+  const isFair =
+    steps.some(hasLabel(edgeLabelFlags.time)) && !steps.some(hasLabel(faultOrRepairLabels));
+  if (!isFair) return "nothing";
+
+  // Without the file of a user's property, fairness is all that can be judged.
+  if (property === null) return "violation";
+  if (property.kind === "eventually") return violatesIf(staysFalse(execution, steps, property));
+  return examineFairIteration(execution, steps, property);
+}
+
+const violatesIf = (condition: boolean): Evidence => (condition ? "violation" : "nothing");
+
+/** A user's condition may read terms, so it must also stay false as they grow. */
+function staysFalse(
+  { cluster, path }: Execution,
+  steps: Iteration,
+  property: UserLivenessProperty,
+): boolean {
+  const isGoal = property.createGoal(cluster);
+  if (steps.some(({ after }) => isGoal(after))) return false;
+  const twoIterations = path.states.slice(-2 * steps.length - 1);
+  return repeatCycle(property, twoIterations, cluster) !== "unconfirmed";
+}
+
+function examineFairIteration(
+  execution: Execution,
+  steps: Iteration,
+  property: Exclude<ProgressProperty, { expectation: "boundedCount" }>,
+): Evidence {
+  const quorum = getQuorum(execution);
+  const states = steps.map(({ after }) => after.localStates);
+  const changesLeader = steps.some(hasLabel(leaderChangeLabels));
+
+  switch (property.expectation) {
+    case "eventuallyAlways":
+      return violatesIf(changesLeader || states.some((members) => !property.goal(members, quorum)));
+
+    case "alwaysEventually": {
+      const reachesGoal = states.some((members) => property.goal(members, quorum));
+      if (!reachesGoal && !keepsUp(steps, property.getPosition, quorum)) return "violation";
+      const write = submitsWrite(property) ? findPendingWrite(execution, steps) : undefined;
+      return write === undefined ? "nothing" : "pendingWrite";
+    }
+
+    case "boundedTime": {
+      const alwaysHasLeader = states.every((members) => hasLeaderWithQuorum(members, quorum));
+      return alwaysHasLeader && !changesLeader ? "timeUnderOneLeader" : "violation";
+    }
+
+    case "alwaysReachable":
+      return "fairCycle";
+  }
+}
+
+/**
+ * Tests whether there is a leader, and all of its members advance in an iteration. If a leader keeps
+ * appending entries, its followers may never have its whole log, although each entry reaches them.
+ */
+function keepsUp(
+  steps: Iteration,
+  getPosition: ((member: Member) => number) | undefined,
+  quorum: QuorumRule | undefined,
+): boolean {
+  const before = steps[0]!.before.localStates;
+  const linked = listMembersLinkedToLeader(steps.at(-1)!.after.localStates, quorum);
+  if (getPosition === undefined || linked.length === 0) return false;
+  return linked.every((member) => getPosition(member) > getPosition(before[member.node.id - 1]!));
+}

@@ -1,0 +1,78 @@
+/**
+ * Shows a member to a user's property without converting all of its state.
+ *
+ * A random search sees most states once, and a whole view (views.ts) costs far more than a step. But a
+ * property typically reads two or three fields, such as `role` and `term`. A lazy view answers those
+ * straight from the node, and builds the whole view only for a field that needs it.
+ *
+ * Both must give the same answer for every field, which lazy-view.test.ts checks.
+ */
+
+import type { Member } from "#model/cluster/member.ts";
+import { getVariantModuleTransitions } from "#model/cluster/variant-modules.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { nameMembers } from "#traces/format/member-names.ts";
+import { freeze } from "#traces/util/freeze.ts";
+import { lastEntryIndexOfLog } from "./invariants.ts";
+import { toStrictView } from "./strict-view.ts";
+import { hiddenFields, toStrictMemberView, type MemberView, type ViewedCluster } from "./views.ts";
+
+/**
+ * Returns a strict view that converts each field when it is read.
+ *
+ * @param getMember - Returns the node's member. It is called at most once.
+ */
+export function viewLazily(
+  node: NodeState,
+  up: boolean,
+  getMember: () => Member,
+  cluster: ViewedCluster,
+): MemberView {
+  const { members, rules } = cluster;
+  let whole: MemberView | undefined;
+  const getWhole = () => (whole ??= toStrictMemberView(getMember(), cluster));
+
+  function readField(_target: MemberView, field: string): unknown {
+    switch (field) {
+      case "name":
+        return members[node.id - 1]!.name;
+      case "up":
+        return up;
+      case "role":
+      case "term":
+      case "commit":
+        return node[field];
+      case "index":
+        return lastEntryIndexOfLog(node.log);
+      case "own":
+        return freeze(node.own ?? getVariantModuleTransitions(rules)?.own);
+      default:
+        if (!isCopiedFromNode(field, node)) return Reflect.get(getWhole(), field);
+        return convertField(node, field, cluster);
+    }
+  }
+
+  return new Proxy({} as MemberView, {
+    get: readField,
+    set: () => false,
+    has: (_target, field) => field in getWhole(),
+    ownKeys: () => Reflect.ownKeys(getWhole()),
+    getOwnPropertyDescriptor: () => ({ enumerable: true, configurable: true }),
+  });
+}
+
+/** The fields of a node that a view omits or rearranges. */
+const indirectFields: readonly string[] = ["id", "progress", ...hiddenFields];
+
+const isCopiedFromNode = (field: string, node: NodeState): field is keyof NodeState =>
+  Object.hasOwn(node, field) && !indirectFields.includes(field);
+
+/** Converts one field of a node. Its name tells `nameMembers` whether it holds a member's ID. */
+function convertField(
+  node: NodeState,
+  field: keyof NodeState,
+  { members }: ViewedCluster,
+): unknown {
+  const named = nameMembers<object>({ [field]: node[field] }, members);
+  return freeze(toStrictView<unknown>(Reflect.get(named, field), field));
+}

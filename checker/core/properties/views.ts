@@ -1,0 +1,153 @@
+/**
+ * Defines the read-only views of a state that a user's property receives.
+ *
+ * The model's own state is made for searching: it calls members 1, 2 and 3, and holds timeouts that are
+ * not yet drawn. A view has the form of a state in a trace, so a property can ask whether
+ * `member.lead === "mn-1"`. It comes in three forms, all of which are derived from {@link toMemberView}:
+ *
+ * - A *plain* view is frozen data. Scripts get these.
+ * - A *strict* view also throws if a property reads a field that does not exist (strict-view.ts). A check
+ *   uses these, so that a misspelled field cannot make a property hold.
+ * - A *lazy* view is a strict one that converts each field on demand (lazy-view.ts), for random searches.
+ */
+
+import { omit } from "es-toolkit";
+
+import type {
+  ClusterEnvironment,
+  ObservableEnvironmentState,
+  RemainingBudget,
+} from "#model/cluster/environment.ts";
+import type { Member, ObservableMemberState } from "#model/cluster/member.ts";
+import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { getVariantModuleTransitions } from "#model/cluster/variant-modules.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import type { GlobalState } from "#model/system/transition-system.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import type { TraceMemberState, TraceMessage } from "#traces/format/model-schema.ts";
+import { toTraceMemberState, toTraceMessage } from "#traces/format/record.ts";
+import { freeze } from "#traces/util/freeze.ts";
+import { rejectUnknownFields, toStrictView } from "./strict-view.ts";
+
+/** A frozen view of a state, in which members are identified by name. */
+export interface StateView {
+  /** The members, sorted by member number. */
+  readonly members: readonly MemberView[];
+  readonly environment: EnvironmentView;
+}
+
+/**
+ * The fields that are hidden from properties. The model chooses each randomized election timeout
+ * lazily, so these fields may hold a lower bound rather than the actual timeout.
+ */
+export const hiddenFields = ["timeout", "timeoutOpen"] as const;
+type HiddenField = (typeof hiddenFields)[number];
+
+/**
+ * The state of one member. A field that refers to a member holds that member's name, or null if
+ * there is none. Times are in ticks.
+ */
+export interface MemberView extends Omit<TraceMemberState, HiddenField | "inbox"> {
+  readonly name: string;
+  /**
+   * The messages in flight to this member, sorted by sender and, on a FIFO network, by send order.
+   */
+  readonly inbox: readonly TraceMessage[];
+}
+
+/** The part of a state that does not belong to any member. */
+export interface EnvironmentView {
+  /** The remaining fault budgets. */
+  readonly remainingBudget: RemainingBudget;
+}
+
+/** The cluster that a view shows. */
+export type ViewedCluster = Pick<Trace, "members" | "rules">;
+
+// Plain views
+
+export const toStateView = (
+  { localStates, shared }: ClusterState,
+  cluster: ViewedCluster,
+): StateView => ({
+  members: localStates.map(getMemberViewer(cluster)),
+  environment: toEnvironmentView(shared),
+});
+
+/** A step changes few members, so the states of a path share most of their views. */
+const getMemberViewer = memoizeByObject((cluster: ViewedCluster) =>
+  memoizeByObject((member: Member) => toMemberView(member, cluster)),
+);
+
+function toMemberView(member: Member, { members, rules }: ViewedCluster): MemberView {
+  const view = {
+    ...omit(toTraceMemberState(member, members), hiddenFields),
+    name: members[member.node.id - 1]!.name,
+    inbox: member.inbox.map(({ message }) => toTraceMessage(message, members)),
+  };
+  // The model omits a module's `own` while it has its initial value. A property that tests for that value
+  // would then hold by mistake.
+  const initialOwn = getVariantModuleTransitions(rules)?.own;
+  return freeze(initialOwn ? { own: initialOwn, ...view } : view);
+}
+
+const toEnvironmentView = ({ remainingBudget }: ClusterEnvironment): EnvironmentView =>
+  freeze({ remainingBudget: { ...remainingBudget } });
+
+// Strict views
+
+export const toStrictMemberView = (member: Member, cluster: ViewedCluster): MemberView =>
+  toStrictView(toMemberView(member, cluster), "members");
+
+export const toStrictEnvironmentView = (shared: ClusterEnvironment): EnvironmentView =>
+  toStrictView(toEnvironmentView(shared), "environment");
+
+/** Puts strict or lazy views together to that of a whole state. */
+export const combineViews = (
+  members: readonly MemberView[],
+  environment: EnvironmentView,
+): StateView =>
+  rejectUnknownFields(
+    { members: rejectUnknownFields(members, "members"), environment },
+    "the state",
+  );
+
+// Views in a search
+
+/**
+ * The explorer shows an invariant only an *observation* of each member, and evaluates it once for all
+ * states with equal observations. Built-in invariants observe a few fields. A user's may read any, so
+ * its observations also carry the whole view.
+ */
+interface WithView<View> {
+  readonly view?: View;
+}
+
+/** Returns a copy of a cluster whose observations carry strict views. */
+export const withFullStateObservation = (
+  cluster: ClusterTransitionSystem,
+): ClusterTransitionSystem => ({
+  ...cluster,
+  observe: (processIndex, member): ObservableMemberState & WithView<MemberView> => ({
+    ...cluster.observe(processIndex, member),
+    view: toStrictMemberView(member, cluster),
+  }),
+  observeShared: (environment): ObservableEnvironmentState & WithView<EnvironmentView> => ({
+    ...cluster.observeShared(environment),
+    view: toStrictEnvironmentView(environment),
+  }),
+});
+
+/** Returns the view that an observation of {@link withFullStateObservation} carries. */
+export function getView<View>(observation: object): View {
+  const { view } = observation as WithView<View>;
+  if (view === undefined)
+    throw new Error("a user property needs a cluster that observes the full state");
+  return view;
+}
+
+export const getStateView = ({
+  localStates,
+  shared,
+}: GlobalState<ObservableMemberState, ObservableEnvironmentState>): StateView =>
+  combineViews(localStates.map(getView<MemberView>), getView(shared));

@@ -1,0 +1,97 @@
+/**
+ * Recovers the call of a variant's step function that lies behind a step of the model.
+ *
+ * To compare a step with the base's, we must give the base the same input. But a step of the model does
+ * not record that input in full: it leaves the election timeout open, as in "between 5 and 9 ticks" (see
+ * timeouts.ts). So we call the variant with each possible value, and pick a call that has the step's result.
+ */
+
+import { isEqual, omit, sortBy } from "es-toolkit";
+
+import type { ClusterAction } from "#model/cluster/actions.ts";
+import type { ClusterStep } from "#model/cluster/path.ts";
+import { listRestartStates } from "#model/cluster/power-loss.ts";
+import { findRegisteredModule } from "#model/cluster/variant-modules.ts";
+import type { InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import { isJsonEqual } from "#traces/util/json-diff.ts";
+import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "./step-call.ts";
+import { callStepForAllTimeouts } from "./timeouts.ts";
+
+/** A step with its call. A step such as a crash calls no step function. */
+export interface StepWithCall {
+  readonly call?: StepFunctionCall | undefined;
+}
+
+/** Returns the call behind a step. If several timeouts give that step, it has the first of them. */
+export function findStepCall(
+  { action, sent, before, after }: ClusterStep,
+  rules: RaftRules,
+  step: ConcreteTimeoutStepFunction,
+): StepWithCall {
+  const input = toNodeInput(action);
+  if (input === null) return {};
+
+  let { node } = before.localStates[action.member - 1]!;
+  // A restart begins with what has reached the disk.
+  if (action.kind === "restart") node = listRestartStates(node, rules)[action.writes ?? 0]!;
+  const reached = after.localStates[action.member - 1]!.node;
+
+  // The model tidies up a node after a step, so a result need not equal it. But these parts must agree.
+  const candidates = callStepForAllTimeouts(step, node, input, rules).filter(
+    ({ result }) =>
+      result.node.role === reached.role &&
+      result.node.term === reached.term &&
+      result.node.disk?.status === reached.disk?.status &&
+      isJsonEqual(result.sent, sent),
+  );
+
+  // A module may act on a timeout without any message. Only its own state or its timer then tells the calls apart.
+  const initialOwn = findRegisteredModule(rules.module)?.own ?? {};
+  const reachesOwnState = ({ result }: StepFunctionCall): boolean =>
+    isEqual(result.node.own ?? initialOwn, reached.own ?? initialOwn);
+  const [call] = sortBy(candidates, [
+    (each) => !reachesOwnState(each),
+    ({ result }) => result.node.electionElapsed !== reached.electionElapsed,
+  ]);
+  if (call === undefined) return {};
+
+  // The model leaves out a module's own state while that has its initial value, and so must the call.
+  const hasInitialOwn = reached.own === undefined && reachesOwnState(call);
+  return { call: hasInitialOwn ? withoutOwnState(call) : call };
+}
+
+function withoutOwnState(call: StepFunctionCall): StepFunctionCall {
+  const node: NodeState = omit(call.result.node, ["own"]);
+  return { ...call, result: { ...call.result, node } };
+}
+
+/** Returns the input that an action gives to its member's step, or null if it has none of its own. */
+export function toNodeInput(action: ClusterAction): InputWithoutTimeoutDraws | null {
+  switch (action.kind) {
+    case "tick":
+    case "advance":
+      return { kind: "tick", fires: false };
+    case "deliver":
+    case "duplicate":
+      return { kind: "deliver", message: action.message };
+    case "propose":
+    case "resumeApply":
+      return { kind: action.kind };
+    case "change":
+      return { kind: "propose", change: action.change };
+    case "transfer":
+      return { kind: "transferLeader", to: action.to };
+    case "input":
+    case "notice":
+      return { ...omit(action, ["member", "draws"]), kind: "input" };
+    case "read":
+    case "retryRead":
+      return { kind: "readIndex", context: action.context };
+    case "restart":
+      return { kind: "restart", advance: action.advance };
+    default:
+      return null;
+  }
+}
