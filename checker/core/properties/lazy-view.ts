@@ -57,7 +57,9 @@ export function viewLazily(
     set: () => false,
     has: (_target, field) => field in getWhole(),
     ownKeys: () => Reflect.ownKeys(getWhole()),
-    getOwnPropertyDescriptor: () => ({ enumerable: true, configurable: true }),
+    // A proxy may not report a field as frozen that its own target lacks, so this cannot just forward.
+    getOwnPropertyDescriptor: (_target, field) =>
+      Object.hasOwn(getWhole(), field) ? { enumerable: true, configurable: true } : undefined,
   });
 }
 
