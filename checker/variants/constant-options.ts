@@ -1,15 +1,21 @@
 /**
  * Finds the branches of a module that its constant options switch off. No execution can take one, so a
- * check does not demand that it runs.
+ * check does not demand that it runs. In this module, `wake` is such a branch:
  *
- * An option is a variable of the top level, or of a function that is called once, at the top level, to
- * build the module. A step is pure, so it cannot change such a variable.
+ *     const build = ({ wakesLeader }) => ({ step(node) { if (wakesLeader && isIdle(node)) wake(); … } });
+ *     export const variant = build({ wakesLeader: false });
+ *
+ * An _option_ is a variable of the top level, or of a _builder_: a function that is called once, at the top
+ * level. A step is pure, so it cannot change such a variable.
+ *
+ * The values of options are known only at run time. So this file returns a condition for each branch, here
+ * `!wakesLeader`, which instrument.ts has the module evaluate.
  */
 
-import type { AnyNode, Expression, Node, Program } from "acorn";
+import type { AnyNode, IfStatement, Node, Program, SwitchStatement } from "acorn";
 import { ancestor, full } from "acorn-walk";
 
-import { isWithin, listsExports } from "./claim-code.ts";
+import { isWithin, listsExports } from "./syntax.ts";
 
 /** Whenever `test` is reached and `condition`, an expression of options, is true, no node of `off` can run. */
 export interface Switch {
@@ -18,109 +24,163 @@ export interface Switch {
   readonly off: readonly Node[];
 }
 
+/** Code that is skipped whenever a test has a certain outcome. */
+interface Branch {
+  readonly test: AnyNode;
+  readonly outcome:
+    | { readonly kind: "truth"; readonly value: boolean }
+    | { readonly kind: "differsFromCase"; readonly label: AnyNode };
+  readonly skipped: readonly Node[];
+}
+
+/** A named function, with the places that use its name in whatever scope. */
+interface NamedFunction {
+  readonly code: Node;
+  readonly uses: readonly { readonly node: Node; readonly isCallWhileLoading: boolean }[];
+}
+
+export function listSwitches(program: Program): Switch[] {
+  const functions = listFunctions(program);
+  const builders = functions.filter(isBuilder).map(({ code }) => code);
+
+  const switches: Switch[] = [];
+  function visit(node: AnyNode, _state: unknown, ancestors: AnyNode[]): void {
+    const scopes = ancestors.filter((each) => mayRepeat(each) && !builders.includes(each));
+    const variables = scopes.flatMap(listVariables);
+    for (const branch of listBranches(node, ancestors.at(-2)!)) {
+      const condition = formatCondition(branch, variables);
+      if (condition === null || branch.skipped.length === 0) continue;
+      switches.push({
+        test: branch.test,
+        condition,
+        off: addUnusedFunctions(branch.skipped, functions),
+      });
+    }
+  }
+  ancestor(program, {
+    IfStatement: visit,
+    SwitchStatement: visit,
+    ConditionalExpression: visit,
+    LogicalExpression: visit,
+  });
+  return switches;
+}
+
+function listBranches(node: AnyNode, parent: AnyNode): Branch[] {
+  switch (node.type) {
+    case "IfStatement":
+      return listIfBranches(node, parent);
+    case "SwitchStatement":
+      return listCaseBranches(node);
+    case "ConditionalExpression":
+      return [
+        skipIf(node.test, true, [node.alternate]),
+        skipIf(node.test, false, [node.consequent]),
+      ];
+    case "LogicalExpression":
+      return node.operator === "??"
+        ? []
+        : [skipIf(node.left, node.operator === "||", [node.right])];
+    default:
+      return [];
+  }
+}
+
+const skipIf = (test: AnyNode, value: boolean, skipped: readonly Node[]): Branch => ({
+  test,
+  outcome: { kind: "truth", value },
+  skipped,
+});
+
+/** Each arm of an `if` skips the other. One that returns also skips the rest of the block. */
+function listIfBranches(statement: IfStatement, parent: AnyNode): Branch[] {
+  const { test, consequent, alternate } = statement;
+  const siblings = parent.type === "BlockStatement" ? parent.body : [];
+  // A function can be called before the statement that declares it.
+  const rest = siblings.slice(siblings.indexOf(statement) + 1).filter((each) => !isFunction(each));
+
+  const ifTrue = [...(alternate ? [alternate] : []), ...(returns(consequent) ? rest : [])];
+  const ifFalse = [consequent, ...(returns(alternate) ? rest : [])];
+  return [skipIf(test, true, ifTrue), skipIf(test, false, ifFalse)];
+}
+
+/** A case is skipped if its label does not match, unless the case before it falls through. */
+function listCaseBranches({ discriminant, cases }: SwitchStatement): Branch[] {
+  return cases.flatMap(({ test: label, consequent }, i): Branch[] => {
+    const previousEnd = cases[i - 1]?.consequent.at(-1);
+    const isEnteredAlone =
+      i === 0 || returns(previousEnd) || previousEnd?.type === "BreakStatement";
+    if (!label || !isEnteredAlone) return [];
+    return [
+      { test: discriminant, outcome: { kind: "differsFromCase", label }, skipped: consequent },
+    ];
+  });
+}
+
+const returns = (node: AnyNode | null | undefined): boolean =>
+  node?.type === "BlockStatement" ? returns(node.body.at(-1)) : node?.type === "ReturnStatement";
+
+/** Adds to skipped code each function that only it uses, and then each that only those use, and so on. */
+function addUnusedFunctions(skipped: readonly Node[], functions: readonly NamedFunction[]): Node[] {
+  const off = [...skipped];
+  const isNewlyOff = ({ code, uses }: NamedFunction): boolean =>
+    !off.includes(code) && uses.length > 0 && uses.every(({ node }) => isWithin(node, off));
+
+  for (let next = functions.find(isNewlyOff); next; next = functions.find(isNewlyOff))
+    off.push(next.code);
+  return off;
+}
+
+function listFunctions(program: Program): NamedFunction[] {
+  const definitions: { name: string; code: Node }[] = [];
+  const uses: { name: string; node: Node; isCallWhileLoading: boolean }[] = [];
+  ancestor(program, {
+    FunctionDeclaration(code) {
+      if (code.id !== null) definitions.push({ name: code.id.name, code });
+    },
+    VariableDeclarator({ id, init }) {
+      if (id.type === "Identifier" && init && isFunction(init))
+        definitions.push({ name: id.name, code: init });
+    },
+    Identifier(node, _state, ancestors) {
+      if (listsExports(ancestors[1]!)) return;
+      const parent = ancestors.at(-2)!;
+      const isCall = parent.type === "CallExpression" && parent.callee === node;
+      uses.push({
+        name: node.name,
+        node,
+        isCallWhileLoading: isCall && !ancestors.some(mayRepeat),
+      });
+    },
+  });
+  return definitions.map(({ name, code }) => ({
+    code,
+    uses: uses.filter((use) => use.name === name),
+  }));
+}
+
+const isBuilder = ({ uses }: NamedFunction): boolean =>
+  uses.length === 1 && uses[0]!.isCallWhileLoading;
+
 const isFunction = ({ type }: Node): boolean => /^(Arrow)?Function/.test(type);
 
 /** Tests whether the variables of a node can have other values each time that it runs. */
 const mayRepeat = (node: Node): boolean =>
   isFunction(node) || /^(For|While|DoWhile|Class)/.test(node.type);
 
-export function listSwitches(program: Program): Switch[] {
-  const functions = listFunctions(program);
-  const builders = functions.flatMap(({ node, uses }) =>
-    uses.length === 1 && uses[0]!.isLoadingCall ? [node] : [],
-  );
-  const switches: Switch[] = [];
-  function add(
-    test: Expression,
-    value: boolean,
-    branch: readonly Node[],
-    ancestors: AnyNode[],
-    decisive: AnyNode = test,
-  ): void {
-    const scopes = ancestors.filter((node) => mayRepeat(node) && !builders.includes(node));
-    const condition = formatDecision(decisive, value, scopes.flatMap(listVariables));
-    if (condition === null || branch.length === 0) return;
-    const off = new Set(branch);
-    // A helper is off if all of its uses are.
-    for (let size = 0; size < off.size;) {
-      size = off.size;
-      for (const { node, uses } of functions)
-        if (uses.length > 0 && uses.every((use) => isWithin(use, off))) off.add(node);
-    }
-    switches.push({ test, condition, off: [...off] });
-  }
-  ancestor(program, {
-    IfStatement(node, _state, ancestors) {
-      const { test, consequent, alternate } = node;
-      const parent = ancestors.at(-2)!;
-      const siblings = parent.type === "BlockStatement" ? parent.body : [];
-      // A function can be called before the statement that declares it.
-      const later = siblings.slice(siblings.indexOf(node) + 1).filter((each) => !isFunction(each));
-      const skip = (taken: AnyNode | null | undefined, other: Node | null | undefined) => [
-        ...(other ? [other] : []),
-        ...(taken && returns(taken) ? later : []),
-      ];
-      add(test, true, skip(consequent, alternate), ancestors);
-      add(test, false, skip(alternate, consequent), ancestors);
-    },
-    SwitchStatement({ discriminant: left, cases }, _state, ancestors) {
-      for (const [i, { test: right, consequent }] of cases.entries()) {
-        const previous = cases[i - 1]?.consequent.at(-1);
-        const isEnteredAlone = i === 0 || returns(previous) || previous?.type === "BreakStatement";
-        if (!right || !isEnteredAlone) continue;
-        const matches = {
-          ...left,
-          type: "BinaryExpression",
-          operator: "===",
-          left,
-          right,
-        } as const;
-        add(left, false, consequent, ancestors, matches);
-      }
-    },
-    ConditionalExpression({ test, consequent, alternate }, _state, ancestors) {
-      add(test, true, [alternate], ancestors);
-      add(test, false, [consequent], ancestors);
-    },
-    LogicalExpression({ left, operator, right }, _state, ancestors) {
-      if (operator !== "??") add(left, operator === "||", [right], ancestors);
-    },
-  });
-  return switches;
-}
-
-const returns = (node: AnyNode | undefined): boolean =>
-  node?.type === "BlockStatement" ? returns(node.body.at(-1)) : node?.type === "ReturnStatement";
-
-/** Lists the named functions, each with the places that use its name, in whatever scope. */
-function listFunctions(program: Program) {
-  const definitions: [name: string, node: Node][] = [];
-  const uses: { name: string; node: Node; isLoadingCall: boolean }[] = [];
-  ancestor(program, {
-    FunctionDeclaration: (node) => void definitions.push([node.id!.name, node]),
-    VariableDeclarator({ id, init }) {
-      if (id.type === "Identifier" && init && isFunction(init)) definitions.push([id.name, init]);
-    },
-    Identifier(node, _state, ancestors) {
-      if (listsExports(ancestors[1]!)) return;
-      const parent = ancestors.at(-2)!;
-      const isCallee = parent.type === "CallExpression" && parent.callee === node;
-      uses.push({ name: node.name, node, isLoadingCall: isCallee && !ancestors.some(mayRepeat) });
-    },
-  });
-  return definitions.map(([name, node]) => ({
-    node,
-    uses: uses.filter((use) => use.name === name),
-  }));
-}
-
-/** Lists the names that are declared or assigned anywhere within a node. */
+/** Lists the names that are declared or assigned anywhere within a node, and so are no options. */
 function listVariables(scope: Node): string[] {
   const names = ["arguments"];
   full(scope, (node, _state, type) => {
     if (type === "VariablePattern" && node.type === "Identifier") names.push(node.name);
   });
   return names;
+}
+
+/** Returns an expression of options that is true only if a branch is skipped, or null if there is none. */
+function formatCondition({ test, outcome }: Branch, variables: string[]): string | null {
+  if (outcome.kind === "truth") return formatDecision(test, outcome.value, variables);
+  return formatComparison(test, "!==", outcome.label, variables);
 }
 
 /** Returns an expression of options that is true only if they give `node` this truth value, or else null. */
@@ -130,26 +190,42 @@ function formatDecision(node: AnyNode, value: boolean, variables: string[]): str
   if (node.type === "UnaryExpression" && node.operator === "!")
     return formatDecision(node.argument, !value, variables);
   if (node.type !== "LogicalExpression" || node.operator === "??") return null;
-  const parts = [node.left, node.right].flatMap(
-    (each) => formatDecision(each, value, variables) ?? [],
-  );
+
+  const left = formatDecision(node.left, value, variables);
+  const right = formatDecision(node.right, value, variables);
+  // It takes both operands to make `a && b` true, or `a || b` false. Otherwise either is enough.
   const needsBoth = value === (node.operator === "&&");
-  return parts.length > Number(needsBoth) ? `(${parts.join(needsBoth ? "&&" : "||")})` : null;
+  if (left !== null && right !== null) return `(${left}${needsBoth ? "&&" : "||"}${right})`;
+  return needsBoth ? null : (left ?? right);
 }
 
 /** Returns the text of an expression that reads only options and cannot throw, or else null. */
 function formatConstant(node: AnyNode, variables: string[]): string | null {
-  if (node.type === "Literal") return node.raw ?? null;
-  if (node.type === "ChainExpression") return formatConstant(node.expression, variables);
-  if (node.type === "Identifier") {
-    const { name } = node;
-    return variables.includes(name) ? null : `(typeof ${name}==="undefined"?void 0:${name})`;
+  switch (node.type) {
+    case "Literal":
+      return node.raw ?? null;
+    case "ChainExpression":
+      return formatConstant(node.expression, variables);
+    case "Identifier":
+      if (variables.includes(node.name)) return null;
+      return `(typeof ${node.name}==="undefined"?void 0:${node.name})`;
+    case "MemberExpression": {
+      if (node.computed || node.property.type !== "Identifier") return null;
+      const object = formatConstant(node.object, variables);
+      return object && `${object}?.${node.property.name}`;
+    }
+    case "BinaryExpression": {
+      const isComparison = /^([=!]==?|[<>]=?)$/.test(node.operator);
+      return isComparison
+        ? formatComparison(node.left, node.operator, node.right, variables)
+        : null;
+    }
+    default:
+      return null;
   }
-  if (node.type === "MemberExpression" && !node.computed && node.property.type === "Identifier") {
-    const object = formatConstant(node.object, variables);
-    return object && `${object}?.${node.property.name}`;
-  }
-  if (node.type !== "BinaryExpression" || !/^([=!]==?|[<>]=?)$/.test(node.operator)) return null;
-  const [left, right] = [node.left, node.right].map((each) => formatConstant(each, variables));
-  return left && right ? `(${left}${node.operator}${right})` : null;
+}
+
+function formatComparison(a: AnyNode, operator: string, b: AnyNode, variables: string[]) {
+  const [left, right] = [formatConstant(a, variables), formatConstant(b, variables)];
+  return left === null || right === null ? null : `(${left}${operator}${right})`;
 }

@@ -2,7 +2,8 @@
 
 import { expect, test } from "vitest";
 
-import { compileModule, evaluateModule } from "#checker/variants/compile.ts";
+import { compileModule } from "#checker/variants/compile.ts";
+import { evaluateModule } from "#checker/variants/evaluate.ts";
 import { writeFile } from "./modules.support.ts";
 
 const arrow = `const helper = (x) => x.a && x.b;`;

@@ -5,7 +5,8 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { compileModule, evaluateModule } from "#checker/variants/compile.ts";
+import { compileModule } from "#checker/variants/compile.ts";
+import { evaluateModule } from "#checker/variants/evaluate.ts";
 import { recordCoverage } from "#checker/variants/coverage.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 

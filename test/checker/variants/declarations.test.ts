@@ -7,7 +7,8 @@ import { buildModel } from "#checker/plan/options/setup.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { findDeclarationProblem } from "#checker/variants/declarations.ts";
 import { deliverToSelf, ignore, send, stepDown, update } from "#checker/variants/helpers.ts";
-import { listMistakes } from "#checker/variants/lint.ts";
+import { lint } from "#checker/variants/lint.ts";
+import { parseCode } from "#checker/variants/syntax.ts";
 import { listModuleStatements } from "#checker/variants/load.ts";
 import { listUncoveredFeatures } from "#model/cluster/features.ts";
 import { mapOwnNumbers } from "#model/cluster/numbered-fields.ts";
@@ -181,7 +182,7 @@ test("a membership change that a module proposes is applied, or is an error", as
 
 test("a function that maps the draws may have variables of its own", () => {
   const code = "input.draws.map((d) => { let later = d + 1; later += 1; return later; })";
-  expect(listMistakes(code)).toEqual([]);
+  expect(lint(parseCode(code))).toEqual({ mistakes: [], unknownNames: [] });
 });
 
 test("empty inputs let a module remove a member, but leave nothing for their budget", () => {

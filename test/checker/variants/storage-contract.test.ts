@@ -39,11 +39,12 @@ const stored = buildNode({ own: { kept: 1, lost: 1 } });
 /** Takes a step that changes the term on a stalled disk. */
 function isValidWrite([write, durable = ["kept"]]: [unknown, string[]?]): boolean {
   const step = (node: object) => ({ node: { ...node, term: 6 }, sent: [] });
-  const module = withStorage({ step, durable, storage: { writes: () => [{}, write] } } as never);
+  const stepOnDisk = withStorage(step as never, {
+    durable,
+    storage: { writes: () => [{}, write as never] },
+  });
   const node = { ...stored, disk: { synced: stored, torn: [], status: "idle" } };
-  const [error] = attempt((): unknown =>
-    Reflect.apply(module.step.bind(module), null, [node, {}, buildRules()]),
-  );
+  const [error] = attempt((): unknown => Reflect.apply(stepOnDisk, null, [node, {}, buildRules()]));
   if (error !== null) expect(error).toBeInstanceOf(HelperCallError);
   return error === null;
 }

@@ -1,0 +1,50 @@
+/** Helpers for reading the syntax tree of a module that esbuild has bundled. */
+
+import { parse, type AnyNode, type Node, type Program } from "acorn";
+
+/** JavaScript code with its syntax tree. */
+export interface ParsedCode {
+  readonly program: Program;
+  /** Returns the code of a node, or of any other range. */
+  readonly textOf: (range: Pick<Node, "start" | "end">) => string;
+}
+
+export const parseCode = (code: string): ParsedCode => ({
+  program: parse(code, { ecmaVersion: "latest", locations: true }),
+  textOf: ({ start, end }) => code.slice(start, end),
+});
+
+/** Tests whether a node is one of `containers`, or lies inside one. */
+export const isWithin = (node: Node, containers: Iterable<Node>): boolean =>
+  [...containers].some(({ start, end }) => start <= node.start && node.end <= end);
+
+/** Tests whether a node is an identifier with one of these names. */
+export const isNamed = (node: AnyNode, ...names: string[]): boolean =>
+  node.type === "Identifier" && names.includes(node.name);
+
+/** Tests whether a node is a property of an object literal, with one of these names. */
+export const hasKey = (node: AnyNode, ...names: string[]): boolean =>
+  node.type === "Property" && isNamed(node.key, ...names);
+
+/**
+ * Recognizes the two statements in which esbuild lists the exports of the main file:
+ * `__export(exports, { variant: … })` and `0 && (module.exports = { … })`. They mention every exported
+ * helper, but do not make it run.
+ */
+export function listsExports(statement: AnyNode): boolean {
+  if (statement.type !== "ExpressionStatement") return false;
+  const { expression } = statement;
+  if (expression.type === "LogicalExpression") return expression.left.type === "Literal";
+  if (expression.type !== "CallExpression" || !isNamed(expression.callee, "__export")) return false;
+
+  const list = expression.arguments[1];
+  return (
+    list?.type === "ObjectExpression" && list.properties.some((each) => hasKey(each, "variant"))
+  );
+}
+
+/** Something that is wrong with a node, in words for its author. */
+export interface Mistake {
+  readonly problem: string;
+  readonly node: Node;
+}
