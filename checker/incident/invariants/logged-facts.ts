@@ -5,8 +5,8 @@
 
 import { isLeaderMessageType } from "#traces/format/election-events.ts";
 import type { MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
-import { toComparableVersion } from "#traces/logs/history/versions.ts";
 import { processOf } from "#traces/logs/history/settings.ts";
+import { toComparableVersion } from "#traces/logs/history/versions.ts";
 
 /** A line, and the member that wrote it. */
 export interface LoggedLine {
@@ -30,10 +30,9 @@ export interface LogEndFact extends TermFact {
   readonly index: number;
 }
 
-/** The subject knew in `term` that `index` was committed. Its last entry was from `logTerm`. */
+/** With that last entry, the subject knew that the entries up to `commitIndex` were committed. */
 export interface CommitFact extends LogEndFact {
-  /** Whether the committed entry is that last entry. */
-  readonly isLast: boolean;
+  readonly commitIndex: number;
 }
 
 export interface LoggedFacts {
@@ -46,6 +45,15 @@ export interface LoggedFacts {
   readonly logEnds: LogEndFact[];
   readonly commits: CommitFact[];
 }
+
+/** Tests whether a member logged a fact about itself. */
+export const isFirstHand = ({ member, subject }: TermFact): boolean => member.id === subject;
+
+/** Returns a key that the facts about one member in one term share. */
+export const subjectAndTermOf = ({ subject, term }: TermFact): string => `${subject} ${term}`;
+
+/** Raft logs this ID for a member that has not voted in its term. */
+const noVote = "0";
 
 /** Collects the facts of the given lines, in their order. */
 export function collectLoggedFacts(lines: readonly LoggedLine[]): LoggedFacts {
@@ -72,7 +80,7 @@ function addFacts(facts: LoggedFacts, source: LoggedLine): void {
       const { node, lead, term } = parsed.fields;
       // Before etcd 3.3, a member takes the sender of almost any higher term for the leader.
       const version = toComparableVersion(processOf(source).version) ?? 0;
-      if (lead === node || version >= 303) addLeader(lead, term);
+      if (lead === node || version >= toComparableVersion("3.3")!) addLeader(lead, term);
       return;
     }
     case "higherTerm":
@@ -99,7 +107,7 @@ function addFacts(facts: LoggedFacts, source: LoggedLine): void {
     case "leaseNotExpired": {
       const { type, node, from, term, vote, logTerm, index } = parsed.fields;
       facts.logEnds.push({ ...source, subject: node, term, logTerm, index });
-      if (vote !== "0") addVote(node, vote, term);
+      if (vote !== noVote) addVote(node, vote, term);
       // The other lines do not show the term of the request.
       if (type !== "MsgVote" || parsed.kind === "leaseNotExpired") return;
       const { messageLogTerm, messageIndex } = parsed.fields;
@@ -114,7 +122,7 @@ function addFacts(facts: LoggedFacts, source: LoggedLine): void {
       const { node, term, commit, lastTerm, lastIndex } = parsed.fields;
       const end = { ...source, subject: node, term, logTerm: lastTerm, index: lastIndex };
       facts.logEnds.push(end);
-      if (commit > 0) facts.commits.push({ ...end, index: commit, isLast: commit === lastIndex });
+      if (commit > 0) facts.commits.push({ ...end, commitIndex: commit });
       return;
     }
     default:

@@ -5,8 +5,9 @@ import { compact, sumBy } from "es-toolkit";
 import type { LogValidationReport } from "#checker/reports/validation.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { findInvariantViolationsInLogs, logInvariantNames } from "./log-invariants.ts";
 import { quorateVersion } from "#traces/util/version.ts";
+import { findInvariantViolationsInLogs } from "./log-invariants.ts";
+import { logInvariantNames } from "./violations.ts";
 
 /** Counts the lines that an invariant can judge: those that state a term, or the loss of a log. */
 export const countLinesToValidate = ({ members }: LogHistory): number =>
