@@ -7,7 +7,7 @@ import { isEqual } from "es-toolkit";
 
 import type { CauseFactorId } from "#checker/reports/incident.ts";
 import type { ScenarioFile, ScenarioFileMember } from "#traces/format/input-files.ts";
-import type { Cause } from "./causes.ts";
+import type { Cause } from "./causes/cause.ts";
 
 /** Returns a scenario without each factor of a cause, if the state at the start of the outage has that factor. */
 export function removeCauseFactors(cause: Cause, scenario: ScenarioFile) {

@@ -8,7 +8,7 @@ import { alarms, hostErrors, startErrors } from "#traces/logs/history/known-erro
 import { toComparableVersion } from "#traces/logs/history/versions.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import type { MemberDowntime } from "./lifecycle.ts";
-import { placeWarnings } from "./warnings.ts";
+import { placeWarnings } from "./placed-warnings.ts";
 import { hadData } from "#traces/logs/history/data-periods.ts";
 import type { DataPeriod } from "#traces/logs/history/lineages.ts";
 

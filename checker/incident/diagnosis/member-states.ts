@@ -1,36 +1,47 @@
-/** Finds how each member was doing at the end of the logs, and when it alone had no leader. */
+/**
+ * Finds how each member was doing at the end of the logs. The report lists the result:
+ *
+ *     Last known states:
+ *       a  leads
+ *       b  exited with a fatal error at 10:07:13
+ *       c  unreachable from a: connections time out
+ *
+ * A member's own log is the best evidence. For one without a log, such as c, its peers' lines are used.
+ */
 
-import { maxBy, uniqBy } from "es-toolkit";
+import { maxBy, uniq } from "es-toolkit";
 
 import type { LastMemberState } from "#traces/logs/findings.ts";
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
-import { containsTime, isIntervalOngoing, sliceByTime } from "#traces/logs/history/intervals.ts";
-import type { LogAnalysis } from "./analysis.ts";
-import type { LeaderTenure } from "./leadership.ts";
-import {
-  findClosedConnection,
-  findLastContactMs,
-  findRemoval,
-  findSuccessor,
-  listMembers,
-  type MemberDowntime,
-} from "./lifecycle.ts";
-import { listPossibleLogs } from "#traces/logs/history/membership.ts";
-import { findUnloggedRestart, placeWarnings } from "./warnings.ts";
-import { findLastBrokenLinks, type BrokenLink } from "./unreachable.ts";
+import { isIntervalOngoing, sliceByTime } from "#traces/logs/history/intervals.ts";
 import type { MemberLeaderlessInterval } from "#traces/logs/history/member-summary.ts";
-import type { Outage } from "./outages.ts";
+import { listPossibleLogs } from "#traces/logs/history/membership.ts";
+import type { LogAnalysis } from "./analysis.ts";
+import { findClosedConnection, findLastContactMs } from "./connections.ts";
+import { findRemoval, findSuccessor, listMembers, type MemberDowntime } from "./lifecycle.ts";
+import { placeWarnings } from "./placed-warnings.ts";
+import { findUnloggedRestart } from "./unlogged-restart.ts";
+import { findLastBrokenLinks, type BrokenLink } from "./unreachable.ts";
 
-/** A member's last known state, and the sign of it that `line` gives. */
+/** A member's last known state, and the `sign` of it. `line` shows that sign, where one line does. */
 export type LastState = Readonly<
-  Pick<LastMemberState, "state"> & { line?: HistoryEvent } & (
-      | { sign: "noLog" | "noClaim" | "closed" | "inactive" | "snapshot" | "oldLoss" }
+  Pick<LastMemberState, "state"> & { line?: HistoryEvent } &
+    /** It has no log, or its log never names a leader. */
+    (
+      | { sign: "noLog" | "noClaim" }
+      /** A peer saw its connection close, found it inactive, or still owes it a snapshot. */
+      | { sign: "closed" | "inactive" | "snapshot" }
+      /** It follows the current leader or, with "oldClaim", has logged nothing since an earlier one. */
       | { sign: "claim" | "oldClaim"; leader: string }
+      /** It had no leader, and has stopped logging campaigns. */
+      | { sign: "oldLoss" }
+      /** It runs again, but the lines of its start are missing (see unlogged-restart.ts). */
       | { sign: "unloggedRestart" }
       | { sign: "brokenLink"; link: BrokenLink }
       | { sign: "exit"; downtime: MemberDowntime }
-      /** `lag` is the number of entries that its last vote request lacked. */
+      /** A peer refused it a vote. `lag` is the number of entries that its request lacked. */
       | { sign: "request"; lag: number }
+      /** Its own log shows that it has no leader. */
       | { sign: "loss"; lag: number; loss: MemberLeaderlessInterval; usesPreVote: boolean }
     )
 >;
@@ -38,29 +49,8 @@ export type LastState = Readonly<
 /** Returns the state of each member by ID, except for those that have left the cluster. */
 export function findLastStates(logs: LogAnalysis): Map<string, LastState> {
   const voters = logs.listVoters(Infinity) ?? logs.history.absent.map(({ id }) => id);
-  const states = new Map<string, LastState>();
-  for (const id of new Set([...logs.summaries.keys(), ...voters])) {
-    if (hasLeftCluster(id, logs)) continue;
-    const state =
-      findRestart(id, logs) ??
-      findBrokenLink(id, logs) ??
-      findDown(id, logs) ??
-      findLeaderless(id, logs) ??
-      findUnreachable(id, logs) ??
-      findBehind(id, logs) ??
-      findRole(id, logs);
-    states.set(id, state);
-  }
-  // A log without an ID may be that of an ID whose own lines are missing. The more telling is listed.
-  for (const [id, { state }] of states) {
-    if (logs.summaries.has(id) && (state !== "silent" || logs.nameOf(id) !== id)) continue;
-    const twins = listPossibleLogs(id, logs.history.members).filter((twin) => states.has(twin.id));
-    const isTelling = (own: string) => states.get(own)!.state !== "unknown";
-    if (isTelling(id) && !twins.some((twin) => isTelling(twin.id)))
-      for (const twin of twins) states.delete(twin.id);
-    else if (twins.length > 0) states.delete(id);
-  }
-  return states;
+  const ids = uniq([...logs.summaries.keys(), ...voters]).filter((id) => !hasLeftCluster(id, logs));
+  return dropDuplicates(new Map(ids.map((id) => [id, findLastState(id, logs)])), logs);
 }
 
 /** Tests whether a member was removed, or goes on under the ID that a new history gave it. */
@@ -71,128 +61,148 @@ export function hasLeftCluster(id: string, logs: LogAnalysis): boolean {
   return !isInOtherLineage && findRemoval(id, logs) !== undefined;
 }
 
-const findRestart = (id: string, logs: LogAnalysis): LastState | null =>
-  findUnloggedRestart(id, logs) && { state: "silent", sign: "unloggedRestart" };
+/** Returns the most serious state that the logs show, unless a later restart has overtaken it. */
+const findLastState = (id: string, logs: LogAnalysis): LastState =>
+  findRestarted(id, logs) ??
+  findBehindBrokenLink(id, logs) ??
+  findDown(id, logs) ??
+  findLeaderless(id, logs) ??
+  findUnreachable(id, logs) ??
+  findFarBehind(id, logs) ??
+  findRole(id, logs);
+
+/**
+ * A rotated log may never state its writer's ID. The same member can then appear twice: as "b" by its
+ * log, and as "81cd9630b2bdf3ff" by its peers' lines. Keeps the entry that says more.
+ */
+function dropDuplicates(
+  states: ReadonlyMap<string, LastState>,
+  logs: LogAnalysis,
+): Map<string, LastState> {
+  const kept = new Map(states);
+  const isTelling = (id: string) => states.get(id)!.state !== "unknown";
+  for (const [id, { state }] of states) {
+    // An ID may also have a few old lines without a name, from before its log was rotated.
+    const lacksCurrentLog =
+      !logs.summaries.has(id) || (state === "silent" && logs.nameOf(id) === id);
+    if (!lacksCurrentLog || !kept.has(id)) continue;
+
+    const possibleLogs = listPossibleLogs(id, logs.history.members)
+      .map((member) => member.id)
+      .filter((name) => kept.has(name));
+    if (possibleLogs.length === 0) continue;
+    const dropped = isTelling(id) && !possibleLogs.some(isTelling) ? possibleLogs : [id];
+    for (const duplicate of dropped) kept.delete(duplicate);
+  }
+  return kept;
+}
+
+function findRestarted(id: string, logs: LogAnalysis): LastState | null {
+  return findUnloggedRestart(id, logs) && { state: "silent", sign: "unloggedRestart" };
+}
 
 /** If a member has no log, the errors of the connections to it show its state. */
-function findBrokenLink(id: string, logs: LogAnalysis): LastState | null {
+function findBehindBrokenLink(id: string, logs: LogAnalysis): LastState | null {
+  if (logs.summaries.has(id)) return null;
+  const lastHeardMs = findLastContactMs(id, Infinity, logs);
+  // A refused connection counts as a closed one, which `findUnreachable` dates better.
   const link = findLastBrokenLinks(logs).find(
-    ({ peer, error, timeMs }) =>
-      peer === id && error.reason !== "refused" && timeMs >= findLastContactMs(id, Infinity, logs),
+    ({ peer, error, timeMs }) => peer === id && error.reason !== "refused" && timeMs >= lastHeardMs,
   );
-  return link && !logs.summaries.has(id)
-    ? { state: "unreachable", sign: "brokenLink", link }
-    : null;
+  return link ? { state: "unreachable", sign: "brokenLink", link } : null;
 }
 
 function findDown(id: string, logs: LogAnalysis): LastState | null {
-  const down = logs.downtimes.find((any) => any.member === id && isIntervalOngoing(any));
+  const downtime = logs.downtimes.find((own) => own.member === id && isIntervalOngoing(own));
+  if (downtime === undefined) return null;
   // Its log may end before a restart that the others saw.
-  if (down === undefined || findLastContactMs(id, Infinity, logs) > down.exitMs + logs.failoverMs)
-    return null;
-  return { state: "down", sign: "exit", downtime: down, line: down.exitLine! };
+  if (findLastContactMs(id, Infinity, logs) > downtime.exitMs + logs.failoverMs) return null;
+  return { state: "down", sign: "exit", downtime, line: downtime.exitLine! };
 }
 
 function findLeaderless(id: string, logs: LogAnalysis): LastState | null {
-  const { summaries, raftEvents, lastMs, failoverMs, tenures } = logs;
-  const loss = summaries.get(id)?.leaderless.find(isIntervalOngoing);
-  // Without a member's log, only its requests show that it misses a leader that the others have.
-  const sinceMs =
-    loss?.startMs ??
-    Math.max(lastMs - failoverMs, (tenures.at(-1)?.startMs ?? -Infinity) + failoverMs);
-  const refusals = [...raftEvents("rejectedVote"), ...raftEvents("leaseNotExpired")].filter(
-    ({ line, timeMs }) => line.parsed.fields.from === id && timeMs >= sinceMs,
-  );
-  const refusal = maxBy(refusals, ({ timeMs }) => timeMs);
-  const lag = refusal
-    ? refusal.line.parsed.fields.index - refusal.line.parsed.fields.messageIndex
-    : 0;
-  if (loss === undefined) {
-    if (refusal === undefined || summaries.has(id)) return null;
-    const since = sliceByTime(logs.serverEvents("streamUp"), refusal.timeMs, Infinity);
-    if (since.some(({ line }) => line.event.peer === id)) return null;
-    return { state: "leaderless", sign: "request", lag, line: refusal };
-  }
-  const events = sliceByTime(summaries.get(id)!.electionEvents, sinceMs, Infinity);
+  const summary = logs.summaries.get(id);
+  if (summary === undefined) return findCampaigningWithoutLog(id, logs);
+  const loss = summary.leaderless.find(isIntervalOngoing);
+  if (loss === undefined) return null;
+
+  const lag = findLastRefusal(id, loss.startMs, logs)?.lag ?? 0;
+  const events = sliceByTime(summary.electionEvents, loss.startMs, Infinity);
   const usesPreVote = events.some(({ kind }) => kind === "preCampaign");
   return { state: "leaderless", sign: "loss", lag, loss, usesPreVote, line: loss.first };
 }
 
+/** Without a member's log, only its requests show that it misses a leader that the others have. */
+function findCampaigningWithoutLog(id: string, logs: LogAnalysis): LastState | null {
+  // The request must be recent, and not just a part of the last election.
+  const lastElectionMs = logs.tenures.at(-1)?.startMs ?? -Infinity;
+  const sinceMs = Math.max(logs.lastMs - logs.failoverMs, lastElectionMs + logs.failoverMs);
+  const refusal = findLastRefusal(id, sinceMs, logs);
+  if (refusal === undefined) return null;
+
+  const connections = sliceByTime(logs.serverEvents("streamUp"), refusal.line.timeMs, Infinity);
+  if (connections.some(({ line }) => line.event.peer === id)) return null;
+  return { state: "leaderless", sign: "request", ...refusal };
+}
+
+/** Finds the last line in which a voter rejects or ignores a request of a candidate. */
+function findLastRefusal(candidate: string, sinceMs: number, { raftEvents }: LogAnalysis) {
+  const refusals = [...raftEvents("rejectedVote"), ...raftEvents("leaseNotExpired")].filter(
+    ({ line, timeMs }) => line.parsed.fields.from === candidate && timeMs >= sinceMs,
+  );
+  const last = maxBy(refusals, ({ timeMs }) => timeMs);
+  if (last === undefined) return undefined;
+  const { index, messageIndex } = last.line.parsed.fields;
+  return { line: last, lag: index - messageIndex };
+}
+
+/** Finds that a peer lost its connection to a member after the last sign of life of that member. */
 function findUnreachable(id: string, logs: LogAnalysis): LastState | null {
-  const lastLineMs = logs.summaries.get(id)?.lastMs ?? -Infinity;
-  const warnedMs = placeWarnings(logs).findLast(({ writer }) => writer === id)?.timeMs ?? -Infinity;
-  const startMs = Math.max(lastLineMs, warnedMs, findLastContactMs(id, Infinity, logs));
-  const closed = findClosedConnection(id, { startMs, endMs: Infinity }, logs);
+  const lastSignMs = Math.max(
+    logs.summaries.get(id)?.lastMs ?? -Infinity,
+    placeWarnings(logs).findLast(({ writer }) => writer === id)?.timeMs ?? -Infinity,
+    findLastContactMs(id, Infinity, logs),
+  );
+  const closed = findClosedConnection(id, { startMs: lastSignMs, endMs: Infinity }, logs);
+  if (closed !== undefined) return { state: "unreachable", sign: "closed", line: closed };
+
   // A member that shuts down reports all of its peers as inactive.
-  const line =
-    closed ??
-    sliceByTime(logs.serverEvents("peerInactive"), startMs, Infinity).find(
-      ({ member, line, timeMs }) =>
-        line.event.peer === id &&
-        !listMembers(logs.downtimes, timeMs, timeMs + logs.failoverMs).includes(member.id),
-    );
-  return line ? { state: "unreachable", sign: closed ? "closed" : "inactive", line } : null;
+  const isAboutToExit = ({ member, timeMs }: HistoryEvent) =>
+    listMembers(logs.downtimes, timeMs, timeMs + logs.failoverMs).includes(member.id);
+  const inactive = sliceByTime(logs.serverEvents("peerInactive"), lastSignMs, Infinity).find(
+    (report) => report.line.event.peer === id && !isAboutToExit(report),
+  );
+  return inactive ? { state: "unreachable", sign: "inactive", line: inactive } : null;
 }
 
-function findBehind(id: string, logs: LogAnalysis): LastState | null {
-  const line = logs.serverEvents("snapshot").findLast(({ line }) => line.event.peer === id);
-  if (line === undefined || line.line.event.isSent) return null;
-  const restored = sliceByTime(logs.raftEvents("tookSnapshot"), line.timeMs, Infinity);
+/** Finds that the leader began to send a snapshot, and that no line shows its arrival. */
+function findFarBehind(id: string, logs: LogAnalysis): LastState | null {
+  const last = logs.serverEvents("snapshot").findLast(({ line }) => line.event.peer === id);
+  if (last === undefined || last.line.event.isSent) return null;
+  const restored = sliceByTime(logs.raftEvents("tookSnapshot"), last.timeMs, Infinity);
   if (restored.some(({ member }) => member.id === id)) return null;
-  return { state: "behind", sign: "snapshot", line };
+  return { state: "behind", sign: "snapshot", line: last };
 }
 
+/** Describes a member that shows no trouble by the last leader that it names. */
 function findRole(id: string, logs: LogAnalysis): LastState {
-  const { summaries } = logs;
-  const leader =
-    logs.groups.find(({ members }) => members.includes(id))?.claim?.leader ?? logs.leader.member;
-  const claim = summaries.get(id)?.claims.at(-1);
+  const group = logs.groups.find(({ members }) => members.includes(id));
+  const leader = group?.claim?.leader ?? logs.leader.member;
   if (id === leader) return { state: "healthy", sign: "claim", leader };
-  if (!summaries.has(id)) return { state: "unknown", sign: "noLog" };
-  if (claim === undefined) return { state: "unknown", sign: "noClaim" };
-  // The leader may have left for a new history since.
-  if (
-    claim.leader === leader &&
-    logs.lineageOf(leader, claim.event.position) === logs.lineageOf(leader)
-  )
-    return { state: "healthy", sign: "claim", leader };
-  const loss = summaries.get(id)!.leaderless.at(-1)?.first;
-  // An initial claim was inferred from the loss, so its time is not known.
-  if (claim.kind === "initial" && loss) return { state: "silent", sign: "oldLoss", line: loss };
-  return { state: "silent", sign: "oldClaim", leader: claim.leader, line: claim.event };
-}
 
-/** Lists the periods in which a member missed the leader outside an outage, and who led throughout. */
-export function listLapses(outages: readonly Outage[], logs: LogAnalysis) {
-  const { leaderless, tenures, failoverMs } = logs;
-  const lapses = leaderless.flatMap(({ member, startMs, first, isStart, campaigns, next }) => {
-    // A starting member may campaign once before the leader connects to it.
-    if (campaigns.length <= (isStart ? 1 : 0)) return [];
-    const end = (
-      next ?? logs.summaries.get(member)!.claims.find(({ event }) => event.timeMs > startMs)
-    )?.event;
-    if (end === undefined || end.timeMs <= (tenures[0]?.startMs ?? Infinity) + failoverMs)
-      return [];
-    const isTold = outages.some(({ cause, ...outage }) => {
-      const around = { startMs: outage.startMs - failoverMs, endMs: outage.endMs + failoverMs };
-      const hasRejoined = cause.kind === "higherTerm" && cause.members.includes(member);
-      return containsTime(around, end.timeMs) && (hasRejoined || containsTime(around, startMs));
-    });
-    return isTold ? [] : { member, first, end };
-  });
-  // A member that returns to the same leader in the same term shows that it never stepped down.
-  const isConfirmed = ({ leader, term }: LeaderTenure, end: HistoryEvent): boolean =>
-    logs.claims.some(
-      (claim) =>
-        claim.event.timeMs >= end.timeMs &&
-        claim.leader === leader &&
-        claim.term === (term ?? claim.term),
-    );
-  return uniqBy(lapses, ({ end }) => end).map(({ member, first, end }) => {
-    const kept = tenures.find(
-      (any) =>
-        containsTime(any, first.timeMs) && containsTime(any, end.timeMs) && isConfirmed(any, end),
-    );
-    return { member, first, end, leader: kept?.leader };
-  });
+  const summary = logs.summaries.get(id);
+  if (summary === undefined) return { state: "unknown", sign: "noLog" };
+  const claim = summary.claims.at(-1);
+  if (claim === undefined) return { state: "unknown", sign: "noClaim" };
+
+  // The leader may have left for a new history since.
+  const isSameHistory =
+    logs.lineageOf(claim.leader, claim.event.position) === logs.lineageOf(claim.leader);
+  if (claim.leader === leader && isSameHistory) return { state: "healthy", sign: "claim", leader };
+
+  // An initial claim was inferred from the loss of that leader, so only the loss has a time.
+  const loss = summary.leaderless.at(-1);
+  if (claim.kind === "initial" && loss)
+    return { state: "silent", sign: "oldLoss", line: loss.first };
+  return { state: "silent", sign: "oldClaim", leader: claim.leader, line: claim.event };
 }

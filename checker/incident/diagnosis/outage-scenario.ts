@@ -1,69 +1,59 @@
 /**
  * Takes the state at the start of an outage from the trace that matches it, or from the logs, and
- * writes it as a scenario in which no further fault occurs.
+ * writes it as a scenario in which no further fault occurs. For etcd#9464 that is, in short:
+ *
+ *     mn-0  leader    term 2  log up to 20
+ *     mn-1  restarted term 9  log up to 11
+ *     sn-2  follower  term 2  log up to 20
  *
  * A scenario cannot hold everything that a trace's state does. Messages in flight are dropped,
  * election timers start anew, and a candidate becomes a follower that has voted for itself. A member
  * that is paused or cut off is down, because the others cannot tell the difference.
+ *
+ * Traces and scenarios identify members by name, and the logs by ID.
  */
 
-import type { Trace } from "#traces/format/documents.ts";
-import type { ScenarioFile } from "#traces/format/input-files.ts";
-import type { TraceMemberState } from "#traces/format/model-schema.ts";
-import { findLogEventAtOrAfter, type LogAnalysis, formatLogTimeOfDay } from "./analysis.ts";
-import { sliceByTime } from "#traces/logs/history/intervals.ts";
-import { findMinority, leavesNoQuorum } from "./contact.ts";
-import { findDisconnectedMembers } from "./lifecycle.ts";
-import { findAdvancedCampaign } from "./phases.ts";
-import { buildTraceTimeline } from "#traces/render/from-trace.ts";
+import { difference } from "es-toolkit";
+
 import { dropEpisodeStart, type LogEpisode } from "#checker/incident/reproduction/episodes.ts";
 import { listLoggedLastEntries } from "#checker/incident/reproduction/initial-state.ts";
 import { deriveScenario, type EpisodeModel } from "#checker/incident/reproduction/reproduce.ts";
-import type { Outage } from "./outages.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import type { ScenarioFile, ScenarioFileMember } from "#traces/format/input-files.ts";
 import { nameMembers } from "#traces/format/member-names.ts";
+import type { TraceMemberState } from "#traces/format/model-schema.ts";
+import type { SourceLocation } from "#traces/logs/findings.ts";
+import { sliceByTime } from "#traces/logs/history/intervals.ts";
+import { buildTraceTimeline } from "#traces/render/from-trace.ts";
+import { findLogEventAtOrAfter, formatLogTimeOfDay, type LogAnalysis } from "./analysis.ts";
+import { findDisconnectedMembers } from "./connections.ts";
+import { findMinority, leavesNoQuorum } from "./contact.ts";
+import type { Outage } from "./outages.ts";
+import { findAdvancedCampaign } from "./rejoin.ts";
 
 type NamedScenario = Trace["scenarioSettings"];
 type NamedMember = NonNullable<NamedScenario["cluster"]>[number];
+type StatesByName = ReadonlyMap<string, TraceMemberState>;
 
+/** Returns the state that a trace has reached when an outage begins. */
 export function createOutageScenario(
   trace: Trace,
   outage: Outage,
   logs: LogAnalysis,
 ): ScenarioFile {
+  const firstStep = findFirstStep(trace, outage, logs);
+  const earlierSteps = trace.steps.slice(0, firstStep);
+  const states = buildTraceTimeline(trace).steps[firstStep]!.before as StatesByName;
+  const down = listNamesDown(states, outage, logs);
+
   const { cluster = [], voters } = trace.scenarioSettings;
-  const startMs = findStartMs(outage, logs);
-  const first = findFirstStep(trace, { ...outage, startMs }, logs);
-  const states = buildTraceTimeline(trace).steps[first]!.before as ReadonlyMap<
-    string,
-    TraceMemberState
-  >;
-  const down = listMembersDown(states, outage, logs);
-  const members = cluster.filter(({ name }) => voters?.includes(name) ?? true);
-
-  const advance = (initial: NamedMember): NamedMember => {
-    const { name } = initial;
-    const state = states.get(name)!;
-    const latest = trace.steps
-      .slice(0, first)
-      .findLast(
-        ({ member, action, log }) =>
-          member === name && (log.length > 0 || action.kind === "restart"),
-      );
-    const hasJustRestarted =
-      latest === undefined ? initial.condition === "restarted" : latest.action.kind === "restart";
-    const role = state.role === "leader" ? "leader" : "follower";
-    const condition = role !== "leader" && (hasJustRestarted || !state.up) ? "restarted" : "up";
-    const { term, vote, lead, commit } = state;
-    const current = { term, vote, lead, commit, log: endLogAt(initial.log, state) };
-    return { ...initial, ...current, role, condition: down.has(name) ? "down" : condition };
-  };
-  return buildScenarioFile(outage, trace.scenarioSettings, members.map(advance), logs);
-}
-
-/** If the tick advance caused the campaign that deposed the leader, the outage began with the restart. */
-function findStartMs(outage: Outage, logs: LogAnalysis): number {
-  const earlyMs = findAdvancedCampaign(outage.cause, outage, logs)?.campaign.timeMs ?? Infinity;
-  return Math.min(outage.startMs, earlyMs);
+  const members = cluster
+    .filter(({ name }) => voters?.includes(name) ?? true)
+    .map((initial): NamedMember => {
+      const member = advanceMember(initial, states.get(initial.name)!, earlierSteps);
+      return down.has(member.name) ? { ...member, condition: "down" } : member;
+    });
+  return buildScenarioFile(outage, trace.scenarioSettings, members, logs);
 }
 
 /**
@@ -75,25 +65,133 @@ export function readRejoinScenario(
   outage: Outage,
   logs: LogAnalysis,
 ): ScenarioFile | null {
+  const { cause, previous } = outage;
+  if (cause.kind !== "higherTerm" || previous?.term == null) return null;
+  const { leader: leaderId, term: leaderTerm } = previous;
+
   const first = findLogEventAtOrAfter(logs, findStartMs(outage, logs));
   const rest = dropEpisodeStart(episode, first.position);
-  const ends = listLoggedLastEntries(rest).filter(
-    ({ term }) => term <= (outage.previous?.term ?? 0),
-  );
+  const oldLogEnds = listLoggedLastEntries(rest).filter(({ term }) => term <= leaderTerm);
   const isDetermined = rest.members.every(
     ({ id, isVoter, lines }) =>
       isVoter &&
       logs.coverage.shows(id, outage) &&
-      ends.some(({ owner }) => owner === id) &&
+      oldLogEnds.some(({ owner }) => owner === id) &&
       lines?.every(({ restart }) => restart === undefined),
   );
-  if (outage.cause.kind !== "higherTerm" || !isDetermined) return null;
+  if (!isDetermined) return null;
+
   const start = deriveScenario(rest, model);
   const cluster = start.cluster!;
   const leader = cluster.find(({ role }) => role === "leader");
-  if (leader?.id !== outage.previous?.leader || leader?.term !== outage.previous?.term) return null;
+  if (leader?.id !== leaderId || leader.term !== leaderTerm) return null;
   const named = nameMembers(start, cluster);
   return buildScenarioFile(outage, named, named.cluster!, logs);
+}
+
+/** If the tick advance caused the campaign that deposed the leader, the outage began with that. */
+function findStartMs(outage: Outage, logs: LogAnalysis): number {
+  const advanced = findAdvancedCampaign(outage.cause, outage, logs);
+  return Math.min(outage.startMs, advanced?.campaign.timeMs ?? outage.startMs);
+}
+
+/** Returns the index of the step that requests the transfer, or prints the outage's first line. */
+function findFirstStep({ steps, history }: Trace, outage: Outage, logs: LogAnalysis): number {
+  let events = sliceByTime(logs.order.all, findStartMs(outage, logs), outage.endMs);
+  // With coarse timestamps, the campaign that raised a term can seem to follow the step-down that it
+  // caused. The trace has them in the right order, so look only for the lines of the first writer.
+  const firstWriter = events[0]?.member;
+  if (outage.cause.kind === "higherTerm")
+    events = events.filter(({ member }) => member === firstWriter);
+
+  const keyOf = ({ file, line }: SourceLocation) => `${file}:${line}`;
+  const locations = new Set(events.map(({ line }) => keyOf(line.location)));
+  const first = history!.lines.find((line) => locations.has(keyOf(line)))?.step ?? 0;
+  if (outage.cause.kind !== "transfer") return first;
+  const transfer = steps.slice(0, first).findLastIndex(({ action }) => action.kind === "transfer");
+  return transfer === -1 ? first : transfer;
+}
+
+/** Returns a member of the trace's scenario as it is after some steps. */
+function advanceMember(
+  initial: NamedMember,
+  state: TraceMemberState,
+  steps: Trace["steps"],
+): NamedMember {
+  // A member counts as restarted until it next does something that it logs.
+  const lastStep = steps.findLast(
+    ({ member, action, log }) =>
+      member === initial.name && (log.length > 0 || action.kind === "restart"),
+  );
+  const hasJustRestarted =
+    lastStep === undefined ? initial.condition === "restarted" : lastStep.action.kind === "restart";
+
+  const { term, vote, lead, commit } = state;
+  const member = { ...initial, term, vote, lead, commit, log: endLogAt(initial.log, state) };
+  if (state.role === "leader") return { ...member, role: "leader", condition: "up" };
+  const condition = hasJustRestarted || !state.up ? "restarted" : "up";
+  return { ...member, role: "follower", condition };
+}
+
+/** Extends or truncates a log so that its last entry has the given term and index. */
+function endLogAt(log: NamedMember["log"], { logTerm, index }: TraceMemberState) {
+  const runs = log.filter(({ term, last }) => term < logTerm && last < index);
+  return index === 0 ? [] : [...runs, { term: logTerm, last: index }];
+}
+
+/**
+ * Returns the names of the members that take no part at the start of the outage. A trace only has to
+ * print the right lines, so it may place a fault later than it happened, or assume another one. The
+ * logs and the cause therefore come first.
+ */
+function listNamesDown(
+  states: StatesByName,
+  outage: Outage,
+  logs: LogAnalysis,
+): ReadonlySet<string> {
+  const { cause, startMs } = outage;
+  const exited = listExitedMembers(outage, logs);
+  const crashed = [...states].filter(([, { up }]) => !up).map(([name]) => name);
+  // If exits explain why there was no quorum, the trace's partitions and pauses are not needed.
+  const doExitsExplain = cause.kind === "quorumDown" || leavesNoQuorum(exited, logs, startMs);
+  const unheard = doExitsExplain ? [] : listNamesOutOfContact(states, outage, logs);
+  const down = [...exited.map(logs.nameOf), ...crashed, ...unheard];
+
+  const ofCause = cause.members.map(logs.nameOf);
+  // A leader that hands over, or a member that rejoins, is what the scenario is about, so it must run.
+  if (cause.kind === "transfer" || cause.kind === "higherTerm")
+    return new Set(difference(down, ofCause));
+  // A leader whose followers have exited was not cut off itself.
+  if (cause.kind === "leaderLostQuorum" && doExitsExplain) return new Set(down);
+  return new Set([...down, ...ofCause]);
+}
+
+/** Returns the IDs of the members that the logs show as down at the start of an outage. */
+function listExitedMembers({ startMs, endMs }: Outage, logs: LogAnalysis): string[] {
+  // Members that fail together are not noticed at the same instant. One that fails before the first
+  // election can be held takes no part in it.
+  const onsetMs = endMs > startMs + logs.maxTimeoutMs ? startMs + logs.electionMs : startMs;
+  const withLog = logs.downtimes
+    .filter((down) => [startMs, onsetMs].some((ms) => down.exitMs <= ms && ms < down.endMs))
+    .map(({ member }) => member);
+  return [...withLog, ...findDisconnectedMembers(onsetMs, logs).keys()];
+}
+
+/** Returns the members that the trace cuts off or pauses, unless they took part in the first elections. */
+function listNamesOutOfContact(
+  states: StatesByName,
+  { startMs, endMs }: Outage,
+  logs: LogAnalysis,
+): string[] {
+  const firstElections = { startMs, endMs: Math.min(endMs, startMs + logs.failoverMs) };
+  const inContact = logs.memberIds.filter(
+    (id) => findMinority(id, firstElections, logs).length === 0,
+  );
+  const assumed = [...states].filter(([, { isolated, paused }]) => isolated || paused != null);
+  return difference(
+    assumed.map(([name]) => name),
+    inContact.map(logs.nameOf),
+  );
 }
 
 function buildScenarioFile(
@@ -103,14 +201,8 @@ function buildScenarioFile(
   logs: LogAnalysis,
 ): ScenarioFile {
   const time = formatLogTimeOfDay(logs, outage.startMs);
-  const ifMember = (name: string | null) => members.find((own) => own.name === name)?.name ?? null;
-  const overrides = Object.entries(memberOverrides).filter(([name]) => ifMember(name) !== null);
-  const cluster = members.map(({ name, id, term, vote, lead, commit, log, role, condition }) => {
-    const persistent = { name, ...(id && { id }), term, vote: ifMember(vote), commit, log };
-    if (condition !== "up") return { ...persistent, condition };
-    return role === "leader" ? { ...persistent, role } : { ...persistent, lead: ifMember(lead) };
-  });
-  return {
+  const names = members.map(({ name }) => name);
+  let file: ScenarioFile = {
     format: "quorate-scenario",
     version: 2,
     name: "outage",
@@ -118,68 +210,19 @@ function buildScenarioFile(
     extends: "rejoin",
     tickMs,
     electionTick,
-    ...(outage.cause.kind === "transfer" && { budgets: { transfers: 1 } }),
-    ...(overrides.length > 0 && { memberOverrides: Object.fromEntries(overrides) }),
-    cluster,
   };
+  if (outage.cause.kind === "transfer") file = { ...file, budgets: { transfers: 1 } };
+  const overrides = Object.entries(memberOverrides).filter(([name]) => names.includes(name));
+  if (overrides.length > 0) file = { ...file, memberOverrides: Object.fromEntries(overrides) };
+  return { ...file, cluster: members.map((member) => toFileMember(member, names)) };
 }
 
-/** Returns the index of the step that requests the transfer, or prints the outage's first line. */
-function findFirstStep(
-  { steps, history }: Trace,
-  { cause, startMs, endMs }: Outage,
-  { order }: LogAnalysis,
-): number {
-  // With coarse timestamps, the campaign that raised a term can seem to follow the step-down that it caused.
-  const locations = new Set(
-    sliceByTime(order.all, startMs, endMs)
-      .filter(({ member }, _, [first]) => cause.kind !== "higherTerm" || member === first!.member)
-      .map(({ line: { location } }) => `${location.file}:${location.line}`),
-  );
-  const first =
-    history!.lines.find(({ file, line }) => locations.has(`${file}:${line}`))?.step ?? 0;
-  const transfer = steps.slice(0, first).findLastIndex(({ action }) => action.kind === "transfer");
-  return cause.kind === "transfer" && transfer !== -1 ? transfer : first;
-}
-
-/**
- * Returns the names of the members that take no part at the start of the outage. A trace may place
- * a fault later than it happened, so the logs are consulted as well.
- */
-function listMembersDown(
-  states: ReadonlyMap<string, TraceMemberState>,
-  outage: Outage,
-  logs: LogAnalysis,
-): ReadonlySet<string> {
-  const { downtimes, electionMs, maxTimeoutMs, failoverMs, memberIds, nameOf } = logs;
-  const { cause, startMs } = outage;
-  // Members that fail together are not noticed at the same instant. One that fails before the first
-  // election can be held takes no part in it.
-  const onsetMs = outage.endMs > startMs + maxTimeoutMs ? startMs + electionMs : startMs;
-  const ids = [
-    ...downtimes
-      .filter(({ exitMs, endMs }) => [startMs, onsetMs].some((ms) => exitMs <= ms && ms < endMs))
-      .map(({ member }) => member),
-    ...findDisconnectedMembers(onsetMs, logs).keys(),
-  ];
-  const down = new Set(ids.map(nameOf));
-  // If the logs explain why there was no quorum, the trace's partitions and pauses are not needed.
-  const isExplained = cause.kind === "quorumDown" || leavesNoQuorum(ids, logs, startMs);
-  // They are only assumptions, which a member refutes by taking part in the first elections.
-  const elections = { startMs, endMs: Math.min(outage.endMs, startMs + failoverMs) };
-  const heard = memberIds.filter((id) => !findMinority(id, elections, logs)[0]).map(nameOf);
-  for (const [name, { up, isolated, paused }] of states)
-    if (!up || (!isExplained && (isolated || paused != null) && !heard.includes(name)))
-      down.add(name);
-  for (const name of cause.members.map(nameOf)) {
-    if (cause.kind === "transfer" || cause.kind === "higherTerm") down.delete(name);
-    else if (cause.kind !== "leaderLostQuorum" || !isExplained) down.add(name);
-  }
-  return down;
-}
-
-/** Extends or truncates a log so that its last entry has the given term and index. */
-function endLogAt(log: NamedMember["log"], { logTerm, index }: TraceMemberState) {
-  const runs = log.filter(({ term, last }) => term < logTerm && last < index);
-  return index === 0 ? [] : [...runs, { term: logTerm, last: index }];
+/** @param names - The members of the scenario. A vote for any other is dropped, as is such a leader. */
+function toFileMember(member: NamedMember, names: readonly string[]): ScenarioFileMember {
+  const { name, id, term, vote, lead, commit, log, role, condition } = member;
+  const ifMember = (other: string | null) => names.find((own) => own === other) ?? null;
+  const identity = id ? { name, id } : { name };
+  const persistent = { ...identity, term, vote: ifMember(vote), commit, log };
+  if (condition !== "up") return { ...persistent, condition };
+  return role === "leader" ? { ...persistent, role } : { ...persistent, lead: ifMember(lead) };
 }

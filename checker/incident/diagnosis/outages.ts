@@ -1,156 +1,172 @@
-/** Selects the outages that are worth reporting, and finds the length, cause and phases of each. */
+/**
+ * Selects the outages that are worth reporting, adds the length, cause and phases of each, and chooses
+ * the one that the report is about.
+ *
+ * Not every time without a leader is news. A cluster that has just been started has none either:
+ *
+ *     10:00:00  a: restarting local member
+ *     10:00:01  a: is starting a new election at term 2      b and c have not started yet
+ *     10:00:03  a: became leader at term 3
+ */
 
 import { maxBy } from "es-toolkit";
-import type { LoggedOutage } from "#traces/logs/findings.ts";
-import { isIntervalOngoing, containsTime } from "#traces/logs/history/intervals.ts";
+
+import { containsTime } from "#traces/logs/history/intervals.ts";
+import type { MemberLeaderlessInterval } from "#traces/logs/history/member-summary.ts";
 import type { LogAnalysis } from "./analysis.ts";
-import { type Cause, createOutageContext, findCause, type OutageContext } from "./causes.ts";
-import { showsWholeOutage } from "./certainty.ts";
+import type { Cause } from "./causes/cause.ts";
+import { createOutageContext, type OutageContext } from "./causes/context.ts";
+import { findCause } from "./causes/find-cause.ts";
+import { findDisconnectedMembers } from "./connections.ts";
 import { leavesNoQuorum } from "./contact.ts";
 import type { LeaderOutage } from "./leadership.ts";
-import { listMembers, findDisconnectedMembers } from "./lifecycle.ts";
+import { listMembersAtEnd, type MemberDowntime } from "./lifecycle.ts";
+import {
+  areTimersGuessed,
+  findProvedEndMs,
+  measureOutage,
+  type OutageLength,
+} from "./outage-length.ts";
 import { listPhases, type Phase } from "./phases.ts";
-
-type OutageLength = Pick<LoggedOutage, "durationMs" | "maxDurationMs" | "ongoing">;
 
 export interface Outage extends LeaderOutage, OutageLength, Pick<OutageContext, "events"> {
   readonly cause: Cause;
   readonly phases: readonly Phase[];
 }
 
-/**
- * Returns the outages for which a log shows that a member had no leader. The time before a new
- * cluster elects its first leader is not an outage.
- */
-export const listReportedOutages = (whole: LogAnalysis): Outage[] =>
-  whole.outages.flatMap((outage) => {
-    const logs = whole.during(outage);
-    if ((outage.isBootstrap && outage.next !== null) || isNormalStart(outage, logs)) return [];
-    if (!outage.isClusterWide && listWitnesses(outage, logs).length === 0) return [];
+/** Returns the outages that an operator should hear of, in chronological order. */
+export function listReportedOutages(analysis: LogAnalysis): Outage[] {
+  return analysis.outages.flatMap((outage) => {
+    const logs = analysis.during(outage);
+    const isFinishedBootstrap = outage.isBootstrap && outage.next !== null;
+    const isUnwitnessed = !outage.isClusterWide && listWitnesses(outage, logs).length === 0;
+    if (isFinishedBootstrap || isUnwitnessed || isNormalStart(outage, logs)) return [];
+
     const context = createOutageContext(outage, logs);
     const cause = findCause(context);
-    const length = measureOutage(outage, logs);
-    // The real timeout may be longer than its guess, so a short stall then needs a member that noticed it.
-    const isGuessed = cause.sign === "stall" && logs.getTimers(outage).alternatives !== undefined;
-    if (isGuessed && !outage.witnesses[0] && length.durationMs < logs.maxTimeoutMs) return [];
-    // A step-down is dated back by the election timeout, so a guess at that gives no upper bound.
-    const isDatedByGuess =
-      cause.kind === "leaderLostQuorum" && logs.getTimers(outage).alternatives !== undefined;
-    const isBounded = !isDatedByGuess && showsWholeOutage(outage, cause.kind, logs);
-    const maxDurationMs = isBounded ? length.maxDurationMs : null;
+    const length = measureOutage(outage, cause.kind, logs);
+    if (cause.sign === "stall" && mayBeHarmlessStall(outage, length, logs)) return [];
     const phases = listPhases(cause, context);
-    return { ...outage, ...length, maxDurationMs, events: context.events, cause, phases };
+    return { ...outage, ...length, events: context.events, cause, phases };
   });
+}
+
+/** A stall of 1.3 s that no member noticed is no outage if the real timeout is 2 s, and not 1 s. */
+function mayBeHarmlessStall(outage: LeaderOutage, { durationMs }: OutageLength, logs: LogAnalysis) {
+  const wasNoticed = outage.witnesses.length > 0;
+  return !wasNoticed && durationMs < logs.maxTimeoutMs && areTimersGuessed(outage, logs);
+}
 
 /** Tests whether members had no leader only because they, or their logs, had just begun. */
 function isNormalStart(outage: LeaderOutage, logs: LogAnalysis): boolean {
-  const { previous, next, startMs } = outage;
-  const { leaderless, downtimes, lastMs, failoverMs, staleLogMs } = logs;
-  const losses = leaderless.filter((loss) => containsTime(outage, loss.startMs));
-  const exits = downtimes.filter(
-    (down) => down.earliestStartMs > -Infinity && containsTime(outage, down.startMs),
-  );
-  const endMs = Math.min(outage.endMs, lastMs);
+  const losses = logs.leaderless.filter((loss) => containsTime(outage, loss.startMs));
   if (losses.length === 0) return false;
-  if (losses.every(({ isStart }) => isStart)) {
-    // The members of a cluster do not start at the same instant, so the first campaigns may fail.
-    const waitedMs =
-      endMs - Math.min(...losses.map(({ campaigns }) => campaigns[0]?.timeMs ?? endMs));
-    if (previous === null)
-      return (
-        exits.length === 0 && (next === null ? waitedMs < logs.electionMs : waitedMs < staleLogMs)
-      );
-    const hasKeptLeader = !outage.isClusterWide && next?.term === previous.term;
-    return hasKeptLeader && waitedMs < failoverMs && exits.every(({ exit }) => exit === "stopped");
-  }
-  if (
-    previous !== null ||
-    next === null ||
-    exits.length > 0 ||
-    losses.some(({ lostLeader }) => lostLeader !== null)
-  )
-    return false;
-  // An excerpt that was cut from the middle of one election can only be about that election.
+  // An exit from before a log begins is not part of what the logs show.
+  const exits = logs.downtimes.filter(
+    ({ earliestStartMs, startMs }) => earliestStartMs > -Infinity && containsTime(outage, startMs),
+  );
+  const areAllStarts = losses.every(({ isStart }) => isStart);
+
+  if (outage.previous !== null)
+    return areAllStarts && isRoutineRestart(outage, losses, exits, logs);
+  if (exits.length > 0) return false;
+  return areAllStarts ? isPromptStart(outage, losses, logs) : isFirstElection(outage, losses, logs);
+}
+
+type Losses = readonly MemberLeaderlessInterval[];
+
+/** Returns how long an outage lasted after its first campaign, or 0 if it has none. */
+function measureCampaigningMs(outage: LeaderOutage, losses: Losses, logs: LogAnalysis): number {
+  const endMs = Math.min(outage.endMs, logs.lastMs);
+  return endMs - Math.min(...losses.map(({ campaigns }) => campaigns[0]?.timeMs ?? endMs));
+}
+
+/** Tests whether members were stopped on purpose, and soon found the same leader again. */
+function isRoutineRestart(
+  outage: LeaderOutage,
+  losses: Losses,
+  exits: readonly MemberDowntime[],
+  logs: LogAnalysis,
+): boolean {
+  const hasKeptLeader = !outage.isClusterWide && outage.next?.term === outage.previous?.term;
+  return (
+    hasKeptLeader &&
+    exits.every(({ exit }) => exit === "stopped") &&
+    measureCampaigningMs(outage, losses, logs) < logs.failoverMs
+  );
+}
+
+/**
+ * The members of a cluster do not start at the same instant, so the first campaigns may fail. But if
+ * the logs end without a leader, only one campaign that is still under way is normal.
+ */
+function isPromptStart(outage: LeaderOutage, losses: Losses, logs: LogAnalysis): boolean {
+  const allowedMs = outage.next === null ? logs.electionMs : logs.staleLogMs;
+  return measureCampaigningMs(outage, losses, logs) < allowedMs;
+}
+
+/** Tests whether logs that lack the members' starts begin with a quick election, and no lost leader. */
+function isFirstElection(outage: LeaderOutage, losses: Losses, logs: LogAnalysis): boolean {
+  if (outage.next === null || losses.some(({ lostLeader }) => lostLeader !== null)) return false;
+  const endMs = Math.min(outage.endMs, logs.lastMs);
+  if (endMs - outage.startMs >= logs.failoverMs) return false;
+
+  // Whoever cuts an excerpt from the middle of one election, and little else, asks about that election.
   const { line } = losses[0]!.first;
-  const isExcerpt =
-    line.source === "raft" &&
-    line.parsed.kind !== "startingElection" &&
-    logs.memberIds.length > 1 &&
+  const beginsMidway = line.source === "raft" && line.parsed.kind !== "startingElection";
+  const hasLittleElse =
     logs.history.sources.every(({ raft, noise }) => noise < raft) &&
-    lastMs < endMs + failoverMs;
-  return endMs - startMs < failoverMs && !isExcerpt;
+    logs.lastMs < endMs + logs.failoverMs;
+  return !(beginsMidway && hasLittleElse && logs.memberIds.length > 1);
 }
 
 /** Some log formats have timestamps in whole seconds, so smaller differences mean nothing. */
 const coarsestResolutionMs = 1000;
 
+const isTransfer = ({ cause }: Outage): boolean => cause.kind === "transfer";
+
+const isBriefTransfer = (outage: Outage): boolean =>
+  isTransfer(outage) && outage.durationMs <= coarsestResolutionMs;
+
+const findLongest = (outages: readonly Outage[]) => maxBy(outages, ({ durationMs }) => durationMs);
+
 /**
- * Returns the outage that lasts to the end of the logs, or else the longest. Those of the whole
- * cluster are preferred. A leadership transfer is routine, and the log of a stopped leader ends in one.
+ * Chooses the outage to analyze if the user names none: one that lasts to the end of the logs, or else
+ * the longest of the whole cluster, or else the longest of any member. A leadership transfer is
+ * routine, so it gives way to anything that matters more.
+ *
+ * @param hasFailure - Whether a member is broken, or an alarm is raised, when the logs end.
  */
 export function findDefaultOutage(all: readonly Outage[], hasFailure = false): Outage | undefined {
-  // A brief handover must not pass for the cause while a failure lasts.
-  const isBrief = (own: Outage) => own.durationMs <= coarsestResolutionMs;
-  const outages = all.filter(
-    (own) => !(hasFailure && own.cause.kind === "transfer" && isBrief(own)),
-  );
+  // A brief handover must not pass for the cause of a failure that lasts.
+  const outages = hasFailure ? all.filter((outage) => !isBriefTransfer(outage)) : all;
+
+  // The log of a stopped leader ends in a transfer, which then only seems to be ongoing.
   const present = outages.findLast(({ ongoing }) => ongoing);
-  if (
-    present &&
-    (present.cause.kind !== "transfer" ||
-      present.isClusterWide ||
-      present.durationMs > coarsestResolutionMs)
-  )
-    return present;
-  const findLongest = (candidates: readonly Outage[]) =>
-    maxBy(candidates, ({ durationMs }) => durationMs);
+  if (present && (present.isClusterWide || !isBriefTransfer(present))) return present;
+
   const ofCluster = findLongest(outages.filter(({ isClusterWide }) => isClusterWide));
   if (ofCluster === undefined) return findLongest(outages);
-  if (ofCluster.cause.kind !== "transfer") return ofCluster;
+  if (!isTransfer(ofCluster)) return ofCluster;
+
   const minMs = ofCluster.durationMs + coarsestResolutionMs;
   return findLongest(outages.filter(({ durationMs }) => durationMs > minMs)) ?? ofCluster;
 }
 
-function measureOutage(
-  outage: LeaderOutage,
-  { lastMs, leader, leaderless, summaries }: LogAnalysis,
-): OutageLength {
-  const ongoing = isIntervalOngoing(outage);
-  // If the outage is ongoing but the current leader is unknown, an election may be missing from the
-  // logs. In that case, measure the outage only up to the last time that any member reports having
-  // no leader.
-  const provedMs =
-    ongoing && leader.state === "unknown"
-      ? leaderless.reduce(
-          (latest, { member, endMs }) =>
-            Math.max(latest, Math.min(endMs, summaries.get(member)!.lastMs)),
-          outage.startMs,
-        )
-      : Infinity;
-  const endMs = Math.max(outage.startMs, Math.min(outage.endMs, lastMs, provedMs));
-  const maxMs = Math.round(endMs - outage.earliestStartMs);
-  return {
-    durationMs: Math.round(endMs - outage.startMs),
-    maxDurationMs: ongoing || maxMs === Infinity ? null : maxMs,
-    ongoing,
-  };
-}
-
-/** Returns the members whose logs show that they had no leader for the length of the outage. */
+/** Returns the witnesses whose logs cover an outage, give or take a few campaigns at either end. */
 export function listWitnesses(outage: LeaderOutage, logs: LogAnalysis): string[] {
-  const { summaries, staleLogMs } = logs;
-  const endMs = outage.startMs + measureOutage(outage, logs).durationMs;
+  const endMs = findProvedEndMs(outage, logs);
   return outage.witnesses.filter((id) => {
-    const { events, lastMs } = summaries.get(id)!;
-    const beginsInTime = events[0]!.timeMs <= outage.startMs + staleLogMs;
-    return beginsInTime && lastMs >= endMs - staleLogMs;
+    const { events, lastMs } = logs.summaries.get(id)!;
+    const beginsInTime = events[0]!.timeMs <= outage.startMs + logs.staleLogMs;
+    return beginsInTime && lastMs >= endMs - logs.staleLogMs;
   });
 }
 
 /** Tests whether an ongoing outage is the cluster's, since a minority may merely be cut off. */
 export function isClusterStillDown({ isClusterWide }: LeaderOutage, logs: LogAnalysis): boolean {
   const unavailable = [
-    ...listMembers([...logs.leaderless, ...logs.downtimes], Infinity),
+    ...listMembersAtEnd([...logs.leaderless, ...logs.downtimes]),
     ...findDisconnectedMembers(logs.lastMs, logs).keys(),
   ];
   return isClusterWide || leavesNoQuorum(unavailable, logs);

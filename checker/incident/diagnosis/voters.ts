@@ -6,12 +6,37 @@
 import { difference } from "es-toolkit";
 
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
-import { isIntervalOngoing } from "#traces/logs/history/intervals.ts";
 import { hadData } from "#traces/logs/history/data-periods.ts";
+import { isIntervalOngoing } from "#traces/logs/history/intervals.ts";
 import { createVoterLookup, hasId } from "#traces/logs/history/membership.ts";
 import { findRemoval, type LogEvidence } from "./lifecycle.ts";
 
-/** Tests whether a process that wrote a line began after its member had been removed. */
+/**
+ * Returns the evidence about one cluster.
+ *
+ * @param keeps - Tests whether a line belongs to that cluster.
+ */
+export function selectEvidence(
+  logs: LogEvidence,
+  keeps: (line: HistoryEvent) => boolean,
+): LogEvidence {
+  const restricted = restrictEvidence(logs, keeps);
+  return nameVotersThatFailedEarly(ignoreVotersOfWipedMembers(restricted, keeps));
+}
+
+/** Returns the evidence without the leaders, elections and voters that `keeps` rejects. */
+function restrictEvidence(logs: LogEvidence, keeps: (line: HistoryEvent) => boolean): LogEvidence {
+  if (logs.order.all.every(keeps)) return logs;
+  return {
+    ...logs,
+    claims: logs.claims.filter(({ event }) => keeps(event)),
+    electionEvents: logs.electionEvents.filter(({ event }) => keeps(event)),
+    leaderless: logs.leaderless.filter(({ first }) => keeps(first)),
+    listVoters: createVoterLookup(logs.history.members, logs.order.all.filter(keeps)),
+  };
+}
+
+/** Tests whether the process that wrote a line began after its member had been removed. */
 export type RemovalTest = (line: HistoryEvent) => boolean;
 
 /**
@@ -40,20 +65,6 @@ export function createRemovalTest(logs: LogEvidence): RemovalTest {
   };
 }
 
-/** Returns the evidence without the leaders, elections and voters that `keeps` rejects. */
-export function restrictEvidence(
-  logs: LogEvidence,
-  keeps: (line: HistoryEvent) => boolean,
-): LogEvidence {
-  return {
-    ...logs,
-    claims: logs.claims.filter(({ event }) => keeps(event)),
-    electionEvents: logs.electionEvents.filter(({ event }) => keeps(event)),
-    leaderless: logs.leaderless.filter(({ first }) => keeps(first)),
-    listVoters: createVoterLookup(logs.history.members, logs.order.all.filter(keeps)),
-  };
-}
-
 /**
  * Case 2: a member that comes back empty, and exits because its log is lost. It first logs the voters
  * of its --initial-cluster option, which the cluster may long have outgrown:
@@ -63,7 +74,7 @@ export function restrictEvidence(
  *
  * The voters are then taken from the other lines, if those list any.
  */
-export function ignoreVotersOfWipedMembers(
+function ignoreVotersOfWipedMembers(
   logs: LogEvidence,
   keeps: (line: HistoryEvent) => boolean,
 ): LogEvidence {
@@ -87,7 +98,7 @@ export function ignoreVotersOfWipedMembers(
  * voters without a log, they are the same members, although no line says which is which. The voters
  * are then listed by name, so that their failures count against the quorum.
  */
-export function nameVotersThatFailedEarly(logs: LogEvidence): LogEvidence {
+function nameVotersThatFailedEarly(logs: LogEvidence): LogEvidence {
   const names = logs.history.members.filter((member) => !hasId(member)).map(({ id }) => id);
   const ids = logs.history.absent.map(({ id }) => id);
   const hasFailed = (name: string) =>

@@ -15,7 +15,8 @@ import {
   type MemberDowntime,
   type ProcessExitKind,
 } from "#checker/incident/diagnosis/lifecycle.ts";
-import { groupWarnings, type PlacedWarning } from "#checker/incident/diagnosis/warnings.ts";
+import { groupWarnings } from "#checker/incident/diagnosis/warnings.ts";
+import type { PlacedWarning } from "#checker/incident/diagnosis/placed-warnings.ts";
 import { formatList, formatCountWithNoun } from "#traces/util/format.ts";
 
 export const replaceIdsWithNames = (text: string, { nameOf }: LogAnalysis): string =>

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 
 import { removeCauseFactors } from "#checker/incident/diagnosis/cause-factors.ts";
-import type { Cause } from "#checker/incident/diagnosis/causes.ts";
+import type { Cause } from "#checker/incident/diagnosis/causes/cause.ts";
 import type { ScenarioFileMember } from "#traces/format/input-files.ts";
 
 const log = [{ term: 2, last: 9 }];
