@@ -28,6 +28,27 @@ export const formatEstimatedTime = (ms: Estimate | null, maxDigits?: number): st
   ms === null ? "unknown" : `${formatEstimate(ms, 1000, maxDigits)} s`;
 
 /**
+ * Formats estimates of milliseconds for one column of a table, such as "10 s" and "3 s". All get the
+ * decimals of the least precise one, unless that would round another to 0. An estimate that has no
+ * significant digit is given as a bound, such as "< 5 s", and a missing one stays null.
+ */
+export function formatTimeColumn(column: readonly (Estimate | null)[]): (string | null)[] {
+  const texts = column.map((ms) => ms && formatEstimate(ms, 1000, 2));
+  const numbers = texts.filter((text) => text !== null && Number(text) > 0) as string[];
+  const fewestDecimals = Math.min(...numbers.map((text) => text.split(".")[1]?.length ?? 0));
+  const decimalsOfSmallest = -Math.floor(Math.log10(Math.min(...numbers.map(Number))));
+  const decimals = numbers.length === 0 ? 0 : Math.max(fewestDecimals, decimalsOfSmallest);
+  return texts.map((text, i) => {
+    if (text === null) return null;
+    const [, upperBound] = text.split(" to ");
+    if (upperBound !== undefined) return `< ${upperBound} s`;
+    // A time without decimals may have been rounded to tens of seconds.
+    const seconds = text.includes(".") ? column[i]!.value / 1000 : Number(text);
+    return `${seconds.toFixed(decimals)} s`;
+  });
+}
+
+/**
  * Formats a chance as "1.4 %", or as "1 in 6,000" if it is below 1 %. If it is not known within a
  * factor of 1.5, as when the event was never seen, only its upper bound is given.
  */

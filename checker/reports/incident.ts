@@ -82,7 +82,14 @@ const improvement = strictObject({
   /** It is absent unless that variant can livelock, and the logs show a loop. */
   why: Type.Optional(why),
   /** If a member's higher term or stale log is blamed, which of them mattered. */
-  causeTest: Type.Optional(strictObject({ summary: text, factors: Type.Array(causeFactor) })),
+  causeTest: Type.Optional(
+    strictObject({
+      summary: text,
+      /** Sentences on how to read the summary. */
+      reasons: Type.Optional(Type.Array(text)),
+      factors: Type.Array(causeFactor),
+    }),
+  ),
   /** The remedies that apply. */
   rows: Type.Array(remedyRow),
   /** If that variant can livelock, what it does without each rule that the logs show at work. */
@@ -91,6 +98,8 @@ const improvement = strictObject({
   checked: Type.Array(text),
   /** The bounds of the rows, and the settings that were guessed. */
   assumed: text,
+  /** The parts of `checked` and `assumed` that the screen shows. It is absent if nothing was checked. */
+  summary: Type.Optional(strictObject({ checked: text, assumed: text })),
   /** Why results are unknown. It is absent if none is. */
   undecided: Type.Optional(text),
   /** Whether a limit stopped a check, so that a longer search may decide more. */
@@ -100,18 +109,36 @@ const improvement = strictObject({
 });
 export type IncidentImprovement = InferReadonly<typeof improvement>;
 
+/** Steps that change a cluster's members or data. Its `commands` are for a POSIX shell, and use its `variables`. */
+const procedure = strictObject({
+  id: stringEnum("startMember", "replaceMember", "recoverWithoutQuorum", "freeQuota"),
+  title: text,
+  variables: Type.Array(strictObject({ name: text, meaning: text })),
+  steps: Type.Array(strictObject({ text, commands: Type.Array(text) })),
+  /** Which data may be lost even if every step is followed. */
+  mayLose: text,
+  /** The URL of etcd's own documentation. */
+  documentation: text,
+});
+export type Procedure = InferReadonly<typeof procedure>;
+export type ProcedureId = Procedure["id"];
+
 export const incidentReportSchema = createDocumentSchema(
   "quorate-incident",
   "The outages that quorate incident found in logs, their causes, and what would have helped.",
   {
     title: text,
     ...findingsFields,
+    /** The procedures to which `remedy` refers, and then those to which their checks may lead. */
+    procedures: Type.Optional(Type.Array(procedure)),
     /** `trace` is the path of the trace that matches the outage, or null if none was written. */
     outages: Type.Array(strictObject({ ...outageFields, trace: textOrNull })),
     /** The index of the outage that the fields below describe, or null if there is no outage. */
     analyzed: countOrNull,
     /** How the trace matches the logs, or what is missing. */
     reproduction: textOrNull,
+    /** Whether a trace matches the logs. It is absent if none was searched for. */
+    reproduced: Type.Optional(Type.Boolean()),
     /** It is absent if neither a trace nor the logs give the state at the start of the outage. */
     improvement: Type.Optional(improvement),
     /** The path of that state as a scenario file, or null if none was written. */

@@ -1,75 +1,171 @@
-/** Finds what still keeps a member from starting, or the cluster from accepting writes. */
+/**
+ * Finds the failures that outlast a restart: a member that cannot start or has lost its data, and an
+ * alarm that refuses writes. For example, this is a failed start:
+ *
+ *     04:34:03  starting an etcd server
+ *     04:34:03  discovery failed: member cp1 has already been bootstrapped
+ *
+ * A process that took part in the cluster before its fatal error has crashed, and may well start again.
+ */
 
 import { sortBy, uniqBy } from "es-toolkit";
 
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
+import { hadData } from "#traces/logs/history/data-periods.ts";
 import { isIntervalOngoing } from "#traces/logs/history/intervals.ts";
-import { alarms, hostErrors, startErrors } from "#traces/logs/history/known-errors.ts";
+import {
+  alarms,
+  hostErrors,
+  startErrors,
+  type KnownError,
+} from "#traces/logs/history/known-errors.ts";
+import type { DataPeriod } from "#traces/logs/history/lineages.ts";
 import { toComparableVersion } from "#traces/logs/history/versions.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import type { MemberDowntime } from "./lifecycle.ts";
-import { placeWarnings } from "./placed-warnings.ts";
-import { hadData } from "#traces/logs/history/data-periods.ts";
-import type { DataPeriod } from "#traces/logs/history/lineages.ts";
+import { placeWarnings, type PlacedWarning } from "./placed-warnings.ts";
+
+type StartError = (typeof startErrors)[number];
+
+export interface FailedStart {
+  /** The line with which the process ended. */
+  readonly line: HistoryEvent;
+  /** The error's row in the table of known errors, if it has one. */
+  readonly error: StartError | undefined;
+  /** Whether the logs show that the member has not started since. */
+  readonly isPresent: boolean;
+}
+
+/** Lists the members whose last downtime among `downtimes` began with a failed start, by name. */
+export function listFailedStarts(
+  downtimes: readonly MemberDowntime[],
+  logs: LogAnalysis,
+): FailedStart[] {
+  const lastOfEach = uniqBy(downtimes.toReversed(), ({ member }) => member);
+  return sortBy(lastOfEach, [({ member }) => logs.nameOf(member)])
+    .filter(({ exit }) => exit === "crashed")
+    .flatMap((downtime) => findFailedStart(downtime, logs) ?? []);
+}
+
+/** Returns the failed start with which a downtime began. A removed member also exits as it starts. */
+export function findFailedStart(downtime: MemberDowntime, logs: LogAnalysis): FailedStart | null {
+  const { exit, exitLine: line } = downtime;
+  if (line?.line.source !== "server" || (exit !== "crashed" && exit !== "removed")) return null;
+  if (hasProcessHadLeader(line, logs)) return null;
+
+  const message = readFatalError(line) ?? "";
+  const error = startErrors.find(({ pattern }) => pattern.test(message));
+  // A filter by level hides the lines of a start. A known error then stands in for them.
+  const isStartLogged = line.member.processes[line.line.process]!.begins;
+  if (!isStartLogged && (error === undefined || isErrorOfRunningServer(message, line))) return null;
+  return { line, error, isPresent: isIntervalOngoing(downtime) && hasInfoLines(logs) };
+}
+
+function hasProcessHadLeader({ member, line }: HistoryEvent, logs: LogAnalysis): boolean {
+  const { claims } = logs.summaries.get(member.id)!;
+  return claims.some(({ event }) => event.line.process === line.process);
+}
+
+/** Of the known errors of a start, those about files can also end a server that has been running. */
+function isErrorOfRunningServer(message: string, { member, line }: HistoryEvent): boolean {
+  if (/failed to (?:purge|save)/.test(message)) return true;
+  const hadPeer = member.server.some(
+    ({ process, event }) => process === line.process && "peer" in event,
+  );
+  return hadPeer && /denied|crc/.test(message);
+}
+
+/** Returns the error of a fatal line. The text of a JSON line lacks it, since it is a separate field. */
+export function readFatalError({ line }: HistoryEvent): string | null {
+  return line.source === "server" && line.event.kind === "panic" ? line.event.message : null;
+}
+
+/** Returns the fault of the host, such as a full disk, that the line of an exit names, if any. */
+export function findHostError(exitLine: HistoryEvent) {
+  const message = readFatalError(exitLine) ?? exitLine.line.text;
+  return hostErrors.find(({ pattern }) => pattern.test(message));
+}
 
 /** A filter by level hides a start that succeeds and, in the text format, the end of an alarm. */
 export const hasInfoLines = ({ history }: LogAnalysis): boolean =>
   history.sources.some(({ lastInfoTimes }) => lastInfoTimes !== null) ||
   history.members.some(({ versionFrom }) => versionFrom !== null);
 
-/** If a fatal error or its removal ended a process as it started, returns the error's row, if it has one. */
-export function findStartError({ exit, exitLine }: MemberDowntime, logs: LogAnalysis) {
-  if (exitLine?.line.source !== "server" || (exit !== "crashed" && exit !== "removed")) return null;
-  const { member, line } = exitLine;
-  const text = line.event.kind === "panic" ? line.event.message : "";
-  const error = startErrors.find(({ pattern }) => pattern.test(text));
-  const { claims } = logs.summaries.get(member.id)!;
-  const hadLeader = claims.some(({ event }) => event.line.process === line.process);
-  const hadPeer = member.server.some((any) => any.process === line.process && "peer" in any.event);
-  // A filter by level hides the start. Of these errors, a running server has only those of files.
-  const wasRunning = /failed to (?:purge|save)/.test(text) || (hadPeer && /denied|crc/.test(text));
-  const isStart = member.processes[line.process]!.begins || (error !== undefined && !wasRunning);
-  return isStart && !hadLeader ? { error } : null;
+/** Tests whether a plain start cannot make a member count toward the quorum again. */
+export const isBroken = (id: string, logs: LogAnalysis): boolean =>
+  hasLostData(id, logs) || findFatalExit(id, logs) !== undefined;
+
+/** Returns the downtime of a member that is down for good, since it failed to start or lost its log. */
+export function findFatalExit(id: string, logs: LogAnalysis): MemberDowntime | undefined {
+  const last = logs.downtimes.find((down) => down.member === id && isIntervalOngoing(down));
+  return last && (isLostLogExit(last) || findFailedStart(last, logs)) ? last : undefined;
 }
 
-/** Returns the known fault of the host that the line of an exit names, if any. */
-export function findHostError({ line }: HistoryEvent) {
-  const isPanic = line.source === "server" && line.event.kind === "panic";
-  const text = isPanic ? line.event.message : line.text;
-  return hostErrors.find(({ pattern }) => pattern.test(text));
-}
+/** The only line with which Raft itself ends a process says that its log is lost ("tocommit(…)"). */
+export const isLostLogExit = ({ exit, exitLine }: MemberDowntime): boolean =>
+  exit === "crashed" && exitLine?.line.source === "raft";
 
-export type FailedStart = ReturnType<typeof listFailedStarts>[number];
+/** Tests whether a member's data is missing or damaged at the end of the logs. */
+export function hasLostData(id: string, logs: LogAnalysis): boolean {
+  const exit = findFatalExit(id, logs);
+  if (exit && (isLostLogExit(exit) || findFailedStart(exit, logs)?.error?.lacksData)) return true;
 
-/** Lists each member's last downtime if it began with a failed start, and whether that failure lasts. */
-export function listFailedStarts(downtimes: readonly MemberDowntime[], logs: LogAnalysis) {
-  const last = uniqBy(downtimes.toReversed(), ({ member }) => member);
-  return sortBy(last, [({ member }) => logs.nameOf(member)]).flatMap((down) => {
-    const start = down.exit === "crashed" && findStartError(down, logs);
-    const isPresent = isIntervalOngoing(down) && hasInfoLines(logs);
-    return start ? { ...start, line: down.exitLine!, isPresent } : [];
-  });
-}
-
-/** Lists the alarms that a line shows as raised, unless they were disarmed or restored away since. */
-export function listRaisedAlarms(logs: LogAnalysis) {
-  const { serverEvents, periods, mainLineage, history } = logs;
-  const origin = periods.find(
-    ({ lineage, data }) => lineage === mainLineage && lineage > 0 && data !== "forced",
-  );
-  const versions = history.members.map(({ version }) => version?.split("-").at(-1) ?? null);
-  const isCurrent = versions.some((version) => (toComparableVersion(version) ?? Infinity) >= 306);
-  return alarms.flatMap(({ alarm, ...known }) => {
-    const sign = placeWarnings(logs).findLast((warning) => warning.alarm === alarm);
-    const disarmed = serverEvents("alarmDisarmed").filter(({ line }) => line.event.alarm === alarm);
-    const ends = [origin?.first, ...disarmed];
-    if (!sign || ends.some((end) => end && end.timeMs >= (sign.timeMs ?? 0))) return [];
-    return { ...known, alarm, sign, isEndLogged: !isCurrent };
-  });
+  // A member that came back without its log has recovered only once it follows a leader again.
+  // A mere change of term does not show that.
+  const period = logs.periods.findLast(({ first }) => first.member.id === id);
+  if (period === undefined || !hasLostLog(period)) return false;
+  const followed = logs.raftEvents("electedLeader").findLast(({ member }) => member.id === id);
+  return followed === undefined || followed.timeMs < period.first.timeMs;
 }
 
 /** Tests whether a member's data was replaced, although it stayed in its cluster under its ID. */
-export const hasLostLog = (period: DataPeriod): boolean =>
-  hadData(period) &&
-  period.previous!.lineage === period.lineage &&
-  period.previous!.first.member === period.first.member;
+export function hasLostLog(period: DataPeriod): boolean {
+  const { previous, lineage, first } = period;
+  return (
+    hadData(period) && previous?.lineage === lineage && previous?.first.member === first.member
+  );
+}
+
+/** Returns the last warning in which a member rejected a client or a peer because of an error. */
+export function findRejectedConnection(error: KnownError, logs: LogAnalysis) {
+  return placeWarnings(logs).findLast(
+    ({ text }) => text.startsWith("rejected connection") && error.pattern.test(text),
+  );
+}
+
+export type RaisedAlarm = (typeof alarms)[number] & {
+  /** The last warning that shows the alarm. */
+  readonly sign: PlacedWarning;
+  /** Whether the members' releases log it when an alarm is disarmed. */
+  readonly isEndLogged: boolean;
+};
+
+/** Lists the alarms that a line shows as raised, unless they were disarmed or restored away since. */
+export function listRaisedAlarms(logs: LogAnalysis): RaisedAlarm[] {
+  // A restore or a new bootstrap replaces the database, which holds the alarms. A forced cluster keeps it.
+  const replacement = logs.periods.find(
+    ({ lineage, data }) => lineage === logs.mainLineage && lineage > 0 && data !== "forced",
+  )?.first;
+  const isEndLogged = logs.history.members.every(({ version }) => logsDisarming(version));
+
+  return alarms.flatMap((known) => {
+    const sign = placeWarnings(logs).findLast(({ alarm }) => alarm === known.alarm);
+    if (sign === undefined) return [];
+    const disarmings = logs
+      .serverEvents("alarmDisarmed")
+      .filter(({ line }) => line.event.alarm === known.alarm);
+    const ends = replacement ? [replacement, ...disarmings] : disarmings;
+    const isOver = ends.some(({ timeMs }) => timeMs >= (sign.timeMs ?? 0));
+    return isOver ? [] : [{ ...known, sign, isEndLogged }];
+  });
+}
+
+/**
+ * Tests whether a release is known to be older than 3.6, which no longer logs the end of an alarm.
+ *
+ * @param version - A release such as "3.4.23", or a range such as "3.4-3.7".
+ */
+function logsDisarming(version: string | null): boolean {
+  const newest = toComparableVersion(version?.split("-").at(-1) ?? null);
+  return newest !== null && newest < toComparableVersion("3.6")!;
+}

@@ -1,64 +1,56 @@
-/** Formats the locations of cited log lines, and shortens the names in them. */
+/** Formats where and when a statement's lines were logged, for both the screen and the report. */
 
-import { isEqual, uniq } from "es-toolkit";
+import { uniq } from "es-toolkit";
 
-import type { LogFindings, OutageEvent, SourceLocation } from "#traces/logs/findings.ts";
+import type { OutageEvent, SourceLocation } from "#traces/logs/findings.ts";
 import { groupToMap } from "#traces/util/group.ts";
 
-/** Of more lines than this in one file, only the first and the last are shown. */
+/** Of more lines than this in one file, only the range is shown. */
 const maxLinesPerFile = 3;
+
+/**
+ * Formats locations as "a.log:12,40 b.log:7-95", as "#1:12,40 #2:7-95", or without a file as "12,40".
+ *
+ * @param files - All files of the logs. Their order gives each its number.
+ */
+export function formatCitations(
+  evidence: readonly SourceLocation[],
+  files: readonly string[],
+  { omitsFile = false } = {},
+): string {
+  const parts = [...groupToMap(evidence, ({ file }) => file)].map(([file, cited]) => {
+    const lines = uniq(cited.map(({ line }) => line)).sort((a, b) => a - b);
+    const numbers =
+      lines.length > maxLinesPerFile ? `${lines[0]}-${lines.at(-1)}` : lines.join(",");
+    if (omitsFile) return numbers;
+    const label = areCitedByNumber(files) ? `#${files.indexOf(file) + 1}` : splitPath(file).name;
+    return `${label}:${numbers}`;
+  });
+  return parts.join(" ");
+}
 
 /**
  * Tests whether files are cited by number, since a shortened path could not be opened. Those of one
  * directory are cited by name, unless Kubernetes gives that name to the log of every container.
  */
-export const areCitedByNumber = (files: readonly string[]): boolean =>
-  uniq(files.map((file) => file.replace(/[^/\\]*$/, ""))).length > 1 ||
-  files.some((file) => /[/\\](?:current|previous|\d+)\.log/.test(file));
-
-/** Names up to this length, which include IDs and IPv4 addresses, are left as they are. */
-const maxNameLength = 18;
-
-/** Returns distinct names in the same order, without their domains and the words that all share. */
-export function shortenNames(names: readonly string[]): readonly string[] {
-  let short = names;
-  // These match a domain, the last word, and the first word of three or more.
-  for (const part of [/\.[a-z].*/i, /(?<=.)[-_.][a-z][^-_.]*$/i, /^[^-_.]+[-_.](?=.+[-_.].)/]) {
-    for (;;) {
-      const long = short.filter((name) => name.length > maxNameLength);
-      const removed = uniq(long.map((name) => part.exec(name)?.[0]));
-      const isShared =
-        removed.length === 1 &&
-        short.filter((name) => part.exec(name)?.[0] === removed[0]).length > 1;
-      const isDomain = removed.some((text) => text?.startsWith("."));
-      const next = short.map((name) =>
-        removed.includes(part.exec(name)?.[0]) ? name.replace(part, "") : name,
-      );
-      if (!(isShared || isDomain) || isEqual(next, short) || uniq(next).length < next.length) break;
-      short = next;
-    }
-  }
-  return short;
+export function areCitedByNumber(files: readonly string[]): boolean {
+  const directories = uniq(files.map((file) => splitPath(file).directory));
+  const isContainerLog = (file: string) => /[/\\](?:current|previous|\d+)\.log/.test(file);
+  return directories.length > 1 || files.some(isContainerLog);
 }
 
-/** Formats the time of an event as "05:51:09", or as "05:51:09-14" if it went on. */
+/** Splits a path of either Unix or Windows, whichever system this runs on. */
+function splitPath(path: string): { directory: string; name: string } {
+  const nameStart = Math.max(path.lastIndexOf("/"), path.lastIndexOf("\\")) + 1;
+  return { directory: path.slice(0, nameStart), name: path.slice(nameStart) };
+}
+
+/** Formats the time of an event as "05:51:09", or if it went on, as "05:51:09-14" or "05:51:59-05:52:04". */
 export function formatEventTime({ time, until }: OutageEvent): string {
-  if (time === null || until === null || until === time) return time ?? "";
-  return `${time}-${until.slice(time.slice(0, -2) === until.slice(0, -2) ? -2 : -8)}`;
-}
-
-/** Formats locations as "a.log:12,40 b.log:7", as "#1:12,40 #2:7", or without a file as "12,40". */
-export function formatCitations(
-  evidence: readonly SourceLocation[],
-  { files }: Pick<LogFindings, "files">,
-  omitsFile = false,
-): string {
-  const parts = [...groupToMap(evidence, ({ file }) => file)].map(([file, cited]) => {
-    const lines = uniq(cited.map(({ line }) => line)).sort((a, b) => a - b);
-    const text = lines.length > maxLinesPerFile ? `${lines[0]}…${lines.at(-1)}` : lines.join(",");
-    if (omitsFile) return text;
-    const name = file.replace(/^.*[/\\]/, "");
-    return `${areCitedByNumber(files) ? `#${files.indexOf(file) + 1}` : name}:${text}`;
-  });
-  return parts.join(" ");
+  if (time === null) return "";
+  if (until === null || until === time) return time;
+  // Either time may begin with a date, which the end does not repeat.
+  const [minute, endMinute] = [time, until].map((text) => text.slice(0, -"SS".length));
+  const end = minute === endMinute ? until.slice(-"SS".length) : until.slice(-"HH:MM:SS".length);
+  return `${time}-${end}`;
 }

@@ -3,10 +3,12 @@
 import type { LogAnalysis } from "#checker/incident/diagnosis/analysis.ts";
 import type { MemberFault } from "#checker/incident/diagnosis/member-faults.ts";
 import type { LoggedFailure } from "#traces/logs/findings.ts";
+import { adviseOnMemberFault } from "./fixes.ts";
 import { citeLine, citeLines, formatAtTime } from "./quotes.ts";
 
 export function describeMemberFault(fault: MemberFault, logs: LogAnalysis): LoggedFailure {
   const name = logs.nameOf(fault.member);
+  const advice = adviseOnMemberFault(fault, logs)?.text ?? null;
   switch (fault.kind) {
     case "startedAfterRemoval": {
       const { removal, start } = fault;
@@ -15,7 +17,7 @@ export function describeMemberFault(fault: MemberFault, logs: LogAnalysis): Logg
         clause: `${name} was removed, but is still being started`,
         message: `${removed}, but was started again${formatAtTime(start.timeMs, logs)}.`,
         evidence: citeLines([removal, start], logs),
-        advice: `Stop ${name}, and disable its service. Keep its data directory.`,
+        advice,
       };
     }
     case "lostLog":
@@ -23,7 +25,7 @@ export function describeMemberFault(fault: MemberFault, logs: LogAnalysis): Logg
         clause: `${name} has lost its data`,
         message: `${name} exited, because its log lacks entries that it had acknowledged ("${citeLine(fault.line, logs).message}").`,
         evidence: citeLines([fault.line], logs),
-        advice: null,
+        advice,
       };
     case "crashLoop": {
       const { exits } = fault;
@@ -34,7 +36,7 @@ export function describeMemberFault(fault: MemberFault, logs: LogAnalysis): Logg
         clause: `${name} is in a crash loop`,
         message: `${name} went down ${exits.length} times${from}${to}, and logged no request to stop.`,
         evidence: citeLines(lines, logs),
-        advice: `Find out what keeps ending ${name}: look in the host's journal for a kill, as for lack of memory or a failed liveness probe.`,
+        advice,
       };
     }
   }

@@ -31,6 +31,12 @@ export function adviseOnDifference(
   return `Give ${formatNames(members)} the timers of ${name}: ${heartbeat}--election-timeout=${electionMs}.`;
 }
 
+/** Recommends PreVote for all members, and says what it does and how to get it. */
+export function adviseOnPreVote(members: readonly MemberSettings[]): string {
+  const purpose = "Enable PreVote, so that a member raises its term only if it could win.";
+  return `${purpose} ${adviseOnFlag(members)}`;
+}
+
 /**
  * Says how to enable PreVote, in a way that is right for every release that the logs allow.
  *
@@ -39,7 +45,7 @@ export function adviseOnDifference(
 export function adviseOnFlag(members: readonly MemberSettings[], names?: string): string {
   const flags = members.filter(({ preVote }) => !preVote).map((own) => own.hasPreVoteFlag);
   if (flags.includes(false))
-    return `Upgrade ${names ? `${names} ` : ""}to etcd 3.5 or later, or to 3.4 with --pre-vote.`;
+    return `Upgrade ${names ? `${names} ` : ""}to etcd 3.5 or later, or to 3.4 with --pre-vote. Do not skip a minor release.`;
   const condition = flags.includes(null) ? " A member older than 3.4 must be upgraded first." : "";
   return `Enable --pre-vote on ${names ?? "every member"}.${condition}`;
 }

@@ -1,6 +1,6 @@
 /** Tells the phases of an outage, each with its time and its lines. */
 
-import { compact, uniq } from "es-toolkit";
+import { uniq } from "es-toolkit";
 
 import {
   findLogEventAtOrAfter,
@@ -20,7 +20,9 @@ export function describePhases(phases: readonly Phase[], logs: LogAnalysis, quot
     const { lines, member, rules = [] } = phase;
     const { timeMs } = lines[0]!;
     const isSeries = !("downtime" in phase) && phase.kind !== "earlyCampaign";
+    const details = phase.kind === "deposals" ? explainDeposals(phase, logs).join(" ") : "";
     const event = {
+      ...(details && { details }),
       time: formatLogTimeOfDay(logs, timeMs),
       until: formatLogTimeOfDay(logs, isSeries ? lines.at(-1)!.timeMs : timeMs, timeMs),
       clock: logs.nameOf(findLogEventAtOrAfter(logs, timeMs).member.id),
@@ -106,24 +108,46 @@ function describePhase(phase: Exclude<Phase, { kind: "exit" }>, logs: LogAnalysi
   }
 }
 
-function describeDeposals(phase: Phase & { kind: "deposals" }, logs: LogAnalysis): string {
+type Deposals = Phase & { kind: "deposals" };
+
+/** Returns sentences such as "The higher term in mn-1's replies deposed 3 leaders. The others believed…". */
+function describeDeposals(phase: Deposals, logs: LogAnalysis): string {
+  const { member, leaders, type, rules = [] } = phase;
+  const name = logs.nameOf(member);
+  const leaderNames = logs.formatNames(uniq(leaders));
+  // Without the type of the message, the logs do not show who deposed them.
+  if (type === undefined) {
+    const times = leaders.length === 1 ? "" : ` ${leaders.length} times in all`;
+    return `${leaderNames} stepped down${times}.`;
+  }
+
+  const { one, many } = nameMessages(type);
+  let deposal = `The higher term in ${name}'s ${many} deposed ${leaders.length} leaders.`;
+  if (leaders.length === 1) deposal = `The term in ${name}'s ${one} deposed ${leaderNames}.`;
+  else if (uniq(leaders).length === 1)
+    deposal = `The higher term in ${name}'s ${many} deposed ${leaderNames} ${leaders.length} times.`;
+  if (!rules.includes("lease")) return deposal;
+  return `${deposal} The others believed that they had a leader and ignored its vote requests, so its term stayed ahead.`;
+}
+
+function nameMessages(type: string): { one: string; many: string } {
+  if (type === "MsgVote") return { one: "campaign", many: "campaigns" };
+  if (type.endsWith("Resp")) return { one: "reply", many: "replies" };
+  return { one: "message", many: "messages" };
+}
+
+/** Names the rules of etcd that kept deposals going. Only the report has room for that. */
+function explainDeposals(phase: Deposals, logs: LogAnalysis): string[] {
   const { member, leaders, type, mistakes, rules = [] } = phase;
-  const [name, isOne] = [logs.nameOf(member), leaders.length === 1];
-  const names = logs.formatNames(uniq(leaders));
-  if (type === undefined)
-    return `${names} stepped down${isOne ? "" : ` ${leaders.length} times in all`}.`;
-  const noun = type === "MsgVote" ? "campaign" : "message";
-  const [one, many] = type.endsWith("Resp") ? ["reply", "replies"] : [noun, `${noun}s`];
-  const victims =
-    uniq(leaders).length === 1 ? `${names} ${leaders.length} times` : `${leaders.length} leaders`;
-  const each = uniq(leaders).length === 1 ? "It" : "Each";
-  return compact([
-    isOne
-      ? `The term in ${name}'s ${one} deposed ${names}.`
-      : `${name}'s ${many} deposed ${victims}.`,
-    rules.includes("mistakenLeader") &&
-      `${mistakes < leaders.length ? `In ${mistakes} of these, the leader` : each} mistook ${name} for the new leader (a bug fixed in 3.3).`,
-    rules.includes("lease") &&
-      `Members that have a leader ignore campaigns (lease), so ${name}'s term stayed ahead.`,
-  ]).join(" ");
+  if (type === undefined) return [];
+  const sentences: string[] = [];
+  if (rules.includes("lease")) sentences.push("That rule is called the lease.");
+  if (rules.includes("mistakenLeader")) {
+    let subject = leaders.length === 1 ? "The deposed leader" : "Each time, the deposed leader";
+    if (mistakes < leaders.length) subject = `In ${mistakes} of these, the deposed leader`;
+    sentences.push(
+      `${subject} mistook ${logs.nameOf(member)} for the new leader (a bug fixed in 3.3).`,
+    );
+  }
+  return sentences;
 }

@@ -1,4 +1,8 @@
-/** The table of known errors. No advice may lose current data. */
+/**
+ * The table of known errors. Its advice says only what to check or correct. It must not tell anyone to
+ * start, replace or restore a member, or to discard data: checker/incident/render/fixes.ts selects a
+ * procedure for that.
+ */
 
 import type { UnreachableReason } from "#traces/logs/findings.ts";
 
@@ -83,7 +87,8 @@ export const startErrors: readonly (KnownError & { readonly lacksData?: true })[
   {
     pattern: /bind: (?:address already in use|cannot assign requested address)/,
     clause: "an address is taken, or is not the host's",
-    advice: "Check the --listen options, and that no other process holds their ports",
+    advice:
+      'Check the --listen options, and that no other process holds their ports. If the address of the member has changed, its peers must also learn that, by "etcdctl member update"',
   },
   {
     pattern:
@@ -100,8 +105,13 @@ export const startErrors: readonly (KnownError & { readonly lacksData?: true })[
   {
     pattern: /crc mismatch/,
     clause: "a data file is damaged",
-    advice:
-      "Save the damaged data directory, and check its disk. Replace that member only while the others form a quorum",
+    advice: "Save the damaged data directory, and check its disk",
+    lacksData: true,
+  },
+  {
+    pattern: /failed to find database snapshot file/,
+    clause: "the database file is missing or out of date",
+    advice: "Save the damaged data directory, and check its disk",
     lacksData: true,
   },
 ];
@@ -136,15 +146,14 @@ export const alarms: readonly (KnownError & { readonly alarm: string })[] = [
       /(?:alarm raised|due to an alarm|Alarms? on etcd|present on etcd).*CORRUPT|alarm CORRUPT raised|etcdserver: corrupt cluster/,
     clause: "a member's data is reported to differ",
     advice:
-      'Save every data directory, and find that member with "etcdctl endpoint hashkv --cluster" before you disarm the alarm',
+      'Save every data directory, and find that member with "etcdctl endpoint hashkv --cluster". It must be replaced before you disarm the alarm',
   },
   {
     alarm: "NOSPACE",
     pattern:
       /(?:alarm raised|due to an alarm|Alarms? on etcd|present on etcd).*NOSPACE|alarm NOSPACE raised|quota; raising alarm|etcdserver: no space/,
     clause: "the database has filled its quota",
-    advice:
-      'Run "etcdctl compact --physical REVISION" with the revision from "etcdctl endpoint status -w json". That keeps the current values, but discards their history. Run "etcdctl defrag" on one member at a time, since it blocks the member. Then run "etcdctl alarm disarm". If the current values alone fill the quota, raise --quota-backend-bytes on every member',
+    advice: "The database must shrink, or --quota-backend-bytes must grow",
   },
 ];
 

@@ -4,10 +4,10 @@ import { expect, test } from "vitest";
 
 import { buildIncidentReport } from "#checker/incident/render/report.ts";
 import { readHistoryFromFiles } from "#traces/logs/parse/read-logs.ts";
-import { formatScreen, explain, type LogFiles } from "./causes.support.ts";
+import { formatScreenAndDetails, explain, type LogFiles } from "./causes.support.ts";
 
 const show = async (files: LogFiles): Promise<string> =>
-  formatScreen(buildIncidentReport(await explain(files), null)).replaceAll(/\s+/g, " ");
+  formatScreenAndDetails(buildIncidentReport(await explain(files), null)).replaceAll(/\s+/g, " ");
 
 const [a, b, c] = ["aaaaaaaaaaaaaaa1", "bbbbbbbbbbbbbbb2", "ccccccccccccccc3"];
 const at = (time: string, text: string) => `2026-03-04 ${time}.000000 ${text}\n`;

@@ -18,7 +18,7 @@ import { repositoryRoot } from "#test/support/repository.ts";
 import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
 import { readHistoryFromTexts } from "#test/traces/logs/parse/fixtures.ts";
 import { describeIncident } from "#checker/incident/render/findings.ts";
-import { describeTimerSource } from "#checker/incident/render/results.ts";
+import { describeTimerSource } from "#checker/incident/render/grounds.ts";
 
 const incident = join(
   dirname(fileURLToPath(import.meta.url)),

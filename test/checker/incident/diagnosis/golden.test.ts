@@ -34,7 +34,9 @@ async function listStatements(logs: readonly string[]): Promise<string> {
   ).findings;
   const courses = outages.flatMap((outage) => [
     outage,
-    ...[outage.cause, ...outage.events].map(({ message }) => ({ message: `  ${message}` })),
+    ...[outage.cause, ...outage.events].map((part) => ({
+      message: `  ${part.message}${"details" in part ? ` ${part.details}` : ""}`,
+    })),
   ]);
   const statements = [end, ...courses, ...downtimes, ...violations];
   return [...statements.map(({ message }) => message), ...notes, `Fix: ${remedy ?? "none"}`].join(

@@ -16,7 +16,7 @@ async function expectReason(text: string, expected: string): Promise<void> {
   )!;
   expect(outage.cause.message).toContain(clause);
   expect(findings.remedy).toContain(advice);
-  if (isPeerRunning) expect(findings.remedy).not.toContain("Bring back");
+  if (isPeerRunning) expect(findings.remedy).not.toContain("the cluster needs");
 }
 
 for (const { name, logs } of readArchive("unreachable")) {
