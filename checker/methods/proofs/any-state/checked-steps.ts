@@ -47,12 +47,12 @@ export function deliver(
 ): RaftStepResult {
   // A log that ends in its owner's term stands for one that equals the campaigner's.
   const endsInOwnTerm = lastTerm(node.log) >= representativeTerms.lower[0]!;
-  const defaults = {
+  const message = createMessage(node.id, fields.type, node, {
     from: peerOf(node, protocol.rules),
     logTerm: lastTerm(endsInOwnTerm ? node.log : campaignerLog),
     index: lastIndex(campaignerLog),
-  };
-  const message = createMessage(node.id, fields.type, node, { ...defaults, ...fields });
+    ...fields,
+  });
 
   const result = runInput(node, { kind: "deliver", message }, protocol);
   const followsLeader = result.node.lead === findExpectedLeader(node, message, result.node);
