@@ -31,7 +31,7 @@ export const listInvariants = (mask: InvariantBitmask): ClusterInvariant[] =>
   safetyProperties.filter((_, i) => (mask & (1 << i)) !== 0);
 
 /** Numbers an *observation*, which is the part of a node that state invariants read. */
-export type ObservationNumber = number;
+type ObservationNumber = number;
 
 export class PairChecker {
   /** The invariants that some node or pair of nodes has exercised. The others are vacuous. */
