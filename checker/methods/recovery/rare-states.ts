@@ -13,7 +13,7 @@ import { noNode } from "#model/raft/ids.ts";
 import { lastIndex, lastTerm } from "#model/raft/log.ts";
 import { isPromotable } from "#model/raft/membership.ts";
 import type { NodeState } from "#model/raft/node.ts";
-import type { ScheduleState } from "#checker/methods/sampling/runner.ts";
+import type { ScheduleState } from "#checker/methods/sampling/schedule.ts";
 import type { RandomRun } from "./random-run.ts";
 
 const attemptsPerExecution = 4;

@@ -4,6 +4,7 @@
  * model with those bounds (trace.ts), so a mistake here cannot cause a false alarm.
  */
 
+import type { ClusterActionKind } from "#model/cluster/actions.ts";
 import { getMaxMessageDelayTicks, type SearchConfig } from "#model/cluster/config.ts";
 import { clocksAfter } from "#model/cluster/environment.ts";
 import type { InFlightMessage } from "#model/cluster/member.ts";
@@ -33,6 +34,11 @@ export class Clocks {
     readonly inFlight: readonly InFlightMessage[] = [],
   ) {}
 
+  get #skew(): number {
+    return Number(this.searchConfig.network.skew);
+  }
+
+  /** The most ticks that a message can take, or null if there is no bound. */
   get #delay(): number | null {
     return getMaxMessageDelayTicks(this.searchConfig.network);
   }
@@ -43,47 +49,62 @@ export class Clocks {
 
   /** Lists the steps up to and including a member's next tick. The slowest members may have to catch up. */
   listStepsToTick(member: NodeId, draw: number, nodes: readonly NodeState[], rules: RaftRules) {
-    const skew = Number(this.searchConfig.network.skew);
-    const isAhead = this.ahead[member - 1] === skew;
-    const laggards = rules.members.filter((id) => isAhead && this.ahead[id - 1] === 0);
-    return [...laggards, member].flatMap((id) => {
-      const steps: TimedStep[] = [];
-      // The ticks that etcd adds after a restart come late, so that they also shorten a new promise.
-      const advances = this.restarted.includes(id) ? countDeferredRestartTicks(rules) : 0;
-      while (steps.length < advances) steps.push({ kind: "advance", member: id, draw });
-      const isUnanswered = this.snapshotTicks[id - 1]! > 2 * (skew + (this.#delay ?? Infinity));
-      for (const { id: to, state } of isUnanswered ? nodes[id - 1]!.progress : [])
+    const isFurthestAhead = this.ahead[member - 1] === this.#skew;
+    const laggards = isFurthestAhead ? rules.members.filter((id) => this.ahead[id - 1] === 0) : [];
+    return [...laggards, member].flatMap((id) => this.#listOwnSteps(nodes[id - 1]!, draw, rules));
+  }
+
+  /** Lists one member's tick, after the steps that the model requires of it first. */
+  #listOwnSteps({ id: member, progress }: NodeState, draw: number, rules: RaftRules): TimedStep[] {
+    const steps: TimedStep[] = [];
+    // The ticks that etcd adds after a restart come late, so that they also shorten a new promise.
+    const advances = this.restarted.includes(member) ? countDeferredRestartTicks(rules) : 0;
+    for (let i = 0; i < advances; i += 1) steps.push({ kind: "advance", member, draw });
+
+    // A snapshot that is unanswered after the longest round trip is reported (see snapshot-reports.ts).
+    const longestRoundTrip = 2 * (this.#skew + (this.#delay ?? Infinity));
+    if (this.snapshotTicks[member - 1]! > longestRoundTrip) {
+      for (const { id: to, state } of progress)
         if (state === "snapshot")
-          steps.push({ kind: "reportSnapshot", member: id, draw, to, hasFailed: true });
-      return [...steps, { kind: "tick", member: id, draw } as const];
-    });
+          steps.push({ kind: "reportSnapshot", member, draw, to, hasFailed: true });
+    }
+    return [...steps, { kind: "tick", member, draw }];
   }
 
   /** Returns the time after one step, which has led to `node`. */
-  afterStep(kind: string, node: NodeState, sent: readonly Message[]): Clocks {
-    const { searchConfig } = this;
+  afterStep(
+    kind: ClusterActionKind | "timeout",
+    node: NodeState,
+    sent: readonly Message[],
+  ): Clocks {
     const member = node.id;
-    const [delay, processIndex] = [this.#delay, member - 1];
+    const delay = this.#delay;
     let { ahead, restarted, inFlight } = this;
-    const move = (clock: "ticks" | "stops" | "starts") =>
-      (ahead = clocksAfter(ahead, { processIndex, clock }, searchConfig)!.relative);
     if (kind === "restart") {
-      move("stops");
-      move("starts");
+      ahead = this.#moveClock(this.#moveClock(ahead, member, "stops"), member, "starts");
       restarted = [...restarted, member];
     } else if (kind === "tick") {
-      move("ticks");
+      ahead = this.#moveClock(ahead, member, "ticks");
       restarted = restarted.filter((id) => id !== member);
+      // A message ages with the ticks of its receiver.
       inFlight = inFlight
         .map((each) => (each.message.to === member ? { ...each, age: each.age + 1 } : each))
-        .filter(({ age }) => age <= delay!);
+        .filter(({ age }) => age <= (delay ?? Infinity));
     }
     if (delay !== null) inFlight = inFlight.concat(sent.map((message) => ({ message, age: 0 })));
-    const isWaiting =
+
+    const awaitsOldSnapshot =
       node.progress.some(({ state }) => state === "snapshot") &&
       !sent.some(({ type }) => type === "MsgSnap");
-    const waited = isWaiting ? this.snapshotTicks[processIndex]! + Number(kind === "tick") : 0;
-    const snapshotTicks = this.snapshotTicks.with(processIndex, waited);
-    return new Clocks(searchConfig, ahead, snapshotTicks, restarted, inFlight);
+    const waited = awaitsOldSnapshot
+      ? this.snapshotTicks[member - 1]! + Number(kind === "tick")
+      : 0;
+    const snapshotTicks = this.snapshotTicks.with(member - 1, waited);
+    return new Clocks(this.searchConfig, ahead, snapshotTicks, restarted, inFlight);
+  }
+
+  /** The move is always allowed, because `listStepsToTick` lets the slowest members tick first. */
+  #moveClock(ahead: readonly number[], member: NodeId, clock: "ticks" | "stops" | "starts") {
+    return clocksAfter(ahead, { processIndex: member - 1, clock }, this.searchConfig)!.relative;
   }
 }

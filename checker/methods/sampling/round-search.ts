@@ -1,7 +1,10 @@
 /**
- * Looks for an execution that exceeds a limit on election rounds, if messages take time. Split votes can
- * then repeat, but such an execution is too long for a breadth-first search. So this one keeps, for each
- * shape of a state, the path with the most rounds. Random walks resume the best of those that are little tried.
+ * Looks for an execution that exceeds a limit on election rounds, if messages take time.
+ *
+ * A timeout can then expire during another member's election and split the vote, round after round. But four
+ * such rounds take too many steps for a breadth-first search. So this search takes random walks, which favor
+ * those timeouts. It keeps *checkpoints*: for each shape of a state, the path with the most rounds. Each walk
+ * resumes a checkpoint that has many rounds and has been little tried.
  */
 
 import { maxBy, memoize, uniq } from "es-toolkit";
@@ -17,7 +20,7 @@ import { findViolations } from "#checker/core/judge/invariants.ts";
 import { isCollision } from "#checker/core/judge/collisions.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import { Dice } from "#checker/methods/dice.ts";
-import { startPath, type ClusterStep } from "#model/cluster/path.ts";
+import { startPath, type ClusterStep, type Path } from "#model/cluster/path.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { awaitsElectionMessage } from "#model/cluster/collisions.ts";
@@ -47,7 +50,8 @@ export const roundSearch: Method<ClusterInvariant> = {
     );
     const setup = { ...asked, searchConfig };
     const cluster = createCluster(setup);
-    const { path, states } = await walkToRound(cluster, property.bound!.max + 1, limits);
+    const walker = new RoundWalker(cluster, property.bound!.max + 1);
+    const path = await walker.search(limits);
     if (path === null) return { findings: [], searches: [] };
     const { claim, reason } = findViolations(cluster, path, properties)[0]!;
     const finding = claimViolation(
@@ -58,46 +62,103 @@ export const roundSearch: Method<ClusterInvariant> = {
     const cause = `, because split votes can repeat if messages take time (${formatCountWithNoun(collisions, "timeout")} expired during an election)`;
     return {
       findings: [{ ...finding, violation: reason + (collisions > 1 ? cause : "") }],
-      searches: [{ states, stopReason: null }],
+      searches: [{ states: walker.steps, stopReason: null }],
     };
   },
 };
 
-/** Returns a path with this many rounds, or null if it gives up, and the number of states it has visited. */
-async function walkToRound(cluster: ClusterTransitionSystem, wanted: number, limits: Limits) {
-  const dice = new Dice(1);
-  const { electionTick, members } = cluster.rules;
-  const stepsPerRound = 3 * members.length * (electionTick + members.length);
-  const saved = new Map([["", { path: startPath(cluster), rounds: 0, tries: 0 }]]);
-  let [states, lastGain, most] = [0, 0, 0];
-  while (states - lastGain < maxFruitlessSteps && (await limits.poll(states)) === null) {
-    const from = maxBy([...saved.values()], ({ rounds, tries }) => rounds - Math.log2(1 + tries))!;
-    from.tries += 1;
+interface Checkpoint {
+  path: Path;
+  readonly rounds: number;
+  /** The number of walks that have begun here. */
+  tries: number;
+}
+
+/** Each walk gives each class of steps one of these weights, except that a collision is always likely. */
+const weights = [0.1, 1, 10];
+const collisionWeight = 10;
+
+class RoundWalker {
+  /** The steps of all walks. */
+  steps = 0;
+
+  readonly #dice = new Dice(1);
+  /** The checkpoint of each shape. */
+  readonly #checkpoints = new Map<string, Checkpoint>();
+  /** The most rounds so far, and the step at which they were reached. */
+  #record = { rounds: 0, step: 0 };
+  /** A walk ends if it takes this many steps without a further round. */
+  readonly #stepsPerRound: number;
+
+  constructor(
+    cluster: ClusterTransitionSystem,
+    readonly wantedRounds: number,
+  ) {
+    const { electionTick, members } = cluster.rules;
+    // Roughly, every member ticks through three timeouts, and exchanges three messages with every other.
+    this.#stepsPerRound = 3 * members.length * (electionTick + members.length);
+    this.#checkpoints.set("initial", { path: startPath(cluster), rounds: 0, tries: 0 });
+  }
+
+  /** Returns a path with the wanted rounds, or null if it gives up. */
+  async search(limits: Limits): Promise<Path | null> {
+    // Doubling the tries of a checkpoint makes it as promising as one with a round less.
+    const rate = ({ rounds, tries }: Checkpoint) => rounds - Math.log2(1 + tries);
+    while (this.steps - this.#record.step < maxFruitlessSteps) {
+      if ((await limits.poll(this.steps)) !== null) break;
+      const from = maxBy([...this.#checkpoints.values()], rate)!;
+      from.tries += 1;
+      const path = this.#walk(from);
+      if (path !== null) return path;
+    }
+    return null;
+  }
+
+  #walk(from: Checkpoint): Path | null {
+    const dice = this.#dice;
+    const weigh = memoize((name: string) =>
+      name === "collision" ? collisionWeight : dice.pick(weights),
+    );
+    const drawPriority = (step: ClusterStep) => weigh(classifyStep(step)) * dice.drawFraction();
+
     const path = from.path.copy();
-    const weigh = memoize((kind: string) => (kind === "collision" ? 10 : dice.pick([0.1, 1, 10])));
-    for (let left = stepsPerRound; left > 0; left -= 1) {
-      states += 1;
-      const step = maxBy(
-        path.listEnabled(),
-        (each) => weigh(classifyStep(each)) * dice.drawFraction(),
-      );
-      if (step === undefined) break;
+    let lastStep = this.steps + this.#stepsPerRound;
+    while (this.steps < lastStep) {
+      this.steps += 1;
+      const step = maxBy(path.listEnabled(), drawPriority);
+      if (step === undefined) return null;
       path.push(step);
-      const [old, next] = [step.before, step.after].map(
-        ({ localStates }) => localStates[step.action.member - 1]!.node,
-      );
-      if (old!.role === next!.role && old!.term === next!.term) continue;
-      const [rounds, shape] = [step.after.shared.campaigns, describeShape(step.after)];
-      if (rounds === wanted) return { path, states };
-      if (rounds > step.before.shared.campaigns) left = stepsPerRound;
-      if (rounds > most) [most, lastGain] = [rounds, states];
-      const known = saved.get(shape);
-      if (rounds > (known?.rounds ?? -1)) saved.set(shape, { path: path.copy(), rounds, tries: 0 });
+      if (!changesRoleOrTerm(step)) continue;
+
+      const rounds = step.after.shared.campaigns;
+      if (rounds === this.wantedRounds) return path;
+      const beginsRound = rounds > step.before.shared.campaigns;
+      // The step that begins a round counts as its first.
+      if (beginsRound) lastStep = this.steps + this.#stepsPerRound - 1;
+      if (rounds > this.#record.rounds) this.#record = { rounds, step: this.steps };
+      this.#offer(path, step.after, from);
+    }
+    return null;
+  }
+
+  /** Makes a path the checkpoint of the shape in which it ends, unless that has more rounds. */
+  #offer(path: Path, state: ClusterState, from: Checkpoint): void {
+    const rounds = state.shared.campaigns;
+    const shape = describeShape(state);
+    const known = this.#checkpoints.get(shape);
+    if (known === undefined || rounds > known.rounds) {
+      this.#checkpoints.set(shape, { path: path.copy(), rounds, tries: 0 });
+    } else if (rounds === known.rounds && known !== from) {
       // The timers of the known state may allow no further round.
-      else if (rounds === known!.rounds && known !== from) known!.path = path.copy();
+      known.path = path.copy();
     }
   }
-  return { path: null, states };
+}
+
+function changesRoleOrTerm({ action, before, after }: ClusterStep): boolean {
+  const old = before.localStates[action.member - 1]!.node;
+  const next = after.localStates[action.member - 1]!.node;
+  return old.role !== next.role || old.term !== next.term;
 }
 
 /** Returns the class of steps that share a weight. A timeout that would collide has its own. */

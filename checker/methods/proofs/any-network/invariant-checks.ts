@@ -17,7 +17,10 @@ import {
   type IntegerSetInterner,
   type InternedSetId,
 } from "#checker/methods/proofs/id-sets.ts";
-import { observeNode, unreadSharedState as shared } from "#checker/methods/sampling/runner.ts";
+import {
+  observeNode,
+  unreadSharedState as shared,
+} from "#checker/methods/sampling/observed-steps.ts";
 
 /** A set of invariants: bit `i` stands for `safetyProperties[i]`. */
 export type InvariantBitmask = number;

@@ -11,7 +11,7 @@ import { noNode } from "#model/raft/ids.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { RowTable } from "#checker/core/explore/row-table.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
-import { observeNode, unreadSharedState } from "#checker/methods/sampling/runner.ts";
+import { observeNode, unreadSharedState } from "#checker/methods/sampling/observed-steps.ts";
 import type { UntimedNode } from "./interner.ts";
 import { toModelMembers, type UntimedState } from "./state.ts";
 

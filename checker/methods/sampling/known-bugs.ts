@@ -1,0 +1,59 @@
+/**
+ * Recognizes the steps that run into a known bug of etcd itself (see examples/bugs).
+ *
+ * Suppose that a module extends etcd 3.4, and changes only its heartbeats. A random search would sooner or
+ * later find etcd#12134 in it, and end there with a counterexample that has nothing to do with the change.
+ * So the runner treats these steps as not enabled, unless its start has `meetsKnownBugs`.
+ */
+
+import { noTerm } from "#model/raft/ids.ts";
+import type { InputWithoutTimeoutDraws, RaftStepResult } from "#model/raft/inputs.ts";
+import { listUnappliedConfChanges, votersOf } from "#model/raft/membership.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import type { ScheduleAction } from "./schedule.ts";
+
+/**
+ * Tests whether a message forwards a read to the leader. If one is duplicated, etcd can serve a stale read,
+ * as in etcd#20418. Whatever a module calls such a message, it has the ID of the read, and no term.
+ */
+export const forwardsRead = ({ type, term, context }: Message): boolean =>
+  type === "MsgReadIndex" || (term === noTerm && context !== "");
+
+/**
+ * Tests whether an action brings a read to a leader that has removed itself, and left a single other voter
+ * behind. etcd takes "one voter" to mean the leader, and answers without asking anyone.
+ */
+export function readsAtRemovedLeader(
+  action: ScheduleAction,
+  node: NodeState,
+  rules: RaftRules,
+): boolean {
+  const isRead =
+    action.kind === "read" || (action.kind === "deliver" && forwardsRead(action.message));
+  if (!isRead || node.role !== "leader" || !hasEtcdMembership(node)) return false;
+  const voters = votersOf(node, rules);
+  return voters.length === 1 && voters[0] !== node.id;
+}
+
+/**
+ * Tests whether a transfer has made a member campaign before it has applied its membership changes. Up to
+ * etcd 3.4, that can elect it by an outdated membership (etcd#12134).
+ */
+export function campaignsBeforeApplying(
+  input: InputWithoutTimeoutDraws,
+  { node, sent }: RaftStepResult,
+  rules: RaftRules,
+): boolean {
+  const hasBug = rules.timeoutNow !== "asTimeout" && hasEtcdMembership(node);
+  if (!hasBug || input.kind !== "deliver") return false;
+  const isTransfer =
+    input.message.type === "MsgTimeoutNow" ||
+    sent.some(({ context }) => context === "CampaignTransfer");
+  const hasCampaigned = node.term === input.message.term + 1;
+  return isTransfer && hasCampaigned && listUnappliedConfChanges(node).length > 0;
+}
+
+/** In etcd, a change counts once it is applied. A node has `membership` only if it counts once appended. */
+const hasEtcdMembership = (node: NodeState): boolean => node.membership === undefined;

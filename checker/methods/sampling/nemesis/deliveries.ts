@@ -1,0 +1,108 @@
+/**
+ * Delivers messages as an unreliable network does: out of order, twice, or much later.
+ *
+ * Many bugs need a fault at one exact point. A candidate that counts a vote twice, for example, shows it
+ * only if the duplicate arrives before the next vote. So the faults of the profile are tied to single
+ * deliveries, instead of occurring at random times.
+ */
+
+import { rarely, sometimes } from "#checker/methods/dice.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import type { Message, MessageType } from "#model/raft/message.ts";
+import { maxDeliveries, type Nemesis } from "./nemesis.ts";
+import { isRare, isVote, isWithin, type MessageFilter } from "./network.ts";
+import { interrupt } from "./requests.ts";
+
+/** The types whose delay ends an election or its replication halfway, repeated to weight them. */
+const blockableTypes: readonly MessageType[] = [
+  ...(["MsgVote", "MsgVoteResp", "MsgHeartbeat", "MsgHeartbeatResp", "MsgHeartbeatResp"] as const),
+  ...(["MsgApp", "MsgApp", "MsgAppResp", "MsgAppResp", "MsgAppResp"] as const),
+];
+
+/** A move that ends early has fewer deliveries than this. */
+const shortMove = 8;
+
+/** Lets the members of a group exchange the pending messages, with faults. All others are delayed. */
+export function spread(nemesis: Nemesis, group: readonly NodeId[]): void {
+  const { dice, profile, network } = nemesis;
+  let deliveriesLeft = maxDeliveries;
+  let blockedType: MessageType | null = null;
+  if (dice.happens(profile.cut)) {
+    if (dice.happens(sometimes)) blockedType = dice.pick(blockableTypes);
+    else deliveriesLeft = dice.roll(shortMove);
+  }
+
+  while (deliveriesLeft > 0 && network.pending.length > 0) {
+    const message = dice.happens(profile.reorder) ? network.takeRandom(dice) : network.takeOldest();
+    const isBlocked = message.type === blockedType || !isWithin(group, message);
+    if (isBlocked || (isRare(message) && dice.happens(profile.ambush))) {
+      network.delay(message);
+    } else {
+      deliverWithFaults(nemesis, message);
+      deliveriesLeft -= 1;
+    }
+  }
+  network.delayPending();
+}
+
+/** Delivers a message. Just before and after that, its receiver may meet each fault of the profile. */
+export function deliverWithFaults(nemesis: Nemesis, message: Message): void {
+  const { dice, profile } = nemesis;
+  const receiver = message.to;
+  const commitBefore = nemesis.node(receiver).commit;
+
+  if (dice.happens(profile.tick)) nemesis.act("tick", receiver);
+  if (dice.happens(profile.powerLoss)) nemesis.act("stallDisk", receiver);
+
+  nemesis.deliver(message);
+
+  const hasUnsyncedWrites = nemesis.node(receiver).disk?.status === "behind";
+  if (hasUnsyncedWrites && dice.happens(profile.powerLoss)) nemesis.losePower(receiver);
+  const hasCommitted = nemesis.node(receiver).commit > commitBefore;
+  if (hasCommitted && dice.happens(profile.compaction)) nemesis.act("compact", receiver);
+  if (dice.happens(profile.duplicate)) nemesis.deliver(message);
+  if (dice.happens(profile.echo)) deliverEcho(nemesis, message);
+  if (dice.happens(profile.interruption)) interrupt(nemesis, receiver);
+}
+
+/** Delivers a message that was sent on the same link in an earlier term, if there is one. */
+function deliverEcho(nemesis: Nemesis, { from, to, term }: Message): void {
+  const { dice, network } = nemesis;
+  const earlier = dice
+    .pick([network.delayed, network.delivered])
+    .filter((old) => old.from === from && old.to === to && !isVote(old) && old.term < term);
+  if (earlier.length > 0) nemesis.deliver(dice.pick(earlier));
+}
+
+/** Gives a member some old messages: usually delayed ones, and otherwise duplicates. */
+export function deliverLate(nemesis: Nemesis, member: NodeId): void {
+  if (nemesis.dice.happens(rarely)) deliverDuplicates(nemesis, member);
+  else deliverDelayed(nemesis, member);
+}
+
+function deliverDuplicates(nemesis: Nemesis, member: NodeId): void {
+  const { term } = nemesis.node(member);
+  const received = nemesis.network.delivered.filter((old) => old.to === member && old.term <= term);
+  for (const message of received) if (nemesis.dice.happens(sometimes)) nemesis.deliver(message);
+}
+
+/** Delivers one delayed message, or all that have something in common. */
+function deliverDelayed(nemesis: Nemesis, member: NodeId): void {
+  const { dice, network } = nemesis;
+  const delayed = network.delayed.filter(({ to }) => to === member);
+  if (delayed.length === 0) return;
+
+  const prefersRare = delayed.some(isRare) && dice.happens(sometimes);
+  const example = dice.pick(prefersRare ? delayed.filter(isRare) : delayed);
+  const { term } = nemesis.node(member);
+  const isExample: MessageFilter = (message) => message === example;
+  const isReleased = dice.pick<MessageFilter>([
+    (message) => message.term <= term,
+    (message) => message.from === example.from,
+    (message) => message.type === example.type,
+    isExample,
+    isExample,
+  ]);
+  const released = network.takeDelayed((message) => message.to === member && isReleased(message));
+  for (const message of released) nemesis.deliver(message);
+}
