@@ -1,19 +1,14 @@
 /**
- * Turns options into the rows of a comparison, and each row into a plan. The command, scripts and sweeps
- * all come through here, so an option means the same in each.
+ * Turns options into the rows of a comparison, and each row into a plan. A *row* is one combination of
+ * values, and gets a check of its own. `check etcd-3.4 etcd-3.6 --members 3,5` has four, of which the
+ * second has the label "etcd-3.4 / members=5".
+ *
+ * The command, scripts and sweeps all come through here, so an option means the same in each.
  */
 
 import { basename } from "node:path";
 
-import {
-  cartesianProduct,
-  difference,
-  intersection,
-  mapValues,
-  maxBy,
-  range,
-  uniq,
-} from "es-toolkit";
+import { cartesianProduct, difference, intersection, mapValues, range, uniq } from "es-toolkit";
 import Type, { type TSchema } from "typebox";
 
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
@@ -64,12 +59,17 @@ export type RowParameters = Readonly<Partial<Record<ParameterName, ParameterValu
 export const isListOption = (name: string): boolean =>
   Type.IsArray(Reflect.get(rowOptionSchemas, name) as TSchema);
 
-/** The values are validated when the question is planned. */
-export function toQuestion(parameters: RowParameters) {
+/**
+ * Converts a row to the form that scripts use: `{ property: "safety,NoPanic" }` becomes
+ * `{ properties: ["safety", "NoPanic"] }`. A row keeps its lists as text, so that rows can be compared.
+ */
+export function toQuestion(parameters: RowParameters): Question & { readonly variant: string } {
   const { property: properties = [], ...rest } = mapValues(parameters, (value, name) =>
     isListOption(name) ? String(value).split(",") : value,
   );
-  return { ...rest, properties } as unknown as Question & { readonly variant: string };
+  // The values have not been validated yet. `planQuestion` does that, as it does for a script's.
+  const unvalidated: unknown = { ...rest, properties };
+  return unvalidated as Question & { readonly variant: string };
 }
 
 /** All rows are planned in advance, so this limit bounds memory use. */
@@ -139,20 +139,34 @@ export const listVariedParameters = (rows: readonly RowParameters[]): ParameterN
  */
 export function labelRows(rows: readonly RowParameters[], variants: readonly string[]): string[] {
   const varied = listVariedParameters(rows);
-  const parts = rows.map((row) => varied.flatMap((name) => describeParameter(name, row[name])));
-  // What all rows have is left out, unless that would make one of them look like the default.
-  const common = parts.reduce(intersection);
-  const shared = parts.some(({ length }) => length === common.length) ? [] : common;
-  const label = (shorten: (part: string) => string) =>
-    parts.map((own, i) =>
-      [variants[i], ...difference(own, shared).map(shorten)].join(labelSeparator),
-    );
-  // Paths and arguments appear only if the labels would be ambiguous without them.
-  const withArguments = label(String).map(
-    (each, i) => `${each}${labelSeparator}from ${rows[i]!.variant}`,
+  const options = omitSharedOptions(
+    rows.map((row) => varied.flatMap((name) => describeParameter(name, row[name]))),
   );
-  const choices = [label((part) => basename(part)), label(String), withArguments];
-  return maxBy(choices, (labels) => uniq(labels).length)!.map((each) => toPlainLine(each));
+  const label = (i: number, parts: readonly string[]) =>
+    [variants[i], ...parts].join(labelSeparator);
+
+  const short = options.map((own, i) =>
+    label(
+      i,
+      own.map((option) => basename(option)),
+    ),
+  );
+  const withPaths = options.map((own, i) => label(i, own));
+  const withArguments = options.map((own, i) => label(i, [...own, `from ${rows[i]!.variant}`]));
+
+  // A longer form is used only if it tells more rows apart.
+  let labels = short;
+  for (const longer of [withPaths, withArguments]) {
+    if (uniq(longer).length > uniq(labels).length) labels = longer;
+  }
+  return labels.map((each) => toPlainLine(each));
+}
+
+/** Drops the options that all rows have, unless a row would be left without any, and look like the default. */
+function omitSharedOptions(optionsByRow: readonly string[][]): readonly string[][] {
+  const shared = optionsByRow.reduce(intersection);
+  if (optionsByRow.some(({ length }) => length === shared.length)) return optionsByRow;
+  return optionsByRow.map((own) => difference(own, shared));
 }
 
 function describeParameter(name: ParameterName, value: ParameterValue | undefined): string[] {

@@ -28,7 +28,8 @@ import { findInvariant, findProperty } from "#checker/core/properties/properties
 import { listOwnFields } from "#model/cluster/variant-modules.ts";
 import { endsTask } from "./answer.ts";
 import { blameScenario } from "./blame.ts";
-import { addUncheckedCode, missesChange, type UncheckedCode } from "./module-coverage.ts";
+import { missesChange } from "./missed-change.ts";
+import { addUncheckedCode, type UncheckedCode } from "./module-coverage.ts";
 import type { PlannedTask } from "./planned-task.ts";
 
 /** The final finding about a property, and the run on which it rests. */

@@ -3,7 +3,7 @@
 import { attempt } from "es-toolkit";
 
 import type { Property } from "#checker/core/properties/properties.ts";
-import { nameScope } from "#checker/plan/assumptions.ts";
+import { nameScope } from "#checker/plan/scope-name.ts";
 import { rejectModelWithoutProbabilities } from "#checker/plan/options/ineffective-options.ts";
 import type { CheckRequest } from "#checker/plan/options/request.ts";
 import { buildModel, resolveScenario } from "#checker/plan/options/setup.ts";
