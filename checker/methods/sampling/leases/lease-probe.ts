@@ -87,7 +87,9 @@ export class LeaseProbe {
       result = this.step(receiver, withTimeoutDraws({ kind: "deliver", message }, draws), rules);
     }
 
-    const answer = result.readStates?.findLast((each) => each.context === context);
+    // Of several answers, the one with the lowest index is judged (see model/cluster/reads.ts).
+    const answers = result.readStates?.filter((each) => each.context === context) ?? [];
+    const answer = minBy(answers, ({ index }) => index);
     return answer === undefined ? null : { entry: entry.id, index: answer.index };
   }
 }

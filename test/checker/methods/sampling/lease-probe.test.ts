@@ -1,0 +1,31 @@
+import { expect, test } from "vitest";
+
+import type { ConcreteTimeoutStepFunction } from "#checker/core/variant-steps/step-call.ts";
+import { Dice } from "#checker/methods/dice.ts";
+import { LeaseProbe } from "#checker/methods/sampling/leases/lease-probe.ts";
+import { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
+import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
+import type { LogIndex } from "#model/raft/ids.ts";
+import { stepNodeUnfrozen } from "#model/raft/step.ts";
+
+/** Returns the lease of a member that answers each read at once, with these indexes. */
+function findLease(indexes: readonly number[]) {
+  const step: ConcreteTimeoutStepFunction = (node, input, rules) => {
+    const result = stepNodeUnfrozen(node, input, rules);
+    if (input.kind !== "readIndex") return result;
+    const { context } = input;
+    return { ...result, readStates: indexes.map((index) => ({ context, index: index as LogIndex })) };
+  };
+  const setup = buildModel("etcd-3.6", { scenario: "reads" });
+  const nemesis = new Nemesis(new ScheduleRunner({ setup, draw: 0 }, step, []), new Dice(1));
+  return new LeaseProbe(step).findLease(nemesis, nemesis.rules.members[0]!);
+}
+
+test("a member that does not answer at once has no lease", () => {
+  expect(findLease([])).toBeNull();
+});
+
+test("of several answers, the probe reports the one that is judged", () => {
+  expect(findLease([3, 7])).toEqual({ entry: 1, index: 3 });
+});
