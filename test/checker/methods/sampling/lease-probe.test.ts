@@ -15,7 +15,10 @@ function findLease(indexes: readonly number[]) {
     const result = stepNodeUnfrozen(node, input, rules);
     if (input.kind !== "readIndex") return result;
     const { context } = input;
-    return { ...result, readStates: indexes.map((index) => ({ context, index: index as LogIndex })) };
+    return {
+      ...result,
+      readStates: indexes.map((index) => ({ context, index: index as LogIndex })),
+    };
   };
   const setup = buildModel("etcd-3.6", { scenario: "reads" });
   const nemesis = new Nemesis(new ScheduleRunner({ setup, draw: 0 }, step, []), new Dice(1));
