@@ -18,7 +18,8 @@
  */
 
 import type { SearchConfig } from "#model/cluster/config.ts";
-import { nodeStateKey, type Member } from "#model/cluster/member.ts";
+import type { Member } from "#model/cluster/member.ts";
+import { nodeStateKey } from "#model/cluster/state-keys.ts";
 import { scenarioHasMembershipChanges, type Scenario } from "#model/cluster/scenarios.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { memoizeByObject } from "#model/memoize.ts";

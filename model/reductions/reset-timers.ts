@@ -12,7 +12,8 @@
  *   restarts the timer but keeps the timeout, so a follower keeps its timeout for a vote request.
  */
 
-import { knowsLeader, nodeStateKey, type Member } from "#model/cluster/member.ts";
+import { knowsLeader, type Member } from "#model/cluster/member.ts";
+import { nodeStateKey } from "#model/cluster/state-keys.ts";
 import type { StepCache } from "#model/cluster/step-cache.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { createTimeoutWithLowerBound } from "#model/raft/election.ts";

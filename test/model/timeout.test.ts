@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 import { createNode } from "#model/raft/restart.ts";
 import { asLogIndex, noNode, asNodeId, asTerm } from "#model/raft/ids.ts";
 import type { NodeInput, RaftStepResult } from "#model/raft/inputs.ts";
-import { nodeStateKey } from "#model/cluster/member.ts";
+import { nodeStateKey } from "#model/cluster/state-keys.ts";
 import { createMessage } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";

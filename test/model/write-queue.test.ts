@@ -7,7 +7,7 @@
 import { isEqual, pick } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { messageKey, nodeStateKey } from "#model/cluster/member.ts";
+import { messageKey, nodeStateKey } from "#model/cluster/state-keys.ts";
 import { awaitsDisk, listRestartStates, stallDisk } from "#model/cluster/power-loss.ts";
 import { applyStall, withoutDisk, type Storage } from "#model/raft/disk.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";

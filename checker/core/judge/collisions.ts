@@ -12,7 +12,7 @@ import { isEqual, omit } from "es-toolkit";
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import { expireTogether } from "#model/cluster/collisions.ts";
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
-import { nodeStateKey } from "#model/cluster/member.ts";
+import { nodeStateKey } from "#model/cluster/state-keys.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { isMessageType } from "#model/raft/message.ts";

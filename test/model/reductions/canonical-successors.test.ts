@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 import { canonicalizeState, computeSuccessors } from "#model/system/successors.ts";
 import { clusterStateKey } from "#model/cluster/cluster.ts";
 import { overrideSearchConfig } from "#model/cluster/config.ts";
-import { enqueueMessage } from "#model/cluster/member.ts";
+import { enqueueMessage } from "#model/cluster/inbox.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { asLogIndex, asNodeId } from "#model/raft/ids.ts";

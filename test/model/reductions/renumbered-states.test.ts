@@ -11,7 +11,7 @@ import { buildModelSetup } from "#test/support/model.ts";
 import { clusterStateKey } from "#model/cluster/cluster.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { asLogIndex, noTerm, asTerm } from "#model/raft/ids.ts";
-import { enqueueMessage } from "#model/cluster/member.ts";
+import { enqueueMessage } from "#model/cluster/inbox.ts";
 import { createMessage } from "#model/raft/message.ts";
 import { computeTermIndexRenumbering } from "#model/reductions/renumbering.ts";
 import { serializeTermIndexSignature } from "#model/reductions/term-index-signature.ts";

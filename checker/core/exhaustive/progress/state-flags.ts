@@ -3,7 +3,8 @@
  * get the results as flags: one byte per state, which is 1 where the condition is true.
  */
 
-import { nodeStateKey, type Member } from "#model/cluster/member.ts";
+import type { Member } from "#model/cluster/member.ts";
+import { nodeStateKey } from "#model/cluster/state-keys.ts";
 import type { ClusterState } from "#model/cluster/system.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import type { NodeState } from "#model/raft/node.ts";

@@ -11,7 +11,7 @@
  * shape. Their relations are the same numbers in another order.
  */
 
-import { messageKey, nodeStateKey, progressKey } from "#model/cluster/member.ts";
+import { messageKey, nodeStateKey, progressKey } from "#model/cluster/state-keys.ts";
 import { createNumbering } from "#model/memoize.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
 import type { Message } from "#model/raft/message.ts";

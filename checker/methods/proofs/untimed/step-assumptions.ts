@@ -9,7 +9,7 @@
 import { range, uniq } from "es-toolkit";
 
 import type { extractRaftStepEffects } from "#model/cluster/member-transition.ts";
-import { nodeStateKey } from "#model/cluster/member.ts";
+import { nodeStateKey } from "#model/cluster/state-keys.ts";
 import { computeMaxElectionTimeout } from "#model/raft/election.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "#model/raft/inputs.ts";
 import { isResponseType, type Message } from "#model/raft/message.ts";
