@@ -16,7 +16,7 @@
 import { difference } from "es-toolkit";
 
 import { dropEpisodeStart, type LogEpisode } from "#checker/incident/reproduction/episodes.ts";
-import { listLoggedLastEntries } from "#checker/incident/reproduction/initial-state.ts";
+import { listLoggedLastEntries } from "#checker/incident/reproduction/initial-logs.ts";
 import { deriveScenario, type EpisodeModel } from "#checker/incident/reproduction/reproduce.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import type { ScenarioFile, ScenarioFileMember } from "#traces/format/input-files.ts";

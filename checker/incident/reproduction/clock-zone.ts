@@ -36,6 +36,12 @@ export class DifferenceBoundMatrix {
     return this.bounds[a * this.size + b]!;
   }
 
+  /** Returns the smallest possible value of variable `a` minus variable `b`. */
+  min(a: number, b: number): number {
+    // A unary minus would turn 0 into -0, which a trace must not contain.
+    return 0 - this.max(b, a);
+  }
+
   /**
    * Adds the constraint `min <= a - b <= max`.
    *
@@ -50,7 +56,7 @@ export class DifferenceBoundMatrix {
 
   /** Fixes `a - b` at the possible value nearest to `preferred`, and returns that value. */
   fix(a: number, b: number, preferred: number): number {
-    const value = Math.min(Math.max(preferred, 0 - this.max(b, a)), this.max(a, b));
+    const value = Math.min(Math.max(preferred, this.min(a, b)), this.max(a, b));
     this.constrain(a, b, value, value);
     return value;
   }

@@ -2,6 +2,7 @@
 
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import type { MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
+import { noMemberId } from "#traces/logs/history/identifiers.ts";
 import type { RaftEvent } from "#model/raft/events.ts";
 
 /** The fields that several kinds of line have. Members are given by their hexadecimal IDs. */
@@ -57,39 +58,67 @@ export function selectLinesToReproduce({ id, raft, server }: MemberHistory): Log
 }
 
 /**
- * Moves each candidate's own vote and its tally to the end of the step that began the campaign, as
- * in the model. Since etcd 3.6, that vote is counted only once it is persisted, and the member
- * handles other messages in the meantime. The tallies are adjusted to the new order.
+ * Moves each candidate's own vote to the end of the step that began its campaign, as in the model. Since
+ * etcd 3.6, that vote is counted only once it is persisted, and other answers may arrive before:
+ *
+ *     as logged                                   as the model prints it
+ *     a1 […] sent MsgVote request to b2           a1 […] sent MsgVote request to b2
+ *     a1 received MsgVoteResp from b2             a1 received MsgVoteResp from a1
+ *     a1 has received 1 MsgVoteResp votes         a1 has received 1 MsgVoteResp votes
+ *     a1 received MsgVoteResp from a1             a1 received MsgVoteResp from b2
+ *     a1 has received 2 MsgVoteResp votes         a1 has received 2 MsgVoteResp votes
  */
 export function hoistOwnVotes<Line extends LogLineToReproduce>(lines: readonly Line[]): Line[] {
-  const result: Line[] = [];
-  const adjust = (line: Line, granted: number, rejected: number): Line => {
-    if (line.kind !== "tally") return line;
-    granted += line.fields.granted;
-    rejected += line.fields.rejected;
-    return { ...line, fields: { ...line.fields, granted, rejected } };
-  };
-  let stepEnd: number | null = null;
-  for (const line of lines) {
-    const vote = result.at(-1);
-    const endsStep =
-      line.kind === "sentVoteRequest" || (line.kind === "lostLeader" && stepEnd === result.length);
-    if (line.kind.startsWith("became")) stepEnd = null;
-    result.push(line);
-    if (endsStep) stepEnd = result.length;
-    const isOwnVote = vote?.kind === "receivedVote" && vote.fields.from === vote.fields.node;
-    if (stepEnd === null || line.kind !== "tally" || !isOwnVote) continue;
-    const between = result.splice(stepEnd).slice(0, -2);
-    const count = (kind: string): number => between.filter((other) => other.kind === kind).length;
-    const tally = adjust(line, -count("receivedVote"), -count("receivedVoteRejection"));
-    const { timestamp } = result.at(-1)!.line;
-    result.push(
-      ...[vote, tally].map((own) => ({ ...own, line: { ...own.line, timestamp } })),
-      ...between.map((other) => adjust(other, 1, 0)),
-    );
-    stepEnd = null;
+  const result = [...lines];
+  for (const [index, line] of lines.entries()) {
+    const tally = lines[index + 1];
+    const isOwnVote = line.kind === "receivedVote" && line.fields.from === line.fields.node;
+    if (!isOwnVote || tally?.kind !== "tally") continue;
+    const target = findEndOfCampaignStep(lines, index);
+    if (target === null) continue;
+
+    const overtaken = lines.slice(target, index);
+    const count = (kind: Line["kind"]) => overtaken.filter((other) => other.kind === kind).length;
+    const ownTally = addToTally(tally, -count("receivedVote"), -count("receivedVoteRejection"));
+    const { timestamp } = lines[target - 1]!.line;
+    const hoisted = [line, ownTally].map((own) => ({ ...own, line: { ...own.line, timestamp } }));
+    const reordered = [...hoisted, ...overtaken.map((other) => addToTally(other, 1, 0))];
+    result.splice(target, reordered.length, ...reordered);
   }
   return result;
+}
+
+/**
+ * Returns the index after the step in which a candidate sent its requests, or null if the lines before its
+ * own vote do not show that step. The step ends with the last request, or with "lost leader" after it.
+ */
+function findEndOfCampaignStep(
+  lines: readonly LogLineToReproduce[],
+  ownVote: number,
+): number | null {
+  for (let index = ownVote - 1; index >= 0; index -= 1) {
+    const { kind, fields } = lines[index]!;
+    if (kind === "sentVoteRequest")
+      return index + (lines[index + 1]?.kind === "lostLeader" ? 2 : 1);
+
+    const isEarlierOwnVote = kind === "receivedVote" && fields.from === fields.node;
+    if (kind.startsWith("became") || isEarlierOwnVote) return null;
+  }
+  return null;
+}
+
+/** Changes the counts of a tally. Any other line is returned as it is. */
+function addToTally<Line extends LogLineToReproduce>(
+  line: Line,
+  granted: number,
+  rejected: number,
+): Line {
+  if (line.kind !== "tally") return line;
+  const counts = {
+    granted: line.fields.granted + granted,
+    rejected: line.fields.rejected + rejected,
+  };
+  return { ...line, fields: { ...line.fields, ...counts } };
 }
 
 const memberIdFields = new Set(["node", "from", "to", "lead", "vote"]);
@@ -103,5 +132,7 @@ export const eventMatchesLogLine = (
   event.kind === kind &&
   Object.entries(fields).every(([name, logged]) => {
     const value: unknown = event[name as keyof RaftEvent];
-    return logged === (memberIdFields.has(name) ? (members[Number(value) - 1]?.id ?? "0") : value);
+    return (
+      logged === (memberIdFields.has(name) ? (members[Number(value) - 1]?.id ?? noMemberId) : value)
+    );
   });

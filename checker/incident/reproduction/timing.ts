@@ -1,206 +1,207 @@
 /**
  * Relates the model's ticks to the timestamps of the logs.
  *
- * A running member ticks periodically, with an unknown phase that changes when it restarts or
- * resumes. It writes timestamps from a clock with an unknown constant offset. Every tick and every
- * matched line bounds the difference between the current time and one of these unknowns. The set of
- * all solutions of these constraints is called a zone, and is represented by a
- * {@link DifferenceBoundMatrix}. All times are integer milliseconds.
+ * A running member ticks periodically, with an unknown *phase*: the time of its first tick, which
+ * changes when it restarts or resumes. It writes timestamps from a clock with an unknown offset. Every
+ * step bounds the difference between the current time and one of these unknowns. For example, with
+ * ticks of 100 ms, a member's fourth tick prints a line that is stamped 10:00:02:
+ *
+ *     300 <= now - phase <= 300 + tolerance
+ *     10:00:02.000 - tolerance <= now - clockZero <= 10:00:02.999
+ *
+ * The set of all solutions is called a *zone*, and is kept in a {@link DifferenceBoundMatrix}. A step is
+ * possible if the zone stays non-empty. All times are integer milliseconds.
  */
 
-import type { LogLineToReproduce } from "./expected-lines.ts";
-import type { LogEpisode } from "./episodes.ts";
 import { DifferenceBoundMatrix } from "./clock-zone.ts";
+import type { EpisodeMember, LineReference, LogEpisode, MemberIndex } from "./episodes.ts";
+import type { LogLineToReproduce } from "./expected-lines.ts";
+import {
+  computeLineTiming,
+  readWindow,
+  type LineTiming,
+  type TimeoutRange,
+  type TimeWindow,
+  type TimingAssumptions,
+} from "./line-windows.ts";
 
-/** The variable for the start time of the episode. */
-const start = 0;
-/** The variable for the time of the latest step. */
-const now = 1;
-/** The variable for the time at which a member's clock reads zero. */
-const clockZero = (member: number): number => 2 + member;
+/** The number of a variable in a zone. Those after the three below are phases. */
+type Variable = number;
+
+/** The time at which the execution starts. */
+const start: Variable = 0;
+/** The time of the latest step. */
+const now: Variable = 1;
+/** The time at which a member's clock reads zero. */
+const clockZero = (member: MemberIndex): Variable => 2 + member;
 
 /** The timing of an execution so far. The arrays are indexed by member. */
 export interface ExecutionTime {
   readonly zone: DifferenceBoundMatrix;
-  /** The variable for the time of the member's first tick, or null if it is down or paused. */
-  readonly phases: readonly (number | null)[];
+  /** The variable for the member's phase, or null if it is down or paused. */
+  readonly phases: readonly (Variable | null)[];
   /** The number of ticks since the member started or resumed. */
   readonly ticks: readonly number[];
   /** The number of lines matched. */
   readonly cursors: readonly number[];
-  /** The lower bounds on the time of the latest step, each relative to a variable. */
-  readonly notBefore: readonly (readonly [variable: number, ms: number])[];
+  /** The lower bounds on the time of the latest step, from which `solve` works out that time. */
+  readonly notBefore: readonly LowerBound[];
 }
 
-/** A line of a member's log, given by the index of the member and the index of the line. */
-export interface LineReference {
-  readonly member: number;
-  readonly index: number;
-}
+type LowerBound = readonly [after: Variable, ms: number];
 
-type TimeWindow = readonly [earliestMs: number, latestMs: number];
-
-interface TimeoutRange {
-  readonly min: number;
-  readonly max: number;
-}
-
-export interface TimingAssumptions {
-  readonly tickMs: number;
-  /** The maximum delay with which a server may process a tick or write a line. */
-  readonly toleranceMs: number;
-  /** The election timeout of each member. */
-  readonly electionTicks: readonly number[];
-  /**
-   * Whether the clocks are taken to agree unless the logs show otherwise, and the phase of a
-   * member's ticks is read from its first timeout. That is usually true, and makes predictions exact.
-   */
-  readonly isPunctual: boolean;
+/** An execution starts `leadTicks` ticks before a member logs `line`. */
+export interface EpisodeOrigin {
+  readonly member: MemberIndex;
+  readonly line: LogLineToReproduce;
+  readonly leadTicks: number;
 }
 
 /** Constrains the times of an execution's steps by the tick interval and the log timestamps. */
 export class EpisodeTimingConstraints {
-  private readonly members: LogEpisode["members"];
-  private readonly assumptions: TimingAssumptions;
-  private readonly tickMs: number;
   readonly toleranceMs: number;
-  /** For each line, when on its member's clock the step that printed it may have happened. */
-  private readonly windows: readonly (readonly TimeWindow[])[];
-  /** For the lines that begin repeated pre-votes, the random timeouts that fit their intervals. */
-  private readonly timeouts: readonly (readonly (TimeoutRange | undefined)[])[];
+  readonly #members: readonly EpisodeMember[];
+  readonly #assumptions: TimingAssumptions;
+  readonly #tickMs: number;
+  readonly #lineTimings: readonly LineTiming[];
 
   constructor({ members }: LogEpisode, assumptions: TimingAssumptions) {
-    this.members = members;
-    this.assumptions = assumptions;
-    this.tickMs = assumptions.tickMs;
     this.toleranceMs = assumptions.toleranceMs;
-    const windows = members.map(({ lines }) => (lines ?? []).map((line) => this.readWindow(line)));
-    this.timeouts = members.map(({ lines }, i) =>
-      this.narrowTimeouts(lines ?? [], windows[i]!, assumptions.electionTicks[i]!),
+    this.#members = members;
+    this.#assumptions = assumptions;
+    this.#tickMs = assumptions.tickMs;
+    this.#lineTimings = members.map(({ lines }, i) =>
+      computeLineTiming(lines ?? [], assumptions.electionTicks[i]!, assumptions),
     );
-    this.windows = windows;
   }
 
-  /**
-   * Returns the timing before the first step.
-   *
-   * @param origin - The execution starts `leadTicks` ticks before a member logs `line`.
-   */
-  begin(
-    origin: { member: number; line: LogLineToReproduce; leadTicks: number },
-    isRunning: readonly boolean[],
-  ): ExecutionTime {
-    const zone = DifferenceBoundMatrix.unconstrained(2 + this.members.length);
+  /** Returns the timing before the first step. */
+  begin(origin: EpisodeOrigin, isRunning: readonly boolean[]): ExecutionTime {
+    const zone = DifferenceBoundMatrix.unconstrained(clockZero(this.#members.length));
     zone.constrain(now, start, 0, 0);
-    const offsets = this.members.map((_, i) => this.assumeOffset(i));
-    for (const [i, offset] of offsets.entries()) {
-      for (const [j, peer] of offsets.slice(0, i).entries()) {
-        const offsetMs = offset.estimateMs - peer.estimateMs;
-        const uncertaintyMs = offset.errorMs + peer.errorMs;
-        // Treat the offset as exact if the jitter tolerance already covers its uncertainty. This
-        // keeps the number of zones low.
-        const errorMs = uncertaintyMs <= this.toleranceMs ? 0 : uncertaintyMs;
-        zone.constrain(clockZero(i), clockZero(j), offsetMs - errorMs, offsetMs + errorMs);
-      }
-    }
-    const [earliest, latest] = this.readWindow(origin.line);
-    const startMs = earliest - origin.leadTicks * this.tickMs;
-    const latestStartMs = origin.leadTicks === 0 ? latest : startMs;
-    if (Number.isFinite(startMs))
+    this.#relateClocks(zone);
+
+    // A start at the line itself may be anywhere in its window. An earlier start can simply be fixed.
+    const [earliestMs, latestMs] = readWindow(origin.line, this.#assumptions);
+    const startMs = earliestMs - origin.leadTicks * this.#tickMs;
+    const latestStartMs = origin.leadTicks === 0 ? latestMs : startMs;
+    if (origin.line.line.timestamp !== null)
       zone.constrain(start, clockZero(origin.member), startMs, latestStartMs);
-    const zeros = this.members.map(() => 0);
-    const phases = this.members.map(() => null);
+
+    const zeros = this.#members.map(() => 0);
+    const phases = this.#members.map(() => null);
     let time: ExecutionTime = { zone, phases, ticks: zeros, cursors: zeros, notBefore: [] };
-    for (const i of this.members.keys()) if (isRunning[i]) time = this.startTicking(time, i);
+    for (const member of this.#members.keys()) {
+      if (isRunning[member]) time = this.startTicking(time, member);
+    }
     return { ...time, notBefore: [] };
   }
 
   /**
-   * Returns the timing after a step in which member `i` prints its next `printed` lines, or null if
+   * Returns the timing after a step in which a member prints its next `printed` lines, or null if
    * there is no time at which the step can happen.
    */
-  step(time: ExecutionTime, i: number, isTick: boolean, printed: number): ExecutionTime | null {
-    const cursor = time.cursors[i]!;
-    const windows = this.windows[i]!.slice(cursor, cursor + printed);
-    const notBefore = windows.map(([earliest]): [number, number] => [clockZero(i), earliest]);
-    if (isTick) notBefore.push([time.phases[i]!, time.ticks[i]! * this.tickMs]);
-    const zone = this.advance(time, notBefore);
+  step(
+    time: ExecutionTime,
+    member: MemberIndex,
+    isTick: boolean,
+    printed: number,
+  ): ExecutionTime | null {
+    const [cursor, ticksTaken] = [time.cursors[member]!, time.ticks[member]!];
+    const windows = this.#lineTimings[member]!.windows.slice(cursor, cursor + printed);
+    const notBefore = windows.map(([earliestMs]): LowerBound => [clockZero(member), earliestMs]);
+    if (isTick) notBefore.push([time.phases[member]!, ticksTaken * this.#tickMs]);
+
+    const zone = this.#advance(time, notBefore);
     if (zone === null) return null;
-    if (!windows.every(([, latest]) => zone.constrain(now, clockZero(i), -Infinity, latest)))
-      return null;
-    const ticks = isTick ? time.ticks.with(i, time.ticks[i]! + 1) : time.ticks;
-    return { ...time, zone, ticks, cursors: time.cursors.with(i, cursor + printed), notBefore };
+    for (const [, latestMs] of windows) {
+      if (!zone.constrain(now, clockZero(member), -Infinity, latestMs)) return null;
+    }
+
+    const ticks = isTick ? time.ticks.with(member, ticksTaken + 1) : time.ticks;
+    const cursors = time.cursors.with(member, cursor + printed);
+    return { zone, phases: time.phases, ticks, cursors, notBefore };
   }
 
   /** Lets time pass until `ticks` ticks before a line. Returns null if another step is due first. */
   waitFor(time: ExecutionTime, line: LineReference, ticks: number): ExecutionTime | null {
-    const earliest = this.windows[line.member]![line.index]![0] - ticks * this.tickMs;
-    const notBefore = [[clockZero(line.member), earliest] as const];
-    const zone = this.advance(time, notBefore);
+    const [earliestMs] = this.#windowOf(line);
+    const notBefore: LowerBound[] = [[clockZero(line.member), earliestMs - ticks * this.#tickMs]];
+    const zone = this.#advance(time, notBefore);
     return zone === null ? null : { ...time, zone, notBefore };
   }
 
-  /** Returns the timing in which a member starts or resumes in the latest step. */
-  startTicking(time: ExecutionTime, i: number): ExecutionTime {
-    const [zone, phase] = [time.zone.withVariable(), time.zone.size];
-    const maxWaitMs = this.tickMs + (this.assumptions.isPunctual ? this.toleranceMs : 0);
+  /** Returns the timing in which a member starts or resumes in the latest step, and so gets a new phase. */
+  startTicking(time: ExecutionTime, member: MemberIndex): ExecutionTime {
+    const { isPunctual } = this.#assumptions;
+    const phase = time.zone.size;
+    const zone = time.zone.withVariable();
+
+    // The first tick comes within one interval. A phase that is read from a timestamp may be late by the
+    // tolerance.
+    const maxWaitMs = this.#tickMs + (isPunctual ? this.toleranceMs : 0);
     zone.constrain(phase, now, 0, maxWaitMs);
-    const tickMs = this.findLoggedTickMs(i, time.cursors[i]!);
-    const [lowMs, highMs] = [-zone.max(clockZero(i), phase), zone.max(phase, clockZero(i))];
-    if (tickMs !== null && highMs - lowMs < 2 * maxWaitMs) {
-      const firstMs =
-        tickMs - Math.floor((tickMs - lowMs - this.toleranceMs / 2) / this.tickMs) * this.tickMs;
-      zone.constrain(phase, clockZero(i), firstMs - this.toleranceMs, firstMs);
-    }
+    const loggedTickMs = isPunctual ? this.#findLoggedTickMs(member, time.cursors[member]!) : null;
+    if (loggedTickMs !== null)
+      this.#alignPhase(zone, phase, clockZero(member), loggedTickMs, maxWaitMs);
+
     return {
-      ...time,
       zone,
-      phases: time.phases.with(i, phase),
-      ticks: time.ticks.with(i, 0),
+      phases: time.phases.with(member, phase),
+      ticks: time.ticks.with(member, 0),
+      cursors: time.cursors,
       notBefore: [...time.notBefore, [phase, -maxWaitMs]],
     };
   }
 
-  stopTicking(time: ExecutionTime, i: number): ExecutionTime {
-    return { ...time, phases: time.phases.with(i, null), notBefore: [] };
+  stopTicking(time: ExecutionTime, member: MemberIndex): ExecutionTime {
+    return { ...time, phases: time.phases.with(member, null), notBefore: [] };
   }
 
   /**
-   * Returns the fewest and the most times that member `i` can tick before a line is printed,
-   * counting a tick that prints it. A member that is not running is counted as if it started now.
-   * The line is by default the member's next.
+   * Returns the fewest and the most times that a member can tick before a line is printed, counting a
+   * tick that prints it. A member that is not running is counted as if it started now.
+   *
+   * @param line - A line of any member. By default, it is this member's next.
    */
   countTicksUntil(
     { zone, phases, ticks, cursors }: ExecutionTime,
-    i: number,
-    line: LineReference = { member: i, index: cursors[i]! },
+    member: MemberIndex,
+    line: LineReference = { member, index: cursors[member]! },
   ): { fewest: number; most: number } {
-    const [earliest, latest] = this.windows[line.member]![line.index]!;
-    const [phase, clock] = [phases[i] ?? now, clockZero(line.member)];
-    const taken = phase === now ? 0 : ticks[i]!;
-    const shortestMs = earliest - this.toleranceMs - zone.max(phase, clock);
+    const [earliestMs, latestMs] = this.#windowOf(line);
+    const clock = clockZero(line.member);
+    const phase = phases[member] ?? now;
+    const ticksTaken = phases[member] === null ? 0 : ticks[member]!;
+
+    // These are the times from the member's first tick to the line.
+    const shortestMs = earliestMs - this.toleranceMs - zone.max(phase, clock);
+    const longestMs = latestMs - zone.min(phase, clock);
     return {
-      fewest: Math.ceil(shortestMs / this.tickMs) - taken,
-      most: Math.floor((latest + zone.max(clock, phase)) / this.tickMs) + 1 - taken,
+      fewest: Math.ceil(shortestMs / this.#tickMs) - ticksTaken,
+      most: Math.floor(longestMs / this.#tickMs) + 1 - ticksTaken,
     };
   }
 
   /** Returns the range of the random timeout that may expire in a member's next line, in ticks. */
-  boundTimeout({ cursors }: ExecutionTime, i: number): TimeoutRange {
-    const electionTick = this.assumptions.electionTicks[i]!;
-    return this.timeouts[i]![cursors[i]!] ?? { min: electionTick, max: 2 * electionTick - 1 };
+  boundTimeout({ cursors }: ExecutionTime, member: MemberIndex): TimeoutRange {
+    const electionTick = this.#assumptions.electionTicks[member]!;
+    const narrowed = this.#lineTimings[member]!.timeouts.get(cursors[member]!);
+    return narrowed ?? { min: electionTick, max: 2 * electionTick - 1 };
   }
 
   /** Returns the least time that has passed since the start. */
-  getElapsedMs = ({ zone }: ExecutionTime): number => 0 - zone.max(start, now);
+  getElapsedMs({ zone }: ExecutionTime): number {
+    return zone.min(now, start);
+  }
 
   /** Returns the latest time since the start at which a running member's next tick is due. */
-  getNextTickMs = ({ zone, phases, ticks }: ExecutionTime, i: number): number =>
-    zone.max(phases[i]!, start) + ticks[i]! * this.tickMs;
+  getNextTickMs({ zone, phases, ticks }: ExecutionTime, member: MemberIndex): number {
+    return zone.max(phases[member]!, start) + ticks[member]! * this.#tickMs;
+  }
 
   /**
-   * Picks one solution from an execution's final zone, keeping the clock offsets close to their
-   * estimates.
+   * Picks one solution from an execution's final zone.
    *
    * @returns The time of each step relative to the start, and the initial clock reading of each
    *   member whose log has timestamps.
@@ -210,132 +211,125 @@ export class EpisodeTimingConstraints {
     steps: readonly Pick<ExecutionTime, "notBefore">[],
   ): { stepTimesMs: number[]; clockStartMs: Record<string, number> } {
     const zone = final.zone.clone();
-    const middle = (variable: number): number =>
-      Math.round((zone.max(variable, start) - zone.max(start, variable)) / 2);
-
-    const clocks: [string, number][] = [];
-    let referenceZero: number | undefined;
-    for (const [i, { name, lines }] of this.members.entries()) {
-      const hasTimestamps = lines?.some(({ line }) => line.timestamp !== null) === true;
-      if (!hasTimestamps || !Number.isFinite(middle(clockZero(i)))) continue;
-      const { estimateMs } = this.assumeOffset(i);
-      referenceZero ??= middle(clockZero(i)) - estimateMs;
-      clocks.push([name, 0 - zone.fix(clockZero(i), start, referenceZero + estimateMs)]);
-    }
-    for (let phase = clockZero(this.members.length); phase < zone.size; phase += 1)
-      zone.fix(phase, start, middle(phase));
+    const clockStartMs = this.#fixClocks(zone);
+    for (let phase = clockZero(this.#members.length); phase < zone.size; phase += 1)
+      zone.fix(phase, start, findMiddle(zone, phase));
 
     // With the unknowns fixed, taking every step as early as possible meets all deadlines.
     let timeMs = 0;
     const stepTimesMs = steps.map(({ notBefore }) => {
-      for (const [variable, ms] of notBefore)
-        timeMs = Math.max(timeMs, ms - zone.max(start, variable));
+      for (const [after, ms] of notBefore) timeMs = Math.max(timeMs, zone.min(after, start) + ms);
       return timeMs;
     });
-    return { stepTimesMs, clockStartMs: Object.fromEntries(clocks) };
+    return { stepTimesMs, clockStartMs };
+  }
+
+  /** Fixes the first clock in the middle of its range, and the others close to their estimated offsets. */
+  #fixClocks(zone: DifferenceBoundMatrix): Record<string, number> {
+    const readings: [string, number][] = [];
+    let referenceZeroMs: number | undefined;
+    for (const [member, { name, lines }] of this.#members.entries()) {
+      const middleMs = findMiddle(zone, clockZero(member));
+      const hasTimestamps = lines?.some(({ line }) => line.timestamp !== null) === true;
+      if (!hasTimestamps || !Number.isFinite(middleMs)) continue;
+
+      const { estimateMs } = this.#assumeOffset(member);
+      referenceZeroMs ??= middleMs - estimateMs;
+      zone.fix(clockZero(member), start, referenceZeroMs + estimateMs);
+      readings.push([name, zone.min(start, clockZero(member))]);
+    }
+    return Object.fromEntries(readings);
   }
 
   /** Lets time pass, but not beyond the deadline of any member's next tick or next line. */
-  private advance(
+  #advance(
     { zone: before, phases, ticks, cursors }: ExecutionTime,
-    notBefore: ExecutionTime["notBefore"],
+    notBefore: readonly LowerBound[],
   ): DifferenceBoundMatrix | null {
     const zone = before.clone();
     zone.advance(now);
-    for (const [i, phase] of phases.entries()) {
-      const tickDeadline = ticks[i]! * this.tickMs + this.toleranceMs;
-      if (phase !== null && !zone.constrain(now, phase, -Infinity, tickDeadline)) return null;
-      const lineDeadline = this.windows[i]![cursors[i]!]?.[1] ?? Infinity;
-      if (!zone.constrain(now, clockZero(i), -Infinity, lineDeadline)) return null;
+    for (const [member, phase] of phases.entries()) {
+      const tickDeadlineMs = ticks[member]! * this.#tickMs + this.toleranceMs;
+      if (phase !== null && !zone.constrain(now, phase, -Infinity, tickDeadlineMs)) return null;
+
+      const nextLine = this.#lineTimings[member]!.windows[cursors[member]!];
+      if (nextLine && !zone.constrain(now, clockZero(member), -Infinity, nextLine[1])) return null;
     }
-    return notBefore.every(([variable, ms]) => zone.constrain(now, variable, ms, Infinity))
-      ? zone
-      : null;
+    const isPossible = notBefore.every(([after, ms]) => zone.constrain(now, after, ms, Infinity));
+    return isPossible ? zone : null;
   }
 
-  private assumeOffset(i: number): { estimateMs: number; errorMs: number } {
-    const offset = this.members[i]!.clockOffset;
-    if (!this.assumptions.isPunctual) return offset;
+  #windowOf({ member, index }: LineReference): TimeWindow {
+    return this.#lineTimings[member]!.windows[index]!;
+  }
+
+  /** Bounds the offset between each two clocks. */
+  #relateClocks(zone: DifferenceBoundMatrix): void {
+    const offsets = this.#members.map((_, member) => this.#assumeOffset(member));
+    for (const [i, offset] of offsets.entries()) {
+      for (const [j, peer] of offsets.slice(0, i).entries()) {
+        const offsetMs = offset.estimateMs - peer.estimateMs;
+        const uncertaintyMs = offset.errorMs + peer.errorMs;
+        // An offset counts as exact if the tolerance covers its uncertainty. This keeps zones few.
+        const errorMs = uncertaintyMs <= this.toleranceMs ? 0 : uncertaintyMs;
+        zone.constrain(clockZero(i), clockZero(j), offsetMs - errorMs, offsetMs + errorMs);
+      }
+    }
+  }
+
+  #assumeOffset(member: MemberIndex): EpisodeMember["clockOffset"] {
+    const offset = this.#members[member]!.clockOffset;
+    if (!this.#assumptions.isPunctual) return offset;
     const mayAgree = Math.abs(offset.estimateMs) <= offset.errorMs;
     return { estimateMs: mayAgree ? 0 : offset.estimateMs, errorMs: 0 };
   }
 
+  /**
+   * Puts a phase a whole number of intervals before a later tick whose time is logged. With ticks of
+   * 100 ms, a timeout at 10:00:03.742 and a start at about 10:00:00, the first tick was at 10:00:00.042.
+   */
+  #alignPhase(
+    zone: DifferenceBoundMatrix,
+    phase: Variable,
+    clock: Variable,
+    loggedTickMs: number,
+    maxWaitMs: number,
+  ): void {
+    // If the start is known only vaguely, several ticks of that series could be the first.
+    const [earliestMs, latestMs] = [zone.min(phase, clock), zone.max(phase, clock)];
+    const isStartPrecise = latestMs - earliestMs < 2 * maxWaitMs;
+    if (!isStartPrecise) return;
+
+    // The logged time may be late by the tolerance. At least half of that range must be possible.
+    const ticksBefore = Math.floor(
+      (loggedTickMs - earliestMs - this.toleranceMs / 2) / this.#tickMs,
+    );
+    const firstTickMs = loggedTickMs - ticksBefore * this.#tickMs;
+    zone.constrain(phase, clock, firstTickMs - this.toleranceMs, firstTickMs);
+  }
+
   /** Returns the time of a later tick of a member's current process, if a line shows it exactly. */
-  private findLoggedTickMs(i: number, cursor: number): number | null {
-    const lines = this.members[i]!.lines ?? [];
-    if (!this.assumptions.isPunctual) return null;
-    for (const [index, { kind, line, restart }] of lines.entries()) {
-      if (index < cursor) continue;
+  #findLoggedTickMs(member: MemberIndex, cursor: number): number | null {
+    const { lines, restartLines } = this.#members[member]!;
+    if (lines === null) return null;
+    // The first timeout of a process may come from the tick advance, which is not periodic.
+    const mayHaveJustStarted = cursor > 0 || restartLines.length > 0;
+
+    for (let index = cursor; index < lines.length; index += 1) {
+      const { kind, line, restart } = lines[index]!;
       if (restart !== undefined) break;
+      if (index === cursor && mayHaveJustStarted) continue;
+
       const isTimeout =
         kind === "startingElection" && lines[index - 1]?.kind !== "startedElectionForTransfer";
-      if (!isTimeout && kind !== "quorumNotActive") continue;
-      // The first timeout of a process may come from the tick advance, which is not periodic.
-      const isFirst = index === cursor && (cursor > 0 || this.members[i]!.restartLines.length > 0);
-      if (!isFirst && line.timestamp !== null && line.timestamp.resolutionMs <= 1)
+      const isTick = isTimeout || kind === "quorumNotActive";
+      if (isTick && line.timestamp !== null && line.timestamp.resolutionMs <= 1)
         return Math.floor(line.timestamp.ms);
     }
     return null;
   }
-
-  /**
-   * Narrows the windows of a member's timeouts by those of the timeouts that follow. The interval is
-   * a random timeout, which a campaign draws anew and a pre-vote keeps.
-   */
-  private narrowTimeouts(
-    lines: readonly LogLineToReproduce[],
-    windows: TimeWindow[],
-    electionTick: number,
-  ): TimeoutRange[] {
-    const { tickMs, toleranceMs } = this;
-    const values = Array.from({ length: electionTick }, (_, extra) => electionTick + extra);
-    const ranges: TimeoutRange[] = [];
-    /** For each value of the random timeout, the window of the next timeout. */
-    let next: (TimeWindow | null)[] | null = null;
-    let isRedrawn = false;
-    for (const [index, { kind }] of [...lines.entries()].reverse()) {
-      const isStepDown = lines[index - 1]?.kind === "quorumNotActive";
-      if (resetKinds.has(kind) && lines[index]!.fields.type !== "MsgPreVote" && !isStepDown)
-        next = null;
-      if (kind === "becameCandidate") {
-        isRedrawn = true;
-        // The timer was reset when the pre-vote succeeded, not when it began.
-        if (lines[index - 1]?.kind !== "startingElection") next = null;
-      }
-      if (kind !== "startingElection" && kind !== "quorumNotActive") continue;
-      const own = windows[index]!;
-      const fitting: (TimeWindow | null)[] = values.map((ticks, k) => {
-        const later = next?.[k];
-        if (!later) return next === null ? own : null;
-        const earliest = Math.max(own[0], later[0] - ticks * tickMs);
-        const latest = Math.min(own[1], later[1] - ticks * tickMs);
-        return earliest <= latest ? [earliest, latest] : null;
-      });
-      const possible = fitting.filter((window) => window !== null);
-      let hull = own;
-      if (possible.length > 0) {
-        hull = [Math.min(...possible.flat()), Math.max(...possible.flat())];
-        windows[index] = [hull[0], Math.min(own[1], hull[1] + toleranceMs)];
-      }
-      const isKept: boolean = !isRedrawn && possible.length > 0;
-      const kept = values.filter((_, k) => fitting[k] !== null);
-      if (isKept) ranges[index] = { min: kept[0]!, max: kept.at(-1)! };
-      next = isKept ? fitting : values.map(() => hull);
-      if (kind === "quorumNotActive") next = null;
-      isRedrawn = false;
-    }
-    return ranges;
-  }
-
-  private readWindow({ line, notBeforeMs = -Infinity }: LogLineToReproduce): TimeWindow {
-    const { timestamp } = line;
-    if (timestamp === null) return [-Infinity, Infinity];
-    const ms = Math.floor(timestamp.ms);
-    const latestMs = ms + Math.ceil(timestamp.resolutionMs) - 1;
-    const isNarrowed = this.assumptions.isPunctual && ms < notBeforeMs && notBeforeMs <= latestMs;
-    return [(isNarrowed ? Math.floor(notBeforeMs) : ms) - this.toleranceMs, latestMs];
-  }
 }
 
-/** The kinds of line after which the election timer may have been reset without a timeout. */
-const resetKinds = new Set(["becameFollower", "castVote", "electedLeader", "changedLeader"]);
+/** Returns the middle of a variable's range, relative to the start. It is not finite if that is open. */
+const findMiddle = (zone: DifferenceBoundMatrix, variable: Variable): number =>
+  Math.round((zone.min(variable, start) + zone.max(variable, start)) / 2);

@@ -1,0 +1,223 @@
+/**
+ * Takes the steps that the search does not choose. Trying every order of deliveries would never get
+ * through a long outage, so after each choice, an execution *settles*:
+ *
+ * - It delivers every message that fits the logs.
+ * - It makes the client writes that the logged indexes call for (client-writes.ts).
+ * - A message that does not fit waits if a later line shows its arrival, and is otherwise lost.
+ *
+ * A message that prints no line can still contradict a later one. For example, a heartbeat must not reset
+ * the timer of a member that campaigns three ticks from now.
+ */
+
+import { dequeueMessage } from "#model/cluster/inbox.ts";
+import type { Member } from "#model/cluster/member.ts";
+import {
+  createTransitionFromRaftStep,
+  createTransitionWithoutRaftStep,
+  type ModelMemberTransition,
+} from "#model/cluster/member-transition.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import { lastIndex, lastTerm } from "#model/raft/log.ts";
+import type { Message } from "#model/raft/message.ts";
+import { writeOne } from "./client-writes.ts";
+import { toMemberIndex, type MemberIndex } from "./episodes.ts";
+import { electionLineKinds } from "./expected-lines.ts";
+import { isRunning, type GuidedExecution } from "./guided-execution.ts";
+import { isAheadOf } from "./initial-logs.ts";
+
+/** Takes all steps that need no choice, but none after the last line. */
+export function settle(execution: GuidedExecution): void {
+  while (!execution.isComplete && !execution.context.limits.isReached()) {
+    // Silent steps come first, since they build the Raft logs that the next lines will show.
+    const hasStepped =
+      deliverOne(execution, "silent") ||
+      writeOne(execution) ||
+      deliverOne(execution, "printing") ||
+      crashOne(execution);
+    if (hasStepped) continue;
+
+    for (const [i, member] of execution.members.entries()) {
+      if (isRunning(member)) holdOrLoseInbox(execution, i);
+    }
+    return;
+  }
+}
+
+/** Makes and replicates the client writes that members still need, before a fault cuts them off. */
+export function replicateTo(execution: GuidedExecution, needy: readonly MemberIndex[]): void {
+  while (!execution.context.limits.isReached() && writeOne(execution, needy)) {
+    while (deliverOne(execution, "silent"));
+  }
+}
+
+/** The deliveries that have been computed for a member, by position in its inbox. */
+const cachedDeliveriesOf = memoizeByObject<Member, ModelMemberTransition[]>(() => []);
+
+/** Delivers a message that prints lines, or one that prints none. Returns false if none fits. */
+function deliverOne(execution: GuidedExecution, wanted: "printing" | "silent"): boolean {
+  for (const [i, member] of execution.members.entries()) {
+    if (!isRunning(member)) continue;
+    const cache = cachedDeliveriesOf(member);
+
+    // A member's messages may be delivered in any order, as etcd's streams allow.
+    for (const [position, { message }] of member.inbox.entries()) {
+      const delivery = (cache[position] ??= computeDelivery(execution, member, position));
+      const isPrinting =
+        execution.hasLog(i) && delivery.events.some(({ kind }) => electionLineKinds.has(kind));
+      if (isPrinting !== (wanted === "printing")) continue;
+      if (!isPrinting && spoilsLaterLine(execution, i, message, delivery)) continue;
+      if (!execution.apply(i, delivery)) continue;
+
+      execution.faultyLinks = execution.faultyLinks.filter((link) => link !== nameLink(message));
+      return true;
+    }
+  }
+  return false;
+}
+
+function computeDelivery(
+  { context }: GuidedExecution,
+  member: Member,
+  position: number,
+): ModelMemberTransition {
+  const input = { kind: "deliver", message: member.inbox[position]!.message } as const;
+  const outcome = context.cluster.steps.outcomes(member.node, input)[0]!;
+  const action = { member: member.node.id, draws: outcome.draws, ...input };
+  return createTransitionFromRaftStep(action, dequeueMessage(member, position), outcome, {});
+}
+
+/** Tests whether a delivery that prints nothing would make a later line impossible. */
+function spoilsLaterLine(
+  execution: GuidedExecution,
+  receiver: MemberIndex,
+  message: Message,
+  { localState: after, sent }: ModelMemberTransition,
+): boolean {
+  return (
+    growsLogTooFar(execution, receiver, after) ||
+    missesDeadline(execution, receiver, after) ||
+    sent.some((reply) => contradictsLoggedVote(execution, receiver, reply)) ||
+    mustArriveOutdated(execution, message)
+  );
+}
+
+function growsLogTooFar(execution: GuidedExecution, member: MemberIndex, after: Member): boolean {
+  const { context, time, members } = execution;
+  const { log } = after.node;
+  if (log === members[member]!.node.log) return false;
+
+  const [loggedEnd] = context.lookAhead.listLogEnds(time, member, members);
+  const newEnd = { term: lastTerm(log), last: lastIndex(log) };
+  return loggedEnd !== undefined && isAheadOf(newEnd, loggedEnd);
+}
+
+/** A delivery is not to blame for a deadline that was already missed by as much. */
+function missesDeadline(execution: GuidedExecution, member: MemberIndex, after: Member): boolean {
+  const { context, time, members } = execution;
+  const deadline = context.deadlines.findMostUrgent(time, after, members);
+  if (deadline === null || deadline.spareTicks >= 0) return false;
+
+  const earlier = execution.findDeadline(member);
+  return earlier === null || deadline.spareTicks < earlier.spareTicks;
+}
+
+/** The votes of a member without a log show only in the candidates' lines. */
+function contradictsLoggedVote(
+  execution: GuidedExecution,
+  voter: MemberIndex,
+  reply: Message,
+): boolean {
+  if (reply.type !== "MsgVoteResp") return false;
+  const isGranted = !reply.reject;
+
+  const loggedAnswers = execution.context.lookAhead.listVotesOf(execution.time, voter, reply.term);
+  return loggedAnswers.some(({ member: candidate, line }) => {
+    const isLoggedAsGranted = line.kind === "receivedVote";
+    if (candidate === toMemberIndex(reply.to)) return isGranted !== isLoggedAsGranted;
+    // A member has one vote in a term, and another candidate will get it.
+    return isGranted && isLoggedAsGranted;
+  });
+}
+
+/** Tests whether a message must wait, because its receiver will log that it "ignored" a "lower term". */
+function mustArriveOutdated(execution: GuidedExecution, message: Message): boolean {
+  if (unblocksReplication(execution, message)) return false;
+
+  // Heartbeats and their responses recur, so only the last ones need to wait.
+  const receiver = toMemberIndex(message.to);
+  const recurs = message.type.startsWith("MsgHeartbeat");
+  const lines = execution.context.lookAhead
+    .listArrivals(execution.time, message)
+    .filter((arrival) => arrival.line.kind === "lowerTerm")
+    .filter((arrival) => !recurs || execution.countTicksUntil(receiver, arrival).fewest <= 1);
+  return lines.length > 0 && countAlike(execution.members[receiver]!, message) <= lines.length;
+}
+
+/** A leader sends a peer that it probes no further entries until the peer's response arrives. */
+function unblocksReplication(
+  { context, time, members }: GuidedExecution,
+  message: Message,
+): boolean {
+  const { node: leader } = members[toMemberIndex(message.to)]!;
+  const isProbed = leader.progress.some(
+    ({ id, state }) => id === message.from && state === "probe",
+  );
+  if (!isProbed) return false;
+
+  const [loggedEnd] = context.lookAhead.listLogEnds(time, toMemberIndex(message.from), members);
+  return loggedEnd?.term === leader.term && loggedEnd.last > message.index;
+}
+
+/** Counts the messages in an inbox that a line could not tell apart from this one. */
+const countAlike = ({ inbox }: Member, { from, type, term }: Message): number =>
+  inbox.filter(
+    ({ message }) => message.from === from && message.type === type && message.term === term,
+  ).length;
+
+/** Crashes a member that would have to log a higher term, although its process logs nothing more. */
+function crashOne(execution: GuidedExecution): boolean {
+  for (const [i, { inbox, node }] of execution.members.entries()) {
+    if (!execution.hasLog(i) || !execution.mayHaveExited(i)) continue;
+    const wouldLog = inbox.some(({ message }) => message.term > node.term);
+    if (wouldLog && execution.take(i, "crash")) return true;
+  }
+  return false;
+}
+
+/** Deals with the messages that could not be delivered. Each shows a fault of its link. */
+function holdOrLoseInbox(execution: GuidedExecution, receiver: MemberIndex): void {
+  for (const envelope of execution.members[receiver]!.inbox) {
+    const { message } = envelope;
+
+    // A delay that the logs themselves show is no assumption of ours, and costs nothing.
+    const link = nameLink(message);
+    if (!execution.faultyLinks.includes(link) && !mustArriveOutdated(execution, message)) {
+      execution.faultyLinks = [...execution.faultyLinks, link];
+      execution.linkFaults += 1;
+    }
+    if (isNeededLater(execution, receiver, message)) continue;
+
+    const member = execution.members[receiver]!;
+    const after = dequeueMessage(member, member.inbox.indexOf(envelope));
+    const action = { kind: "lose", member: member.node.id, message } as const;
+    execution.apply(receiver, createTransitionWithoutRaftStep(action, after));
+  }
+}
+
+/** Tests whether a pending line shows the message's arrival, or the answer to it. */
+function isNeededLater(
+  execution: GuidedExecution,
+  receiver: MemberIndex,
+  message: Message,
+): boolean {
+  const { context, time, members } = execution;
+  const { lookAhead } = context;
+  if (message.type === "MsgVote") {
+    const answers = lookAhead.listVotesOf(time, receiver, message.term);
+    if (answers.some(({ member }) => member === toMemberIndex(message.from))) return true;
+  }
+  return countAlike(members[receiver]!, message) <= lookAhead.listArrivals(time, message).length;
+}
+
+const nameLink = ({ from, to }: Message): string => `${from}>${to}`;
