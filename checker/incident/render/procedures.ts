@@ -87,7 +87,7 @@ const startMember: ProcedureDefinition = {
     },
     {
       text:
-        "Ask each of the other running members for the key. Skip one that does not answer, as may happen without a quorum. " +
+        "Ask each of the other running members. Without a quorum, one or both commands may time out, and you can still go on. " +
         `If one answers without the key, it has lost data and could overwrite this member's: follow "${titles.recoverWithoutQuorum}" instead. ` +
         `If one no longer lists this member, follow "${titles.replaceMember}" instead.`,
       commands: [`${readKey} --consistency=s`, listMembers],

@@ -45,7 +45,7 @@ export class Operator {
     const oldClient = version.startsWith("3.4.") ? `${findInstalledEtcd(version)}ctl` : null;
     const scripts = {
       // These stand for "your usual options". They keep a busy machine from failing a command.
-      etcdctl: `${oldClient ?? findInstalledProgram("etcdctl", "3.6.17")} --dial-timeout=30s --command-timeout=30s`,
+      etcdctl: `${oldClient ?? findInstalledProgram("etcdctl", "3.6.17")} --dial-timeout=30s --command-timeout="\${TIMEOUT:-30s}"`,
       etcdutl: oldClient ?? findInstalledProgram("etcdutl", "3.6.17"),
     };
     mkdirSync(join(this.directory, "bin"));

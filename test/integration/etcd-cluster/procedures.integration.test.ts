@@ -84,11 +84,14 @@ async function checkBeforeStart(site: Site, report: IncidentReport, member: stri
   const [copy] = procedure.nextStep(/copy its data/);
   await copy!(member, { COPY: join(site.operator.directory, `${member}-before-start`) });
 
-  const check = procedure.nextStep(/Ask each of the other running members/);
+  const check = procedure.nextStep(/Ask each of the other running members.*may time out/);
   const [readKey, listMembers] = check;
   const running = site.cluster.listRunning();
   const answers = await Promise.all(running.map((other) => retry(readKey!, other)));
-  const list = await retry(listMembers!, running[0]!);
+  const hasQuorum = running.length > 1;
+  const list = hasQuorum
+    ? await retry(listMembers!, running[0]!)
+    : await listMembers!(running[0]!, { TIMEOUT: "3s" }).catch(() => "");
   return { procedure, instructions: check.text, haveKey: answers.map(printsKey), list };
 }
 
@@ -228,7 +231,7 @@ describe("an operator who follows a procedure", { concurrent: true }, () => {
     const report = await site.operator.awaitAdvice("recoverWithoutQuorum", /If it cannot join/);
     const procedure = site.operator.open(report, "recoverWithoutQuorum");
     const [readKey] = procedure.nextStep(/Ask each running member/);
-    await expect(readKey!("kv1")).rejects.toThrow();
+    await expect(readKey!("kv1", { TIMEOUT: "3s" })).rejects.toThrow();
     await restore(site, procedure, ["kv1"], ["kv1"]);
   });
 
