@@ -2,6 +2,10 @@
 
 import { basename, join } from "node:path";
 
+import { compact } from "es-toolkit";
+
+import type { Limits } from "#checker/core/explore/limits.ts";
+import { exitCodes } from "#checker/plan/verdict.ts";
 import type { LogValidationReport } from "#checker/reports/validation.ts";
 import type { LinearizabilityResult } from "#checker/reports/linearizability.ts";
 import {
@@ -45,6 +49,7 @@ interface HistoryOptions extends HistoryReadingOptions, SearchLimitOptions {
 /**
  * Checks each history within its own limits, and with `--out` draws its timeline.
  *
+ * @param logs - The report on any logs that were given with the histories.
  * @returns The exit code: 1 if a history or `logs` fails its check, or else 3 if one is undecided.
  * @throws UsageError if a history is malformed or a timeline cannot be saved, but only after the
  *   other results have been printed.
@@ -55,55 +60,108 @@ export async function validateClientHistories(
   out: (text: string) => void,
   logs?: LogValidationReport,
 ): Promise<number> {
-  const paths = files.map(({ name }) => name);
-  const skipped = files.filter(isSkippedFile).map(({ name }) => name);
-  const startMs = Date.now();
-  const histories: LinearizabilityResult[] = [];
-  const errors: string[] = [];
-  let fileKind: UsageError["fileKind"];
-  function keepError(error: unknown): undefined {
-    if (!(error instanceof UsageError)) throw error;
-    errors.push(error.message);
-  }
-  const count = (verdict: LinearizabilityResult["verdict"]): number =>
-    histories.filter((result) => result.verdict === verdict).length;
-  const hasFailed = () => count("not-linearizable") > 0 || logs?.verdict === "violated";
-  function formatJson(): string {
-    const run = { seconds: (Date.now() - startMs) / 1000 };
-    const report = { format: "quorate-linearizability", version: 2, histories, logs, skipped, run };
-    return serializeQuorateDocument(hideLocalPaths(report, paths)).trimEnd();
-  }
-  for (const file of files) {
-    if (isSkippedFile(file)) continue;
+  const run: HistoryRun = { files, logs, startMs: Date.now(), results: [], errors: [] };
+  const isText = options.format === "text";
+  for (const file of files.filter((own) => !isSkippedFile(own))) {
     const startSearch = startCommandClock(options);
     setPartialReport(() => ({
-      text: options.format === "json" && histories.length > 0 ? formatJson() : "",
-      exitCode: hasFailed() ? 1 : 3,
+      text: isText ? "" : formatJson(run),
+      exitCode: hasFailed(run) ? exitCodes.fail : exitCodes.unknown,
     }));
-    const history = await readClientHistory(file, options).catch(keepError);
-    if (history === undefined) {
-      fileKind = "history";
-      continue;
-    }
-    let result = checkLinearizability(history, startSearch(defaultMaxSeconds));
-    if (options.out !== undefined) {
-      const html = await saveTimeline(history, result, options.out).catch(keepError);
-      if (html !== undefined) result = { ...result, html };
-    }
-    histories.push(result);
-    if (options.format === "text") out(formatResult(history, result));
+    const { checked, error } = await checkFile(file, options, startSearch);
+    if (error !== null) run.errors.push(error);
+    if (checked === null) continue;
+    run.results.push(checked.result);
+    if (isText) out(formatResult(checked.history, checked.result));
   }
-  if (options.format === "json" && histories.length > 0) out(formatJson());
-  if (options.format === "text" && histories.length > 1) {
-    const counts = `${count("linearizable")} linearizable, ${count("not-linearizable")} not linearizable, ${count("unknown")} unknown`;
-    out(`${histories.length} histories: ${counts}.`);
+
+  const ending = isText ? formatTextEnding(run) : compact([formatJson(run)]);
+  for (const text of ending) out(text);
+  if (run.errors.length > 0) throw combineErrors(run.errors);
+  if (hasFailed(run)) return exitCodes.fail;
+  const isUndecided = countResults("unknown", run) > 0 || logs?.verdict === "unknown";
+  return isUndecided ? exitCodes.unknown : exitCodes.pass;
+}
+
+/** The files of a command, and what is known about them so far. */
+interface HistoryRun {
+  readonly files: readonly ClassifiedFile[];
+  readonly logs: LogValidationReport | undefined;
+  readonly startMs: number;
+  readonly results: LinearizabilityResult[];
+  readonly errors: UsageError[];
+}
+
+/** A file has both a result and an error if it was checked, but its timeline could not be saved. */
+interface FileOutcome {
+  readonly checked: { history: ClientHistory; result: LinearizabilityResult } | null;
+  readonly error: UsageError | null;
+}
+
+async function checkFile(
+  file: ClassifiedFile,
+  options: HistoryOptions,
+  startSearch: (defaultSeconds: number) => Limits,
+): Promise<FileOutcome> {
+  const history = await readClientHistory(file, options).catch(returnUsageError);
+  if (history instanceof UsageError) {
+    // The command line then shows an example of a valid history.
+    history.fileKind = "history";
+    return { checked: null, error: history };
   }
-  if (options.format === "text")
-    for (const note of listSkipNotes(files.filter(isSkippedFile))) out(formatReportNote(note));
-  const more = errors.length > 1 ? ` There were errors in ${errors.length} files.` : "";
-  if (errors.length > 0) throw Object.assign(new UsageError(errors[0]! + more), { fileKind });
-  if (hasFailed()) return 1;
-  return count("unknown") > 0 || logs?.verdict === "unknown" ? 3 : 0;
+
+  const result = checkLinearizability(history, startSearch(defaultMaxSeconds));
+  if (options.out === undefined) return { checked: { history, result }, error: null };
+  const html = await saveTimeline(history, result, options.out).catch(returnUsageError);
+  if (html instanceof UsageError) return { checked: { history, result }, error: html };
+  return { checked: { history, result: { ...result, html } }, error: null };
+}
+
+/** One bad file must not keep the others from being checked. Any other error is a bug. */
+function returnUsageError(error: unknown): UsageError {
+  if (error instanceof UsageError) return error;
+  throw error;
+}
+
+/** Returns the first error, with a count of all. */
+function combineErrors(errors: readonly UsageError[]): UsageError {
+  const count = errors.length > 1 ? ` There were errors in ${errors.length} files.` : "";
+  const combined = new UsageError(errors[0]!.message + count);
+  combined.fileKind = errors.find(({ fileKind }) => fileKind !== undefined)?.fileKind;
+  return combined;
+}
+
+const countResults = (verdict: LinearizabilityResult["verdict"], { results }: HistoryRun): number =>
+  results.filter((result) => result.verdict === verdict).length;
+
+const hasFailed = (run: HistoryRun): boolean =>
+  countResults("not-linearizable", run) > 0 || run.logs?.verdict === "violated";
+
+/** Returns the report, or "" while no history has been checked. */
+function formatJson({ files, logs, startMs, results }: HistoryRun): string {
+  if (results.length === 0) return "";
+  const report = {
+    format: "quorate-linearizability",
+    version: 2,
+    histories: results,
+    logs,
+    skipped: files.filter(isSkippedFile).map(({ name }) => name),
+    run: { seconds: (Date.now() - startMs) / 1000 },
+  };
+  const paths = files.map(({ name }) => name);
+  return serializeQuorateDocument(hideLocalPaths(report, paths)).trimEnd();
+}
+
+/** Returns the lines after the last result: a summary of several histories, and the skipped files. */
+function formatTextEnding(run: HistoryRun): string[] {
+  const notes = listSkipNotes(run.files.filter(isSkippedFile)).map(formatReportNote);
+  if (run.results.length < 2) return notes;
+  const counts = [
+    `${countResults("linearizable", run)} linearizable`,
+    `${countResults("not-linearizable", run)} not linearizable`,
+    `${countResults("unknown", run)} unknown`,
+  ];
+  return [`${run.results.length} histories: ${counts.join(", ")}.`, ...notes];
 }
 
 /** Returns notes that name the files that were not checked. */

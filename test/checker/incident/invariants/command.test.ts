@@ -10,8 +10,8 @@ import { expect, test } from "vitest";
 import { UsageError } from "#traces/util/usage-error.ts";
 import {
   runValidateLogsCommand,
-  type ValidateLogsCommandOptions,
 } from "#checker/cli/commands/validate.ts";
+import type { ValidateLogsCommandOptions } from "#checker/cli/commands/validate-run.ts";
 import { parseDocument } from "#traces/format/read.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { findRecording } from "#test/checker/incident/diagnosis/incidents.support.ts";

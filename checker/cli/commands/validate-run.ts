@@ -1,0 +1,157 @@
+/**
+ * Runs `quorate validate`. A user may give it a whole directory of a Jepsen test, so it sorts the files
+ * by their content:
+ *
+ *     history.edn    a client history, whose linearizability is checked (validate-histories.ts)
+ *     n1/etcd.log    a log of etcd, whose invariants are checked
+ *     latency.png    neither, and is skipped with a note
+ */
+
+import { reportReading, setPartialReport } from "#checker/cli/output/supervisor.ts";
+import { formatValidationReport } from "#checker/cli/output/validation-report.ts";
+import { countLinesToValidate, validateLogs } from "#checker/incident/invariants/validate.ts";
+import { listRepairNotes } from "#checker/incident/render/repairs.ts";
+import { classifyFiles, type ClassifiedFile } from "#checker/jepsen/client-files.ts";
+import { defaultMaxSeconds } from "#checker/plan/default-limits.ts";
+import { exitCodes } from "#checker/plan/verdict.ts";
+import type { LogValidationReport } from "#checker/reports/validation.ts";
+import { serializeQuorateDocument } from "#traces/format/write.ts";
+import { notText } from "#traces/logs/files/lines.ts";
+import type { LogHistory } from "#traces/logs/history/history.ts";
+import { parseMemberAlias } from "#traces/logs/parse/member-names.ts";
+import { readHistoryFromFiles } from "#traces/logs/parse/read-logs.ts";
+import { noEtcdLine } from "#traces/logs/parse/unread.ts";
+import { hideLocalPaths } from "#traces/util/files.ts";
+import type { Result } from "#traces/util/result.ts";
+import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";
+import { runReplayCommand, selectWorstCode } from "./replay.ts";
+import { listSkipNotes, validateClientHistories } from "./validate-histories.ts";
+
+export interface ValidateLogsCommandOptions {
+  /** The names that the user gave to members, each as NAME=ID. */
+  readonly member: readonly string[];
+  readonly maxSeconds?: number;
+  readonly format: "text" | "json";
+}
+
+interface ValidationRequest {
+  readonly paths: readonly string[];
+  readonly options: ValidateLogsCommandOptions;
+  /** The options that the user typed, such as "--out". Each must have an effect. */
+  readonly givenFlags: readonly string[];
+  readonly out: (text: string) => void;
+  /** Starts the time limit that applies if the user set none. */
+  readonly startSearches: (defaultSeconds: number) => unknown;
+}
+
+interface SortedFiles {
+  /** What was read from the files that are no histories. It is an error if none is a log. */
+  readonly logs: Result<LogHistory>;
+  /** The histories, and the files without a line that can be validated. */
+  readonly nonLogs: readonly ClassifiedFile[];
+  readonly hasLogs: boolean;
+  readonly hasHistories: boolean;
+}
+
+const exitCodeOf = {
+  consistent: exitCodes.pass,
+  violated: exitCodes.fail,
+  unknown: exitCodes.unknown,
+} as const;
+
+/** Returns the exit code. */
+export async function validateFiles(request: ValidationRequest): Promise<number> {
+  const { options, out } = request;
+  const files = await classifyFiles(request.paths);
+  if (isRequestToReplay(files, request))
+    return selectWorstCode(files.map(({ name }) => runReplayCommand(name, out)));
+
+  const sorted = await sortFiles(files, options);
+  rejectUnsupportedFiles(sorted);
+  rejectIdleOptions(request.givenFlags, sorted);
+  const { nonLogs, hasLogs, hasHistories } = sorted;
+  if (hasHistories && !hasLogs) return validateClientHistories(nonLogs, options, out);
+
+  const report = validateLogFiles(sorted, request);
+  const shareable = hideLocalPaths(report, files.map(({ name }) => name));
+  if (!hasHistories) {
+    const isText = options.format === "text";
+    out(isText ? formatValidationReport(report) : serializeQuorateDocument(shareable).trimEnd());
+    return exitCodeOf[report.verdict];
+  }
+  // As JSON, the report on the logs becomes a part of that on the histories.
+  if (options.format === "text") out(`${formatValidationReport(report)}\n`);
+  return validateClientHistories(nonLogs, options, out, shareable);
+}
+
+const flagsOfReplay = ["--quiet", "--max-seconds", "--max-memory"];
+
+/** Someone who asks to validate traces means `replay`, unless an option is one that only `validate` has. */
+function isRequestToReplay(files: readonly ClassifiedFile[], { givenFlags }: ValidationRequest): boolean {
+  const areTraces = files.length > 0 && files.every(({ isTrace }) => isTrace);
+  return areTraces && givenFlags.every((flag) => flagsOfReplay.includes(flag));
+}
+
+/** A history shows in a file's first lines, but only reading the rest shows which of the others are logs. */
+async function sortFiles(
+  files: readonly ClassifiedFile[],
+  options: ValidateLogsCommandOptions,
+): Promise<SortedFiles> {
+  const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
+  const possibleLogs = files.filter(({ isHistory }) => !isHistory);
+  const logs = await readHistoryFromFiles(possibleLogs, { members, onProgress: reportReading });
+  const sources = logs.ok && countLinesToValidate(logs.value) > 0 ? logs.value.sources : [];
+  return {
+    logs,
+    nonLogs: files.filter(({ name }) => !sources.some(({ file }) => file === name)),
+    hasLogs: sources.length > 0,
+    hasHistories: possibleLogs.length < files.length,
+  };
+}
+
+/** Such a file is only skipped if it was found in a directory, beside something that can be checked. */
+function rejectUnsupportedFiles({ nonLogs, hasLogs, hasHistories }: SortedFiles): void {
+  const hasNothingElse = !hasLogs && !hasHistories;
+  for (const { name, otherFormat, isNamed } of nonLogs)
+    if (otherFormat !== undefined && (isNamed || hasNothingElse))
+      throw new UsageError(
+        `${name}: ${otherFormat} cannot be checked. Expected a log of etcd or a Jepsen history.`,
+      );
+}
+
+const flagsOfHistories = ["--data-type", "--independent", "--initial-value", "--out", "--max-states"];
+
+function rejectIdleOptions(givenFlags: readonly string[], { hasLogs, hasHistories }: SortedFiles): void {
+  for (const flag of givenFlags) {
+    if (!hasHistories && flagsOfHistories.includes(flag))
+      throw new UsageError(
+        `${flag} applies to a client history, not to etcd's logs. "quorate incident" finds their traces.`,
+      );
+    if (hasHistories && !hasLogs && flag === "--member")
+      throw new UsageError(`${flag} applies to etcd's logs, not to a client history.`);
+  }
+}
+
+/** @throws UsageError if no log could be read. */
+function validateLogFiles(
+  { logs, nonLogs, hasHistories }: SortedFiles,
+  { startSearches }: ValidationRequest,
+): LogValidationReport {
+  const history = unwrapOrThrowUsageError(logs);
+  const { unreadable = [], otherFiles = [] } = history;
+  const startMs = Date.now();
+  startSearches(defaultMaxSeconds);
+  setPartialReport(() => ({ text: "", exitCode: exitCodes.unknown }));
+
+  // Jepsen saves plots, binary files and its own log beside the logs. They are not damaged logs.
+  const isJepsenFile = (reason: string) => hasHistories && [notText, noEtcdLine].includes(reason);
+  const validation = validateLogs({
+    ...history,
+    unreadable: unreadable.filter(({ reason }) => !isJepsenFile(reason)),
+  });
+
+  // If there are histories, their report names the skipped files.
+  const skipped = hasHistories ? [] : nonLogs.filter(({ name }) => otherFiles.includes(name));
+  const notes = [...listRepairNotes(history), ...validation.notes, ...listSkipNotes(skipped)];
+  return { ...validation, notes, run: { seconds: (Date.now() - startMs) / 1000 } };
+}
