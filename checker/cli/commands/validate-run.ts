@@ -73,7 +73,10 @@ export async function validateFiles(request: ValidationRequest): Promise<number>
   if (hasHistories && !hasLogs) return validateClientHistories(nonLogs, options, out);
 
   const report = validateLogFiles(sorted, request);
-  const shareable = hideLocalPaths(report, files.map(({ name }) => name));
+  const shareable = hideLocalPaths(
+    report,
+    files.map(({ name }) => name),
+  );
   if (!hasHistories) {
     const isText = options.format === "text";
     out(isText ? formatValidationReport(report) : serializeQuorateDocument(shareable).trimEnd());
@@ -87,7 +90,10 @@ export async function validateFiles(request: ValidationRequest): Promise<number>
 const flagsOfReplay = ["--quiet", "--max-seconds", "--max-memory"];
 
 /** Someone who asks to validate traces means `replay`, unless an option is one that only `validate` has. */
-function isRequestToReplay(files: readonly ClassifiedFile[], { givenFlags }: ValidationRequest): boolean {
+function isRequestToReplay(
+  files: readonly ClassifiedFile[],
+  { givenFlags }: ValidationRequest,
+): boolean {
   const areTraces = files.length > 0 && files.every(({ isTrace }) => isTrace);
   return areTraces && givenFlags.every((flag) => flagsOfReplay.includes(flag));
 }
@@ -119,9 +125,18 @@ function rejectUnsupportedFiles({ nonLogs, hasLogs, hasHistories }: SortedFiles)
       );
 }
 
-const flagsOfHistories = ["--data-type", "--independent", "--initial-value", "--out", "--max-states"];
+const flagsOfHistories = [
+  "--data-type",
+  "--independent",
+  "--initial-value",
+  "--out",
+  "--max-states",
+];
 
-function rejectIdleOptions(givenFlags: readonly string[], { hasLogs, hasHistories }: SortedFiles): void {
+function rejectIdleOptions(
+  givenFlags: readonly string[],
+  { hasLogs, hasHistories }: SortedFiles,
+): void {
   for (const flag of givenFlags) {
     if (!hasHistories && flagsOfHistories.includes(flag))
       throw new UsageError(

@@ -1,4 +1,14 @@
-/** Lists the changes that an operator can make to a cluster: when each applies, and what it needs. */
+/**
+ * Lists the *remedies*: the changes that an operator could have made to a cluster before an outage.
+ * Each becomes a row of the table "What would have helped". For etcd 3.1.4, for example:
+ *
+ *     remedy     needs                         model
+ *     timers     --election-timeout=1000, …    etcd-3.1.4, with other timers
+ *     upgrade    etcd 3.4                      etcd-3.4
+ *     prevote    etcd 3.4, --pre-vote          etcd-3.4+prevote
+ *
+ * A remedy changes only what a real server lets an operator change.
+ */
 
 import { isEqual, compact } from "es-toolkit";
 
@@ -30,83 +40,161 @@ export interface Situation {
   readonly mayBeDisrupted: boolean;
 }
 
-interface RemedyDefinition {
-  readonly appliesTo: (situation: Situation) => boolean;
-  readonly change: (situation: Situation) => Partial<ServerSettings>;
+/** A change to a cluster, and the model of the cluster after it. */
+export interface Remedy {
+  readonly id: RemedyId;
+  /** The version after the change, if it is known. */
+  readonly version: string | null;
+  /** The release and the flags that differ from the cluster's own. */
+  readonly needs: readonly string[];
+  readonly variant: string;
+  readonly options: ModelOptions;
 }
 
-const noTickAdvanceFlag = "--initial-election-tick-advance=false";
+/** Lists the remedies that apply. The first changes nothing. */
+export function listRemedies(situation: Situation): Remedy[] {
+  const before = situation.settings;
+  const applicable = definitions.filter(({ appliesTo }) => appliesTo(situation));
+  return applicable.map(({ id, change, start }) => {
+    const after = { ...before, ...change(situation) };
+    const newVersion = after.release === before.release ? null : after.release.replace("etcd-", "");
+    return {
+      id,
+      version: newVersion ?? situation.version,
+      needs: compact([newVersion && `etcd ${newVersion}`, ...listChangedFlags(before, after)]),
+      variant: nameVariant(after),
+      options: start(situation.scenario, after),
+    };
+  });
+}
 
-/** The first patch releases with that flag. From 3.4 on, all have it. Source: etcd's changelogs. */
-const firstPatchWithFlag: Partial<Record<string, number>> = { "3.1": 14, "3.2": 19, "3.3": 4 };
+interface RemedyDefinition {
+  readonly id: RemedyId;
+  readonly appliesTo: (situation: Situation) => boolean;
+  readonly change: (situation: Situation) => Partial<ServerSettings>;
+  /** Returns the options of its checks, given the outage's scenario and the changed settings. */
+  readonly start: (scenario: ScenarioFile, settings: ServerSettings) => ModelOptions;
+}
 
-const definitions: Readonly<Record<RemedyId, RemedyDefinition>> = {
-  none: {
-    appliesTo: () => true,
-    change: () => ({}),
-  },
-  timers: {
+const definitions: readonly RemedyDefinition[] = [
+  { id: "none", appliesTo: () => true, change: () => ({}), start: startInOutage },
+  {
+    id: "timers",
     // With shorter timers, more stalls would depose the leader.
-    appliesTo: ({ scenario: { tickMs, electionTick, memberOverrides = {} }, cause }) =>
-      Object.values(memberOverrides).every((own) => own.electionTick === undefined) &&
-      tickMs! * electionTick! > defaultElectionMs &&
-      cause !== "leaderStalled",
+    appliesTo: ({ scenario, cause }) => hasLongTimers(scenario) && cause !== "leaderStalled",
     change: () => ({ hasDefaultTimers: true }),
+    start: startInOutage,
   },
-  "no-tick-advance": {
-    appliesTo: (situation) =>
-      advancesTimer(situation) && (situation.version !== null || !predates34(situation)),
-    change: ({ version }) => ({
-      tickAdvance: false,
-      ...(version !== null && lacksFlag(version) && { release: findLatestPatch(version) }),
-    }),
+  {
+    id: "no-tick-advance",
+    appliesTo: canEndTickAdvance,
+    change: endTickAdvance,
+    start: startInOutage,
   },
-  upgrade: {
-    appliesTo: (situation) => situation.mayBeDisrupted && predates34(situation),
+  {
+    id: "upgrade",
+    appliesTo: ({ mayBeDisrupted, settings }) => mayBeDisrupted && predates34(settings),
     change: () => ({ release: "etcd-3.4" }),
+    start: startInOutage,
   },
-  prevote: {
+  {
+    id: "prevote",
     appliesTo: ({ mayBeDisrupted }) => mayBeDisrupted,
     change: enablePreVote,
+    start: startInOutage,
   },
-  prevention: {
+  {
+    id: "prevention",
     // Nothing prevents an outage if one of two members is away.
     appliesTo: ({ mayBeDisrupted, cause, scenario }) =>
       mayBeDisrupted && cause === "higherTerm" && scenario.cluster!.length > 2,
     change: enablePreVote,
+    start: startBeforeFault,
   },
-};
+];
 
 const rulesOf = (variant: string) => resolveVariant(variant).rules;
 
-const predates34 = ({ settings }: Situation) => rulesOf(settings.release).wording === "3.1";
+/** The variant need not state a release. But all before 3.4, and only those, word their logs as 3.1 does. */
+const predates34 = ({ release }: ServerSettings): boolean => rulesOf(release).wording === "3.1";
 
-/** No server before 3.4 can enable PreVote, and that of the 3.1 library can deadlock (etcd#9586). */
-function enablePreVote(situation: Situation): Partial<ServerSettings> {
-  return { preVote: true, ...(predates34(situation) && { release: "etcd-3.4" }) };
+/** Tests whether all members have the same election timeout, and it is longer than etcd's default. */
+function hasLongTimers({ tickMs, electionTick, memberOverrides = {} }: ScenarioFile): boolean {
+  const areEqual = Object.values(memberOverrides).every((own) => own.electionTick === undefined);
+  return areEqual && tickMs! * electionTick! > defaultElectionMs;
 }
 
-/** A row changes only the variant, so it would not reach a member that has a rule of its own. */
-const advancesTimer = ({ mayBeDisrupted, settings, scenario }: Situation): boolean =>
-  mayBeDisrupted &&
-  settings.tickAdvance &&
-  listRestarted(scenario).length > 0 &&
-  listRestarted(scenario).every(
-    (name) => scenario.memberOverrides?.[name]?.restartTicks === undefined,
-  );
+/** No server before 3.4 can enable PreVote, and that of the 3.1 library can deadlock (etcd#9586). */
+function enablePreVote({ settings }: Situation): Partial<ServerSettings> {
+  return predates34(settings) ? { preVote: true, release: "etcd-3.4" } : { preVote: true };
+}
+
+function canEndTickAdvance({ mayBeDisrupted, settings, scenario, version }: Situation): boolean {
+  const restarted = listRestarted(scenario);
+  if (!mayBeDisrupted || !settings.tickAdvance || restarted.length === 0) return false;
+  // A remedy changes only the variant, so it would not reach a member that has a rule of its own.
+  const hasOwnRule = (name: string) => scenario.memberOverrides?.[name]?.restartTicks !== undefined;
+  // Before 3.4, it depends on the patch release whether the flag exists.
+  const isFlagKnown = version !== null || !predates34(settings);
+  return isFlagKnown && !restarted.some(hasOwnRule);
+}
+
+/** The first patch releases with --initial-election-tick-advance. From 3.4 on, all have it. Source: etcd's changelogs. */
+const firstPatchWithFlag: Partial<Record<string, number>> = { "3.1": 14, "3.2": 19, "3.3": 4 };
+
+/** A release without the flag is upgraded to the last patch of its minor version. */
+function endTickAdvance({ version }: Situation): Partial<ServerSettings> {
+  if (version === null) return { tickAdvance: false };
+  const { minor, patch } = parseRelease(version);
+  const lacksFlag = Number(patch) < (firstPatchWithFlag[minor] ?? 0);
+  if (!lacksFlag) return { tickAdvance: false };
+  return { tickAdvance: false, release: `etcd-${minor}.${latestKnownPatchVersions[minor]}` };
+}
 
 /** Names the members that have just restarted when a scenario begins. */
 export const listRestarted = ({ cluster = [] }: ScenarioFile): string[] =>
   cluster.filter(({ condition }) => condition === "restarted").map(({ name }) => name);
 
-function findLatestPatch(version: string): string {
-  const { minor } = parseRelease(version);
-  return `etcd-${minor}.${latestKnownPatchVersions[minor]}`;
+function listChangedFlags(before: ServerSettings, after: ServerSettings): string[] {
+  const flags: string[] = [];
+  if (after.preVote !== before.preVote) flags.push("--pre-vote");
+  if (after.tickAdvance !== before.tickAdvance) flags.push("--initial-election-tick-advance=false");
+  if (after.hasDefaultTimers)
+    flags.push(`--heartbeat-interval=${defaultTickMs}`, `--election-timeout=${defaultElectionMs}`);
+  return flags;
 }
 
-function lacksFlag(version: string): boolean {
-  const { minor, patch } = parseRelease(version);
-  return Number(patch) < (firstPatchWithFlag[minor] ?? 0);
+/** Names the variant of some settings, with a suffix for each that differs from the release's default. */
+function nameVariant({ release, preVote, tickAdvance }: ServerSettings): string {
+  const defaults = rulesOf(release);
+  let name = release;
+  if (preVote !== defaults.preVote) name += preVote ? "+prevote" : "+no-prevote";
+  if (!tickAdvance && defaults.restartTicks !== "none") name += "+no-tick-advance";
+  return name;
+}
+
+function startInOutage(outageScenario: ScenarioFile, settings: ServerSettings): ModelOptions {
+  const scenario = dropIdleOverrides(outageScenario, nameVariant(settings));
+  if (!settings.hasDefaultTimers) return { scenario };
+  return { scenario, heartbeatInterval: defaultTickMs, electionTimeout: defaultElectionMs };
+}
+
+/** Omits the overrides if a change has made all members alike, so that the proofs apply. */
+function dropIdleOverrides(scenario: ScenarioFile, variant: string): ScenarioFile {
+  const { memberOverrides = {}, ...uniform } = scenario;
+  const rules = rulesOf(variant);
+  return Object.values(memberOverrides).every((own) => isEqual({ ...rules, ...own }, rules))
+    ? uniform
+    : scenario;
+}
+
+/**
+ * Returns the options for a healthy cluster in which one member is cut off, may reboot, and returns.
+ * A write that it misses and delayed messages are affordable only with three members.
+ */
+function startBeforeFault({ cluster, electionTick }: ScenarioFile): ModelOptions {
+  const conditions = cluster!.length >= 5 ? { members: 5 } : { delay: 1, proposals: 1 };
+  return { scenario: "partition", ...conditions, electionTick: electionTick! };
 }
 
 /**
@@ -121,6 +209,7 @@ export function readServerSettings(
 ): Pick<Situation, "settings" | "version"> {
   const { preVote, restartTicks, wording } = rulesOf(variant);
   const { minor, patch } = parseRelease(logged.version ?? "");
+  // The logged release is used only if the model knows it, and it words its lines as these logs do.
   const isKnown =
     Number(patch) <= (latestKnownPatchVersions[minor] ?? -1) &&
     rulesOf(`etcd-${logged.version}`).wording === wording;
@@ -129,63 +218,4 @@ export function readServerSettings(
     : variant.replaceAll(/\+(prevote|no-prevote|no-tick-advance)/g, "");
   const tickAdvance = restartTicks !== "none" && !logged.skipsTickAdvance;
   return { settings: { release, preVote, tickAdvance }, version: isKnown ? logged.version : null };
-}
-
-/** A change to a cluster, and the model of the cluster after it. */
-export interface Remedy {
-  readonly id: RemedyId;
-  /** The version after the change, if it is known. */
-  readonly version: string | null;
-  /** The release and the flags that differ from the cluster's own. */
-  readonly needs: readonly string[];
-  readonly variant: string;
-  readonly options: ModelOptions;
-}
-
-/** Lists the remedies that apply. The first changes nothing. */
-export function listRemedies(situation: Situation): Remedy[] {
-  const { settings: before, scenario } = situation;
-  const applicable = Object.entries(definitions).filter(([, each]) => each.appliesTo(situation));
-  return applicable.map(([id, { change }]) => {
-    const after = { ...before, ...change(situation) };
-    const release = after.release === before.release ? null : after.release.replace("etcd-", "");
-    const needs = compact([
-      release && `etcd ${release}`,
-      after.preVote !== before.preVote && "--pre-vote",
-      after.tickAdvance !== before.tickAdvance && noTickAdvanceFlag,
-      after.hasDefaultTimers && `--heartbeat-interval=${defaultTickMs}`,
-      after.hasDefaultTimers && `--election-timeout=${defaultElectionMs}`,
-    ]);
-    const timers = { heartbeatInterval: defaultTickMs, electionTimeout: defaultElectionMs };
-    const variant = nameVariant(after);
-    const options =
-      id === "prevention"
-        ? startBeforeFault(scenario)
-        : { scenario: dropIdleOverrides(scenario, variant), ...(after.hasDefaultTimers && timers) };
-    return { id: id as RemedyId, version: release ?? situation.version, needs, variant, options };
-  });
-}
-
-/** Omits the overrides if a change has made all members alike, so that the proofs apply. */
-function dropIdleOverrides(scenario: ScenarioFile, variant: string): ScenarioFile {
-  const { memberOverrides = {}, ...uniform } = scenario;
-  const rules = rulesOf(variant);
-  return Object.values(memberOverrides).every((own) => isEqual({ ...rules, ...own }, rules))
-    ? uniform
-    : scenario;
-}
-
-function nameVariant({ release, preVote, tickAdvance }: ServerSettings): string {
-  const suffix = preVote ? "+prevote" : "+no-prevote";
-  const name = release + (preVote === rulesOf(release).preVote ? "" : suffix);
-  return tickAdvance || rulesOf(release).restartTicks === "none" ? name : `${name}+no-tick-advance`;
-}
-
-/**
- * Returns the options for a healthy cluster in which one member is cut off, may reboot, and returns.
- * A write that it misses and delayed messages are affordable only with three members.
- */
-function startBeforeFault({ cluster, electionTick }: ScenarioFile): ModelOptions {
-  const conditions = cluster!.length >= 5 ? { members: 5 } : { delay: 1, proposals: 1 };
-  return { scenario: "partition", ...conditions, electionTick: electionTick! };
 }

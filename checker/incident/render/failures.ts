@@ -1,10 +1,42 @@
-/** Words what is still wrong with single members at the end of the logs. */
+/**
+ * Words the *failures*: what is still wrong at the end of the logs, whether or not there is a leader.
+ * Each has a clause for the headline, and a message for the Cause. For example:
+ *
+ *     clause   cp2 cannot start
+ *     message  cp2 cannot start: an option is wrong ("flag provided but not defined: -bogus").
+ */
 
 import type { LogAnalysis } from "#checker/incident/diagnosis/analysis.ts";
+import {
+  hasInfoLines,
+  listRaisedAlarms,
+  type FailedStart,
+  type RaisedAlarm,
+} from "#checker/incident/diagnosis/failures.ts";
 import type { MemberFault } from "#checker/incident/diagnosis/member-faults.ts";
 import type { LoggedFailure } from "#traces/logs/findings.ts";
+import { groupToMap } from "#traces/util/group.ts";
 import { adviseOnMemberFault } from "./fixes.ts";
-import { citeLine, citeLines, formatAtTime } from "./quotes.ts";
+import { citeLine, citeLines, citeWarning, formatAtTime } from "./quotes.ts";
+
+/** Members with the same error share a statement. */
+export function describeFailedStarts(
+  starts: readonly FailedStart[],
+  logs: LogAnalysis,
+): LoggedFailure[] {
+  const byError = groupToMap(starts, ({ error, line }) => error ?? citeLine(line, logs).message);
+  return [...byError.values()].map((alike) => {
+    const { error } = alike[0]!;
+    const evidence = alike.map(({ line }) => citeLine(line, logs));
+    const names = logs.formatNames(alike.map(({ line }) => line.member.id));
+    const clause = `${names} ${alike.every(({ isPresent }) => isPresent) ? "cannot" : "could not"} start`;
+    const quote = `"${evidence[0]!.message}"`;
+    if (error === undefined)
+      return { clause, message: `${clause}: ${quote}.`, evidence, advice: null };
+    const message = `${clause}: ${error.clause} (${quote}).`;
+    return { clause, message, evidence, advice: `${error.advice}.` };
+  });
+}
 
 export function describeMemberFault(fault: MemberFault, logs: LogAnalysis): LoggedFailure {
   const name = logs.nameOf(fault.member);
@@ -40,4 +72,25 @@ export function describeMemberFault(fault: MemberFault, logs: LogAnalysis): Logg
       };
     }
   }
+}
+
+export function describeRaisedAlarms(logs: LogAnalysis): LoggedFailure[] {
+  return listRaisedAlarms(logs).map((raised) => {
+    const { alarm, clause: reason, sign } = raised;
+    const evidence = [citeWarning(sign, logs)];
+    const advice = `${raised.advice}.`;
+    const doubt = explainWhyAlarmMayBeOver(raised, logs);
+    if (doubt === null) {
+      const clause = `the ${alarm} alarm is still raised`;
+      return { clause, message: `Writes are refused: ${reason}.`, evidence, advice };
+    }
+    const when = sign.timeMs === null ? "" : formatAtTime(sign.timeMs, logs);
+    const clause = `the ${alarm} alarm was still raised${when} (${doubt})`;
+    return { clause, message: `Writes were refused: ${reason}.`, evidence, advice };
+  });
+}
+
+function explainWhyAlarmMayBeOver({ isEndLogged }: RaisedAlarm, logs: LogAnalysis): string | null {
+  if (!hasInfoLines(logs)) return "these logs may omit its disarming";
+  return isEndLogged ? null : "since 3.6, no disarming is logged";
 }

@@ -12,6 +12,7 @@ const formatNames = (side: Side): string => formatList(side.map(({ name }) => na
 const formatTimeouts = (side: Side): string =>
   formatList(uniq(side.map(({ electionMs }) => formatDuration(electionMs!))));
 
+/** Returns a sentence such as "PreVote was off at c, but on at a and b." */
 export function describeDifference({ setting, members, others }: SettingsDifference): string {
   const [odd, usual] = [formatNames(members), formatNames(others)];
   if (setting === "preVote") return `PreVote was off at ${odd}, but on at ${usual}.`;
@@ -20,6 +21,7 @@ export function describeDifference({ setting, members, others }: SettingsDiffere
   return `The election timeout was ${formatTimeouts(members)} at ${odd}, but ${formatTimeouts(others)} at ${usual}, so ${odd} ${effect}.`;
 }
 
+/** Advises giving the odd members the settings of the others. */
 export function adviseOnDifference(
   { setting, members, others }: SettingsDifference,
   settings: readonly MemberSettings[],
@@ -43,18 +45,26 @@ export function adviseOnPreVote(members: readonly MemberSettings[]): string {
  * @param names - The members to change. The default is all.
  */
 export function adviseOnFlag(members: readonly MemberSettings[], names?: string): string {
-  const flags = members.filter(({ preVote }) => !preVote).map((own) => own.hasPreVoteFlag);
-  if (flags.includes(false))
-    return `Upgrade ${names ? `${names} ` : ""}to etcd 3.5 or later, or to 3.4 with --pre-vote. Do not skip a minor release.`;
-  const condition = flags.includes(null) ? " A member older than 3.4 must be upgraded first." : "";
-  return `Enable --pre-vote on ${names ?? "every member"}.${condition}`;
+  const lacking = members.filter(({ preVote }) => !preVote);
+  if (lacking.some(({ hasPreVoteFlag }) => hasPreVoteFlag === false)) {
+    const upgrade = names === undefined ? "Upgrade" : `Upgrade ${names}`;
+    return `${upgrade} to etcd 3.5 or later, or to 3.4 with --pre-vote. Do not skip a minor release.`;
+  }
+  const enable = `Enable --pre-vote on ${names ?? "every member"}.`;
+  const mayLackFlag = lacking.some(({ hasPreVoteFlag }) => hasPreVoteFlag === null);
+  return mayLackFlag ? `${enable} A member older than 3.4 must be upgraded first.` : enable;
 }
 
 /** Says which members have PreVote if only some are known to, and otherwise returns null. */
 export function describePartialPreVote(members: readonly MemberSettings[]): string | null {
-  const [on, off, unknown] = [true, false, null].map((value) =>
-    formatNames(members.filter(({ preVote }) => preVote === value)),
-  );
-  if (!on || !(off || unknown)) return null;
-  return `PreVote is on at ${on}${off && `, but off at ${off}`}.${unknown && ` The logs do not show it for ${unknown}.`}`;
+  const on = members.filter(({ preVote }) => preVote === true);
+  const off = members.filter(({ preVote }) => preVote === false);
+  const unknown = members.filter(({ preVote }) => preVote === null);
+  if (on.length === 0 || on.length === members.length) return null;
+
+  const contrast = off.length > 0 ? `, but off at ${formatNames(off)}` : "";
+  const known = `PreVote is on at ${formatNames(on)}${contrast}.`;
+  return unknown.length > 0
+    ? `${known} The logs do not show it for ${formatNames(unknown)}.`
+    : known;
 }

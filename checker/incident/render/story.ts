@@ -1,4 +1,10 @@
-/** Tells the phases of an outage, each with its time and its lines. */
+/**
+ * Tells the story of an outage, with one event for each of its phases (see diagnosis/phases.ts):
+ *
+ *     05:50:52     While cut off, mn-1 raised its term, then restarted.
+ *     05:51:15-20  Loop 2: mn-1 lost 3 elections because of its stale log. Each reset the election …
+ *     05:51:22     mn-0 timed out and won term 159 in election round 9.
+ */
 
 import { uniq } from "es-toolkit";
 
@@ -7,111 +13,168 @@ import {
   formatLogTimeOfDay,
   type LogAnalysis,
 } from "#checker/incident/diagnosis/analysis.ts";
-import { citeLines, describeDowntime } from "./quotes.ts";
-import { isFailedAttempt } from "#checker/incident/diagnosis/lifecycle.ts";
-import { type Phase, type Vote, isLoop } from "#checker/incident/diagnosis/phases.ts";
+import { isFailedAttempt, type MemberDowntime } from "#checker/incident/diagnosis/lifecycle.ts";
+import { isLoop, type Phase, type Vote } from "#checker/incident/diagnosis/phases.ts";
 import type { OutageEvent } from "#traces/logs/findings.ts";
 import { formatCountWithNoun, formatTimesOccurred } from "#traces/util/format.ts";
+import { describeDowntime } from "./exits.ts";
+import { citeLines } from "./quotes.ts";
 
-/** @param quoted - If given, it collects the fatal errors, and each is quoted only once. */
-export function describePhases(phases: readonly Phase[], logs: LogAnalysis, quoted?: Set<string>) {
+type PhaseOf<Kind extends Phase["kind"]> = Phase & { readonly kind: Kind };
+
+/** @param exitsToQuote - The exits that quote their fatal error. */
+export function describePhases(
+  phases: readonly Phase[],
+  exitsToQuote: readonly MemberDowntime[],
+  logs: LogAnalysis,
+): OutageEvent[] {
   const loops = phases.filter(isLoop);
-  return phases.map((phase): OutageEvent => {
-    const { lines, member, rules = [] } = phase;
-    const { timeMs } = lines[0]!;
-    const isSeries = !("downtime" in phase) && phase.kind !== "earlyCampaign";
-    const details = phase.kind === "deposals" ? explainDeposals(phase, logs).join(" ") : "";
-    const event = {
-      ...(details && { details }),
-      time: formatLogTimeOfDay(logs, timeMs),
-      until: formatLogTimeOfDay(logs, isSeries ? lines.at(-1)!.timeMs : timeMs, timeMs),
-      clock: logs.nameOf(findLogEventAtOrAfter(logs, timeMs).member.id),
-      member: logs.nameOf(member),
-      rules,
-      evidence: citeLines(lines, logs),
-    };
-    if (phase.kind === "exit") return { ...event, ...describeExit(phase, logs, quoted) };
-    const message = describePhase(phase, logs);
-    if (phase.kind === "earlyCampaign") return { ...event, message, isDetail: !phase.beganOutage };
-    if (!loops.includes(phase)) return { ...event, message };
+  return phases.map((phase) => {
+    const event = { ...locatePhase(phase, logs), ...wordPhase(phase, exitsToQuote, logs) };
+    if (!isLoop(phase)) return event;
     const loop = loops.length > 1 ? `Loop ${loops.indexOf(phase) + 1}` : "The loop";
-    return { ...event, loop, message: `${loop}: ${message}` };
+    return { ...event, loop, message: `${loop}: ${event.message}` };
   });
 }
 
-function describeExit(
-  { downtime }: Phase & { kind: "exit" },
+function locatePhase(phase: Phase, logs: LogAnalysis): Omit<OutageEvent, "message"> {
+  const { kind, lines, member, rules = [] } = phase;
+  const startMs = lines[0]!.timeMs;
+  // These phases happen at one moment. Their further lines are those of the member's restart.
+  const isInstant = kind === "exit" || kind === "cutOff" || kind === "earlyCampaign";
+  return {
+    time: formatLogTimeOfDay(logs, startMs),
+    until: formatLogTimeOfDay(logs, isInstant ? startMs : lines.at(-1)!.timeMs, startMs),
+    clock: logs.nameOf(findLogEventAtOrAfter(logs, startMs).member.id),
+    member: logs.nameOf(member),
+    rules,
+    evidence: citeLines(lines, logs),
+  };
+}
+
+type Wording = Pick<OutageEvent, "message" | "details" | "isDetail" | "quotesError">;
+
+function wordPhase(
+  phase: Phase,
+  exitsToQuote: readonly MemberDowntime[],
   logs: LogAnalysis,
-  quoted?: Set<string>,
-) {
+): Wording {
+  const name = logs.nameOf(phase.member);
+  const writers = logs.formatNames(uniq(phase.lines.map((line) => line.member.id)));
+  switch (phase.kind) {
+    case "exit":
+      return describeExit(
+        phase.downtime,
+        { mayQuote: exitsToQuote.includes(phase.downtime) },
+        logs,
+      );
+    case "cutOff":
+      return {
+        message: `While cut off, ${name} raised its term${phase.downtime ? ", then restarted" : ""}.`,
+      };
+    case "earlyCampaign":
+      return {
+        message: `${name} campaigned early, because its restart had advanced its timer (the tick advance).`,
+        isDetail: !phase.beganOutage,
+      };
+    case "disconnected":
+      return isFailedAttempt(phase.lines[0]!)
+        ? { message: `${writers} could not connect to ${name}.` }
+        : { message: `${writers} saw its connection to ${name} close.` };
+    case "lostQuorum":
+      return {
+        message: `${name} stepped down, because it had not heard from a quorum (CheckQuorum).`,
+      };
+    case "deposals": {
+      const message = describeDeposals(phase, logs);
+      const details = explainDeposals(phase, logs).join(" ");
+      return details === "" ? { message } : { message, details };
+    }
+    case "ignored":
+      return {
+        message: `${writers} still had a leader, and so ignored ${formatRequests(phase.votes)} from ${name} (lease).`,
+      };
+    case "lateRequests":
+      return {
+        message: `${name} had already lost ${formatElections(phase.votes)} when its requests reached ${writers}.`,
+      };
+    case "lostElections":
+      return { message: describeLostElections(name, phase.votes, phase.turns ?? 0) };
+    case "rejected":
+      return {
+        message: `${writers} rejected ${formatRequests(phase.votes)} from ${name}${explainRejection(phase)}.`,
+      };
+    case "campaigns":
+      return { message: describeCampaigns(phase, name) };
+    case "elected":
+      return { message: describeElection(phase, name, writers) };
+  }
+}
+
+function describeExit(
+  downtime: MemberDowntime,
+  { mayQuote }: { mayQuote: boolean },
+  logs: LogAnalysis,
+): Wording {
   const { member, exit, exitLine } = downtime;
   if (exitLine === null)
     return { message: `${logs.nameOf(member)} restarted; no line shows its exit.` };
-  const described = describeDowntime(downtime, false, logs, quoted);
+  const described = describeDowntime(downtime, { showsExitTime: false, mayQuote }, logs);
   if (exit !== "unlogged") return described;
+  // The member logged nothing, so the story says which peer noticed.
   const sign = isFailedAttempt(exitLine) ? "could not reach it" : "saw its connection close";
   return { message: `${described.message} ${logs.nameOf(exitLine.member.id)} ${sign}.` };
 }
 
+/** Returns a count such as "3 pre-vote and vote requests". */
 function formatRequests(votes: readonly Vote[]): string {
   const kinds = uniq(votes.map(({ isPreVote }) => (isPreVote ? "pre-vote" : "vote"))).sort();
   return formatCountWithNoun(votes.length, `${kinds.join(" and ")} request`);
 }
 
-function describePhase(phase: Exclude<Phase, { kind: "exit" }>, logs: LogAnalysis): string {
-  const { member, lines, turns = 0 } = phase;
-  const name = logs.nameOf(member);
-  const writers = logs.formatNames(uniq(lines.map((line) => line.member.id)));
-  const terms = "votes" in phase ? uniq(phase.votes.map(({ term }) => term)).length : 0;
-  const elections = terms === 1 ? "an election" : `${terms} elections`;
-  switch (phase.kind) {
-    case "cutOff":
-      return `While cut off, ${name} raised its term${phase.downtime ? ", then restarted" : ""}.`;
-    case "earlyCampaign":
-      return `${name} campaigned early, because its restart had advanced its timer (the tick advance).`;
-    case "disconnected":
-      return isFailedAttempt(lines[0]!)
-        ? `${writers} could not connect to ${name}.`
-        : `${writers} saw its connection to ${name} close.`;
-    case "lostQuorum":
-      return `${name} stepped down, because it had not heard from a quorum (CheckQuorum).`;
-    case "deposals":
-      return describeDeposals(phase, logs);
-    case "ignored":
-      return `${writers} still had a leader, and so ignored ${formatRequests(phase.votes)} from ${name} (lease).`;
-    case "lateRequests":
-      return `${name} had already lost ${elections} when its requests reached ${writers}.`;
-    case "lostElections": {
-      const all = terms === 1 ? "That" : "Each";
-      const reset = ` ${turns === terms ? all : `Of these, ${turns}`} reset the election timers of the others.`;
-      return `${name} lost ${elections} because of its stale log.${turns > 0 ? reset : ""}`;
-    }
-    case "rejected": {
-      let reason = phase.hadVoted ? ", having already voted in that term" : "";
-      if (phase.votes[0]!.hasStaleLog) reason = ", whose log was stale";
-      return `${writers} rejected ${formatRequests(phase.votes)} from ${name}${reason}.`;
-    }
-    case "campaigns": {
-      const times = (phase.hasGap ? "at least " : "") + formatTimesOccurred(lines.length);
-      const result = phase.isAnswered
-        ? " without getting a quorum of votes"
-        : " and logged no answer";
-      return `${name} ${phase.isPreVote ? "asked for pre-votes" : "campaigned"} ${times}${phase.isAnswered === null ? "" : result}.`;
-    }
-    case "elected": {
-      if (lines[0]!.member.id !== member)
-        return `${name} had won term ${phase.term} by this time, when ${writers} heard of it.`;
-      const round =
-        phase.round !== null && phase.round > 1 ? ` in election round ${phase.round}` : "";
-      return `${name} ${phase.hasTimedOut ? "timed out and " : ""}won term ${phase.term}${round}.`;
-    }
-  }
+const countElections = (votes: readonly Vote[]): number =>
+  uniq(votes.map(({ term }) => term)).length;
+
+function formatElections(votes: readonly Vote[]): string {
+  const count = countElections(votes);
+  return count === 1 ? "an election" : `${count} elections`;
 }
 
-type Deposals = Phase & { kind: "deposals" };
+/** @param turns - How many of those elections also reset the timers of the others. */
+function describeLostElections(name: string, votes: readonly Vote[], turns: number): string {
+  const loss = `${name} lost ${formatElections(votes)} because of its stale log.`;
+  const reset = "reset the election timers of the others.";
+  if (turns === 0) return loss;
+  if (turns !== countElections(votes)) return `${loss} Of these, ${turns} ${reset}`;
+  return `${loss} ${turns === 1 ? "That" : "Each"} ${reset}`;
+}
+
+/** Returns the end of a sentence, with its comma, or "" if the lines give no reason. */
+function explainRejection({ votes, hadVoted }: PhaseOf<"rejected">): string {
+  if (votes[0]!.hasStaleLog) return ", whose log was stale";
+  return hadVoted ? ", having already voted in that term" : "";
+}
+
+function describeCampaigns(phase: PhaseOf<"campaigns">, name: string): string {
+  const { lines, isPreVote, hasGap, isAnswered } = phase;
+  const times = (hasGap ? "at least " : "") + formatTimesOccurred(lines.length);
+  const attempts = `${name} ${isPreVote ? "asked for pre-votes" : "campaigned"} ${times}`;
+  if (isAnswered === null) return `${attempts}.`;
+  return isAnswered
+    ? `${attempts} without getting a quorum of votes.`
+    : `${attempts} and logged no answer.`;
+}
+
+function describeElection(phase: PhaseOf<"elected">, name: string, writers: string): string {
+  const { member, lines, term, round, hasTimedOut } = phase;
+  const isOwnLine = lines[0]!.member.id === member;
+  if (!isOwnLine) return `${name} had won term ${term} by this time, when ${writers} heard of it.`;
+  const inRound = round !== null && round > 1 ? ` in election round ${round}` : "";
+  return `${name} ${hasTimedOut ? "timed out and won" : "won"} term ${term}${inRound}.`;
+}
 
 /** Returns sentences such as "The higher term in mn-1's replies deposed 3 leaders. The others believed…". */
-function describeDeposals(phase: Deposals, logs: LogAnalysis): string {
+function describeDeposals(phase: PhaseOf<"deposals">, logs: LogAnalysis): string {
   const { member, leaders, type, rules = [] } = phase;
   const name = logs.nameOf(member);
   const leaderNames = logs.formatNames(uniq(leaders));
@@ -137,7 +200,7 @@ function nameMessages(type: string): { one: string; many: string } {
 }
 
 /** Names the rules of etcd that kept deposals going. Only the report has room for that. */
-function explainDeposals(phase: Deposals, logs: LogAnalysis): string[] {
+function explainDeposals(phase: PhaseOf<"deposals">, logs: LogAnalysis): string[] {
   const { member, leaders, type, mistakes, rules = [] } = phase;
   if (type === undefined) return [];
   const sentences: string[] = [];

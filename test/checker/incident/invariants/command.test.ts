@@ -8,9 +8,7 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
 import { UsageError } from "#traces/util/usage-error.ts";
-import {
-  runValidateLogsCommand,
-} from "#checker/cli/commands/validate.ts";
+import { runValidateLogsCommand } from "#checker/cli/commands/validate.ts";
 import type { ValidateLogsCommandOptions } from "#checker/cli/commands/validate-run.ts";
 import { parseDocument } from "#traces/format/read.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
