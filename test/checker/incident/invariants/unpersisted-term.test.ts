@@ -84,3 +84,13 @@ test("reports a violation if the term decreases without a restart, or by more th
     "TermMonotonic",
   ]);
 });
+
+test.for([
+  `${peerId} [logterm: 2, index: 8, vote: 0] rejected MsgPreVote from ${sampleMemberId} [logterm: 2, index: 7] at term 3`,
+  `${peerId} [term: 4] ignored a MsgPreVote message with lower term from ${sampleMemberId} [term: 3]`,
+  `${peerId} [logterm: 2, index: 8, vote: 0] ignored MsgVote from ${sampleMemberId} [logterm: 2, index: 8] at term 3: lease is not expired (remaining ticks: 5)`,
+  `raft.node: ${peerId} changed leader from ${sampleMemberId} to ${peerId} at term 3`,
+])("a term that is not the sender's does not show that it was persisted: %s", async (peerLine) => {
+  const ownLines = [...startupLines(2), candidate, ...startupLines(2)];
+  expect(await findViolations(ownLines, [peerLine])).toStrictEqual([]);
+});
