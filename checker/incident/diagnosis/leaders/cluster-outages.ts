@@ -144,7 +144,7 @@ function endsByNewFault(
   if (previous === null || previous.term === tenure.term) return false;
   if (mayLackReasonForEnd(tenure, logs)) return false;
   const deposer = findDeposer(tenure, logs);
-  // Stalls recur, since members often share their storage.
+  // One slow disk or host can stall one leader after another.
   if (deposer === undefined) return !(endsInStall(previous, logs) && endsInStall(tenure, logs));
   // Any outage leaves higher terms behind. Only a member that was away before it brings a new one.
   return findDeposer(previous, logs) === undefined && wasAwayAtEnd(deposer, previous, logs);
