@@ -16,7 +16,7 @@ import type { LogAnalysis } from "./analysis.ts";
 import type { LeaderTenure } from "./leadership.ts";
 import type { Outage } from "./outages.ts";
 
-export interface Lapse {
+interface Lapse {
   readonly member: string;
   /** The lines in which the member lost a leader, and found one again. */
   readonly first: HistoryEvent;
