@@ -91,9 +91,10 @@ function keepsQuorums(setup: ModelSetup): boolean {
   const quorum = findDeclaredQuorum(variant.rules);
   if (quorum === undefined) return true;
 
-  const cutOff = scenario.budgets.partitions > 0 ? scenario.targets : [];
+  const { partitions, crashes } = scenario.budgets;
+  const victims = partitions > 0 || crashes > 0 ? scenario.targets : [];
   const members = listInitialMembers(setup).map((member) =>
-    cutOff.includes(member.node.id) ? { ...member, up: false } : member,
+    victims.includes(member.node.id) ? { ...member, up: false } : member,
   );
   return mustRecover(members, quorum);
 }
