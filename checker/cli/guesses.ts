@@ -8,7 +8,8 @@ import { formatList } from "#traces/util/format.ts";
 import { findSynonyms, suggestSimilarNames } from "#traces/util/suggest.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { memberOverridesAdvice, variantSuffixes } from "#checker/plan/options/suffixes.ts";
-import { findBuiltInVariant, isJsonFile } from "#checker/plan/options/user-files.ts";
+import { findBuiltInVariant } from "#checker/plan/options/variant-files.ts";
+import { isJsonFile } from "#checker/plan/options/user-files.ts";
 import { isModulePath } from "#checker/variants/compile.ts";
 
 type Advice = readonly (readonly [guess: RegExp, advice: string])[];

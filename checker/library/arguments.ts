@@ -6,7 +6,7 @@ import {
   nameOrDocumentSchema,
   type ModelOptions,
 } from "#checker/plan/options/schema.ts";
-import { parseVariantDocument } from "#checker/plan/options/user-files.ts";
+import { parseVariantDocument } from "#checker/plan/options/variant-files.ts";
 import { resolveVariant } from "#checker/plan/options/setup.ts";
 import { createOptionsValidator } from "#checker/plan/options/options-validator.ts";
 import { loadVariantModuleObject } from "#checker/variants/load.ts";

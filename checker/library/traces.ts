@@ -4,7 +4,7 @@ import type { Trace } from "#traces/format/documents.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "#checker/replay/verify.ts";
-import { parseUserProperty } from "#checker/plan/options/user-files.ts";
+import { parseUserProperty } from "#checker/plan/options/property-files.ts";
 import { createOptionsValidator } from "#checker/plan/options/options-validator.ts";
 import { verifyAndExportTrace } from "./export-trace.ts";
 import { toStateView, type StateView } from "#checker/core/properties/views.ts";

@@ -19,7 +19,7 @@ import { toPlainLine } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { toFlagName } from "./options/flags.ts";
 import { modelOptionSchemas, selectionSchemas, type ModelOptions } from "./options/schema.ts";
-import { loadProperties } from "./options/user-files.ts";
+import { loadProperties } from "./options/property-files.ts";
 import { resolvePlan } from "./plan.ts";
 import type { Plan } from "./planned-task.ts";
 

@@ -6,7 +6,7 @@ import { readDocument } from "#test/documents/markdown.ts";
 import { checkModel } from "#checker/core/check.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { buildModel } from "#checker/plan/options/setup.ts";
-import { resolveProperties } from "#checker/plan/options/user-files.ts";
+import { resolveProperties } from "#checker/plan/options/property-files.ts";
 
 /** Lists the files of the repository that a source imports, also for their types. */
 const listImports = (path: string, source: string): string[] =>

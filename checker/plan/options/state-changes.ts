@@ -8,7 +8,8 @@ import type { ScenarioFileMember } from "#traces/format/input-files.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { parseMemberNameOrNumber, parseScenarioDocument } from "./user-files.ts";
+import { parseMemberNameOrNumber } from "./member-references.ts";
+import { parseScenarioDocument } from "./scenario-files.ts";
 
 type Member = Draft<ScenarioFileMember>;
 

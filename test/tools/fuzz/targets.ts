@@ -13,7 +13,8 @@ import { traceExporters, verifyAndExportTrace } from "#checker/library/export-tr
 import { runReplayCommand, readTraceFile } from "#checker/cli/commands/replay.ts";
 import { runValidateLogsCommand } from "#checker/cli/commands/validate.ts";
 import { escapeControlCharacters } from "#checker/cli/output/terminal.ts";
-import { readScenarioFile, readVariantFile } from "#checker/plan/options/user-files.ts";
+import { readScenarioFile } from "#checker/plan/options/scenario-files.ts";
+import { readVariantFile } from "#checker/plan/options/variant-files.ts";
 import type { SeededRandom } from "#test/support/random-walks.ts";
 import { readSweepPlan } from "#checker/cli/sweep/plan.ts";
 import { formatGithubAnnotations } from "#checker/cli/output/github.ts";

@@ -1,0 +1,89 @@
+/**
+ * Finds the properties that a user asks for. In `--property safety,ElectionRounds:2,mine.ts`, the first
+ * is a group of built-in properties, the second is a single one, and the third is a file that exports some.
+ */
+
+import { isString, uniqBy } from "es-toolkit";
+
+import {
+  findProperty,
+  propertyCatalog,
+  propertyGroups,
+  type Property,
+} from "#checker/core/properties/properties.ts";
+import type { InspectableModule } from "#checker/core/properties/purity.ts";
+import { adaptUserProperty, type UserProperty } from "#checker/core/properties/user-property.ts";
+import { compileModule, isModulePath } from "#checker/variants/compile.ts";
+import { findPropertyProblem } from "#checker/variants/design.ts";
+import { evaluateModule } from "#checker/variants/evaluate.ts";
+import { findMistakeInFunctions } from "#checker/variants/lint.ts";
+import { formatUnknownNameError } from "#traces/util/suggest.ts";
+import { loadUserFile, UsageError } from "#traces/util/usage-error.ts";
+
+/**
+ * Loads the properties to check. Each element of `given` is the name of a built-in property or
+ * group, the path of a module, or a property object. `maxRounds` adds `ElectionRounds:n`.
+ */
+export function loadProperties(given: readonly (string | UserProperty)[], maxRounds?: number) {
+  const names = given.filter(isString).filter((name) => !isModulePath(name));
+  if (maxRounds !== undefined) names.push(`ElectionRounds:${maxRounds}`);
+  const userProperties = given.flatMap((entry, i) => {
+    if (!isString(entry)) return parseUserProperty(entry, `properties[${i}]`);
+    if (!isModulePath(entry)) return [];
+    return loadUserFile("property file", () => loadUserProperties(entry));
+  });
+  const distinct = uniqBy(userProperties, ({ name }) => name);
+  const duplicate = userProperties.find((each) => !distinct.includes(each));
+  if (duplicate !== undefined) {
+    throw new UsageError(
+      `${duplicate.origin}: name: "${duplicate.name}" is defined twice; property names must be unique.`,
+    );
+  }
+  return [...resolveProperties(names), ...userProperties];
+}
+
+/**
+ * Looks up built-in properties and groups by name, and omits duplicates.
+ *
+ * @throws UsageError if a name is unknown.
+ */
+export function resolveProperties(given: readonly string[]): Property[] {
+  const names = new Set(given.flatMap((name) => propertyGroups.get(name) ?? [name]));
+  return [...names].map((name) => {
+    const property = findProperty(name);
+    if (property !== null) return property;
+    if (name.startsWith("RecoveryTime:"))
+      throw new UsageError(
+        `${name}: expected a positive duration with a unit, as in RecoveryTime:3s.`,
+      );
+    const known = [...propertyGroups.keys(), ...propertyCatalog];
+    throw new UsageError(
+      `${formatUnknownNameError("property", name, known)} Run "quorate list properties" to see the built-in properties. To use a custom property, specify a .ts or .mjs file.`,
+    );
+  });
+}
+
+/** Loads a file's `property`, `properties` or `variant.invariants`. TypeScript types are not checked. */
+export function loadUserProperties(path: string): ReturnType<typeof adaptUserProperty>[] {
+  const module = evaluateModule(path, compileModule(path).script);
+  const { property, properties, variant } = module.exports;
+  const { invariants } = (variant ?? {}) as { invariants?: unknown };
+  const found = [property, properties, invariants].flat().filter((value) => value !== undefined);
+  if (found.length > 0) return found.map((value) => parseUserProperty(value, path, module));
+  throw new UsageError(
+    `${path}: the module does not export a property. Add "export const property = { name, description, checkState }".`,
+  );
+}
+
+/**
+ * Checks that `value` is a valid user-defined property, and adapts it to the checker.
+ *
+ * @param module - The module from which it comes, whose whole code has been checked.
+ * @throws UsageError, prefixed with `where`, if it is invalid.
+ */
+export function parseUserProperty(value: unknown, where: string, module?: InspectableModule) {
+  const property = value as UserProperty;
+  const problem = findPropertyProblem(value) ?? (module ? null : findMistakeInFunctions(property));
+  if (problem === null) return adaptUserProperty(property, module ? where : property.name, module);
+  throw new UsageError(`${where}: ${problem}.`);
+}
