@@ -34,6 +34,21 @@ const isLoggedBySender = (event: HistoryEvent): boolean =>
 export const hasCutRaftLines = ({ cutLines, unknownCount }: FileParseReport): boolean =>
   cutLines > 1 && unknownCount > 0;
 
+/** Tests whether a member is known to have logged nothing of interest before its log's first line. */
+function coversEarlierTime(
+  { member, events, claims }: MemberLogSummary,
+  summaries: readonly MemberLogSummary[],
+  electionMs: number,
+): boolean {
+  // A peer may have got a vote or a request from it, for which the log would have had a line.
+  const cutoffMs = events[0]!.timeMs - electionMs;
+  const contacts = summaries.flatMap((peer) => peer.listContacts(member.id));
+  if (contacts.some((event) => isLoggedBySender(event) && event.timeMs < cutoffMs)) return false;
+
+  // A member logs nothing while it has a leader, or while it is down.
+  return claims[0]?.kind === "initial" || member.processes[0]?.begins === true;
+}
+
 export function measureCoverage(
   { members, sources }: LogHistory,
   summaries: readonly MemberLogSummary[],
@@ -45,15 +60,11 @@ export function measureCoverage(
   const logs = new Map(
     summaries
       .filter(({ events }) => events.length > 0)
-      .map(({ member, events, claims, gaps }) => {
+      .map((summary) => {
+        const { member, events, gaps } = summary;
         const [first, last] = [events[0]!, events.at(-1)!];
-        const signs = summaries.flatMap((peer) => peer.listContacts(member.id));
-        // A member with a leader logs nothing, so a log that begins with one also covers the time before.
-        const beginsLate =
-          signs.some((sign) => isLoggedBySender(sign) && sign.timeMs < first.timeMs - electionMs) ||
-          (claims[0]?.kind !== "initial" && !member.processes[0]?.begins);
         const log = {
-          startMs: beginsLate ? first.timeMs : -Infinity,
+          startMs: coversEarlierTime(summary, summaries, electionMs) ? -Infinity : first.timeMs,
           endMs: endedEarly.includes(member.id) ? last.timeMs : Infinity,
           gaps,
           isFiltered:
@@ -80,6 +91,7 @@ export function measureCoverage(
         raft.some(({ parsed }) => parsed.kind === "newRaft") &&
         !server.some(({ event }) => event.kind === "started"),
     ),
+    // A tally only repeats the votes that the lines before it report.
     hidesMessages: (member) =>
       isFiltered(member) &&
       (damagedFiles.length > 0 || filteredTopics.some((topic) => topic !== "tallies")),
