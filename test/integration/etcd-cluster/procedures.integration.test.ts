@@ -10,6 +10,7 @@ import { maxBy } from "es-toolkit";
 import { describe, expect, test, type TestContext } from "vitest";
 
 import type { IncidentReport } from "#checker/reports/incident.ts";
+import { extendedTest } from "#test/support/suite.ts";
 import { createRealServerCluster, pollUntilReady } from "#test/tools/incidents/cluster.ts";
 import { createEtcdDriver } from "#test/tools/incidents/operations.ts";
 import { Operator, preciousKey, type Command, type OpenProcedure } from "./operator.ts";
@@ -143,86 +144,98 @@ async function restore(
   await verify(site, procedure, members);
 }
 
-// The clusters mostly wait, so they run at the same time.
+// The clusters mostly wait, so they run at the same time. Only the extended suite has the releases
+// from 3.5 on, because they must be compiled.
 describe("an operator who follows a procedure", { concurrent: true }, () => {
-  test("replaces a wiped member whose options name only itself, as kubeadm's first does", async (context) => {
-    const site = await startCluster(context, "3.6.17", 1);
-    const { cluster, driver, operator, awaitWrite } = site;
-    for (const member of ["kv2", "kv3"]) {
-      await pollUntilReady(`${member} is added`, () => driver.announce("kv1", member));
-      driver.start(member);
-      await awaitWrite(member);
-    }
-    await cluster.terminate("kv1", "SIGTERM");
-    await awaitWrite("kv2");
-    wipe(site, "kv1");
-    const ownOptions = `--initial-cluster=kv1=${operator.peerUrlOf("kv1")}`;
-    driver.start("kv1", ownOptions);
-    await cluster.waitForExit("kv1");
+  extendedTest(
+    "replaces a wiped member whose options name only itself, as kubeadm's first does",
+    async (context) => {
+      const site = await startCluster(context, "3.6.17", 1);
+      const { cluster, driver, operator, awaitWrite } = site;
+      for (const member of ["kv2", "kv3"]) {
+        await pollUntilReady(`${member} is added`, () => driver.announce("kv1", member));
+        driver.start(member);
+        await awaitWrite(member);
+      }
+      await cluster.terminate("kv1", "SIGTERM");
+      await awaitWrite("kv2");
+      wipe(site, "kv1");
+      const ownOptions = `--initial-cluster=kv1=${operator.peerUrlOf("kv1")}`;
+      driver.start("kv1", ownOptions);
+      await cluster.waitForExit("kv1");
 
-    const report = await operator.awaitAdvice("replaceMember", /the data of kv1 is really gone/);
-    const procedure = operator.open(report, "replaceMember");
-    const [readKey, listMembers] = procedure.nextStep(/members that you want to keep/);
-    for (const member of ["kv2", "kv3"]) expect(await retry(readKey!, member)).toSatisfy(printsKey);
-    const oldId = findId(await listMembers!("kv2"), "kv1");
+      const report = await operator.awaitAdvice("replaceMember", /the data of kv1 is really gone/);
+      const procedure = operator.open(report, "replaceMember");
+      const [readKey, listMembers] = procedure.nextStep(/members that you want to keep/);
+      for (const member of ["kv2", "kv3"])
+        expect(await retry(readKey!, member)).toSatisfy(printsKey);
+      const oldId = findId(await listMembers!("kv2"), "kv1");
 
-    const [saveSnapshot] = procedure.nextStep(/Save a snapshot/);
-    await saveSnapshot!("kv2");
+      const [saveSnapshot] = procedure.nextStep(/Save a snapshot/);
+      await saveSnapshot!("kv2");
 
-    // With this directory left in place, kv1 would lead an empty cluster of its own.
-    const [moveAway] = procedure.nextStep(/Stop the member.*Move its data away/);
-    expect(readdirSync(cluster.dataDirectoryOf("kv1"))).toContain("member");
-    await moveAway!("kv1", { COPY: join(operator.directory, "kv1-copy") });
+      // With this directory left in place, kv1 would lead an empty cluster of its own.
+      const [moveAway] = procedure.nextStep(/Stop the member.*Move its data away/);
+      expect(readdirSync(cluster.dataDirectoryOf("kv1"))).toContain("member");
+      await moveAway!("kv1", { COPY: join(operator.directory, "kv1-copy") });
 
-    const [remove] = procedure.nextStep(/Remove the member/);
-    await retry(remove!, "kv2", { ID: oldId });
+      const [remove] = procedure.nextStep(/Remove the member/);
+      await retry(remove!, "kv2", { ID: oldId });
 
-    const [add] = procedure.nextStep(/Add it again.*try again/);
-    const added = await retry(add!, "kv2", { NAME: "kv1", PEER_URL: operator.peerUrlOf("kv1") });
-    const printed = (name: string) => new RegExp(`^${name}="(.*)"`, "m").exec(added)![1]!;
+      const [add] = procedure.nextStep(/Add it again.*try again/);
+      const added = await retry(add!, "kv2", { NAME: "kv1", PEER_URL: operator.peerUrlOf("kv1") });
+      const printed = (name: string) => new RegExp(`^${name}="(.*)"`, "m").exec(added)![1]!;
 
-    procedure.nextStep(
-      /--initial-cluster and --initial-cluster-state that the last command printed/,
-    );
-    driver.start(
-      "kv1",
-      `--initial-cluster=${printed("ETCD_INITIAL_CLUSTER")}`,
-      `--initial-cluster-state=${printed("ETCD_INITIAL_CLUSTER_STATE")}`,
-    );
+      procedure.nextStep(
+        /--initial-cluster and --initial-cluster-state that the last command printed/,
+      );
+      driver.start(
+        "kv1",
+        `--initial-cluster=${printed("ETCD_INITIAL_CLUSTER")}`,
+        `--initial-cluster-state=${printed("ETCD_INITIAL_CLUSTER_STATE")}`,
+      );
 
-    const [promote] = procedure.nextStep(/Make the learner a voter.*try again/);
-    await retry(promote!, "kv2", { NEW_ID: /^Member +(\w+) added/.exec(added)![1]! });
-    await verify(site, procedure);
-  });
+      const [promote] = procedure.nextStep(/Make the learner a voter.*try again/);
+      await retry(promote!, "kv2", { NEW_ID: /^Member +(\w+) added/.exec(added)![1]! });
+      await verify(site, procedure);
+    },
+  );
 
-  test("keeps the last copy of the data from two members that came back empty", async (context) => {
-    const site = await startCluster(context, "3.6.17", 3);
-    const { cluster, driver, operator, awaitWrite } = site;
-    await awaitWrite("kv3");
-    await cluster.terminate("kv3", "SIGTERM");
-    for (const member of ["kv1", "kv2"]) await cluster.terminate(member, "SIGKILL");
-    const earlier = cluster.collectLogs();
-    for (const member of ["kv1", "kv2"]) wipe(site, member);
-    for (const member of ["kv1", "kv2"]) driver.start(member);
-    await awaitWrite("kv1");
+  extendedTest(
+    "keeps the last copy of the data from two members that came back empty",
+    async (context) => {
+      const site = await startCluster(context, "3.6.17", 3);
+      const { cluster, driver, operator, awaitWrite } = site;
+      await awaitWrite("kv3");
+      await cluster.terminate("kv3", "SIGTERM");
+      for (const member of ["kv1", "kv2"]) await cluster.terminate(member, "SIGKILL");
+      const earlier = cluster.collectLogs();
+      for (const member of ["kv1", "kv2"]) wipe(site, member);
+      for (const member of ["kv1", "kv2"]) driver.start(member);
+      await awaitWrite("kv1");
 
-    // With only each member's last process, as kubectl gives it, the logs show no loss of data.
-    const collectLastProcesses = () =>
-      cluster.collectLogs().map(({ name, text }, i) => ({
-        name,
-        text: name === "kv3.log" ? text : text.slice(earlier[i]!.text.length),
-      }));
-    const report = await operator.awaitAdvice("startMember", /kv3 is still/, collectLastProcesses);
-    const { haveKey, instructions } = await checkBeforeStart(site, report, "kv3");
-    expect(haveKey).toEqual([false, false]);
-    expect(instructions).toMatch(/answers without the key.*follow "Recover without a quorum"/);
+      // With only each member's last process, as kubectl gives it, the logs show no loss of data.
+      const collectLastProcesses = () =>
+        cluster.collectLogs().map(({ name, text }, i) => ({
+          name,
+          text: name === "kv3.log" ? text : text.slice(earlier[i]!.text.length),
+        }));
+      const report = await operator.awaitAdvice(
+        "startMember",
+        /kv3 is still/,
+        collectLastProcesses,
+      );
+      const { haveKey, instructions } = await checkBeforeStart(site, report, "kv3");
+      expect(haveKey).toEqual([false, false]);
+      expect(instructions).toMatch(/answers without the key.*follow "Recover without a quorum"/);
 
-    const procedure = operator.open(report, "recoverWithoutQuorum");
-    const [readKey] = procedure.nextStep(/Ask each running member/);
-    for (const member of ["kv1", "kv2"])
-      expect(await retry(readKey!, member)).not.toSatisfy(printsKey);
-    await restore(site, procedure, ["kv3"], all);
-  });
+      const procedure = operator.open(report, "recoverWithoutQuorum");
+      const [readKey] = procedure.nextStep(/Ask each running member/);
+      for (const member of ["kv1", "kv2"])
+        expect(await retry(readKey!, member)).not.toSatisfy(printsKey);
+      await restore(site, procedure, ["kv3"], all);
+    },
+  );
 
   test("recovers a single member whose new peer never joins", async (context) => {
     const site = await startCluster(context, "3.4.16", 1);
@@ -235,41 +248,51 @@ describe("an operator who follows a procedure", { concurrent: true }, () => {
     await restore(site, procedure, ["kv1"], ["kv1"]);
   });
 
-  test("starts two members that were stopped together, one at a new address", async (context) => {
-    const site = await startCluster(context, "3.6.17", 3);
-    const { cluster, driver, operator, awaitWrite } = site;
-    await Promise.all(["kv2", "kv3"].map((member) => cluster.terminate(member, "SIGTERM")));
+  extendedTest(
+    "starts two members that were stopped together, one at a new address",
+    async (context) => {
+      const site = await startCluster(context, "3.6.17", 3);
+      const { cluster, driver, operator, awaitWrite } = site;
+      await Promise.all(["kv2", "kv3"].map((member) => cluster.terminate(member, "SIGTERM")));
 
-    const withoutQuorum = await operator.awaitAdvice("startMember", /the cluster needs kv2 or kv3/);
-    const first = await checkBeforeStart(site, withoutQuorum, "kv2");
-    expect(first.haveKey).toEqual([true]);
-    first.procedure.nextStep(/Only if the member's address has changed/);
-    first.procedure.nextStep(/Start the member with its usual options/);
-    driver.start("kv2");
-    await awaitWrite("kv1");
-    await verify(site, first.procedure, ["kv1", "kv2"]);
+      const withoutQuorum = await operator.awaitAdvice(
+        "startMember",
+        /the cluster needs kv2 or kv3/,
+      );
+      const first = await checkBeforeStart(site, withoutQuorum, "kv2");
+      expect(first.haveKey).toEqual([true]);
+      first.procedure.nextStep(/Only if the member's address has changed/);
+      first.procedure.nextStep(/Start the member with its usual options/);
+      driver.start("kv2");
+      await awaitWrite("kv1");
+      await verify(site, first.procedure, ["kv1", "kv2"]);
 
-    const atRisk = /one member at a time.*kv3 is still down.*One more failure/;
-    const withQuorum = await operator.awaitAdvice("startMember", atRisk);
-    const healthCommand = /"(etcdctl [^"]+)"/.exec(withQuorum.remedy!)![1]!;
-    const checkHealth: Command = (member) =>
-      operator.run(`${healthCommand} --endpoints "$ENDPOINT" --command-timeout=3s`, member);
-    await expect(checkHealth("kv1")).rejects.toThrow("unhealthy");
+      const atRisk = /one member at a time.*kv3 is still down.*One more failure/;
+      const withQuorum = await operator.awaitAdvice("startMember", atRisk);
+      const healthCommand = /"(etcdctl [^"]+)"/.exec(withQuorum.remedy!)![1]!;
+      const checkHealth: Command = (member) =>
+        operator.run(`${healthCommand} --endpoints "$ENDPOINT" --command-timeout=3s`, member);
+      await expect(checkHealth("kv1")).rejects.toThrow("unhealthy");
 
-    const second = await checkBeforeStart(site, withQuorum, "kv3");
-    expect(second.haveKey).toEqual([true, true]);
-    const [update] = second.procedure.nextStep(
-      /put the new address in its --listen and --advertise/,
-    );
-    const newUrl = operator.peerUrlOf("kv3", 2390);
-    await update!("kv1", { ID: findId(second.list, "kv3"), PEER_URL: newUrl });
-    second.procedure.nextStep(/Start the member with its usual options/);
-    driver.start("kv3", `--listen-peer-urls=${newUrl}`, `--initial-advertise-peer-urls=${newUrl}`);
-    await verify(site, second.procedure);
-    await retry(checkHealth, "kv1");
-  });
+      const second = await checkBeforeStart(site, withQuorum, "kv3");
+      expect(second.haveKey).toEqual([true, true]);
+      const [update] = second.procedure.nextStep(
+        /put the new address in its --listen and --advertise/,
+      );
+      const newUrl = operator.peerUrlOf("kv3", 2390);
+      await update!("kv1", { ID: findId(second.list, "kv3"), PEER_URL: newUrl });
+      second.procedure.nextStep(/Start the member with its usual options/);
+      driver.start(
+        "kv3",
+        `--listen-peer-urls=${newUrl}`,
+        `--initial-advertise-peer-urls=${newUrl}`,
+      );
+      await verify(site, second.procedure);
+      await retry(checkHealth, "kv1");
+    },
+  );
 
-  test.for(["3.5.36", "3.6.17"])("frees the quota of etcd %s", async (version, context) => {
+  extendedTest.for(["3.5.36", "3.6.17"])("frees the quota of etcd %s", async (version, context) => {
     const site = await startCluster(context, version, 3, `--quota-backend-bytes=${8 << 20}`);
     const { cluster, operator } = site;
     const value = "x".repeat(100_000);

@@ -53,8 +53,8 @@ function leaveUninformed(nemesis: Nemesis, leader: NodeId, laggard: NodeId): voi
   if (misses === "application") nemesis.apply({ kind: "pauseApply", member: laggard, draw: 0 });
   changeOtherVoters(nemesis, leader, laggard, passes[misses]);
 
-  if (dice.happens(sometimes))
-    nemesis.apply({ kind: "transfer", member: leader, draw, to: laggard });
+  const transfers = dice.happens(sometimes);
+  if (transfers) nemesis.apply({ kind: "transfer", member: leader, draw, to: laggard });
   else if (dice.happens(sometimes))
     elect(nemesis, laggard, pickQuorum(nemesis, laggard, rules.members));
   spread(nemesis, [leader, ...pickGroup(nemesis, laggard)]);

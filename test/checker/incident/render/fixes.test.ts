@@ -9,7 +9,7 @@ import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
 const recordings = [...readArchive("lost-data"), ...readArchive("repairs")];
 
 /** @param edit - Changes the text of each file before it is read. */
-async function advise(name: string, edit = (text: string, _file: string) => text) {
+async function advise(name: string, edit: (text: string, file: string) => string = (text) => text) {
   const { logs } = recordings.find((recording) => recording.name === name)!;
   const edited = logs.map((log) => ({ ...log, text: edit(log.text, log.name) }));
   const { findings, procedures } = describeIncident(await readLogHistoryOrThrow(...edited));
