@@ -31,7 +31,7 @@ import { resolvePackageFile } from "#traces/util/package-files.ts";
 import { unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
 import { formatRetryCommand, type IncidentCommandOptions } from "./incident-options.ts";
 
-export interface IncidentRequest {
+interface IncidentRequest {
   /** The logs. Without any, those of etcd#9464 are analyzed. */
   readonly paths: readonly string[];
   readonly options: IncidentCommandOptions;

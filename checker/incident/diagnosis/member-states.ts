@@ -1,7 +1,7 @@
 /**
  * Finds how each member was doing at the end of the logs. The report lists the result:
  *
- *     Last known states:
+ *     Last known states
  *       a  leads
  *       b  exited with a fatal error at 10:07:13
  *       c  unreachable from a: connections time out

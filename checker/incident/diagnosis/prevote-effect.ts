@@ -52,7 +52,7 @@ type CheckedEffect =
   | "undecided";
 
 /** Why no check can begin in the state of the outage. */
-export type UncheckedEffect =
+type UncheckedEffect =
   /** The logs do not show that state. */
   | "unknownState"
   /** The real outage was longer than the worst case from that state, so there were further faults. */

@@ -21,7 +21,7 @@ import { resolveVariant } from "#checker/plan/options/setup.ts";
 import { defaultElectionMs, defaultTickMs } from "#traces/logs/history/timers.ts";
 
 /** What an operator can change. */
-export interface ServerSettings {
+interface ServerSettings {
   /** A variant without the suffixes of the next two settings, such as "etcd-3.1.12". */
   readonly release: string;
   readonly preVote: boolean;
@@ -139,7 +139,10 @@ function canEndTickAdvance({ mayBeDisrupted, settings, scenario, version }: Situ
   return isFlagKnown && !restarted.some(hasOwnRule);
 }
 
-/** The first patch releases with --initial-election-tick-advance. From 3.4 on, all have it. Source: etcd's changelogs. */
+/**
+ * The first patch releases with --initial-election-tick-advance. From 3.4 on, all have it.
+ * Source: etcd's changelogs.
+ */
 const firstPatchWithFlag: Partial<Record<string, number>> = { "3.1": 14, "3.2": 19, "3.3": 4 };
 
 /** A release without the flag is upgraded to the last patch of its minor version. */
