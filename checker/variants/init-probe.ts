@@ -95,6 +95,10 @@ function needsInit(
   const followers = reset.filter(({ id }) => id !== leader.id);
   if (followers.some((node) => !canBeginWithItsTimeout(node, start, rules))) return true;
 
+  // The two clusters are equal then. To go on would only run code that may hang, before a search has
+  // had the chance to find a counterexample without it.
+  if (healthy.every(({ own = {} }) => Object.keys(own).length === 0)) return false;
+
   const experiments: Experiment[] = [
     { moves: waitForTimeouts(1, rules) },
     { moves: [{ member: leader.id, input: { kind: "propose" } }] },
