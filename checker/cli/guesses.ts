@@ -1,8 +1,11 @@
-/** Answers a command or an option that does not exist with the one that does what it suggests. */
+/**
+ * Answers a command or an option that does not exist with the one that does what the user meant:
+ *
+ *     $ quorate compare etcd-3.4 etcd-3.5
+ *     unknown command "compare". To compare variants, name them all: "quorate check etcd-3.4 etcd-3.5".
+ */
 
-import type { EventEmitter } from "node:events";
-
-import { Option, type Command } from "commander";
+import type { Command } from "commander";
 
 import { formatList } from "#traces/util/format.ts";
 import { findSynonyms, suggestSimilarNames } from "#traces/util/suggest.ts";
@@ -12,6 +15,7 @@ import { findBuiltInVariant } from "#checker/plan/options/variant-files.ts";
 import { isJsonFile } from "#checker/plan/options/user-files.ts";
 import { isModulePath } from "#checker/variants/compile.ts";
 
+/** The first entry whose pattern matches applies. */
 type Advice = readonly (readonly [guess: RegExp, advice: string])[];
 
 const commandAdvice: Advice = [
@@ -88,6 +92,7 @@ const askAbout = (names: readonly string[]) =>
 const listFlags = ({ options }: Command): string[] =>
   options.flatMap(({ flags, hidden }) => (hidden ? [] : (flags.match(/--[\w-]+/g) ?? [])));
 
+/** Answers a flag such as `--disable-check-quorum` with the suffix for that setting. */
 function suggestSuffix(command: Command, flag: string): string | undefined {
   const toSetting = (name: string) =>
     name.toLowerCase().replaceAll(/^\W+(no|disable|enable)|\W/g, "");
@@ -100,45 +105,38 @@ function suggestSuffix(command: Command, flag: string): string | undefined {
   return `A suffix of the variant changes that setting, as in ${given ?? "etcd-3.6"}${found}.`;
 }
 
+/** Returns the advice for an unknown option. The most specific advice comes first. */
 function suggestOption(command: Command, given: string): string | undefined {
   const [flag = "", value = ""] = given.split("=");
   const flags = listFlags(command);
   const synonyms = findSynonyms(flag, flags);
+
+  // Commander takes "--switch=value" for an unknown option.
   if (synonyms.includes("--pre-vote") && value !== "")
     return `Use --pre-vote or --no-pre-vote, without a value. ${memberOverridesAdvice}`;
   if (flags.includes(flag)) return `${flag} takes no value.`;
-  const owners = command.parent!.commands.filter((other) => listFlags(other).includes(flag));
-  const ownerNames = formatList(owners.map((other) => `"quorate ${other.name()}"`));
+
+  // `incident` has options with similar names, but they state what the cluster had, and ask no what-if.
   if (command.name() === "incident" && isSetting.test(flag)) return whatIfAdvice;
-  const advice =
+
+  return (
     askAbout(synonyms) ??
     findAdvice(optionAdvice[command.name()] ?? [], flag) ??
-    suggestSuffix(command, flag);
-  if (advice !== undefined) return advice;
-  if (owners.length > 0) return `It is an option of ${ownerNames}.`;
-  const names = flags.map((each) => each.slice(2));
-  return askAbout(suggestSimilarNames(flag.slice(2), names).map((name) => `--${name}`));
+    suggestSuffix(command, flag) ??
+    suggestOtherCommand(command, flag) ??
+    suggestSpelling(flag, flags)
+  );
 }
 
-/** Lets a flag such as `--no-check-quorum` add that suffix to each variant that a command is given. */
-export function acceptSuffixFlags(command: Command): void {
-  if (!["check", "play"].includes(command.name())) return;
-  let suffixes = "";
-  for (const suffix of variantSuffixes.keys()) {
-    const option = new Option(suffix.replace("+", "--")).hideHelp();
-    option.negate = false;
-    // Without Commander's own listener, the flag sets no option of the model.
-    (command.addOption(option) as unknown as EventEmitter).removeAllListeners(
-      `option:${option.name()}`,
-    );
-    command.on(`option:${option.name()}`, () => (suffixes += suffix));
-  }
-  command.hook("preAction", ({ processedArgs }) => {
-    const given = processedArgs[0] as string | string[];
-    processedArgs[0] = Array.isArray(given)
-      ? given.map((name) => name + suffixes)
-      : given + suffixes;
-  });
+function suggestOtherCommand(command: Command, flag: string): string | undefined {
+  const owners = command.parent!.commands.filter((other) => listFlags(other).includes(flag));
+  if (owners.length === 0) return undefined;
+  return `It is an option of ${formatList(owners.map((other) => `"quorate ${other.name()}"`))}.`;
+}
+
+function suggestSpelling(flag: string, flags: readonly string[]): string | undefined {
+  const names = flags.map((each) => each.slice(2));
+  return askAbout(suggestSimilarNames(flag.slice(2), names).map((name) => `--${name}`));
 }
 
 /** Makes an unknown command or option throw a `UsageError` with a suggestion. */

@@ -1,7 +1,7 @@
 /**
  * Words the parts of a model: its rules, network, clocks, bounds and faults. assumptions.ts picks those
  * that apply to a task. A `describe…` function gives the full wording of `--verbose`, and a `summarize…`
- * function the few words of the usual screen.
+ * function the clauses of which the usual screen makes its sentences.
  */
 
 import { compact, partition } from "es-toolkit";
@@ -26,8 +26,11 @@ const withNames = (scenario: Scenario) => nameMembers(scenario, listScenarioMemb
 
 // Members and rules
 
+export const summarizeSize = (members: number | string): string =>
+  `the cluster has ${members} members`;
+
 export const summarizeMembers = (scenario: Scenario): string[] => [
-  `${scenario.members} members`,
+  summarizeSize(scenario.members),
   ...listOverrides(withNames(scenario)),
 ];
 
@@ -47,26 +50,34 @@ export function describeRules({ variant, scenario }: ModelSetup): string {
 
 // Network and clocks
 
-/** Returns items such as ["instant messages", "timeout 5 × 300 ms"]. */
+/** Returns clauses such as "messages are instant" and "the election timeout is 1.5 s (5 ticks)". */
 export function summarizeTiming({ scenario, searchConfig: { network } }: ModelSetup): string[] {
   const { delay, order, skew, timers } = network;
   const hasClocks = timers !== "free";
 
-  const items = [summarizeDelay(delay), hasClocks ? summarizeTimeout(scenario) : "no clocks"];
-  if (order === "any") items.push("any order");
-  if (hasClocks && skew !== 1) items.push(`skew ${skew}`);
+  const items = [
+    summarizeDelay(delay),
+    hasClocks ? summarizeTimeout(scenario) : "a timer may expire at any time",
+  ];
+  if (order === "any") items.push("messages arrive in any order");
+  if (hasClocks && skew !== 1) items.push(summarizeSkew(skew));
   return items;
 }
 
 function summarizeDelay(delay: number | "sync" | "async"): string {
-  if (delay === "sync") return "instant messages";
-  if (delay === "async") return "any message delay";
+  if (delay === "sync") return "messages are instant";
+  if (delay === "async") return "messages may take any time";
   if (delay === 0) return "messages arrive before the receiver's next tick";
   return `messages arrive up to ${formatCountWithNoun(delay, "heartbeat")} late`;
 }
 
+function summarizeSkew(skew: number | "async"): string {
+  if (skew === "async") return "clocks may drift without limit";
+  return `clocks differ by at most ${formatCountWithNoun(skew, "tick")}`;
+}
+
 export const summarizeTimeout = ({ electionTick, tickMs }: Scenario): string =>
-  `timeout ${electionTick} × ${tickMs} ms`;
+  `the election timeout is ${(electionTick * tickMs) / 1000} s (${electionTick} ticks)`;
 
 export function describeNetwork({ searchConfig: { network } }: ModelSetup): string {
   const order = network.order === "fifo" ? "FIFO" : "any order";
@@ -134,6 +145,18 @@ export function listFaults(setup: ModelSetup): string[] {
     ...listFaultLocations(scenario),
     ...listMembershipEvents(setup),
     ...listLateApplication(scenario),
+  ];
+}
+
+/** Returns the items of {@link listFaults} as clauses. */
+export function summarizeFaults(setup: ModelSetup): string[] {
+  const { scenario } = setup;
+  const allow = (events: string) => `there can be ${events}`;
+  return [
+    ...listEventCounts(setup).map(allow),
+    ...listFaultLocations(scenario),
+    ...listMembershipEvents(setup),
+    ...listLateApplication(scenario).map(allow),
   ];
 }
 

@@ -23,9 +23,9 @@ export function formatEstimate(
   return `${format(low, firstPlace, Math.floor)} to ${format(high, firstPlace, Math.ceil)}`;
 }
 
-/** Formats an estimate of milliseconds, such as "3.6 s". */
-export const formatEstimatedTime = (ms: Estimate | null, maxDigits?: number): string =>
-  ms === null ? "unknown" : `${formatEstimate(ms, 1000, maxDigits)} s`;
+/** Formats an estimate of milliseconds, such as "3.6 s". Every screen gives a time two digits at most. */
+export const formatEstimatedTime = (ms: Estimate | null): string =>
+  ms === null ? "unknown" : `${formatEstimate(ms, 1000, 2)} s`;
 
 /**
  * Formats estimates of milliseconds for one column of a table, such as "10 s" and "3 s". All get the

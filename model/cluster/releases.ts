@@ -7,7 +7,21 @@ interface PatchRuleChange {
   /** The number of the first patch release that has these rules. */
   readonly from: number;
   readonly rules: Partial<VersionRules>;
+  /** The reported bug, if its fix is all that these rules change. */
+  readonly fixes?: Omit<BugFix, "fixedIn">;
 }
+
+export interface BugFix {
+  /** The issue that reports the bug, such as "etcd#20418". */
+  readonly report: string;
+  /** The property that the bug violates. */
+  readonly property: string;
+  /** The first release with the fix, such as "3.5.28". */
+  readonly fixedIn: string;
+}
+
+const earlyReadBug = { report: "etcd#7331", property: "LinearizableReads" };
+const retriedReadBug = { report: "etcd#20418", property: "LinearizableReads" };
 
 interface MinorVersion {
   readonly baseVariant: string;
@@ -28,7 +42,7 @@ const releases: Readonly<Record<string, MinorVersion>> = {
     syncsBeforeCommitFrom: Infinity,
     changes: [
       { from: 0, rules: { earlyRead: "answered" } },
-      { from: 2, rules: {} },
+      { from: 2, rules: {}, fixes: earlyReadBug },
       { from: 13, rules: lateTicks },
     ],
   },
@@ -58,7 +72,7 @@ const releases: Readonly<Record<string, MinorVersion>> = {
     changes: [
       { from: 0, rules: { earlyRead: "dropped", repeatedRead: "none" } },
       { from: 20, rules: { repeatedRead: "sameId" } },
-      { from: 42, rules: {} },
+      { from: 42, rules: {}, fixes: retriedReadBug },
     ],
   },
   "3.5": {
@@ -66,7 +80,7 @@ const releases: Readonly<Record<string, MinorVersion>> = {
     syncsBeforeCommitFrom: 5,
     changes: [
       { from: 0, rules: { repeatedRead: "sameId" } },
-      { from: 28, rules: {} },
+      { from: 28, rules: {}, fixes: retriedReadBug },
     ],
   },
   "3.6": {
@@ -74,7 +88,7 @@ const releases: Readonly<Record<string, MinorVersion>> = {
     syncsBeforeCommitFrom: 0,
     changes: [
       { from: 0, rules: { repeatedRead: "sameId" } },
-      { from: 9, rules: {} },
+      { from: 9, rules: {}, fixes: retriedReadBug },
     ],
   },
   "3.7": { baseVariant: "etcd-3.7", syncsBeforeCommitFrom: 0, changes: [] },
@@ -93,6 +107,12 @@ export const latestKnownPatchVersions: Readonly<Record<string, number>> = {
   "3.6": 14,
   "3.7": 4,
 };
+
+/** Returns the fix that the next change to a release's rules brings, or null if it is not a bug's fix. */
+export function findNextBugFix(minor: string, patch: number): BugFix | null {
+  const next = releases[minor]?.changes.find(({ from }) => from > patch);
+  return next?.fixes ? { ...next.fixes, fixedIn: `${minor}.${next.from}` } : null;
+}
 
 /** Returns the order in which a built-in variant's release writes and sends. */
 export function selectParallelFsync(variant: RaftVariant): Pick<VersionRules, "fsync"> {

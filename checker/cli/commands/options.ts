@@ -73,11 +73,11 @@ export function addCheckOptions(command: Command): Command {
   return command;
 }
 
-const timeParsers: Readonly<Record<string, (text: string) => number | string>> = {
-  heartbeatInterval: parseWholeMilliseconds,
-  electionTimeout: parseWholeMilliseconds,
-  latency: (text) => (/^0(\.0+)?(m?s)?$/.test(text) ? 0 : (parseDurationMs(text, "ms") ?? text)),
-};
+/** Unlike other times, a latency may be 0. Any malformed text is left for the schema to reject. */
+function parseLatency(text: string): number | string {
+  const isZero = /^0(\.0+)?(m?s)?$/.test(text);
+  return isZero ? 0 : (parseDurationMs(text, "ms") ?? text);
+}
 
 /** Returns a parser for an option of which each value makes a row. It leaves a range such as 3..5 as it is. */
 export const collectRowValues =
@@ -88,35 +88,53 @@ export const collectRowValues =
     return [...previous, ...items.map((item) => (rangePattern.test(item) ? item : parse(item)))];
   };
 
-/** The form of a flag's argument follows from the schema of its option, unless it is a time. */
+/** Adds the flag of an option. The cases here are those whose form does not follow from a schema. */
 function addFlags(command: Command, name: string, help: string): Command {
-  const [flag, negation] = [`--${toFlagName(name)}`, `--no-${toFlagName(name)}`];
-  if (name in timeParsers)
-    return command.option(`${flag} <time>`, help, collectRowValues(timeParsers[name]!));
-  if (name === "maxSeconds") return command.option(`${flag} <time>`, help, parseDurationSeconds);
-  if (name === "maxStates") return command.option(`${flag} <n>`, help, createIntegerParser(1));
-  if (name === "preVote")
-    return command.option(flag, `enable ${help}`).option(negation, `disable ${help}`);
-  // Commander would set the option to true, which is indistinguishable from a given value.
-  if (name === "fairTimeouts")
-    return command.option(negation, help).setOptionValue(name, undefined);
+  const flag = `--${toFlagName(name)}`;
+  const negation = `--no-${toFlagName(name)}`;
+
+  switch (name) {
+    case "heartbeatInterval":
+    case "electionTimeout":
+      return command.option(`${flag} <time>`, help, collectRowValues(parseWholeMilliseconds));
+    case "latency":
+      return command.option(`${flag} <time>`, help, collectRowValues(parseLatency));
+    case "maxSeconds":
+      return command.option(`${flag} <time>`, help, parseDurationSeconds);
+    case "maxStates":
+      return command.option(`${flag} <n>`, help, createIntegerParser(1));
+    case "members":
+      return command.option(`--nodes, ${flag} <n>`, help, collectRowValues(parseCountOrWord));
+    case "scenario":
+      return command.option(`${flag} <name>`, help, collectRowValues(String));
+    case "preVote":
+      return command.option(flag, `enable ${help}`).option(negation, `disable ${help}`);
+    case "fairTimeouts":
+      // Commander would set the option to true, which is indistinguishable from a given value.
+      return command.option(negation, help).setOptionValue(name, undefined);
+    default:
+      return addFlagBySchema(command, name, help);
+  }
+}
+
+function addFlagBySchema(command: Command, name: string, help: string): Command {
+  const flag = `--${toFlagName(name)}`;
   const schema = modelOptionSchemas[name as keyof typeof modelOptionSchemas];
+
   if (Type.IsBoolean(schema)) return command.option(flag, help);
-  if (name === "scenario" || "enum" in schema)
-    return command.option(`${flag} <name>`, help, collectRowValues(String));
+  if ("enum" in schema) return command.option(`${flag} <name>`, help, collectRowValues(String));
   if (Type.IsArray(schema)) {
     const option = new Option(`${flag} <list>`, help).argParser(collectRepeatedOption);
     // Commander would take --no-reduction for the negation of a switch.
     option.negate = false;
     return command.addOption(option);
   }
-  const parseCount = (text: string) => (/^\d+$/.test(text) ? Number(text) : text);
-  return command.option(
-    `${name === "members" ? "--nodes, " : ""}${flag} <n>`,
-    help,
-    collectRowValues(parseCount),
-  );
+  return command.option(`${flag} <n>`, help, collectRowValues(parseCountOrWord));
 }
+
+/** Some counts may also be a word, as in `--delay async`. The schema decides which. */
+const parseCountOrWord = (text: string): number | string =>
+  /^\d+$/.test(text) ? Number(text) : text;
 
 /** Adds the options that supply what logs may not state. */
 export const addLogOptions = (command: Command): Command =>

@@ -4,12 +4,12 @@
  *     In the scenario rejoin, beside its base:
  *
  *                 Eventually    Election   RecoveryTime
- *                 StableLeader  Rounds     mean / 99 %
+ *                 StableLeader  Rounds     mean / 99%
  *       retake    holds         at most 3  0.19 s / 0.34 s
  *       etcd-3.4  violated      unbounded  3.5 s / 8.1 s
  */
 
-import { joinParagraphs } from "#checker/cli/output/check-report.ts";
+import { joinParagraphs } from "#checker/cli/output/layout.ts";
 import { formatComparison } from "#checker/cli/output/comparison.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { Plan } from "#checker/plan/planned-task.ts";

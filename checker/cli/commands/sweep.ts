@@ -33,13 +33,9 @@ import { listTimeoutNotes } from "#checker/plan/options/timers.ts";
 import { exitCodes } from "#checker/plan/verdict.ts";
 import { isOptional } from "#checker/plan/status.ts";
 import { isOnlyEstimated, summarizeCheck } from "#checker/plan/summary.ts";
-import { formatVerdict, joinParagraphs } from "#checker/cli/output/check-report.ts";
-import {
-  formatComparison,
-  tabulateComparison,
-  type ComparedCheck,
-  type ComparisonCell,
-} from "#checker/cli/output/comparison.ts";
+import { formatVerdict, joinParagraphs } from "#checker/cli/output/layout.ts";
+import { tabulateComparison, type ComparisonCell } from "#checker/cli/output/comparison-table.ts";
+import { formatComparison, type ComparedCheck } from "#checker/cli/output/comparison.ts";
 import { describeSkipped } from "#checker/cli/output/headline.ts";
 import { describeResult, listQualifications } from "#checker/cli/output/result-text.ts";
 import { labelSeparator, type CheckReport } from "#checker/reports/check.ts";
@@ -137,8 +133,9 @@ async function runSweepCommand(
   if (options.out !== undefined) {
     const { saveComparisonPage } = await import("#checker/cli/output/comparison-page.tsx");
     const [answer] = formatSweep(report, labels);
-    const name = await saveComparisonPage(options.out, answer!, listChecks(report.cells, labels));
-    if (options.format === "text") out(`Page    ${join(options.out, name)}`);
+    const title = answer!.map((line) => line.trim().replace("  ", ": ")).join(" ");
+    const name = await saveComparisonPage(options.out, title, listChecks(report.cells, labels));
+    if (options.format === "text") out(`Report   ${join(options.out, name)}`);
   }
   if (hasUsageError) return 2;
   return exitCodes[decideSweep(report)];

@@ -14,11 +14,11 @@ import { wrapText } from "#traces/util/format.ts";
 /** Summarizes an estimate for a table: by the chance of its duration, if it has one. */
 export const summarizeRecoveryTime = ({ atLeast: [tail], meanMs }: RecoveryTimeEstimate): string =>
   tail === undefined
-    ? `mean ${formatEstimatedTime(meanMs, 2)}`
+    ? `mean ${formatEstimatedTime(meanMs)}`
     : `${formatPercentage(tail.chance)} take ${tail.ms / 1000} s or more`;
 
 export const describeTail = ({ p99Ms }: RecoveryTimeEstimate): string =>
-  `99 % within ${formatEstimatedTime(p99Ms, 2)}`;
+  `99% within ${formatEstimatedTime(p99Ms)}`;
 
 /** Formats the one distribution that all `RecoveryTime` results of a variant share. */
 export function formatRecoveryTimes(
@@ -26,7 +26,8 @@ export function formatRecoveryTimes(
   results: readonly PropertyResult[],
   hasHistogram: boolean,
 ): string[] {
-  const all = results.flatMap((result) => (result.variant === variant && result.recovery) || []);
+  const ofVariant = results.filter((result) => result.variant === variant);
+  const all = ofVariant.flatMap(({ recovery }) => recovery ?? []);
   const [estimate] = all;
   if (estimate === undefined || estimate.distribution.length === 0) return [];
   const { meanMs, medianMs, p90Ms, p99Ms, campaigns, stepDowns } = estimate;
@@ -35,8 +36,9 @@ export function formatRecoveryTimes(
   );
   const sentences = [
     `Estimated time until ${variant} has a stable leader: mean ${mean}`,
-    `50 % recover within ${median}, 90 % within ${p90}, and 99 % within ${p99}`,
+    `50% recover within ${median}, 90% within ${p90}, and 99% within ${p99}`,
   ];
+  // These means are null if some runs did not recover.
   if (campaigns !== null && stepDowns !== null) {
     const [rounds, depositions] = [campaigns, stepDowns].map((count) => formatEstimate(count));
     sentences.push(`On average, ${rounds} election rounds and ${depositions} step-downs`);

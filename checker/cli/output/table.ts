@@ -42,17 +42,17 @@ export function formatTerminalTable(table: TextTable): string[] {
   ];
 }
 
-/** Splits a table into as many as 80 columns require. Each repeats the first `keys` columns. */
-export function formatSplitTable(table: TextTable, keys: number): string[] {
+/** Splits a table into parts that fit a screen of 80 characters. Each repeats the first `keyCount` columns. */
+export function formatSplitTable(table: TextTable, keyCount: number): string[] {
   const widths = measureColumns(table);
   const measure = (count: number) => sum(widths.slice(0, count)) + (count - 1) * columnGap.length;
-  const end = widths.findIndex((_, i) => i > keys && measure(i + 1) > 80);
+  const end = widths.findIndex((_, i) => i > keyCount && measure(i + 1) > 80);
   if (end === -1) return formatTerminalTable(table);
   const omitColumns = (from: number, to: number): TextTable => ({
     head: table.head.toSpliced(from, to - from),
     rows: table.rows.map((row) => row.toSpliced(from, to - from)),
   });
-  const rest = formatSplitTable(omitColumns(keys, end), keys);
+  const rest = formatSplitTable(omitColumns(keyCount, end), keyCount);
   return [...formatTerminalTable(omitColumns(end, widths.length)), "", ...rest];
 }
 

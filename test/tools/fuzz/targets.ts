@@ -10,7 +10,8 @@ import fc from "fast-check";
 
 import { runIncidentCommand } from "#checker/cli/commands/incident.ts";
 import { traceExporters, verifyAndExportTrace } from "#checker/library/export-trace.ts";
-import { runReplayCommand, readTraceFile } from "#checker/cli/commands/replay.ts";
+import { runReplayCommand } from "#checker/cli/commands/replay.ts";
+import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
 import { runValidateLogsCommand } from "#checker/cli/commands/validate.ts";
 import { escapeControlCharacters } from "#checker/cli/output/terminal.ts";
 import { readScenarioFile } from "#checker/plan/options/scenario-files.ts";

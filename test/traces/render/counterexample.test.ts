@@ -3,7 +3,8 @@ import { readFileSync } from "node:fs";
 import { omit } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { readTraceFile, runReplayCommand } from "#checker/cli/commands/replay.ts";
+import { runReplayCommand } from "#checker/cli/commands/replay.ts";
+import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { formatCounterexample, withEvents } from "#traces/render/counterexample.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";

@@ -1,0 +1,87 @@
+/**
+ * Reads the traces that `replay` and `export` are given.
+ *
+ * A trace names the module and the property file with which it was recorded, but we never load code
+ * because a trace says so. The user must name those files again, with `--variant` and `--property`.
+ */
+
+import { existsSync, readdirSync } from "node:fs";
+import { join } from "node:path";
+
+import { resolveVariant } from "#checker/plan/options/setup.ts";
+import { loadUserProperties } from "#checker/plan/options/property-files.ts";
+import { readTextFile } from "#checker/plan/options/user-files.ts";
+import { findBuiltInVariant } from "#checker/plan/options/variant-files.ts";
+import { assertTraceUsesVariantModule } from "#checker/replay/verify.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { parseTraceDocument } from "#traces/format/read.ts";
+import { tryStat } from "#traces/util/files.ts";
+import { UsageError, unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
+
+export const variantHelp = "the variant module with which the trace was recorded";
+
+/** The user's code that a trace needs. */
+export interface TraceOptions {
+  /** The file that defines the trace's property, if it is a user-defined property. */
+  readonly property?: string | undefined;
+  /** The variant module with which the trace was recorded. */
+  readonly variant?: string | undefined;
+}
+
+/** Returns a file's own path, or those of the traces in a folder and its subfolders. */
+export function listTraceFiles(path: string): string[] {
+  if (!tryStat(path)?.isDirectory()) return [path];
+
+  const names = readdirSync(path, { recursive: true, encoding: "utf8" });
+  const traces = names.filter((name) => name.endsWith(".trace.json")).sort();
+  if (traces.length > 0) return traces.map((name) => join(path, name));
+  throw new UsageError(`${path}: no trace in this folder; expected files named *.trace.json.`);
+}
+
+/** Among several traces, `--property` and `--variant` apply only to those that need these files. */
+export function selectTraceOptions(
+  path: string,
+  { property, variant }: TraceOptions,
+  traceCount: number,
+): TraceOptions {
+  if (traceCount === 1) return { property, variant };
+
+  const { claim, rules } = readTraceFile(path);
+  const usesModule = variant !== undefined && resolveVariant(variant).rules.module === rules.module;
+  return {
+    property: claim.propertyFile === undefined ? undefined : property,
+    variant: usesModule ? variant : undefined,
+  };
+}
+
+/**
+ * Reads a trace, and loads its variant module if the user has named one.
+ *
+ * @throws UsageError if the file is not a trace, or was recorded with another module.
+ */
+export function readTraceFile(path: string, variant?: string): Trace {
+  if (findBuiltInVariant(path) !== null && !existsSync(path))
+    throw new UsageError(
+      `${path} is a variant; expected a trace file. To write one, run "quorate check ${path} --out trace.json".`,
+    );
+
+  const text = readTextFile(path);
+  if (/^[^\s{]/.test(text) && /\bbecame (follower|candidate|leader) at term\b/.test(text))
+    throw new UsageError(`${path}: expected a trace, got a log of etcd. Use "quorate incident".`);
+
+  const trace = unwrapOrThrowUsageError(parseTraceDocument(text), path);
+  if (variant !== undefined) assertTraceUsesVariantModule(trace, resolveVariant(variant));
+  return trace;
+}
+
+/** Loads the property that a trace claims to violate from a user's file. */
+export function loadClaimedProperty({ claim: { property: name } }: Trace, file: string) {
+  const properties = loadUserProperties(file);
+  const found = properties.find((property) => property.name === name);
+  if (found !== undefined) return found;
+
+  const names = properties.map((property) => property.name).join(", ");
+  throw new UsageError(
+    `--property ${file}: this file exports ${names}. Pass the file that defines ${name}.`,
+  );
+}

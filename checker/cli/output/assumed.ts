@@ -1,0 +1,116 @@
+/**
+ * Words the section "Assumed": the bounds of the searches, proofs and simulations that a screen cites.
+ *
+ * Each task brings its bounds as clauses (see plan/assumptions.ts). Most are shared, so we state each
+ * one for the widest group of tasks that all have it:
+ *
+ *     The election timeout is 1.5 s.                                 (all tasks)
+ *     In the search, messages are instant.                           (all tasks of one method)
+ *     For etcd-3.4 with members=5, the cluster has 5 members.        (all tasks of one row)
+ *     In the search for Safety of etcd-3.4, no client writes.        (the rest)
+ */
+
+import { difference, intersection } from "es-toolkit";
+
+import type { TaskSummary } from "#checker/reports/check.ts";
+import { groupToMap } from "#traces/util/group.ts";
+import { toSentence } from "./layout.ts";
+import { attributeRemarks, nameCells } from "./rows.ts";
+import type { Citation } from "./topic-text.ts";
+
+/** A citation, with those of its bounds that no sentence has stated yet. */
+interface Unstated {
+  readonly row: string;
+  readonly column: string;
+  /** Names the task, as in "the simulation". */
+  readonly method: string;
+  readonly bounds: readonly string[];
+}
+
+/** A sweep can have hundreds of rows. Beyond this many sentences about rows, we point to the JSON. */
+const maxSentencesAboutRows = 6;
+
+/** Returns the paragraphs of the section. `allRows` has one label unless the screen is a comparison. */
+export function describeAssumed(
+  citations: readonly Citation[],
+  allRows: readonly string[],
+): string[] {
+  const isComparison = allRows.length > 1;
+  const all = citations.map(({ column, result: { variant, task } }) => ({
+    row: variant,
+    column,
+    method: nameMethod(task, isComparison),
+    bounds: task.assumptions.brief,
+  }));
+
+  const ofAll = takeSharedBounds(all, () => "all");
+  const ofMethods = takeSharedBounds(ofAll.rest, ({ method }) => method);
+  const ofRows = takeSharedBounds(ofMethods.rest, ({ row }) => row);
+
+  const general = [
+    ...ofAll.shared.map(({ bounds }) => bounds.map(toSentence).join(" ")),
+    ...ofMethods.shared.map(({ key, bounds }) => stateBounds(key, bounds)),
+  ];
+  const remarks = ofRows.shared.map(({ key, bounds }) => ({ row: key, text: joinClauses(bounds) }));
+  const particular = [...attributeRemarks(remarks, allRows), ...stateRest(ofRows.rest, allRows)];
+
+  if (isComparison && particular.length > maxSentencesAboutRows)
+    return [...general, "Each row has further bounds, which --json lists."];
+  return [...general, ...particular];
+}
+
+function nameMethod({ kind, label }: TaskSummary, isComparison: boolean): string {
+  switch (kind) {
+    case "scenario":
+      // In a comparison, each row may have a scenario of its own. "Checked" names them.
+      return isComparison ? "the search" : `the search of ${label}`;
+    case "everydayFault":
+      return "the search of an everyday fault";
+    case "anyNetwork":
+      return "the proof of safety";
+    case "anyState":
+      return "the proof of a stable leader";
+    case "latency":
+      return "the simulation";
+    case "sample":
+      return "the random search";
+    case "starts":
+      return "the search from generated starts";
+    case "trace":
+      return "the replay";
+  }
+}
+
+/** Groups citations by a key, and separates the bounds that a whole group has from the rest. */
+function takeSharedBounds(citations: readonly Unstated[], getKey: (each: Unstated) => string) {
+  const shared: { key: string; bounds: readonly string[] }[] = [];
+  const rest: Unstated[] = [];
+
+  for (const [key, group] of groupToMap(citations, getKey)) {
+    const bounds = group.map((each) => each.bounds).reduce((a, b) => intersection(a, b));
+    if (bounds.length > 0) shared.push({ key, bounds });
+    rest.push(...group.map((each) => ({ ...each, bounds: difference(each.bounds, bounds) })));
+  }
+  return { shared, rest };
+}
+
+/** States the bounds that apply only to some cells. */
+function stateRest(citations: readonly Unstated[], allRows: readonly string[]): string[] {
+  const bounded = citations.filter(({ bounds }) => bounds.length > 0);
+  const groups = groupToMap(bounded, ({ method, bounds }) => JSON.stringify([method, bounds]));
+
+  return [...groups.values()].flatMap((alike) => {
+    const { method, bounds } = alike[0]!;
+    return nameCells(alike, allRows).map((cells) => stateBounds(`${method} for ${cells}`, bounds));
+  });
+}
+
+const stateBounds = (method: string, bounds: readonly string[]): string =>
+  `In ${method}, ${joinClauses(bounds)}.`;
+
+/** Joins clauses as "a, b, and c". Semicolons separate them if one has a comma of its own. */
+function joinClauses(clauses: readonly string[]): string {
+  const separator = clauses.some((clause) => clause.includes(", ")) ? "; " : ", ";
+  const isLast = (i: number) => i > 0 && i === clauses.length - 1;
+  return clauses.map((clause, i) => (isLast(i) ? `and ${clause}` : clause)).join(separator);
+}

@@ -1,0 +1,70 @@
+/** Tests that the sentences under "Checked" and "Assumed" claim no more than the results show. */
+
+import { expect, test } from "vitest";
+
+import { describeAssumed } from "#checker/cli/output/assumed.ts";
+import { describeChecked } from "#checker/cli/output/checked.ts";
+import type { Citation } from "#checker/cli/output/topic-text.ts";
+import { resolvePlan } from "#checker/plan/plan.ts";
+import { resolveProperties } from "#checker/plan/options/property-files.ts";
+import { findKnownBug } from "#checker/replay/fixed-release.ts";
+import { check } from "#test/support/api.ts";
+
+function cite(row: string, column: string, task: object = {}, result: object = {}): Citation {
+  const fields = { variant: row, verdict: "holds", basis: { kind: "exhaustive" }, ...result };
+  const full = { ...fields, task: { kind: "scenario", label: "rejoin", ...task } };
+  return { column, result: full as Citation["result"] };
+}
+
+const covered =
+  "the results cover every interleaving of the scenario rejoin, by exhaustive search.";
+
+test("a search that has not finished, or is of another scenario, is not said to be covered", () => {
+  const citations = [
+    cite("a", "Safety"),
+    cite("a", "Reads", { label: "reads" }, { verdict: "violated", basis: { isPartial: true } }),
+    cite("b", "Safety", {}, { verdict: "unknown" }),
+  ];
+  expect(describeChecked(citations, ["a", "b"])).toStrictEqual([
+    `For Safety of a, ${covered}`,
+    "For Reads of a, a counterexample was found in the scenario reads.",
+    "For b, the search of the scenario rejoin did not decide.",
+  ]);
+});
+
+test("each bound is stated for the tasks that have it, and for no other", () => {
+  const bounded = (kind: string, ...brief: string[]) => ({ kind, assumptions: { brief } });
+  const citations = [
+    cite("a", "Safety", bounded("scenario", "all hold", "it is instant", "there are 3")),
+    cite("a", "Time", bounded("latency", "all hold", "there are 3")),
+    cite("b", "Safety", bounded("scenario", "all hold", "it is instant", "nobody writes")),
+    cite("b", "Rounds", bounded("scenario", "all hold", "it is instant")),
+    cite("b", "Time", bounded("latency", "all hold")),
+  ];
+  expect(describeAssumed(citations, ["a", "b"])).toStrictEqual([
+    "All hold.",
+    "In the search, it is instant.",
+    "For a, there are 3.",
+    "In the search for Safety of b, nobody writes.",
+  ]);
+});
+
+test("the proof of safety notes the bug of transfers, in a release that has it", () => {
+  const listNotes = (variant: string) =>
+    resolvePlan(variant, {}, resolveProperties(["safety"]))
+      .filter(({ scope }) => scope.kind === "anyNetwork")
+      .flatMap(({ notes = [] }) => notes);
+  expect(listNotes("etcd-3.2").join()).toMatch(/etcd#12134\), with or without PreVote/);
+  expect(listNotes("etcd-3.6")).toStrictEqual([]);
+});
+
+test("a stale read is a known bug only if the release with that fix does not have it", async () => {
+  const findStaleRead = async (variant: string) => {
+    const config = { variant, scenario: "reads", reads: 1, readRetries: 0 };
+    const { traces } = await check(config, { properties: ["LinearizableReads"] });
+    return traces["LinearizableReads"]!;
+  };
+  const trace = await findStaleRead("etcd-3.1.1");
+  expect(findKnownBug(trace)).toMatchObject({ report: "etcd#7331", fixedIn: "3.1.2" });
+  expect(findKnownBug({ ...trace, variant: "etcd-3.1.4" })).toBeNull();
+});
