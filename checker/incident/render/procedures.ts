@@ -66,6 +66,11 @@ const saveSnapshot = `${etcdctl} snapshot save "$SNAPSHOT"`;
 // The data directory may be a mount point, so the commands handle only its subdirectory "member".
 const copyData = 'cp -a "$DATA_DIR/member" "$COPY"';
 
+// An operator may have tried this option already. It acts at every start, even on restored data: the
+// member drops all its peers, and they exit when it tells them that they were removed.
+const dropForceOption =
+  "First take --force-new-cluster (or ETCD_FORCE_NEW_CLUSTER) out of the options, if it is there: it would split the cluster.";
+
 const verifyOneCluster = {
   text:
     "Ask every running member. Each must print the key, and the same list of members. " +
@@ -100,6 +105,7 @@ const startMember: ProcedureDefinition = {
     },
     {
       text:
+        `${dropForceOption} ` +
         "Start the member with its usual options and its own data directory, or repair its connection. " +
         `If its data turns out to be damaged, follow "${titles.replaceMember}".`,
       commands: [],
@@ -147,6 +153,7 @@ const replaceMember: ProcedureDefinition = {
     },
     {
       text:
+        `${dropForceOption} ` +
         "Start the member with the values of --initial-cluster and --initial-cluster-state that the last command printed, " +
         "in place of its old ones. With the old values it could found a new cluster.",
       commands: [],
@@ -204,7 +211,7 @@ const recoverWithoutQuorum: ProcedureDefinition = {
       commands: ['mv "$DATA_DIR/member" "$COPY.old"', 'mv "$COPY.restored/member" "$DATA_DIR/"'],
     },
     {
-      text: "Start those members with their usual options. Never start a member with its old data again.",
+      text: `${dropForceOption} Start those members with their usual options. Never start a member with its old data again.`,
       commands: [],
     },
     verifyOneCluster,

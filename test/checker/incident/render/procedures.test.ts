@@ -51,6 +51,14 @@ test("a procedure comes with those to which its checks lead", () => {
   expect(listProcedures(["freeQuota"])).toHaveLength(1);
 });
 
+test("no step starts a member with --force-new-cluster left in its options", () => {
+  const starts = procedures
+    .flatMap(({ steps }) => steps)
+    .filter(({ text }) => /Start (the member|those members) with/.test(text));
+  expect(starts).toHaveLength(3);
+  for (const { text } of starts) expect(text).toMatch(/^First take --force-new-cluster .* out/);
+});
+
 test("the report prints every step, and the screen no command", async (context) => {
   const directory = createTempDirectory(context);
   const { logs } = readArchive("lost-data").find(({ name }) => name === "two-empty-current")!;
