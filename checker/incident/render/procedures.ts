@@ -71,6 +71,11 @@ const copyData = 'cp -a "$DATA_DIR/member" "$COPY"';
 const dropForceOption =
   "First take --force-new-cluster (or ETCD_FORCE_NEW_CLUSTER) out of the options, if it is there: it would split the cluster.";
 
+// Such a member is a majority of its own list, and it has the key unless it was far behind. By that test
+// alone, an operator would keep it and replace the members that have the latest writes.
+const ifVoterIsMissing =
+  "If a list lacks a voter that you did not remove, as after --force-new-cluster, that member may lack writes";
+
 const verifyOneCluster = {
   text:
     "Ask every running member. Each must print the key, and the same list of members. " +
@@ -93,7 +98,7 @@ const startMember: ProcedureDefinition = {
     {
       text:
         "Ask each of the other running members. Without a quorum, one or both commands may time out, and you can still go on. " +
-        `If one answers without the key, it has lost data and could overwrite this member's: follow "${titles.recoverWithoutQuorum}" instead. ` +
+        `If one answers without the key, it may have lost data and could overwrite this member's: follow "${titles.recoverWithoutQuorum}" instead. ` +
         `If one no longer lists this member, follow "${titles.replaceMember}" instead.`,
       commands: [`${readKey} --consistency=s`, listMembers],
     },
@@ -126,7 +131,8 @@ const replaceMember: ProcedureDefinition = {
     {
       text:
         "Ask each of the members that you want to keep. Go on only if those that print the key are a majority of the voters that they list. " +
-        `Otherwise follow "${titles.recoverWithoutQuorum}" instead.`,
+        `Otherwise follow "${titles.recoverWithoutQuorum}" instead. ` +
+        `${ifVoterIsMissing}: follow that procedure then too.`,
       commands: [readKey, listMembers],
     },
     {
@@ -179,8 +185,9 @@ const recoverWithoutQuorum: ProcedureDefinition = {
     {
       text:
         "Ask each running member, because a restore is the last resort. " +
+        `${ifVoterIsMissing}: skip the rest of this step. ` +
         `If those that print the key are a majority of the voters that they list, follow "${titles.replaceMember}" for the others instead. ` +
-        `If none answers without the key, and a majority still has its data, follow "${titles.startMember}" instead.`,
+        `If none answers without the key, and a majority still has its data, follow "${titles.startMember}" instead, unless its check has led you here.`,
       commands: [readKey, listMembers],
     },
     {

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 
 import { listProcedures, procedurePreface } from "#checker/incident/render/procedures.ts";
-import type { Procedure } from "#checker/reports/incident.ts";
+import type { Procedure, ProcedureId } from "#checker/reports/incident.ts";
 import { runIncident } from "#test/checker/cli/incident-logs.support.ts";
 import { readArchive } from "#test/checker/incident/diagnosis/samples.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
@@ -23,6 +23,9 @@ const procedures = listProcedures([
 ]);
 
 const listCommands = ({ steps }: Procedure) => steps.flatMap(({ commands }) => commands);
+
+const textOfStep = (id: ProcedureId, number: number) =>
+  listProcedures([id])[0]!.steps[number - 1]!.text;
 
 test.for(procedures)("$title checks and copies before it changes anything", (procedure) => {
   const commands = listCommands(procedure);
@@ -57,6 +60,16 @@ test("no step starts a member with --force-new-cluster left in its options", () 
     .filter(({ text }) => /Start (the member|those members) with/.test(text));
   expect(starts).toHaveLength(3);
   for (const { text } of starts) expect(text).toMatch(/^First take --force-new-cluster .* out/);
+});
+
+test("a member that was forced into a cluster of its own does not pass as a majority", () => {
+  expect(textOfStep("replaceMember", 1)).toMatch(/lacks a voter.*follow that procedure/);
+  expect(textOfStep("recoverWithoutQuorum", 1)).toMatch(/lacks a voter.*skip the rest.*majority/);
+});
+
+test("a recovery does not send the reader back to the check that called for it", () => {
+  expect(textOfStep("startMember", 2)).toContain("Recover without a quorum");
+  expect(textOfStep("recoverWithoutQuorum", 1)).toMatch(/that is down.*unless its check has led/);
 });
 
 test("the report prints every step, and the screen no command", async (context) => {
