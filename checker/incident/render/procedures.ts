@@ -199,7 +199,10 @@ const recoverWithoutQuorum: ProcedureDefinition = {
     {
       text:
         "Choose the snapshot to restore. The candidates are your latest backup, and the file snap/db in each copy. " +
-        "Leave out the members that came back empty or answered without the key. " +
+        "Leave out the members that came back empty, answered without the key, or were found corrupt. " +
+        "A member that was restored or started with --force-new-cluster may have gone on from older data, " +
+        "so a higher revision does not show that it has the others' writes. If there is such a member, decide whose writes to keep, " +
+        "and leave out the other side. " +
         "Of the rest, take the one with the highest revision. Before etcd 3.5, use etcdctl in place of etcdutl.",
       commands: ['etcdutl snapshot status "$SNAPSHOT" --write-out=json'],
     },

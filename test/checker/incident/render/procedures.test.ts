@@ -72,6 +72,12 @@ test("a recovery does not send the reader back to the check that called for it",
   expect(textOfStep("recoverWithoutQuorum", 1)).toMatch(/that is down.*unless its check has led/);
 });
 
+test("a recovery compares revisions only within one history", () => {
+  expect(textOfStep("recoverWithoutQuorum", 3)).toMatch(
+    /corrupt.*restored or started with --force-new-cluster.*leave out the other side.*highest revision/,
+  );
+});
+
 test("the report prints every step, and the screen no command", async (context) => {
   const directory = createTempDirectory(context);
   const { logs } = readArchive("lost-data").find(({ name }) => name === "two-empty-current")!;
