@@ -45,7 +45,8 @@ const variables: Procedure["variables"] = [
     name: "KEY",
     meaning: "A key that was created shortly before the fault, and that no client creates again",
   },
-  { name: "SNAPSHOT", meaning: "The path of a snapshot file" },
+  { name: "NEW_FILE", meaning: "A path for the snapshot that does not exist yet" },
+  { name: "SNAPSHOT", meaning: "The path of the snapshot file to examine or restore" },
   { name: "NAME", meaning: "The member's --name" },
   { name: "PEER_URL", meaning: "The URL at which its peers reach the member" },
   { name: "ID", meaning: 'The ID that "etcdctl member list" shows for the member' },
@@ -61,7 +62,9 @@ const etcdctl = 'etcdctl --endpoints "$ENDPOINT"';
 /** This read needs a quorum, so an answer also shows that the member is part of one. */
 const readKey = `${etcdctl} get "$KEY" --keys-only`;
 const listMembers = `${etcdctl} member list`;
-const saveSnapshot = `${etcdctl} snapshot save "$SNAPSHOT"`;
+
+// etcdctl overwrites a file without asking, so this must not share a variable with a backup to restore.
+const saveSnapshot = `${etcdctl} snapshot save "$NEW_FILE"`;
 
 // The data directory may be a mount point, so the commands handle only its subdirectory "member".
 const copyData = 'cp -a "$DATA_DIR/member" "$COPY"';

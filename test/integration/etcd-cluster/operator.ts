@@ -69,7 +69,7 @@ export class Operator {
       ENDPOINT: `http://${network.addressOf(member)}:2379`,
       PEER_URL: this.peerUrlOf(member),
       KEY: preciousKey,
-      SNAPSHOT: join(this.directory, "snapshot.db"),
+      NEW_FILE: join(this.directory, "snapshot.db"),
       ...variables,
     };
     const [program, ...args] = network.commandOnBridge(["sh", "-uc", line]);

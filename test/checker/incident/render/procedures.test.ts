@@ -78,6 +78,16 @@ test("a recovery compares revisions only within one history", () => {
   );
 });
 
+test("a snapshot is never saved over an existing file", () => {
+  const saves = procedures.flatMap(({ steps, variables }) =>
+    steps
+      .flatMap(({ commands }) => commands.filter((command) => command.includes("snapshot save")))
+      .map((command) => variables.find(({ name }) => command.endsWith(`"$${name}"`))),
+  );
+  expect(saves).toHaveLength(2);
+  for (const target of saves) expect(target?.meaning).toContain("does not exist yet");
+});
+
 test("the report prints every step, and the screen no command", async (context) => {
   const directory = createTempDirectory(context);
   const { logs } = readArchive("lost-data").find(({ name }) => name === "two-empty-current")!;
