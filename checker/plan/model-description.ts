@@ -20,7 +20,7 @@ import { listOverrides } from "#traces/render/configuration.ts";
 import { formatChange } from "#traces/render/values.ts";
 import { formatCountWithNoun, formatDuration } from "#traces/util/format.ts";
 import { hasTargetedFaults, lateApplication, listAllowedEvents } from "./allowed-events.ts";
-import { listInitialMembers } from "./options/ineffective-options.ts";
+import { listInitialMembers } from "./options/unusable-budgets.ts";
 
 const withNames = (scenario: Scenario) => nameMembers(scenario, listScenarioMembers(scenario));
 

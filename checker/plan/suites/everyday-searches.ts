@@ -6,7 +6,7 @@ import type { Property } from "#checker/core/properties/properties.ts";
 import { mustRecover } from "#checker/core/properties/recovery-premise.ts";
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import * as faults from "#checker/plan/everyday-faults.ts";
-import { listInitialMembers } from "#checker/plan/options/ineffective-options.ts";
+import { listInitialMembers } from "#checker/plan/options/unusable-budgets.ts";
 import type { CheckRequest } from "#checker/plan/options/request.ts";
 import { buildModel } from "#checker/plan/options/setup.ts";
 import { isStartAllowed } from "#checker/variants/design.ts";
