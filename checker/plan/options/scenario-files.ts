@@ -81,12 +81,12 @@ function buildScenario(text: string, where: string): Scenario {
 const parseScenarioText = (text: string, where: string): ScenarioFile =>
   unwrapOrThrowUsageError(parseDocument(scenarioFileSchema, text), where);
 
-const maxNameLength = 200;
+export const maxScenarioNameLength = 200;
 
 function chooseName(file: ScenarioFile, where: string): string {
   // With its extension, the name of a file is never that of a built-in scenario.
   const fileName = basename(where).replaceAll(/[^\w.-]/g, "_");
-  const name = file.name ?? fileName.slice(0, maxNameLength);
+  const name = file.name ?? fileName.slice(0, maxScenarioNameLength);
   if (builtInScenarios.some((known) => known.name === name))
     rejectBuiltInName(name, "scenario", where);
   return name;

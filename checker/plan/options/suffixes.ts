@@ -70,7 +70,7 @@ export const describeMissingFlag = ({ base, rules }: RaftVariant): string | unde
     : undefined;
 
 export const memberOverridesAdvice =
-  'To set a rule on some members only, give --scenario a .json file such as {"memberOverrides": {"mn-1": {"preVote": true}}}.';
+  "To set a rule on some members only, use --set mn-1.preVote=true.";
 
 function requireJointRules({ name, rules }: RaftVariant): Partial<VersionRules> {
   const joint = selectJointRules(rules);

@@ -59,6 +59,8 @@ function hasShortenedTimeout({ options, getSetup }: CheckRequest): boolean {
   if (!isBuiltIn || isChosen) return false;
 
   const setup = getSetup();
-  const { electionTick } = setup.scenario;
+  const { electionTick, memberOverrides = {} } = setup.scenario;
+  // With `--set`, the user may have chosen a member's timeout in proportion to those of the others.
+  if (Object.values(memberOverrides).some((own) => own.electionTick !== undefined)) return false;
   return electionTick < minEtcdElectionTick && electionTick < computeMinElectionTick(setup);
 }
