@@ -11,6 +11,7 @@ import { once } from "node:events";
 import type * as BullMQ from "bullmq";
 import { uniq } from "es-toolkit";
 
+import { toPlainLine } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import type { SweepJob } from "./plan.ts";
 import { isCacheableJobResult, parseJobResult } from "./store.ts";
@@ -153,10 +154,15 @@ export async function runRedisQueueWorker(
       await job.moveToDelayed(Date.now() + pollIntervalMs, token);
       throw new DelayedError();
     }
+    // Whoever can write to Redis chooses this text.
+    const command = toPlainLine(String(job.data.command));
+    log(`started: ${command}`);
     const outcome = await runSweepJob(pool, job.data, signal);
     // If the shutdown interrupted the job, never report its result. The job's lock then expires,
     // and BullMQ reassigns the job.
-    return signal.aborted ? new Promise(() => undefined) : outcome;
+    if (signal.aborted) return new Promise(() => undefined);
+    log(`finished (${outcome.result?.verdict ?? "error"}): ${command}`);
+    return outcome;
   };
   const worker = new Worker<SweepJob, JobOutcome>(sourceVersion, processJob, {
     ...connectionOptions(url),
@@ -168,6 +174,9 @@ export async function runRedisQueueWorker(
     maxStalledCount: 5,
   });
   logConnectionChanges(worker, log);
+  // The rest of the URL may hold a password.
+  const { host } = new URL(url);
+  log(`connected to ${host}; waiting for the jobs of source version ${sourceVersion}`);
   if (!signal.aborted) await once(signal, "abort");
   await pool.close();
   await Promise.race([Promise.all([worker.close(true), queue.close()]), sleep(closeTimeoutMs)]);
