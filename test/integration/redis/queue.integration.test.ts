@@ -50,7 +50,11 @@ test("survives a Redis restart, and stops a disconnected worker on SIGTERM", asy
   context.onTestFinished(() => void worker.child.kill("SIGKILL"));
   expect(await sweep.ended, sweep.err()).toBe(0);
   expect(sweep.out()).toMatch(/^electionTick,mean s.*\n3,.*\n4,.*\n$/);
-  await pollUntil("the worker to log both jobs", 60, () => worker.err().split("finished").length === 3);
+  await pollUntil(
+    "the worker to log both jobs",
+    60,
+    () => worker.err().split("finished").length === 3,
+  );
   expect(worker.err()).toMatch(
     /^quorate: connected to 127\.0\.0\.1:\d+; .*\nquorate: started: (check etcd-3\.4 .*)\nquorate: finished \(pass\): \1\n/,
   );

@@ -15,11 +15,17 @@ test.for([
   ["mn-1.preVote=true", { 2: { preVote: true } }],
   ["2.pre-vote=true,mn-1.newLeader=3.6", { 2: { preVote: true, newLeader: "3.6" } }],
   ["mn-1.election-timeout=1.2s", { 2: { electionTick: 4 } }],
-  ["mn-0.electionTick=20,sn-2.election-tick=7", { 1: { electionTick: 20 }, 3: { electionTick: 7 } }],
-] as const)("--set %s becomes an override, and leaves the initial state alone", ([items, overrides]) => {
-  const { memberOverrides, cluster } = set(items);
-  expect([memberOverrides, cluster]).toStrictEqual([overrides, undefined]);
-});
+  [
+    "mn-0.electionTick=20,sn-2.election-tick=7",
+    { 1: { electionTick: 20 }, 3: { electionTick: 7 } },
+  ],
+] as const)(
+  "--set %s becomes an override, and leaves the initial state alone",
+  ([items, overrides]) => {
+    const { memberOverrides, cluster } = set(items);
+    expect([memberOverrides, cluster]).toStrictEqual([overrides, undefined]);
+  },
+);
 
 test("a rule without a member applies to all, however many there are", () => {
   const { memberOverrides = {} } = set("checkQuorum=false", { members: 5 });
@@ -38,7 +44,9 @@ test("a member's timeout is counted in the ticks that the options set, and round
   const { memberOverrides } = set("mn-1.election-timeout=5s", { heartbeatInterval: 100 });
   expect(memberOverrides).toStrictEqual({ 2: { electionTick: 50 } });
   const [task] = resolvePlan("etcd-3.4", { set: ["mn-1.election-timeout=5s"] });
-  expect(task?.notes).toContain("an election timeout of 5000 ms is rounded down to 16 ticks of 300 ms");
+  expect(task?.notes).toContain(
+    "an election timeout of 5000 ms is rounded down to 16 ticks of 300 ms",
+  );
 });
 
 test("the others' timeout is not lengthened behind the back of a user who has set a member's", () => {
@@ -82,7 +90,10 @@ test.for([
   ["mn-1.preVote=false", 1],
   ["mn-1.preVote=true", 0],
   ["preVote=true", 0],
-] as const)("with --set %s, the check for disruptive elections exits with %i", async ([item, code]) => {
-  const line = `check etcd-3.4 --set mn-1.term=151,${item} --election-tick 3 --property ElectionRounds:0`;
-  expect(await runQuorate(...line.split(" "))).toMatchObject({ code, err: "" });
-});
+] as const)(
+  "with --set %s, the check for disruptive elections exits with %i",
+  async ([item, code]) => {
+    const line = `check etcd-3.4 --set mn-1.term=151,${item} --election-tick 3 --property ElectionRounds:0`;
+    expect(await runQuorate(...line.split(" "))).toMatchObject({ code, err: "" });
+  },
+);
