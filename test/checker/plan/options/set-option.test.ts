@@ -33,7 +33,11 @@ test("a rule without a member applies to all, however many there are", () => {
 });
 
 test("a setting joins the overrides of a scenario file, and changes to the initial state", () => {
-  const scenario = { memberOverrides: { "mn-1": { preVote: true, electionTick: 9 } } };
+  const scenario = {
+    format: "quorate-scenario",
+    version: 2,
+    memberOverrides: { "mn-1": { preVote: true, electionTick: 9 } },
+  } as const;
   const { memberOverrides, cluster } = set("mn-1.election-tick=7,mn-1.term=151", { scenario });
   expect(memberOverrides).toStrictEqual({ 2: { preVote: true, electionTick: 7 } });
   expect(cluster?.[1]?.term).toBe(151);
