@@ -12,6 +12,7 @@ import { renderTracePage } from "#checker/playground/page.ts";
 import { summarizeStepRanges } from "#traces/render/summarize.ts";
 import { formatLog, formatValue } from "#traces/render/values.ts";
 import { getTraceTimeline } from "#traces/render/html/page-data.ts";
+import { findCounterexample } from "./traces.ts";
 
 const path = "traces/examples/livelock.trace.json";
 const livelock = readTraceFile(path);
@@ -36,6 +37,13 @@ test("the table, replay, the page and the file give a cycle one position", async
   expect(getTraceTimeline(livelock).loop).toStrictEqual({ from: start, length: end - start });
   for (const { stepNumber, repeats = false } of withEvents(livelock).events!)
     expect(repeats).toBe(stepNumber > start && stepNumber <= end);
+});
+
+test("a cycle that ends within a campaign shows that campaign", async () => {
+  const trace = await findCounterexample("etcd-3.1.4+no-lease", "EventuallyStableLeader");
+  const repeated = withEvents(trace).events!.filter(({ repeats }) => repeats);
+  expect(repeated.map(({ text }) => text).join()).toContain("mn-1 campaigns");
+  expect(formatCounterexample(trace).join()).toMatch(/1 term higher.*mn-1 campaigns/);
 });
 
 test("the legend says what a cell holds", () => {
