@@ -16,6 +16,7 @@ import {
   formatChange,
   formatLog,
   formatMessageFields,
+  formatOwnState,
   formatValue,
 } from "#traces/render/values.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
@@ -43,9 +44,14 @@ export function describeDifferences(
   }));
 }
 
-/** Describes the module's own state after a call. The base has no such state. */
-export function describeOwnState({ result: { node } }: StepFunctionCall): Difference {
-  const value = node.own ? formatValue(node.own) : "its initial value";
+/**
+ * Describes the module's own state after a call. The base has no such state.
+ *
+ * @param undrawn - The other values that the state may have, since the call had only one of the timeouts.
+ */
+export function describeOwnState({ result }: StepFunctionCall, undrawn: NodeState["undrawn"] = []): Difference {
+  const { own } = result.node;
+  const value = own ? formatOwnState({ own, undrawn }) : "its initial value";
   return { field: "own", value, base: "none" };
 }
 

@@ -70,7 +70,7 @@ export function markDifferences(
     return {
       ...step,
       differs: [...fields, "own"],
-      differences: [...differences, describeOwnState(call)],
+      differences: [...differences, describeOwnState(call, calls[i]?.undrawn)],
     };
   });
   return { ...trace, steps };

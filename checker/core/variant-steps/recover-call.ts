@@ -22,6 +22,8 @@ import { callStepForAllTimeouts } from "./timeouts.ts";
 /** A step with its call. A step such as a crash calls no step function. */
 export interface StepWithCall {
   readonly call?: StepFunctionCall | undefined;
+  /** The timeouts that are still possible after the step, with the own state that each gives. */
+  readonly undrawn?: NodeState["undrawn"];
 }
 
 /** Returns the call behind a step. If several timeouts give that step, it has the first of them. */
@@ -59,7 +61,7 @@ export function findStepCall(
 
   // The model leaves out a module's own state while that has its initial value, and so must the call.
   const hasInitialOwn = reached.own === undefined && reachesOwnState(call);
-  return { call: hasInitialOwn ? withoutOwnState(call) : call };
+  return { call: hasInitialOwn ? withoutOwnState(call) : call, undrawn: reached.undrawn };
 }
 
 function withoutOwnState(call: StepFunctionCall): StepFunctionCall {

@@ -116,6 +116,21 @@ test("a log shows its snapshot, its changes and its commit index", () => {
   ]);
 });
 
+test.for([
+  [{ own: { hasTimer: false, debt: 0 } }, "{hasTimer false, debt 0}"],
+  [
+    { own: { debt: 1 }, undrawn: [1, 2, 3].map((debt) => ({ timeout: 4 + debt, own: { debt } })) },
+    "{debt 1 to 3} (depending on its timeout)",
+  ],
+] as const)("a differing step shows the own state %j in full", ([fields, expected]) => {
+  const trace = structuredClone(livelock);
+  const [step] = trace.steps;
+  Object.assign(trace.initial.members[step!.member]!, fields);
+  Object.assign(step!, { differs: ["timeout"] });
+  const table = formatCounterexample(trace).join(" ").replaceAll(/\s+/g, " ");
+  expect(table).toContain(`own state was ${expected}`);
+});
+
 test("a module's values cannot control the terminal", () => {
   expect(formatValue({ "a\u001b": "b\n" })).toBe("{a  b }");
 });
