@@ -8,7 +8,7 @@ import { nameMembers } from "#traces/format/member-names.ts";
 import { toTraceMessage } from "#traces/format/record.ts";
 import { escapeInvisibleCharacters } from "#traces/render/html/page-data.ts";
 import { Prose, useKeyboardShortcuts } from "#traces/render/html/page-helpers.tsx";
-import { nameMessage } from "#traces/render/narration.ts";
+import { nameMessage } from "#traces/render/messages.ts";
 import { formatChange } from "#traces/render/values.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";

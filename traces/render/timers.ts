@@ -3,7 +3,7 @@
 import { computeMaxElectionTimeout } from "#model/raft/election.ts";
 import { hasLease } from "#model/raft/rules.ts";
 import type { TraceMemberState } from "#traces/format/model-schema.ts";
-import { mayCampaign } from "./step-events.ts";
+import { mayCampaign } from "./member-state.ts";
 import { getStatesAfter, type ExecutionTimeline } from "./timeline.ts";
 
 /** The timers of a running member that does not lead. All values are ticks. */

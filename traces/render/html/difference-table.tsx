@@ -2,7 +2,7 @@
 
 import type { TraceStep } from "#traces/format/documents.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import { nameMessageType } from "#traces/render/narration.ts";
+import { nameMessageType } from "#traces/render/messages.ts";
 import { Prose } from "./page-helpers.tsx";
 import { spellOutValue } from "#traces/render/values.ts";
 

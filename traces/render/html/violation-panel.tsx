@@ -4,7 +4,7 @@ import { intersection } from "es-toolkit";
 
 import { formatList } from "#traces/util/format.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import { computeMembership } from "#traces/render/step-events.ts";
+import { computeMembership } from "#traces/render/member-state.ts";
 import type { MemberStatesByName } from "#traces/render/timeline.ts";
 import { formatVoters } from "#traces/render/values.ts";
 import type { ExplainedViolation, DatedParty } from "#traces/render/violation.ts";

@@ -1,0 +1,83 @@
+/**
+ * Derives how a member answers a message, and why: "rejects a (already voted for c)", "ignores a (lease)".
+ *
+ * A trace records the answer but not the reason, so we infer it from the member's state by etcd's rules.
+ * In a step that `differs` from the base, a module has decided, and may have reasons of its own. Such a
+ * step is not given one of etcd's.
+ */
+
+import { isLeaderMessageType, type VoteObstacle } from "#traces/format/election-events.ts";
+import type { TraceMessage } from "#traces/format/model-schema.ts";
+import { isCandidateLogStale } from "#traces/format/raft-lines.ts";
+import { findTerm } from "#traces/render/member-state.ts";
+import { isVoteRequest, isVoteResponse } from "#traces/render/messages.ts";
+import type { TimelineEvent } from "#traces/render/timeline.ts";
+import type { Transition } from "./transition.ts";
+
+/** @param electionTick - The member's election timeout, which is also the length of its lease. */
+export function deriveResponse(transition: Transition, electionTick: number): TimelineEvent[] {
+  const { message } = transition;
+  if (message === undefined) return [];
+  if (isVoteRequest(message)) return [deriveVote(transition, message, electionTick)];
+  return deriveRefusal(transition, message);
+}
+
+/** For a message other than a vote request, only a refusal is worth telling. */
+function deriveRefusal(
+  { member, before, sent, differs }: Transition,
+  { type, from, term = 0, logTerm = 0, index = 0 }: TraceMessage,
+): TimelineEvent[] {
+  const replies = sent.filter(({ to }) => to === from);
+  const followsBase = differs === undefined;
+
+  if (replies.some(({ reject }) => reject)) {
+    const isMismatch = followsBase && type === "MsgApp" && findTerm(before, index) !== logTerm;
+    return [{ kind: "rejectedMessage", member, unmatched: isMismatch ? index : null }];
+  }
+  if (followsBase && isLeaderMessageType(type) && term < before.term)
+    return [{ kind: replies.length > 0 ? "answeredOldLeader" : "ignoredOldLeader", member }];
+  return [];
+}
+
+function deriveVote(
+  transition: Transition,
+  request: TraceMessage,
+  electionTick: number,
+): TimelineEvent {
+  const { member, before, after, sent } = transition;
+  const { from: candidate, term = 0, logTerm: messageLogTerm = 0, index: messageIndex = 0 } = request;
+  const hasStaleLog = isCandidateLogStale({ ...before, messageLogTerm, messageIndex });
+  const isPreVote = request.type === "MsgPreVote";
+  const vote = { member, candidate, term, hasStaleLog, isPreVote };
+
+  const response = sent.find((message) => message.to === candidate && isVoteResponse(message));
+  if (response?.reject) return { kind: "rejected", ...vote, ...findObstacle(transition, request) };
+  if (response !== undefined) {
+    const isUnrecorded = !isPreVote && after.term <= term && after.vote !== candidate;
+    return { kind: "granted", ...vote, isUnrecorded };
+  }
+
+  // The member may have decided to answer, and be waiting for its stalled disk.
+  if (after.disk && after.disk.status !== "idle")
+    return { kind: "note", member, text: `does not answer ${candidate}'s request for a vote` };
+  if (term < before.term) return { kind: "ignoredLowerTerm", ...vote };
+
+  const hasLease = before.lead !== null && before.electionElapsed < electionTick;
+  const keptItsTerm = after.term < term;
+  if (hasLease && keptItsTerm && answersAsBase(transition))
+    return { kind: "ignoredInLease", ...vote };
+  return { kind: "ignored", ...vote };
+}
+
+const answersAsBase = ({ differs = [] }: Transition): boolean => !differs.includes("sent");
+
+/** Finds what rules out a vote, apart from the logs. */
+function findObstacle(transition: Transition, { from, term = 0 }: TraceMessage): VoteObstacle {
+  const { before } = transition;
+  if (!answersAsBase(transition)) return {};
+  // In a higher term, the member has neither a vote nor a leader.
+  if (term > before.term) return {};
+  if (term < before.term) return { hasOldTerm: true };
+  if (before.vote === null) return { hasLeader: before.lead !== null };
+  return before.vote === from ? {} : { votedFor: before.vote };
+}

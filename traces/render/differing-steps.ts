@@ -1,0 +1,57 @@
+/**
+ * Words a step in which a variant does something other than its base would have done. A reader needs
+ * the circumstances that the module saw, and the differences in its result:
+ *
+ *     on MsgAppResp {term 2, index 3}; own state was {acks 1}
+ *     commit: 3 (base: 2)
+ */
+
+import { groupBy } from "es-toolkit";
+
+import type { TraceStep } from "#traces/format/documents.ts";
+import { isVoteRequest, receivedMessageOf } from "./messages.ts";
+import type { TimelineStep } from "./timeline.ts";
+import { formatMessageFields, formatOwnState, formatValue } from "./values.ts";
+
+/** Returns the differences of a step, without those that merely follow from another. */
+export function selectMainDifferences({ differs = [], differences = [] }: TraceStep) {
+  // Waiting for the disk can hold back the whole step.
+  const sync = differences.filter(({ field }) => field === "sync");
+  if (sync.length > 0) return sync;
+  // Another role implies other timers, messages and progress.
+  if (differs.includes("role"))
+    return differences.filter(({ field }) => ["role", "term", "vote", "own"].includes(field));
+  return differences;
+}
+
+/** Returns a clause for each main difference. Fields with the same values share one. */
+export function describeDifferences(step: TraceStep): string[] {
+  const differences = selectMainDifferences(step);
+  // Older traces have only the names of the fields.
+  if (differences.length === 0)
+    return (step.differs ?? []).map((field) => `${field} differs from the base`);
+
+  const byValues = groupBy(differences, ({ field, value, base }) =>
+    field === "own" ? `${value}, on which a later step depends` : `${value} (base: ${base})`,
+  );
+  return Object.entries(byValues).map(
+    ([values, group]) => `${group.map(({ field }) => field).join(", ")}: ${values}`,
+  );
+}
+
+/** Describes what a step may have depended on, beyond what its sentence tells. The text may be empty. */
+export function describeCircumstances({ member, before, traceStep }: TimelineStep): string {
+  const state = before.get(member)!;
+  const message = receivedMessageOf(traceStep);
+  const facts: string[] = [];
+  if (message !== undefined) {
+    facts.push(`on ${message.type} ${formatValue(formatMessageFields(message))}`);
+    if (state.role === "follower") facts.push(`lead was ${state.lead ?? "none"}`);
+    if (isVoteRequest(message) && state.vote) facts.push(`vote was ${state.vote}`);
+  }
+  if ("fires" in traceStep.action)
+    facts.push(`on tick ${state.electionElapsed! + 1} of its election timer`);
+  if (state.isApplyPaused) facts.push(`applied index was ${state.applied}`);
+  if (state.own) facts.push(`own state was ${formatOwnState(state)}`);
+  return facts.join("; ");
+}
