@@ -202,7 +202,15 @@ const functionsByDataType: Record<DataTypeName, readonly ClientOperation["f"][]>
 const isUpdate = (f: string): boolean => ["write", "cas", "put", "append"].includes(f);
 const isRead = (f: string): boolean => f === "read" || f === "get";
 
-/** Completes the options from the invocations, and notes how it reads any pairs. */
+/**
+ * Completes the options from the invocations, and notes how it reads any pairs. A history does not say
+ * what a pair means, but the invocation of a read mostly shows it:
+ *
+ *     :value nil              a register, even if its values are pairs
+ *     :value [nil nil]        a versioned register
+ *     :value [7 nil]          a register with the key 7
+ *     :value [7 [nil nil]]    a versioned register with the key 7
+ */
 function inferLayout(
   events: readonly ClientEvent[],
   options: HistoryReadingOptions,
@@ -259,51 +267,65 @@ function usesKeyTuples(invocations: readonly ClientEvent[]): boolean {
   return read === undefined || updates.some(startsWithKey);
 }
 
-function readArguments(
-  event: ClientEvent,
-  { dataType, independent }: Layout,
-): Pick<ClientOperation, "f" | "key" | "expected" | "written" | "version"> {
-  const { line, type } = event;
-  const functions = functionsByDataType[dataType];
-  const f = functions.find((name) => name === event.f);
-  if (f === undefined) {
-    const problem = `unsupported operation ${formatValueForError(event.f)}; the data type ${dataType} has ${functions.join(", ")}`;
+type Arguments = Pick<ClientOperation, "f" | "key" | "expected" | "written" | "version">;
+
+/**
+ * Takes the value of an event apart, from the outside in. With every layer, that of a compare-and-set is
+ * `[key [version [old new]]]`.
+ */
+function readArguments(event: ClientEvent, layout: Layout): Arguments {
+  const { line } = event;
+  const f = readFunction(event, layout.dataType);
+  const hasNoValueYet = isRead(f) && event.type === "invoke";
+  if (event.value === undefined && !hasNoValueYet) {
+    const problem = 'missing field "value"; only the invocation of a read may omit it';
     throw new ClientHistoryError(line, problem);
   }
-  if (event.value === undefined && !(isRead(f) && type === "invoke"))
-    throw new ClientHistoryError(
-      line,
-      'missing field "value"; only the invocation of a read may omit it',
-    );
-  const split = (pair: EdnValue, shape: string): [EdnValue, EdnValue] => {
-    if (!isPair(pair)) throw new ClientHistoryError(line, `value: expected ${shape}`);
-    return pair;
-  };
-  let { key: rawKey, value = "nil" } = event;
-  if (independent && rawKey !== undefined)
-    throw new ClientHistoryError(line, "expected a key field or [key value], but not both");
-  const argument = f === "cas" ? "[old new]" : "value";
-  const versioned = `[version ${argument}]`;
-  if (independent)
-    [rawKey, value] = split(
-      value,
-      `[key ${dataType === "versioned-register" ? versioned : argument}]`,
-    );
-  const key = rawKey === undefined ? null : formatEdnValue(rawKey);
-  if (isRead(f) && type === "invoke")
-    return { f, key, expected: null, written: null, version: null };
 
-  let rawVersion: EdnValue = "nil";
-  if (dataType === "versioned-register") [rawVersion, value] = split(value, versioned);
-  if (!/^(?:nil|\d{1,15})$/.test(formatEdnValue(rawVersion)))
-    throw new ClientHistoryError(line, "version: expected nil or a count of at most 15 digits");
-  const version = rawVersion === "nil" ? null : readNumber(rawVersion);
-  const format = (argument: EdnValue): string => formatArgument(argument, dataType, line);
+  const isVersioned = layout.dataType === "versioned-register";
+  const plainShape = f === "cas" ? "[old new]" : "value";
+  const shape = isVersioned ? `[version ${plainShape}]` : plainShape;
+  const { key, rest } = splitOffKey(event, layout.independent, shape);
+  if (hasNoValueYet) return { f, key, expected: null, written: null, version: null };
+
+  const [rawVersion, value] = isVersioned ? splitPair(rest, shape, line) : ["nil", rest];
+  const version = readVersion(rawVersion, line);
+
+  const format = (argument: EdnValue): string => formatArgument(argument, layout.dataType, line);
   if (isRead(f))
     return { f, key, expected: value === "nil" ? value : format(value), written: null, version };
   if (f !== "cas") return { f, key, expected: null, written: format(value), version };
-  const [expected, written] = split(value, "[old new] for a cas");
+  const [expected, written] = splitPair(value, "[old new] for a cas", line);
   return { f, key, expected: format(expected), written: format(written), version };
+}
+
+function readFunction({ f, line }: ClientEvent, dataType: DataTypeName): ClientOperation["f"] {
+  const functions = functionsByDataType[dataType];
+  const known = functions.find((name) => name === f);
+  if (known !== undefined) return known;
+  const problem = `unsupported operation ${formatValueForError(f)}; the data type ${dataType} has ${functions.join(", ")}`;
+  throw new ClientHistoryError(line, problem);
+}
+
+/** @param shape - What an error says should follow the key. */
+function splitOffKey({ key, value = "nil", line }: ClientEvent, independent: boolean, shape: string) {
+  if (!independent) return { key: key === undefined ? null : formatEdnValue(key), rest: value };
+  if (key !== undefined)
+    throw new ClientHistoryError(line, "expected a key field or [key value], but not both");
+  const [first, rest] = splitPair(value, `[key ${shape}]`, line);
+  return { key: formatEdnValue(first), rest };
+}
+
+function splitPair(value: EdnValue, shape: string, line: number): [EdnValue, EdnValue] {
+  if (!isPair(value)) throw new ClientHistoryError(line, `value: expected ${shape}`);
+  return value;
+}
+
+function readVersion(value: EdnValue, line: number): number | null {
+  if (value === "nil") return null;
+  if (!/^\d{1,15}$/.test(formatEdnValue(value)))
+    throw new ClientHistoryError(line, "version: expected nil or a count of at most 15 digits");
+  return readNumber(value);
 }
 
 function formatArgument(value: EdnValue, dataType: DataTypeName, line: number): string {

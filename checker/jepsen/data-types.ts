@@ -1,10 +1,16 @@
-/** The sequential specifications against which client histories are checked. */
+/**
+ * The sequential specifications against which client histories are checked.
+ *
+ * A state is a text in EDN, so that equal states are equal strings: `3` or `nil` for a register, `[2 "a"]`
+ * for a versioned one, and `"ab"`, with its quotes, for kv. Each data type also has hints, which make
+ * its search faster and never change the result.
+ */
 
 import sortedIndex from "es-toolkit/compat/sortedIndex";
 
 import type { ClientOperation, DataTypeName } from "#checker/reports/linearizability.ts";
 
-/** A data type is an initial state and a step, as in Porcupine. A state is a text in EDN. */
+/** A data type is an initial state and a step, as in Porcupine. */
 export interface DataType {
   readonly createState: (initialValue: string) => string;
   /**
@@ -13,24 +19,30 @@ export interface DataType {
    */
   readonly step: (state: string, operation: ClientOperation) => string | null;
   /** Optional: derives from the operations on one key what makes their search faster. */
-  readonly createHints?: (operations: readonly ClientOperation[]) => SearchHints;
+  readonly createHints?: (operations: Operations) => SearchHints;
 }
 
-/**
- * What can become of a state. If it is "unreadable", no read succeeds until it is overwritten, so all
- * such states are equivalent. If it is "doomed", every order fails at the next read to complete, and
- * no order fails earlier.
- */
-export type Prospect = "readable" | "unreadable" | "doomed";
+type Operations = readonly ClientOperation[];
 
-/**
- * Knowledge that prunes a search without changing its result. Each hint receives the operations that
- * can be placed next, in the order of their completions.
- */
+export type StateTest = (state: string) => boolean;
+
+/** What can become of a state. */
+export type Prospect =
+  /** A read may yet see it. */
+  | "readable"
+  /** No read succeeds until it is overwritten, so all such states are equivalent. */
+  | "unreadable"
+  /**
+   * The order of the remaining operations makes no difference. Either no read is left, or every order
+   * fails at the next read to complete, and none fails earlier.
+   */
+  | "settled";
+
+/** Each hint receives the operations that can be placed next, in the order of their completions. */
 export interface SearchHints {
-  readonly selectProspect?: (pending: readonly ClientOperation[]) => (state: string) => Prospect;
+  readonly selectProspect?: (pending: Operations) => (state: string) => Prospect;
   /** Returns a test that fails only for a state that no indeterminate operation need create now. */
-  readonly selectUseful?: (pending: readonly ClientOperation[]) => (state: string) => boolean;
+  readonly selectUseful?: (pending: Operations) => StateTest;
 }
 
 export const isUpdate = ({ written, outcome }: ClientOperation): boolean =>
@@ -41,92 +53,139 @@ const register: DataType = {
   createState: (value) => value,
   step(value, { expected, written, outcome }) {
     if (outcome === "mismatch") return expected === value ? null : value;
-    return expected === null || expected === value ? (written ?? value) : null;
+    if (expected !== null && expected !== value) return null;
+    return written ?? value;
   },
-  // A value is useful if a pending operation expects it, or if compare-and-sets lead to such a value.
-  createHints(operations) {
-    const sources = new Map<string | null, Set<string | null>>();
-    for (const { outcome, expected, written } of operations)
-      if (outcome === "info" && written !== null && expected !== null)
-        sources.set(written, (sources.get(written) ?? new Set<string | null>()).add(expected));
-    const selectUseful = (pending: readonly ClientOperation[]) => {
-      if (pending.some(({ outcome }) => outcome === "mismatch")) return () => true;
-      const useful = new Set(pending.map(({ expected }) => expected));
-      for (const value of useful) for (const source of sources.get(value) ?? []) useful.add(source);
-      return (value: string) => useful.has(value);
-    };
-    return { selectUseful };
-  },
+  createHints: createRegisterHints,
 };
-
-const readVersion = (state: string): number => parseInt(state.slice(1), 10);
 
 /**
- * A register whose version counts its updates, as in the `register` workload of jepsen-io/etcd. The
- * state is `[version value]`. An operation without a version is possible at any version.
+ * A value is useful if a pending operation expects it, or if indeterminate compare-and-sets lead from it
+ * to such a value. If a read of 3 is pending and `cas [2 3]` has timed out, 2 and 3 are useful.
+ */
+function createRegisterHints(operations: Operations): SearchHints {
+  /** For each value, those from which an indeterminate compare-and-set leads to it. */
+  const sources = new Map<string | null, Set<string>>();
+  for (const { outcome, expected, written } of operations) {
+    if (outcome !== "info" || written === null || expected === null) continue;
+    sources.set(written, (sources.get(written) ?? new Set<string>()).add(expected));
+  }
+
+  function selectUseful(pending: Operations): StateTest {
+    // A compare-and-set that found a mismatch accepts any value but one.
+    if (pending.some(({ outcome }) => outcome === "mismatch")) return () => true;
+    const useful = new Set(pending.map(({ expected }) => expected));
+    // The loop also visits the values that it adds.
+    for (const value of useful) for (const source of sources.get(value) ?? []) useful.add(source);
+    return (value) => useful.has(value);
+  }
+  return { selectUseful };
+}
+
+const formatVersioned = (version: number, value: string): string => `[${version} ${value}]`;
+const readVersion = (state: string): number => parseInt(state.slice("[".length), 10);
+const readValue = (state: string): string => state.slice(state.indexOf(" ") + 1, -"]".length);
+
+/**
+ * A register whose version counts its updates, as in the `register` workload of jepsen-io/etcd. An
+ * operation without a version is possible at any version.
  */
 const versionedRegister: DataType = {
-  createState: (value) => `[0 ${value}]`,
+  createState: (value) => formatVersioned(0, value),
   step(state, operation) {
     const version = readVersion(state) + (isUpdate(operation) ? 1 : 0);
-    if ((operation.version ?? version) !== version) return null;
-    const value = register.step(state.slice(state.indexOf(" ") + 1, -1), operation);
-    return value === null ? null : `[${version} ${value}]`;
+    if (operation.version !== null && operation.version !== version) return null;
+    const value = register.step(readValue(state), operation);
+    return value === null ? null : formatVersioned(version, value);
   },
-  // Versions only grow, and never beyond the number of updates that have been invoked.
-  createHints(operations) {
-    const updates = operations.filter(
-      (operation) => isUpdate(operation) && operation.outcome !== "fail",
-    );
-    const invocations = updates.map(({ invokedAt }) => invokedAt);
-    const selectUseful = ([next]: readonly ClientOperation[]) => {
-      const { version, completedAt, f } = next!;
-      const highest = sortedIndex(invocations, completedAt);
-      const last = version === null ? highest : version - (f === "read" ? 0 : 1);
-      return (state: string) => last <= highest && readVersion(state) <= last;
-    };
-    return { selectUseful };
-  },
+  createHints: createVersionHints,
 };
 
-/** Tests whether appends can lead from one string to the result of a get. */
-const leadsTo = (value: string, { expected }: ClientOperation): boolean =>
-  expected!.slice(0, value.length - 1) === value.slice(0, -1);
+/**
+ * Versions only grow, so a state is useless if it is beyond the version that the next operation to
+ * complete starts from. No state is useful if too few updates have been invoked to reach that version.
+ */
+function createVersionHints(operations: Operations): SearchHints {
+  const updateTimes = operations
+    .filter((operation) => isUpdate(operation) && operation.outcome !== "fail")
+    .map(({ invokedAt }) => invokedAt);
+
+  function selectUseful(pending: Operations): StateTest {
+    const { f, version, completedAt } = pending[0]!;
+    const reachable = sortedIndex(updateTimes, completedAt);
+    if (version === null) return (state) => readVersion(state) <= reachable;
+    // An update reports the version that it creates.
+    const needed = f === "read" ? version : version - 1;
+    return (state) => needed <= reachable && readVersion(state) <= needed;
+  }
+  return { selectUseful };
+}
+
+const dropOpeningQuote = (text: string): string => text.slice(1);
+const dropClosingQuote = (text: string): string => text.slice(0, -1);
 
 /** A string with get, put and append, as in Porcupine's tests. */
 const kv: DataType = {
   createState: (value) => value,
-  step: (value, operation) =>
-    operation.f === "append"
-      ? value.slice(0, -1) + operation.written!.slice(1)
-      : register.step(value, operation),
-  // Without a put, a string can only be read by one of the next gets whose result begins with it.
-  createHints(operations) {
-    const definite = operations.filter(({ f, outcome }) => outcome === "ok" && f !== "append");
-    const invocations = definite.map(({ invokedAt }) => invokedAt);
-    const possiblePuts = operations.filter(({ f, outcome }) => outcome === "info" && f === "put");
-    const selectProspect = (pending: readonly ClientOperation[]) => {
-      const ahead = [...pending];
-      let due = pending.find(({ f }) => f === "get");
-      for (let i = sortedIndex(invocations, pending[0]!.completedAt); i < definite.length; i++) {
-        const next = definite[i]!;
-        if (next.invokedAt > (due?.completedAt ?? Infinity)) break;
-        if (next.f === "get" && next.completedAt! < (due?.completedAt ?? Infinity)) due = next;
-        ahead.push(next);
-      }
-      const isSource = (put: ClientOperation): boolean =>
-        put.f === "put" && put.invokedAt < due!.completedAt! && leadsTo(put.written!, due!);
-      const hasSource = due !== undefined && (ahead.some(isSource) || possiblePuts.some(isSource));
-      return (value: string): Prospect => {
-        if (due === undefined || (!hasSource && !leadsTo(value, due))) return "doomed";
-        return ahead.some((get) => get.f === "get" && leadsTo(value, get))
-          ? "readable"
-          : "unreadable";
-      };
-    };
-    return { selectProspect };
+  step(value, operation) {
+    if (operation.f !== "append") return register.step(value, operation);
+    return dropClosingQuote(value) + dropOpeningQuote(operation.written!);
   },
+  createHints: createKvHints,
 };
+
+/**
+ * Appends only lengthen a string. So until a put replaces it, "ab" can be read only by a get whose result
+ * begins with "ab". Without this hint, each order of n concurrent appends would be a state of its own.
+ */
+function createKvHints(operations: Operations): SearchHints {
+  const getsAndPuts = operations.filter(({ f, outcome }) => outcome === "ok" && f !== "append");
+  const invocationTimes = getsAndPuts.map(({ invokedAt }) => invokedAt);
+  const indeterminatePuts = operations.filter(({ f, outcome }) => outcome === "info" && f === "put");
+
+  function selectProspect(pending: Operations): (value: string) => Prospect {
+    const firstUnstarted = sortedIndex(invocationTimes, pending[0]!.completedAt);
+    const { nextGet, rivals } = lookAheadToGet(pending, getsAndPuts, firstUnstarted);
+    if (nextGet === undefined) return () => "settled";
+
+    const canServeGet = ({ f, invokedAt, written }: ClientOperation): boolean =>
+      f === "put" && invokedAt < nextGet.completedAt! && canGrowInto(written!, nextGet);
+    const isServedByPut = rivals.some(canServeGet) || indeterminatePuts.some(canServeGet);
+
+    return (value) => {
+      if (!isServedByPut && !canGrowInto(value, nextGet)) return "settled";
+      const isRead = rivals.some((rival) => rival.f === "get" && canGrowInto(value, rival));
+      return isRead ? "readable" : "unreadable";
+    };
+  }
+  return { selectProspect };
+}
+
+/**
+ * Finds the unplaced get that completes first, and its rivals: the operations that may be placed up to and
+ * including it. Those are the pending ones, and the gets and puts that are invoked before it completes.
+ *
+ * @param firstUnstarted - The index in `getsAndPuts` of the first that is neither placed nor pending.
+ */
+function lookAheadToGet(pending: Operations, getsAndPuts: Operations, firstUnstarted: number) {
+  const rivals = [...pending];
+  let nextGet = pending.find(({ f }) => f === "get");
+  for (let i = firstUnstarted; i < getsAndPuts.length; i += 1) {
+    const operation = getsAndPuts[i]!;
+    const deadline = nextGet?.completedAt ?? Infinity;
+    if (operation.invokedAt > deadline) break;
+    rivals.push(operation);
+    // A get that begins later may still complete earlier.
+    if (operation.f === "get" && operation.completedAt! < deadline) nextGet = operation;
+  }
+  return { nextGet, rivals };
+}
+
+/** Tests whether appends can lead from a string to the result of a get. */
+function canGrowInto(value: string, get: ClientOperation): boolean {
+  const prefix = dropClosingQuote(value);
+  return get.expected!.slice(0, prefix.length) === prefix;
+}
 
 export const dataTypes: Record<DataTypeName, DataType> = {
   register,

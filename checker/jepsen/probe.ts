@@ -1,0 +1,54 @@
+/**
+ * Explains an operation that cannot be linearized, by finding the states that it could have seen.
+ *
+ * "A read returned 1" tells a reader less than "a read returned 1, but the value could only be 2 or 3".
+ * So we search again, and treat that operation, the probe, as a read that accepts any state. Each
+ * linearization that gets past it gives one possible state.
+ */
+
+import type { ClientOperation } from "#checker/reports/linearizability.ts";
+import type { Configuration } from "./configurations.ts";
+import type { SearchHints } from "./data-types.ts";
+import type { KeyHistory } from "./key-history.ts";
+import { LinearizationSearch, type Effort, type SearchOptions } from "./search.ts";
+
+const maxProbedStates = 10;
+
+export class ProbingSearch extends LinearizationSearch {
+  /** The states that the probe can read, each with an update that can precede it. */
+  readonly writers = new Map<string, ClientOperation | null>();
+  /** The last read that must precede the probe. */
+  readonly #lastRead: ClientOperation | undefined;
+
+  constructor(history: KeyHistory, effort: Effort, options: SearchOptions, probe: ClientOperation) {
+    super(history, effort, { ...options, probe });
+    this.#lastRead = history.completed.findLast(
+      ({ written, completedAt }) => written === null && completedAt! < probe.invokedAt,
+    );
+  }
+
+  /** One way to the goal is not enough, so the search goes on until no choice is left. */
+  protected override isFinished(): boolean {
+    return false;
+  }
+
+  protected override hasEnoughResults(): boolean {
+    return this.writers.size >= maxProbedStates;
+  }
+
+  protected override examine({ rest, probed }: Configuration, goal: number): boolean {
+    if (probed !== null && this.writers.has(probed.state)) return false;
+    if (rest.frontier < goal) return true;
+    if (probed !== null) this.writers.set(probed.state, probed.writer);
+    return false;
+  }
+
+  /** Hints know only the history's own reads, so they do not apply where the probe may read next. */
+  protected override selectHints({ rest: { pending }, probed }: Configuration): SearchHints {
+    if (probed !== null) return this.history.hints;
+    const read = this.#lastRead;
+    if (read === undefined) return {};
+    const isReadAhead = read.invokedAt > pending[0]!.completedAt! || pending.includes(read);
+    return isReadAhead ? this.history.hints : {};
+  }
+}
