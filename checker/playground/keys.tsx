@@ -1,41 +1,78 @@
-/** The keys of the moves, and the help, which lists them. */
+/**
+ * The keys of the moves, and the help, which lists them.
+ *
+ * A key has no handler of its own. It presses the first control that {@link withKey} has marked, so it
+ * always does what a click would do, even if that is only to say why a move is impossible.
+ */
 
-import { useRef } from "preact/hooks";
+import { useRef, useState } from "preact/hooks";
 
 import { useKeyboardShortcuts } from "#traces/render/html/page-helpers.tsx";
 
-/** A key presses the first control that {@link withKey} has given it. */
-export const moveKeys = {
-  t: "The member times out",
-  c: "The member crashes, or restarts",
-  x: "The member is cut off, or reconnects",
-  r: "The member gets a request to write",
-  a: "The member's next message arrives",
-  l: "The member's next message is lost",
-  m: "Mark the member for a partition",
-  p: "Split the marked members off from the others",
-  h: "Heal every link",
-  d: "Deliver everything",
-  n: "Next step of the lesson",
-  s: "Compare many runs, with and without PreVote",
-  v: "Turn PreVote on or off",
-  g: "Go to a step by its number",
-  u: "Undo a move",
+const shortcuts = {
+  timeOut: { key: "t", text: "The member times out" },
+  crash: { key: "c", text: "The member crashes, or restarts" },
+  cutOff: { key: "x", text: "The member is cut off, or reconnects" },
+  write: { key: "r", text: "The member gets a request to write" },
+  deliverOne: { key: "a", text: "The member's next message arrives" },
+  loseOne: { key: "l", text: "The member's next message is lost" },
+  mark: { key: "m", text: "Mark the member for a partition" },
+  partition: { key: "p", text: "Split the marked members off from the others" },
+  heal: { key: "h", text: "Heal every link" },
+  deliverAll: { key: "d", text: "Deliver everything" },
+  nextSlide: { key: "n", text: "Next step of the lesson" },
+  compare: { key: "s", text: "Compare many runs, with and without PreVote" },
+  preVote: { key: "v", text: "Turn PreVote on or off" },
+  goToStep: { key: "g", text: "Go to a step by its number" },
+  undo: { key: "u", text: "Undo a move" },
 };
 
-/** Returns the attributes of a control that has a key. That of another member is not active. */
-export const withKey = (key: keyof typeof moveKeys, isActive = true) => ({
-  title: `${moveKeys[key]} (${key})`,
-  ...(isActive && { "aria-keyshortcuts": key }),
-});
+export type Shortcut = keyof typeof shortcuts;
 
-const allKeys = {
-  "1–7": "Choose and underline the member, from the left",
-  ...moveKeys,
-  P: "Play or pause (also Space)",
-  "← →": "Previous or next row (also k and j)",
-  e: "Show every step",
-};
+/**
+ * Returns the attributes of a control that has a key.
+ *
+ * @param isActive - False in the menu of a member to which the keys do not apply at present.
+ */
+export function withKey(shortcut: Shortcut, isActive = true) {
+  const { key, text } = shortcuts[shortcut];
+  return { title: `${text} (${key})`, "aria-keyshortcuts": isActive ? key : undefined };
+}
+
+/** The member to which the keys apply. It is the first until the reader types another's digit. */
+export interface KeyTarget {
+  readonly id: number;
+  readonly isChosenByReader: boolean;
+}
+
+/** Binds the keys of the moves, and the digits that choose among the members with these names. */
+export function useMoveKeys(names: readonly string[], say: (text: string) => void): KeyTarget {
+  const [target, setTarget] = useState<KeyTarget>({ id: 1, isChosenByReader: false });
+
+  function press(key: string): void {
+    const control = document.querySelector<HTMLElement>(`[aria-keyshortcuts="${key}"]`);
+    if (control instanceof HTMLInputElement && control.type === "number") control.select();
+    else if (control !== null) control.click();
+    // Only a message that can arrive has buttons.
+    else if (key === shortcuts.deliverOne.key || key === shortcuts.loseOne.key)
+      say(`No message can arrive at ${names[target.id - 1]}.`);
+  }
+
+  const handlers: Record<string, () => void> = {};
+  for (const { key } of Object.values(shortcuts)) handlers[key] = () => press(key);
+  for (const i of names.keys())
+    handlers[i + 1] = () => setTarget({ id: i + 1, isChosenByReader: true });
+  useKeyboardShortcuts(handlers);
+  return target;
+}
+
+const allKeys = [
+  { key: "1–7", text: "Choose and underline the member, from the left" },
+  ...Object.values(shortcuts),
+  { key: "P", text: "Play or pause (also Space)" },
+  { key: "← →", text: "Previous or next row (also k and j)" },
+  { key: "e", text: "Show every step" },
+];
 
 export function Help() {
   const help = useRef<HTMLDivElement>(null);
@@ -43,7 +80,7 @@ export function Help() {
   return (
     <div ref={help} id="help" popover="auto">
       <dl>
-        {Object.entries(allKeys).map(([key, text]) => (
+        {allKeys.map(({ key, text }) => (
           <div key={key}>
             <dt>{key}</dt>
             <dd>{text}</dd>

@@ -1,15 +1,12 @@
 /** Leads through a lesson step by step, and computes its conclusion from the run. */
 
-import { attempt } from "es-toolkit";
-
 import type { LessonTopic, PlaygroundStart } from "#traces/render/html/page-data.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { formatList } from "#traces/util/format.ts";
 import { answers } from "./answers.ts";
 import { getTip, type Branch } from "./branch.ts";
-import { describeFailure } from "./controls.tsx";
 import { withKey } from "./keys.tsx";
-import { makeMove, runScript, type Position } from "./moves.ts";
+import { describeFailure, formatLink, makeMove, runScript, type Position } from "./moves.ts";
 import { presentBranch } from "./record.ts";
 
 /** What a lesson says at one of its positions. */
@@ -21,32 +18,64 @@ export interface Slide {
   readonly sampled?: Position | undefined;
 }
 
+/** Where a reader stands among the slides: at the last one whose moves have been made. */
+export interface LessonPlace {
+  readonly index: number;
+  readonly slide: Slide;
+  /** The course is "left" once the reader has added other moves. Free play has "none". */
+  readonly course: "followed" | "left" | "none";
+}
+
+/** Returns null if there are no slides. */
+export function locateInLesson(slides: readonly Slide[], position: Position): LessonPlace | null {
+  // The separator keeps a link that ends in "run.1" from matching one that ends in "run.12".
+  const link = `${formatLink(position)}_`;
+  const index = slides.findLastIndex((slide) => link.startsWith(`${formatLink(slide.position)}_`));
+  const slide = slides[index];
+  if (slide === undefined) return null;
+  if (slides.length === 1) return { index, slide, course: "none" };
+  const hasOwnMoves = position.moves.length > slide.position.moves.length;
+  return { index, slide, course: hasOwnMoves ? "left" : "followed" };
+}
+
+/** A script that begins with this move goes back to the start, to run the lesson in a second variant. */
+const rewind = "seek 0";
+
 /** Runs a lesson, and returns its introduction, its steps and its conclusion. */
 export function runLesson(lesson: PlaygroundStart, start: Position): Slide[] {
   const { introduction, steps, topic } = lesson;
-  const slides: Slide[] = [{ heading: "", texts: [introduction], position: start }];
-  if (steps === undefined || topic === undefined) return slides;
-  const runs: Branch[] = [];
-  let position = start;
-  const [refusal] = attempt(() => {
+  const opening = { heading: "", texts: [introduction], position: start };
+  if (steps === undefined || topic === undefined) return [opening];
+
+  const { slides, earlierRuns, end, warnings } = runSteps(steps, start);
+
+  const position = makeMove(end, { after: countDecisiveSteps(end), kind: "stop", argument: "" });
+  const comparesVariants = earlierRuns.length > 0;
+  const findings = [...earlierRuns, end.branch].map((run) => {
+    const finding = conclude(topic, run);
+    return comparesVariants ? `In ${getTip(run).setup.variant.name}, ${finding}` : finding;
+  });
+  const texts = [...warnings, ...findings];
+  const sampled = comparesVariants ? runScript(position, rewind) : undefined;
+  return [opening, ...slides, { heading: "Conclusion", texts, position, sampled }];
+}
+
+/** Runs the steps of a lesson as far as the variant allows. A user's module may refuse one, or throw. */
+function runSteps(steps: NonNullable<PlaygroundStart["steps"]>, start: Position) {
+  const slides: Slide[] = [];
+  const earlierRuns: Branch[] = [];
+  const warnings: string[] = [];
+  let end = start;
+  try {
     for (const [i, [script, text]] of steps.entries()) {
-      if (script.startsWith("seek 0")) runs.push(position.branch);
-      position = runScript(position, script);
-      slides.push({ heading: `Step ${i + 1} of ${steps.length}`, texts: [text], position });
+      if (script.startsWith(rewind)) earlierRuns.push(end.branch);
+      end = runScript(end, script);
+      slides.push({ heading: `Step ${i + 1} of ${steps.length}`, texts: [text], position: end });
     }
-  });
-  const { branch } = position;
-  position = makeMove(position, {
-    after: countDecisiveSteps(position),
-    kind: "stop",
-    argument: "",
-  });
-  const sampled = runs.length > 0 ? runScript(position, "seek 0") : undefined;
-  const texts = [...runs, branch].map(
-    (run) => (sampled ? `In ${getTip(run).setup.variant.name}, ` : "") + conclude(topic, run),
-  );
-  if (refusal) texts.unshift(`This variant ends the lesson early. ${describeFailure(refusal)}`);
-  return [...slides, { heading: "Conclusion", texts, position, sampled }];
+  } catch (error) {
+    warnings.push(`This variant ends the lesson early. ${describeFailure(error)}`);
+  }
+  return { slides, earlierRuns, end, warnings };
 }
 
 /** A run goes on until its leader has proved stable. What answers a lesson has happened before that. */
@@ -80,7 +109,7 @@ export const SlideView = ({ heading, texts, next, onNext }: SlideProps) => (
         </p>
       ))}
     </div>
-    <button {...withKey("n")} onClick={onNext}>
+    <button {...withKey("nextSlide")} onClick={onNext}>
       {next}
     </button>
   </div>

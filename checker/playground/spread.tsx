@@ -7,8 +7,7 @@ import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { TailPlot, type Curve } from "#traces/render/html/tail-plot.tsx";
 import { formatDuration } from "#traces/util/format.ts";
 import { extendBranch, getTip, listViolations, type Branch } from "./branch.ts";
-import { describeFailure } from "./controls.tsx";
-import { choosePreVoteMove, moveAtEnd, type Position } from "./moves.ts";
+import { choosePreVoteMove, describeFailure, moveAtEnd, type Position } from "./moves.ts";
 import { followedTimeouts, horizonTimeouts, quorumTimeouts, runUntilStable } from "./runs.ts";
 
 const runCount = 100;
@@ -24,8 +23,9 @@ interface SpreadProps {
   readonly start: Position;
   /** Shows the run with this seed. */
   readonly onPick: (start: Position, seed: number) => void;
-  /** It is given if the reader asked for the comparison, which then also shows its longest run. */
-  readonly onClose: (() => void) | null;
+  /** Whether the reader asked for the comparison. It then shows a run at once, and can be closed. */
+  readonly isRequested: boolean;
+  readonly onClose: () => void;
 }
 
 /** Returns the runs, fastest first. It pauses between them, so that the page stays responsive. */
@@ -72,29 +72,47 @@ function describeRuns(runs: readonly Run[]): string {
 const findExample = (runs: readonly Run[]): Run | undefined =>
   runs.find(({ violated }) => violated) ?? runs.findLast(({ recoveryMs }) => recoveryMs > 0);
 
-export function Spread({ start, onPick, onClose }: SpreadProps) {
-  const [samples, setSamples] = useState<readonly { from: Position; runs: Run[] }[]>([]);
-  const [status, setStatus] = useState("");
+/** The runs from one position, fastest first. */
+interface Sample {
+  readonly from: Position;
+  readonly runs: readonly Run[];
+}
+
+/** Samples the runs from a position, and then those with PreVote switched. */
+async function sampleBoth(start: Position): Promise<[Sample, Sample]> {
+  const own = { from: start, runs: await sampleRuns(start.branch) };
+  const switched = moveAtEnd(start, ...choosePreVoteMove(start.branch));
+  return [own, { from: switched, runs: await sampleRuns(switched.branch) }];
+}
+
+/** Samples in the background whenever `start` changes, and then calls `onDone` with its own sample. */
+function useSamples(start: Position, onDone: (own: Sample) => void) {
+  const [result, setResult] = useState({ samples: [] as Sample[], status: "" });
   useLayoutEffect(() => {
-    let isShown = true;
-    async function sample(): Promise<void> {
-      setSamples([]);
-      setStatus("Running…");
-      const own = { from: start, runs: await sampleRuns(start.branch) };
-      const from = moveAtEnd(start, ...choosePreVoteMove(start.branch));
-      const other = { from, runs: await sampleRuns(from.branch) };
-      if (!isShown) return;
-      setSamples([own, other]);
-      const [example, otherExample] = [own, other].map(({ runs }) => findExample(runs));
-      setStatus((example ?? otherExample) ? "" : "Crash the leader first, to compare elections.");
-      if (onClose === null) return;
-      if (example) onPick(start, example.seed);
-      // On a phone, the panel is below the diagram.
-      document.querySelector(".spread")!.scrollIntoView({ block: "nearest" });
-    }
-    sample().catch((error: unknown) => setStatus(describeFailure(error)));
-    return () => void (isShown = false);
+    let isCurrent = true;
+    setResult({ samples: [], status: "Running…" });
+    sampleBoth(start)
+      .then((samples) => {
+        if (!isCurrent) return;
+        const hasElection = samples.some(({ runs }) => findExample(runs));
+        const status = hasElection ? "" : "Crash the leader first, to compare elections.";
+        setResult({ samples, status });
+        onDone(samples[0]);
+      })
+      .catch((error: unknown) => setResult((old) => ({ ...old, status: describeFailure(error) })));
+    return () => void (isCurrent = false);
   }, [start]);
+  return result;
+}
+
+export function Spread({ start, isRequested, onPick, onClose }: SpreadProps) {
+  const { samples, status } = useSamples(start, ({ runs }) => {
+    if (!isRequested) return;
+    const example = findExample(runs);
+    if (example) onPick(start, example.seed);
+    // On a phone, the panel is below the diagram.
+    document.querySelector(".spread")!.scrollIntoView({ block: "nearest" });
+  });
   const longest = Math.max(...samples.flatMap(({ runs }) => listTimes(runs)));
   return (
     <section class="spread" aria-label="Comparison" aria-live="polite">
@@ -102,18 +120,20 @@ export function Spread({ start, onPick, onClose }: SpreadProps) {
         title={`A leader is stable once all in its reach have followed it for ${followedTimeouts} election timeouts, or it has kept a quorum for ${quorumTimeouts}.`}
       >
         {`Time to a stable leader in a sample of ${runCount} random runs each, with instant messages and no new fault, for up to ${horizonTimeouts} election timeouts. ${status}`}
-        {onClose && <button onClick={onClose}>Close</button>}
+        {isRequested && <button onClick={onClose}>Close</button>}
       </p>
       {samples.map(({ from, runs }, i) => {
-        const { seed, violated = "the longest" } = findExample(runs) ?? {};
+        const example = findExample(runs);
         return (
           <div key={i}>
             <b>
               <Prose text={`${getTip(from.branch).setup.variant.name}: `} />
             </b>
             {describeRuns(runs)}
-            {seed !== undefined && (
-              <button onClick={() => onPick(from, seed)}>{`Show ${violated}`}</button>
+            {example && (
+              <button onClick={() => onPick(from, example.seed)}>
+                {`Show ${example.violated ?? "the longest"}`}
+              </button>
             )}
           </div>
         );
@@ -129,7 +149,7 @@ export function Spread({ start, onPick, onClose }: SpreadProps) {
 }
 
 /** Returns the share of the runs that last at least as long as each one that recovered. */
-function buildCurve({ from, runs }: { from: Position; runs: readonly Run[] }): Curve {
+function buildCurve({ from, runs }: Sample): Curve {
   const points = listTimes(runs).map((ms, i) => [ms, (runCount - i) / runCount] as const);
   return { label: getTip(from.branch).setup.variant.name, points: [[0, 1], ...points] };
 }

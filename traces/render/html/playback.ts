@@ -1,4 +1,10 @@
-/** Holds the one step that all parts of a page show, and advances it while the execution plays. */
+/**
+ * Holds the one step that all parts of a page show, and advances it while the execution plays.
+ *
+ * Playback is either paused, or on its way to a goal. On the way, it shows one frame after another: a step
+ * with an event, or the last step of a tick. At the end of the timeline it pauses, unless its goal is
+ * "onward" and the page's model can compute further steps.
+ */
 
 import { clamp } from "es-toolkit";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
@@ -8,22 +14,10 @@ import { isNotable } from "#traces/render/summarize.ts";
 import type { ExecutionTimeline, TimelineStep } from "#traces/render/timeline.ts";
 import { formatStepUrlHash, readStepFromUrl } from "./page-helpers.tsx";
 
-/** How long a step stays on the screen: long enough to see a timer move, or to follow an event. */
-const [tickFrameMs, eventFrameMs] = [400, 700];
+/** How far to play: to the timeline's end, or on into new steps. */
+export type Goal = "end" | "onward";
 
-const isEvent = (step: TimelineStep): boolean =>
-  isNotable(step) || step.lines.length > 0 || findCandidate(step.events) !== undefined;
-
-/** Returns the next step worth showing: an event, the end of a tick, or the last. */
-const findNextFrame = ({ steps }: ExecutionTimeline, current: number): number =>
-  steps.findIndex(
-    (step, i) => i > current && (isEvent(step) || (steps[i + 1]?.tick ?? Infinity) > step.tick),
-  );
-
-export const prefersReducedMotion = (): boolean =>
-  matchMedia("(prefers-reduced-motion: reduce)").matches;
-
-/** Indexes of steps, where -1 is the initial state. */
+/** Where playback stands. Steps are given by their indexes, and -1 is the initial state. */
 interface Head {
   /** The page shows the state after this step. */
   readonly step: number;
@@ -31,67 +25,112 @@ interface Head {
   readonly previous?: number;
   /** The last step that has happened. The model may have computed more, which the page hides. */
   readonly played: number;
-  /** How far it plays: to the timeline's end, or on into new steps. Null while it is paused. */
-  readonly goal: "end" | "onward" | null;
+  /** Null while it is paused. */
+  readonly goal: Goal | null;
 }
 
-export type Playback = ReturnType<typeof usePlayback>;
+export interface Playback extends Head {
+  readonly speed: number;
+  readonly setSpeed: (speed: number) => void;
+  /** Pauses at a step. */
+  readonly select: (step: number) => void;
+  readonly play: (goal: Goal) => void;
+  readonly pause: () => void;
+  /** Goes to a step of the timeline that is about to replace this one. */
+  readonly jump: (head: Omit<Head, "previous">) => void;
+}
 
-/**
- * Plays a timeline from the step in the URL, or else from `first`.
- *
- * @param extend - Asks for a longer timeline, and returns whether there will be one.
- */
-export function usePlayback(timeline: ExecutionTimeline, first: number, extend?: () => boolean) {
+interface PlaybackOptions {
+  /** The step to show first, unless the URL names one. */
+  readonly opensAt: number;
+  /** Whether the timeline is a reader's own branch, and not a recorded trace. */
+  readonly isLive?: boolean;
+  /** Asks for a longer timeline, and returns whether there will be one. */
+  readonly extend?: (() => boolean) | undefined;
+}
+
+export function usePlayback(
+  timeline: ExecutionTimeline,
+  { opensAt, isLive = false, extend }: PlaybackOptions,
+): Playback {
   const last = timeline.steps.length - 1;
-  const opening = useRef<Head>({ step: Math.min(first, last), played: last, goal: null }).current;
+  const [opening] = useState<Head>({ step: Math.min(opensAt, last), played: last, goal: null });
   const [head, setHead] = useState(opening);
   const [speed, setSpeed] = useState(1);
-  const { step, goal } = head;
-  const reach = (index: number): Head => ({
-    step: index,
-    played: clamp(head.played, index, last),
-    goal: null,
+  const hasPressedPlay = useRef(false);
+
+  /** Returns the head at a step of this timeline, which has then been played. */
+  const moveTo = (step: number, goal: Goal | null): Head => ({
+    step,
+    played: clamp(head.played, step, last),
+    goal,
   });
-  const select = (index: number): void => setHead(reach(clamp(index, -1, last)));
+  const select = (step: number): void => setHead(moveTo(clamp(step, -1, last), null));
+  const pause = (): void => setHead({ ...head, previous: head.step, goal: null });
+
+  function play(goal: Goal): void {
+    // A counterexample opens at its violation, so the reader has not yet seen how it came about.
+    const isUnseen = !isLive && !hasPressedPlay.current;
+    const startsOver = isUnseen && head.step >= (timeline.violation?.step ?? last);
+    hasPressedPlay.current = true;
+
+    const isAtEnd = head.step >= last;
+    if (startsOver || (isAtEnd && extend === undefined)) setHead(moveTo(-1, "end"));
+    else setHead(moveTo(head.step, isAtEnd ? "onward" : goal));
+  }
+
+  /** Schedules what follows the present frame, and returns a function that cancels it. */
+  function continuePlaying(): (() => void) | undefined {
+    const { step, goal } = head;
+    if (goal === null) return undefined;
+    if (step >= last) {
+      const willGrow = goal === "onward" && extend?.() === true;
+      if (!willGrow) setHead({ ...head, goal: null });
+      return undefined;
+    }
+    const advance = () => setHead({ ...moveTo(findNextFrame(timeline, step), goal), previous: step });
+    const timer = setTimeout(advance, findFrameMs(timeline.steps[step]) / speed);
+    return () => clearTimeout(timer);
+  }
+
+  useStepFromUrl(select);
+  useLayoutEffect(() => {
+    // Browsers limit how often a page may change its URL, so it waits for a pause.
+    const hasMoved = head !== opening;
+    if (hasMoved && head.goal === null) history.replaceState(null, "", formatStepUrlHash(head.step));
+  }, [head, timeline]);
+  useLayoutEffect(continuePlaying, [head, timeline]);
+
+  return { ...head, speed, setSpeed, select, play, pause, jump: setHead };
+}
+
+/** Selects the step that the URL names, when the page opens and whenever the reader follows a link. */
+function useStepFromUrl(select: (step: number) => void): void {
   function followUrl(): void {
-    const index = readStepFromUrl();
-    if (index !== null) select(index);
+    const step = readStepFromUrl();
+    if (step !== null) select(step);
   }
   useLayoutEffect(followUrl, []);
   useLayoutEffect(() => {
     addEventListener("hashchange", followUrl);
     return () => removeEventListener("hashchange", followUrl);
   });
-  useLayoutEffect(() => {
-    // Browsers limit how often a page may change its URL, so it waits for a pause.
-    if (goal === null && head !== opening) history.replaceState(null, "", formatStepUrlHash(step));
-    if (goal === null) return;
-    if (step >= last) {
-      if (goal === "end" || !extend?.()) setHead({ ...head, goal: null });
-      return;
-    }
-    const advance = () =>
-      setHead({ ...reach(findNextFrame(timeline, step)), previous: step, goal });
-    const frameMs = step >= 0 && isEvent(timeline.steps[step]!) ? eventFrameMs : tickFrameMs;
-    const timer = setTimeout(advance, frameMs / speed);
-    return () => clearTimeout(timer);
-  }, [head, timeline]);
-  const hasPlayed = useRef(false);
-  /**
-   * Plays to `wanted`, or on from the end of a timeline that can grow. A counterexample opens at
-   * its violation, so the first Play there starts over. Only a branch has markers.
-   */
-  function play(wanted: "end" | "onward"): void {
-    const isUnseen = !hasPlayed.current && timeline.markers === undefined;
-    const startsOver = isUnseen && step >= (timeline.violation?.step ?? last);
-    hasPlayed.current = true;
-    if (startsOver || (step >= last && !extend)) setHead({ ...reach(-1), goal: "end" });
-    else setHead({ ...reach(step), goal: step < last ? wanted : "onward" });
-  }
-  const pause = (): void => setHead({ ...head, previous: step, goal: null });
-  return { ...head, setHead, select, play, pause, speed, setSpeed };
 }
+
+const isEvent = (step: TimelineStep): boolean =>
+  isNotable(step) || step.lines.length > 0 || findCandidate(step.events) !== undefined;
+
+/** Returns the next step worth showing: an event, the end of a tick, or the last. */
+function findNextFrame({ steps }: ExecutionTimeline, current: number): number {
+  const endsTick = ({ index, tick }: TimelineStep) => (steps[index + 1]?.tick ?? Infinity) > tick;
+  return steps.findIndex((step) => step.index > current && (isEvent(step) || endsTick(step)));
+}
+
+/** How long a step stays on the screen: long enough to follow an event, or to see a timer move. */
+const findFrameMs = (step: TimelineStep | undefined): number => (step && isEvent(step) ? 700 : 400);
+
+export const prefersReducedMotion = (): boolean =>
+  matchMedia("(prefers-reduced-motion: reduce)").matches;
 
 /** Returns a timeline as it stood after step `last`, when later deliveries were still in flight. */
 export function cutTimeline(timeline: ExecutionTimeline, last: number): ExecutionTimeline {

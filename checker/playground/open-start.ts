@@ -1,0 +1,58 @@
+/**
+ * Opens what a page's URL names. In `?start=2&what-if=5f1c09a2b7e4_14.timeout.2`, that is the second
+ * lesson of a playground, and one move. The page of a trace has a single start, the end of that trace.
+ */
+
+import { attempt } from "es-toolkit";
+
+import type { TracePageData } from "#traces/render/html/page-data.ts";
+import { cutBranch, openBranch } from "./branch.ts";
+import { runLesson, type Slide } from "./lesson.tsx";
+import { loadPageModule, type EmbeddedModule } from "./modules.ts";
+import { describeFailure, followLink, linkParameter, type Position } from "./moves.ts";
+import { readQuery } from "./save.ts";
+
+/** What is embedded in a page. */
+export interface Page {
+  readonly data: TracePageData;
+  readonly module: EmbeddedModule | undefined;
+}
+
+export type OpenedStart = {
+  /** Its index among the starts of a playground. */
+  readonly index: number;
+  /** A lesson has several slides, free play has only its introduction, and a trace has none. */
+  readonly slides: readonly Slide[];
+} & (
+  | {
+      /** The position before any move. */
+      readonly root: Position;
+      /** The position after the moves so far. */
+      readonly position: Position;
+    }
+  /** The trace can be read, but allows no move. `refusal` says why. */
+  | { readonly position: null; readonly refusal: string }
+);
+
+export function openStart({ data, module }: Page): OpenedStart {
+  const index = Number(readQuery().get("start"));
+  const start = data.options?.starts?.[index];
+  const { trace } = start ?? data;
+
+  const [error, branch] = attempt(() => {
+    loadPageModule(trace, module);
+    return cutBranch(openBranch(trace), start?.opensAfter ?? Infinity);
+  });
+  if (branch === null) return { index, slides: [], position: null, refusal: describeFailure(error) };
+
+  const root = { branch, moves: [] };
+  return { index, root, position: followUrl(root), slides: start ? runLesson(start, root) : [] };
+}
+
+function followUrl(root: Position): Position {
+  const link = readQuery().get(linkParameter);
+  if (link === null) return root;
+  const [error, position] = attempt(() => followLink(root, link));
+  if (position !== null) return position;
+  return { ...root, outcome: `The link's branch is not shown. ${describeFailure(error)}` };
+}

@@ -1,0 +1,67 @@
+/** Works out what a page shows: its own trace, or a branch with a header that says so. */
+
+import { describeTraceConfiguration } from "#traces/render/configuration.ts";
+import {
+  buildPageHeaderData,
+  getTraceTimeline,
+  type PageHeaderData,
+  type TracePageData,
+} from "#traces/render/html/page-data.ts";
+import type { ExecutionTimeline } from "#traces/render/timeline.ts";
+import { endSentence } from "#traces/util/format.ts";
+import type { Branch } from "./branch.ts";
+import type { Position } from "./moves.ts";
+import { presentBranch } from "./record.ts";
+import { readSavedQuery } from "./save.ts";
+
+export interface View {
+  readonly isBranch: boolean;
+  readonly data: TracePageData;
+  readonly timeline: ExecutionTimeline;
+  readonly header: PageHeaderData;
+  /** A sentence for each violation in a branch, with the index of its step. */
+  readonly violations: readonly { readonly step: number; readonly text: string }[];
+}
+
+/** The page of a trace shows that trace until the first move. A playground always shows a branch. */
+export function presentPosition(embedded: TracePageData, position: Position | null): View {
+  // A saved copy is not beside the other pages of its report, so it has no links to them.
+  const isCopy = readSavedQuery() !== undefined;
+  const page = isCopy ? { ...embedded, options: { ...embedded.options, links: [] } } : embedded;
+
+  if (position === null || (position.moves.length === 0 && !isPlayground(page))) {
+    const [timeline, header] = [getTraceTimeline(page.trace), buildPageHeaderData(page)];
+    return { isBranch: false, data: page, timeline, header, violations: [] };
+  }
+
+  const { trace, timeline, violations } = presentBranch(position.branch);
+  const data = { ...page, trace, violations };
+  return {
+    isBranch: true,
+    data,
+    timeline,
+    header: buildBranchHeader(data, position.branch),
+    violations: violations.map(({ claim, reason }) => {
+      const step = claim.step ?? -1;
+      return { step, text: `Step ${step + 1} violates ${claim.property}: ${endSentence(reason)}` };
+    }),
+  };
+}
+
+const isPlayground = ({ options }: TracePageData): boolean => options?.starts !== undefined;
+
+function buildBranchHeader(data: TracePageData, { stages, shared }: Branch): PageHeaderData {
+  const variants = stages
+    .filter(({ change }) => change !== "network")
+    .map(({ setup }) => setup.variant.name)
+    .join(", then ");
+  const { Network, Clocks } = describeTraceConfiguration(data.trace);
+  const common = { ...buildPageHeaderData(data), subtitle: `Network: ${Network}. Clocks: ${Clocks}.` };
+
+  if (isPlayground(data)) return { ...common, title: `Playground: ${variants}`, paragraphs: [] };
+  return {
+    ...common,
+    title: `What if: ${variants}, in a branch after step ${shared}`,
+    paragraphs: ["No step violates a built-in safety invariant."],
+  };
+}
