@@ -308,7 +308,11 @@ function readFunction({ f, line }: ClientEvent, dataType: DataTypeName): ClientO
 }
 
 /** @param shape - What an error says should follow the key. */
-function splitOffKey({ key, value = "nil", line }: ClientEvent, independent: boolean, shape: string) {
+function splitOffKey(
+  { key, value = "nil", line }: ClientEvent,
+  independent: boolean,
+  shape: string,
+) {
   if (!independent) return { key: key === undefined ? null : formatEdnValue(key), rest: value };
   if (key !== undefined)
     throw new ClientHistoryError(line, "expected a key field or [key value], but not both");

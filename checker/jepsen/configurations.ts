@@ -186,4 +186,5 @@ export class VisitedConfigurations {
   }
 }
 
-const isSubset = (part: bigint, whole: bigint): boolean => part === whole || (part & whole) === part;
+const isSubset = (part: bigint, whole: bigint): boolean =>
+  part === whole || (part & whole) === part;

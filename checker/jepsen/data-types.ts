@@ -141,7 +141,9 @@ const kv: DataType = {
 function createKvHints(operations: Operations): SearchHints {
   const getsAndPuts = operations.filter(({ f, outcome }) => outcome === "ok" && f !== "append");
   const invocationTimes = getsAndPuts.map(({ invokedAt }) => invokedAt);
-  const indeterminatePuts = operations.filter(({ f, outcome }) => outcome === "info" && f === "put");
+  const indeterminatePuts = operations.filter(
+    ({ f, outcome }) => outcome === "info" && f === "put",
+  );
 
   function selectProspect(pending: Operations): (value: string) => Prospect {
     const firstUnstarted = sortedIndex(invocationTimes, pending[0]!.completedAt);

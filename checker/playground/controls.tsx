@@ -71,7 +71,8 @@ function StepField({ session: { playback } }: SessionProps) {
 
 /** Returns the focus to the steps, since the field keeps the arrow keys and the digits for itself. */
 function leaveField({ key }: KeyboardEvent): void {
-  if (key === "Enter" || key === "Escape") document.querySelector<HTMLElement>(".timeline")!.focus();
+  if (key === "Enter" || key === "Escape")
+    document.querySelector<HTMLElement>(".timeline")!.focus();
 }
 
 /** Chooses between a playground's free play and its numbered lessons. */

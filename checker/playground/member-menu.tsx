@@ -121,7 +121,9 @@ const messageShortcuts: Partial<Record<ClusterAction["kind"], Shortcut>> = {
 
 /** The moves that are listed only while they are possible, such as to deliver or lose a message. */
 export function OccasionalMoves({ session, branch, actions, id, hasKeys }: MemberProps) {
-  const texts = actions.map((action) => (action.member === id ? describeAction(action, branch) : null));
+  const texts = actions.map((action) =>
+    action.member === id ? describeAction(action, branch) : null,
+  );
   return actions.map(({ kind }, index) => {
     const text = texts[index];
     // The model lists an action once for each of its outcomes, such as the timeouts that it may draw.

@@ -43,7 +43,8 @@ export function openStart({ data, module }: Page): OpenedStart {
     loadPageModule(trace, module);
     return cutBranch(openBranch(trace), start?.opensAfter ?? Infinity);
   });
-  if (branch === null) return { index, slides: [], position: null, refusal: describeFailure(error) };
+  if (branch === null)
+    return { index, slides: [], position: null, refusal: describeFailure(error) };
 
   const root = { branch, moves: [] };
   return { index, root, position: followUrl(root), slides: start ? runLesson(start, root) : [] };

@@ -56,7 +56,10 @@ function buildBranchHeader(data: TracePageData, { stages, shared }: Branch): Pag
     .map(({ setup }) => setup.variant.name)
     .join(", then ");
   const { Network, Clocks } = describeTraceConfiguration(data.trace);
-  const common = { ...buildPageHeaderData(data), subtitle: `Network: ${Network}. Clocks: ${Clocks}.` };
+  const common = {
+    ...buildPageHeaderData(data),
+    subtitle: `Network: ${Network}. Clocks: ${Clocks}.`,
+  };
 
   if (isPlayground(data)) return { ...common, title: `Playground: ${variants}`, paragraphs: [] };
   return {

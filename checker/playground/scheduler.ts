@@ -132,7 +132,9 @@ class Scheduler {
     // A module may ignore a report, which must not keep it from ticking.
     const kinds = this.#hasJustReported ? [isTick, isSnapshotSuccess] : [isSnapshotSuccess, isTick];
     const members = sortBy(this.state.localStates, [({ node }) => this.#dueAt[node.id - 1]]);
-    return findFirst(members, (member) => findFirst(kinds, (kind) => this.#tryAction(member, kind)));
+    return findFirst(members, (member) =>
+      findFirst(kinds, (kind) => this.#tryAction(member, kind)),
+    );
   }
 
   /** Returns the result of a member's first wanted action, or undefined if the model allows none. */
@@ -143,7 +145,8 @@ class Scheduler {
     const expiry = wanted.findIndex(({ action }) => "fires" in action && action.fires);
     const first = expiry !== -1 && this.#letsTimeoutExpire(member) ? expiry : 0;
     // The model lists an action once for each of its outcomes, next to each other and in their order.
-    const chosen = wanted[first + this.#drawOutcome(member, wanted[first]!.action, first === expiry)]!;
+    const chosen =
+      wanted[first + this.#drawOutcome(member, wanted[first]!.action, first === expiry)]!;
     return applyTransition(this.cluster, this.state, member.node.id - 1, chosen, [])[0];
   }
 

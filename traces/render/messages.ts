@@ -49,4 +49,3 @@ const messageNouns: Readonly<Record<string, string>> = {
 
 /** A type that the model lacks, such as one from a log or a module, keeps its own name. */
 export const nameMessageType = (type: string): string => messageNouns[type] ?? type;
-

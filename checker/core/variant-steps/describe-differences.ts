@@ -49,7 +49,10 @@ export function describeDifferences(
  *
  * @param undrawn - The other values that the state may have, since the call had only one of the timeouts.
  */
-export function describeOwnState({ result }: StepFunctionCall, undrawn: NodeState["undrawn"] = []): Difference {
+export function describeOwnState(
+  { result }: StepFunctionCall,
+  undrawn: NodeState["undrawn"] = [],
+): Difference {
   const { own } = result.node;
   const value = own ? formatOwnState({ own, undrawn }) : "its initial value";
   return { field: "own", value, base: "none" };

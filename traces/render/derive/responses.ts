@@ -45,7 +45,12 @@ function deriveVote(
   electionTick: number,
 ): TimelineEvent {
   const { member, before, after, sent } = transition;
-  const { from: candidate, term = 0, logTerm: messageLogTerm = 0, index: messageIndex = 0 } = request;
+  const {
+    from: candidate,
+    term = 0,
+    logTerm: messageLogTerm = 0,
+    index: messageIndex = 0,
+  } = request;
   const hasStaleLog = isCandidateLogStale({ ...before, messageLogTerm, messageIndex });
   const isPreVote = request.type === "MsgPreVote";
   const vote = { member, candidate, term, hasStaleLog, isPreVote };

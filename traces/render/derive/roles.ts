@@ -93,7 +93,11 @@ function createCampaignEvent(transition: Transition, record: ElectionRecord): Ti
   const { member, before, after, message } = transition;
   const campaign = { kind: "campaign", member, term: after.term } as const;
   if (before.role === "preCandidate" && message?.type === "MsgPreVoteResp")
-    return { ...campaign, by: "wonPreVotes", voters: listSupporters(transition, "preVote", record) };
+    return {
+      ...campaign,
+      by: "wonPreVotes",
+      voters: listSupporters(transition, "preVote", record),
+    };
   return { ...campaign, by: message?.type === "MsgTimeoutNow" ? "transfer" : "timeout" };
 }
 

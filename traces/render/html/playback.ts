@@ -88,7 +88,8 @@ export function usePlayback(
       if (!willGrow) setHead({ ...head, goal: null });
       return undefined;
     }
-    const advance = () => setHead({ ...moveTo(findNextFrame(timeline, step), goal), previous: step });
+    const advance = () =>
+      setHead({ ...moveTo(findNextFrame(timeline, step), goal), previous: step });
     const timer = setTimeout(advance, findFrameMs(timeline.steps[step]) / speed);
     return () => clearTimeout(timer);
   }
@@ -97,7 +98,8 @@ export function usePlayback(
   useLayoutEffect(() => {
     // Browsers limit how often a page may change its URL, so it waits for a pause.
     const hasMoved = head !== opening;
-    if (hasMoved && head.goal === null) history.replaceState(null, "", formatStepUrlHash(head.step));
+    if (hasMoved && head.goal === null)
+      history.replaceState(null, "", formatStepUrlHash(head.step));
   }, [head, timeline]);
   useLayoutEffect(continuePlaying, [head, timeline]);
 

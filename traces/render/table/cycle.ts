@@ -64,7 +64,11 @@ export function foldCycle(
 }
 
 /** Returns the index of the first event of the lead-in, or `cycleStart` if there is none. */
-function findLeadInStart(events: readonly TableEvent[], cycleStart: number, period: number): number {
+function findLeadInStart(
+  events: readonly TableEvent[],
+  cycleStart: number,
+  period: number,
+): number {
   let start = cycleStart;
   while (start > 0 && repeatsLike(events, start - 1, cycleStart, period)) start -= 1;
   // One row replaces the lead-in, which is worth it only for a whole iteration and for several rows.

@@ -156,7 +156,12 @@ function wrapRowText(text: string, hasCells: boolean, widths: Widths): readonly 
   return [...across.slice(0, maxTextLines - 1), lastLine];
 }
 
-function formatLine(margin: string, text: string, cells: readonly string[], widths: Widths): string {
+function formatLine(
+  margin: string,
+  text: string,
+  cells: readonly string[],
+  widths: Widths,
+): string {
   const paddedCells = cells.map((cell, i) => cell.padEnd(widths.cells[i]!));
   const parts = [margin.padStart(widths.margin), text.padEnd(widths.text), ...paddedCells];
   return parts.join(gap).trimEnd();
