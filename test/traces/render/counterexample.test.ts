@@ -120,7 +120,7 @@ test.for([
   [{ own: { hasTimer: false, debt: 0 } }, "{hasTimer false, debt 0}"],
   [
     { own: { debt: 1 }, undrawn: [1, 2, 3].map((debt) => ({ timeout: 4 + debt, own: { debt } })) },
-    "{debt 1 to 3} (depending on its timeout)",
+    "{debt 1 to 3} (not yet drawn)",
   ],
 ] as const)("a differing step shows the own state %j in full", ([fields, expected]) => {
   const trace = structuredClone(livelock);
