@@ -98,7 +98,8 @@ export const startErrors: readonly (KnownError & { readonly lacksData?: true })[
   },
   {
     pattern: /has already been bootstrapped/,
-    clause: "the data directory is empty, although the cluster knows the member",
+    // etcd looks only for the write-ahead log, so the directory may still hold a database.
+    clause: "it finds no write-ahead log, although the cluster knows the member",
     advice: "Check that --data-dir names the member's old directory, and that its disk is mounted",
     lacksData: true,
   },

@@ -1,0 +1,19 @@
+/** Tests what the diagnosis says about recordings in which a member was added, replaced or damaged. */
+
+import { expect, test } from "vitest";
+
+import { describeIncident } from "#checker/incident/render/findings.ts";
+import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
+import { readArchive } from "./samples.ts";
+
+const recordings = readArchive("membership");
+
+async function diagnose(name: string) {
+  const { logs } = recordings.find((recording) => recording.name === name)!;
+  return describeIncident(await readLogHistoryOrThrow(...logs));
+}
+
+test("a directory that lacks only its write-ahead log is not called empty", async () => {
+  const { findings } = await diagnose("wal-deleted");
+  expect(findings.failures?.[0]?.message).toMatch(/^cp2 cannot start: it finds no write-ahead log/);
+});
