@@ -93,6 +93,12 @@ function isFromClientLibrary(fields: StructuredLogFields | null): boolean {
 
 const maxLength = 300;
 
+/**
+ * Matches the errors that a healthy cluster logs. Every new cluster of etcd 3.6 logs one about its
+ * storage version. The other answers a "member promote" that comes before the learner has caught up.
+ */
+const harmlessError = /cannot detect storage|rejecting promote learner/;
+
 function parseContent(
   message: string,
   fields: StructuredLogFields | null,
@@ -105,8 +111,7 @@ function parseContent(
   const problems = searchable.match(seriousProblem) ?? [];
   const alarm = findAlarm(searchable);
 
-  // Every new cluster of etcd 3.6 logs an error about its storage version.
-  const isError = isLoggedAsError && !withDetails.includes("cannot detect storage");
+  const isError = isLoggedAsError && !harmlessError.test(withDetails);
   const ordinarySeverity = isError ? "error" : "warning";
 
   return {

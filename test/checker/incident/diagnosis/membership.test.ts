@@ -17,3 +17,7 @@ test("a directory that lacks only its write-ahead log is not called empty", asyn
   const { findings } = await diagnose("wal-deleted");
   expect(findings.failures?.[0]?.message).toMatch(/^cp2 cannot start: it finds no write-ahead log/);
 });
+
+test("a promotion that had to be repeated is not a serious warning", async () => {
+  expect((await diagnose("replaced")).title).toBe("etcd 3.7.4: the logs show no outage");
+});
