@@ -74,8 +74,9 @@ function summarizeWithoutOutage(findings: LogFindings, logs: LogAnalysis): strin
   // A raised alarm is in the headline already, and is itself a serious warning.
   if (alarms.length === 0 && warnings.some(({ serious }) => serious))
     clause += ", but serious warnings";
+  // Without a list of the voters, such a member may be a learner.
   const missing = listMissingLogs([], logs).length;
-  if (missing > 0) clause += `; ${missing} ${missing === 1 ? "voter has" : "voters have"} no log`;
+  if (missing > 0) clause += `; ${missing} ${missing === 1 ? "member has" : "members have"} no log`;
   return clause;
 }
 

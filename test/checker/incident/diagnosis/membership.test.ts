@@ -21,3 +21,8 @@ test("a directory that lacks only its write-ahead log is not called empty", asyn
 test("a promotion that had to be repeated is not a serious warning", async () => {
   expect((await diagnose("replaced")).title).toBe("etcd 3.7.4: the logs show no outage");
 });
+
+test("a learner without a log is not called a voter", async () => {
+  const { title } = await diagnose("learner-never-rotated");
+  expect(title).toBe("etcd: the logs show no outage; 1 member has no log");
+});
