@@ -17,7 +17,7 @@ import { findTermJumps, readOwnTerm, type LineTopic } from "#traces/logs/history
 import type { LogAnalysis } from "./analysis.ts";
 import { listPossibleCandidates } from "./leaders/final-leader.ts";
 import type { LeaderOutage } from "./leadership.ts";
-import { listMembersAtEnd } from "./lifecycle.ts";
+import { findRemoval, listMembersAtEnd } from "./lifecycle.ts";
 import type { Outage } from "./outages.ts";
 
 export type Shortfall = Readonly<
@@ -161,13 +161,17 @@ function explainUnknownCause(outage: Outage, logs: LogAnalysis): Shortfall | nul
 /** Lists the voters, at the start of an outage or at the end, of which no log was read. */
 export function listMissingLogs(
   outages: readonly LeaderOutage[],
-  { history, listVoters }: LogAnalysis,
+  logs: LogAnalysis,
 ): MemberWithoutLog[] {
+  const { history, listVoters } = logs;
   const times = [...outages.map(({ startMs }) => startMs), Infinity];
   return history.absent.filter(({ id, name }) => {
     // Its log was read, but belongs to another cluster by now, or may be one that states no ID.
     if (name !== null && history.otherClusterMembers?.includes(name)) return false;
     if (listPossibleLogs(id, history.members).length > 0) return false;
-    return times.some((timeMs) => listVoters(timeMs)?.includes(id) ?? true);
+    // Without a list of the voters, any member may be one, until it is removed.
+    const removedMs = findRemoval(id, logs)?.timeMs;
+    const mayVote = (timeMs: number) => removedMs === undefined || timeMs < removedMs;
+    return times.some((timeMs) => listVoters(timeMs)?.includes(id) ?? mayVote(timeMs));
   });
 }

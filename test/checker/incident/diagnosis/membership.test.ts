@@ -26,3 +26,9 @@ test("a learner without a log is not called a voter", async () => {
   const { title } = await diagnose("learner-never-rotated");
   expect(title).toBe("etcd: the logs show no outage; 1 member has no log");
 });
+
+test("no log is missed of a member that has been replaced", async () => {
+  const { title, findings } = await diagnose("replaced-rotated");
+  expect(title).toBe("etcd 3.7.4: the logs show no outage");
+  expect(findings.notes.join()).not.toContain("No log was given");
+});
