@@ -79,7 +79,7 @@ function formatPeriod(outage: Outage, logs: LogAnalysis): string {
 
 /** Tests whether the bounds on the length differ by more than the usual error of an election timeout. */
 const hasUnknownStart = ({ durationMs, maxDurationMs }: Outage, logs: LogAnalysis): boolean =>
-  maxDurationMs !== null && maxDurationMs - durationMs > logs.maxTimeoutMs;
+  maxDurationMs !== null && maxDurationMs - durationMs > logs.electionMs;
 
 /**
  * Returns a length such as "13 s" or "at least 2.0 s", or null if the logs do not measure it.

@@ -32,3 +32,8 @@ test("no log is missed of a member that has been replaced", async () => {
   expect(title).toBe("etcd 3.7.4: the logs show no outage");
   expect(findings.notes.join()).not.toContain("No log was given");
 });
+
+test("an outage whose start is uncertain by more than an election timeout has two bounds", async () => {
+  // The leader was killed 12 s before the next election, but no line shows that before its restart.
+  expect((await diagnose("empty-and-stale")).title).toContain("for between 7.1 s and 11.9 s");
+});
