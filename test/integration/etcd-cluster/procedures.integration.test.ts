@@ -214,12 +214,13 @@ describe("an operator who follows a procedure", { concurrent: true }, () => {
       for (const member of ["kv1", "kv2"]) driver.start(member);
       await awaitWrite("kv1");
 
-      // With only each member's last process, as kubectl gives it, the logs show no loss of data.
+      // With only the running processes, as kubectl gives them, the logs show no loss of data. The log
+      // of kv3 might show it, depending on who won each election.
       const collectLastProcesses = () =>
-        cluster.collectLogs().map(({ name, text }, i) => ({
-          name,
-          text: name === "kv3.log" ? text : text.slice(earlier[i]!.text.length),
-        }));
+        cluster
+          .collectLogs()
+          .map(({ name, text }, i) => ({ name, text: text.slice(earlier[i]!.text.length) }))
+          .filter(({ name }) => name !== "kv3.log");
       const report = await operator.awaitAdvice(
         "startMember",
         /kv3 is still/,
