@@ -11,7 +11,7 @@ import { sortBy } from "es-toolkit";
 import { vi } from "vitest";
 
 import { dependsOn, loadModule, unloadDependents } from "./loader.js";
-import { defined } from "./vitest.js";
+import { cleanups, defined } from "./vitest.js";
 
 /** Instrumented code reads the active mutant here, and counts which mutants each test reaches. */
 const instruments = (globalThis.__stryker__ ??= {});
@@ -89,6 +89,7 @@ async function findFailure(run) {
   } catch (error) {
     return String(error);
   } finally {
+    for (const cleanup of cleanups.splice(0)) await cleanup();
     vi.restoreAllMocks();
   }
 }

@@ -13,6 +13,10 @@ export const sourceHashFile = "dist/source-hash";
 
 const sourceDirectories = ["model", "checker", "traces"];
 const buildSettings = [".ci/build.js", "package.json", "package-lock.json", "tsconfig.json"];
+const importedData = ["traces/examples/incident.trace.json"];
+
+/** These are no inputs of the build: examples, packages, and hidden files such as an editor's locks. */
+const ignoredPaths = /^checker\/examples\/|\/node_modules\/|\/\./;
 
 /**
  * Hashes every input of the build. The result is the same on every system.
@@ -21,13 +25,8 @@ const buildSettings = [".ci/build.js", "package.json", "package-lock.json", "tsc
  * @returns {string} 24 hexadecimal digits.
  */
 export function hashSourceFiles(root) {
-  const sources = sourceDirectories
-    .flatMap((top) => listFiles(root, top))
-    .filter((path) => /\.(tsx?|js|css)$/.test(path) && !path.includes("node_modules"));
-  const settings = buildSettings.filter((path) => existsSync(join(root, path)));
-
   const hash = createHash("sha256");
-  for (const path of [...sources.sort(), ...settings]) {
+  for (const path of listSourceFiles(root)) {
     const text = readFileSync(join(root, path), "latin1").replaceAll("\r\n", "\n");
     hash.update(`\0${path}\0`).update(text, "latin1");
   }
@@ -42,6 +41,19 @@ export function hashSourceFiles(root) {
 export function isBuildCurrent(root) {
   const path = join(root, sourceHashFile);
   return existsSync(path) && readFileSync(path, "utf8") === hashSourceFiles(root);
+}
+
+/**
+ * Lists the files that the hash covers. The build fails if it reads any other file of the clone.
+ *
+ * @param {string} root - The top directory of a clone.
+ */
+export function listSourceFiles(root) {
+  const code = sourceDirectories
+    .flatMap((top) => listFiles(root, top))
+    .filter((path) => /\.(tsx?|js|css)$/.test(path) && !ignoredPaths.test(path));
+  const others = [...importedData, ...buildSettings].filter((path) => existsSync(join(root, path)));
+  return [...code.sort(), ...others];
 }
 
 /**

@@ -14,7 +14,10 @@ test.for([
   ["traces/a.css", true],
   ["checker/a.js", true],
   ["package-lock.json", true],
+  ["traces/examples/incident.trace.json", true],
   ["traces/a.json", false],
+  ["model/raft/.#timers.ts", false],
+  ["checker/examples/mine.ts", false],
   ["test/a.ts", false],
   ["checker/node_modules/a.js", false],
 ] as const)("an edit of %s changes the hash: %s", ([file, isSource], context) => {
