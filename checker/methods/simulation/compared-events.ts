@@ -16,6 +16,8 @@ import { mustRecover } from "#checker/core/properties/recovery-premise.ts";
 import type { ComparedEventName } from "#checker/reports/base-comparison.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { createNode } from "#model/raft/restart.ts";
+import { copyNode } from "#model/raft/update.ts";
+import { pickDefined } from "#traces/util/pick-defined.ts";
 import type { PairedRun, PairedSimulator } from "./paired-simulator.ts";
 import { purposes, resetClock } from "./simulator.ts";
 
@@ -96,7 +98,8 @@ function bootAllBut(simulator: PairedSimulator, lateId: number) {
   const { initial, memberRules } = simulator.cluster;
   const nodes = initial[0].localStates.map(({ node }, i) => {
     const rules = memberRules[i]!;
-    return createNode(node.id, node, rules, rules.electionTick);
+    // Only a module's `init` can set a durable field such as a member's priority. The boot resets the rest.
+    return copyNode(createNode(node.id, node, rules, rules.electionTick), pickDefined(node, ["own"]));
   });
   const run = simulator.createRun(nodes.map(() => null));
   const [late, early] = partition(nodes, ({ id }) => id === lateId);
