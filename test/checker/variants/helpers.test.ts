@@ -165,3 +165,13 @@ test("the base of a module that extends a mutant has the mutant's bug", async ()
   const { results } = await check(config, { properties: ["TermMonotonic"] });
   expect(results[0]?.verdict).toBe("violated");
 });
+
+test("a module in TypeScript may import all helpers under one name", () => {
+  const file = writeFile(
+    `import * as quorate from "quorate";
+    export const variant = { extends: "etcd-3.6", description: typeof quorate.ignore,
+      step: (node, input, rules, base) => base(node, input, rules) };`,
+    "namespace-import.ts",
+  );
+  expect(resolveVariant(file).description).toContain("function");
+});
