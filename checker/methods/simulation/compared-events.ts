@@ -99,7 +99,10 @@ function bootAllBut(simulator: PairedSimulator, lateId: number) {
   const nodes = initial[0].localStates.map(({ node }, i) => {
     const rules = memberRules[i]!;
     // Only a module's `init` can set a durable field such as a member's priority. The boot resets the rest.
-    return copyNode(createNode(node.id, node, rules, rules.electionTick), pickDefined(node, ["own"]));
+    return copyNode(
+      createNode(node.id, node, rules, rules.electionTick),
+      pickDefined(node, ["own"]),
+    );
   });
   const run = simulator.createRun(nodes.map(() => null));
   const [late, early] = partition(nodes, ({ id }) => id === lateId);
