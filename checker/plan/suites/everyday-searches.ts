@@ -91,10 +91,9 @@ function keepsQuorums(setup: ModelSetup): boolean {
   const quorum = findDeclaredQuorum(variant.rules);
   if (quorum === undefined) return true;
 
-  const { partitions, crashes } = scenario.budgets;
-  const victims = partitions > 0 || crashes > 0 ? scenario.targets : [];
+  const cutOff = scenario.budgets.partitions > 0 ? scenario.targets : [];
   const members = listInitialMembers(setup).map((member) =>
-    victims.includes(member.node.id) ? { ...member, up: false } : member,
+    cutOff.includes(member.node.id) ? { ...member, up: false } : member,
   );
   return mustRecover(members, quorum);
 }
