@@ -79,12 +79,17 @@ const dropForceOption =
 const ifVoterIsMissing =
   "If a list lacks a voter that you did not remove, as after --force-new-cluster, that member may lack writes";
 
-const verifyOneCluster = {
+/** @param remedy - Completes the sentence about a member that keeps giving a wrong answer. */
+const verifyOneCluster = (remedy: string) => ({
   text:
     "Ask every running member. Each must print the key, and the same list of members. " +
+    "If one does not, ask it again after a minute. If it gives no answer, its log says why: too many others may still be down. " +
+    `If it still answers without the key or with another list, keep clients from writing, and ${remedy}. ` +
     "Keep all copies until you have checked your data.",
   commands: [readKey, listMembers],
-};
+});
+
+const turnToRecovery = `follow "${titles.recoverWithoutQuorum}", which first checks whether a restore is needed`;
 
 const startMember: ProcedureDefinition = {
   title: titles.startMember,
@@ -118,7 +123,7 @@ const startMember: ProcedureDefinition = {
         `If its data turns out to be damaged, follow "${titles.replaceMember}".`,
       commands: [],
     },
-    verifyOneCluster,
+    verifyOneCluster(turnToRecovery),
   ],
   mayLose:
     "The member discards any entries that the leader does not have. Unless other members have lost data, " +
@@ -171,7 +176,7 @@ const replaceMember: ProcedureDefinition = {
       text: "Make the learner a voter. etcd refuses until it has caught up, so you may have to try again.",
       commands: [`${etcdctl} member promote "$NEW_ID"`],
     },
-    verifyOneCluster,
+    verifyOneCluster(turnToRecovery),
   ],
   mayLose:
     "Any writes that only this member has, such as those that it accepted in a cluster of its own. They remain in the copy.",
@@ -227,7 +232,7 @@ const recoverWithoutQuorum: ProcedureDefinition = {
       text: `${dropForceOption} Start those members with their usual options. Never start a member with its old data again.`,
       commands: [],
     },
-    verifyOneCluster,
+    verifyOneCluster("repeat this procedure from step 2, with new paths and a new token. Your first copies remain candidates in step 3"),
   ],
   mayLose:
     "Every write that the chosen file lacks. A backup lacks all later writes. A member's file lacks those that it had not received, " +
@@ -269,7 +274,7 @@ const freeQuota: ProcedureDefinition = {
         "Then raise --quota-backend-bytes on every member, restart one at a time, and disarm the alarm again.",
       commands: [`${etcdctl} alarm disarm`],
     },
-    verifyOneCluster,
+    verifyOneCluster('run "quorate incident" on the latest logs, because a full quota does not explain that'),
   ],
   mayLose:
     "The earlier values of all keys. A client that reads or watches from an old revision gets an error. The snapshot keeps that history.",

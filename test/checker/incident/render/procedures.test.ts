@@ -78,6 +78,12 @@ test("a recovery compares revisions only within one history", () => {
   );
 });
 
+test.for(procedures)("$title says what to do if its last check fails", ({ steps }) => {
+  expect(steps.at(-1)!.text).toMatch(
+    /ask it again.*no answer.*keep clients from writing, and (follow|repeat|run) /,
+  );
+});
+
 test("a snapshot is never saved over an existing file", () => {
   const saves = procedures.flatMap(({ steps, variables }) =>
     steps
