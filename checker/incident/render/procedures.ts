@@ -173,7 +173,9 @@ const replaceMember: ProcedureDefinition = {
       commands: [],
     },
     {
-      text: "Make the learner a voter. etcd refuses until it has caught up, so you may have to try again.",
+      text:
+        "Make the learner a voter. etcd refuses until it has caught up, so you may have to try again. " +
+        "Before etcd 3.4, skip this step: the member is a voter already.",
       commands: [`${etcdctl} member promote "$NEW_ID"`],
     },
     verifyOneCluster(turnToRecovery),

@@ -84,6 +84,11 @@ test.for(procedures)("$title says what to do if its last check fails", ({ steps 
   );
 });
 
+test("a release without learners is not asked to promote one", () => {
+  expect(textOfStep("replaceMember", 5)).toContain("Before etcd 3.4, omit --learner");
+  expect(textOfStep("replaceMember", 7)).toMatch(/learner a voter.*Before etcd 3.4, skip this step/);
+});
+
 test("a snapshot is never saved over an existing file", () => {
   const saves = procedures.flatMap(({ steps, variables }) =>
     steps
