@@ -106,7 +106,8 @@ const startMember: ProcedureDefinition = {
     {
       text:
         "Ask each of the other running members. Without a quorum, one or both commands may time out, and you can still go on. " +
-        `If one answers without the key, it may have lost data and could overwrite this member's: follow "${titles.recoverWithoutQuorum}" instead. ` +
+        "If one answers without the key, it may only lag, so ask it again after a minute. " +
+        `If it still lacks the key, it may have lost data and could overwrite this member's: follow "${titles.recoverWithoutQuorum}" instead. ` +
         `If one no longer lists this member, follow "${titles.replaceMember}" instead.`,
       commands: [`${readKey} --consistency=s`, listMembers],
     },

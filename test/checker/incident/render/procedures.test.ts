@@ -89,6 +89,10 @@ test("a release without learners is not asked to promote one", () => {
   expect(textOfStep("replaceMember", 7)).toMatch(/learner a voter.*Before etcd 3.4, skip this step/);
 });
 
+test("a member that may only lag is asked again before it leads to a recovery", () => {
+  expect(textOfStep("startMember", 2)).toMatch(/without the key.*ask it again.*still.*"Recover/);
+});
+
 test("a snapshot is never saved over an existing file", () => {
   const saves = procedures.flatMap(({ steps, variables }) =>
     steps
