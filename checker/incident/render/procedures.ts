@@ -214,7 +214,8 @@ const recoverWithoutQuorum: ProcedureDefinition = {
         "A member that was restored or started with --force-new-cluster may have gone on from older data, " +
         "so a higher revision does not show that it has the others' writes. If there is such a member, decide whose writes to keep, " +
         "and leave out the other side. " +
-        "Of the rest, take the one with the highest revision. Before etcd 3.5, use etcdctl in place of etcdutl.",
+        "Of the rest, take the one with the highest revision. If none is left, go no further, and look for a disk that is not mounted. " +
+        "Before etcd 3.5, use etcdctl in place of etcdutl.",
       commands: ['etcdutl snapshot status "$SNAPSHOT" --write-out=json'],
     },
     {

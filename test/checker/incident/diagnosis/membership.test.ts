@@ -37,3 +37,9 @@ test("an outage whose start is uncertain by more than an election timeout has tw
   // The leader was killed 12 s before the next election, but no line shows that before its restart.
   expect((await diagnose("empty-and-stale")).title).toContain("for between 7.1 s and 11.9 s");
 });
+
+test("a cluster whose members all came back empty is to be recovered from a backup", async () => {
+  const { findings, procedures } = await diagnose("all-wiped");
+  expect(procedures).toEqual(["recoverWithoutQuorum"]);
+  expect(findings.remedy).toMatch(/^Every member came back empty.*backup.*copy every data directory/);
+});
