@@ -6,6 +6,7 @@
  * "the release is a guess". If the state or the timers are too uncertain, the question is not asked.
  */
 
+import { minTraceMembers } from "#checker/incident/reproduction/episodes.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 import { filterElectionEventsByKind } from "#traces/logs/history/observations.ts";
 import type { ResolvedTimers, TimerOptions } from "#traces/logs/history/timers.ts";
@@ -55,7 +56,8 @@ export function deriveModelInputs(
   const { outage, logs, members } = analyzed;
   if (reproduction.kind === "ruledOut" || haveUnequalTicks(members)) return null;
   const scenario = findScenario(analyzed, reproduction, options);
-  if (scenario === null) return null;
+  // A single voter may be all that is left, as after --force-new-cluster. No scenario describes that.
+  if (scenario === null || scenario.cluster!.length < minTraceMembers) return null;
 
   const { variant, timers } = reproduction.searched.model;
   const [version = null] = listStatedVersions(members);

@@ -2,7 +2,10 @@
 
 import { expect, test } from "vitest";
 
+import { Limits } from "#checker/core/explore/limits.ts";
+import { checkIncident } from "#checker/incident/diagnosis/incident.ts";
 import { describeIncident } from "#checker/incident/render/findings.ts";
+import { answerTask } from "#checker/plan/answer.ts";
 import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
 import { readArchive } from "./samples.ts";
 
@@ -42,4 +45,11 @@ test("a cluster whose members all came back empty is to be recovered from a back
   const { findings, procedures } = await diagnose("all-wiped");
   expect(procedures).toEqual(["recoverWithoutQuorum"]);
   expect(findings.remedy).toMatch(/^Every member came back empty.*backup.*copy every data directory/);
+});
+
+test("the model is not asked about a state with a single voter", async () => {
+  const diagnosis = await diagnose("forced-follower");
+  const checked = await checkIncident(diagnosis, {}, [answerTask], new Limits());
+  expect(checked.reproductions.get(checked.analyzed!)?.kind).toBe("found");
+  expect([checked.model, checked.modelError]).toEqual([null, undefined]);
 });
