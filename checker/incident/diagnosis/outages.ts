@@ -15,10 +15,11 @@ import { containsTime } from "#traces/logs/history/intervals.ts";
 import type { MemberLeaderlessInterval } from "#traces/logs/history/member-summary.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import type { Cause } from "./causes/cause.ts";
-import { createOutageContext, type OutageContext } from "./causes/context.ts";
+import { createOutageContext, listCampaigns, type OutageContext } from "./causes/context.ts";
 import { findCause } from "./causes/find-cause.ts";
 import { findDisconnectedMembers } from "./connections.ts";
 import { leavesNoQuorum } from "./contact.ts";
+import { findFatalExit } from "./failures.ts";
 import type { LeaderOutage } from "./leadership.ts";
 import { listMembersAtEnd, type MemberDowntime } from "./lifecycle.ts";
 import {
@@ -46,6 +47,7 @@ export function listReportedOutages(analysis: LogAnalysis): Outage[] {
     const cause = findCause(context);
     const length = measureOutage(outage, cause.kind, logs);
     if (cause.sign === "stall" && mayBeHarmlessStall(outage, length, logs)) return [];
+    if (isOnlyFailedStart(context, cause, outage, logs)) return [];
     const phases = listPhases(cause, context);
     return { ...outage, ...length, events: context.events, cause, phases };
   });
@@ -55,6 +57,21 @@ export function listReportedOutages(analysis: LogAnalysis): Outage[] {
 function mayBeHarmlessStall(outage: LeaderOutage, { durationMs }: OutageLength, logs: LogAnalysis) {
   const wasNoticed = outage.witnesses.length > 0;
   return !wasNoticed && durationMs < logs.maxTimeoutMs && areTimersGuessed(outage, logs);
+}
+
+/**
+ * A member that fails to start has no leader between its first line and its error. That is reported as
+ * a failure, and says nothing about the others, whose logs may simply begin after their last election.
+ */
+function isOnlyFailedStart(
+  { events }: OutageContext,
+  cause: Cause,
+  { isClusterWide, witnesses }: LeaderOutage,
+  logs: LogAnalysis,
+): boolean {
+  if (isClusterWide || cause.sign !== "noKnownLeader") return false;
+  if (listCampaigns(events).length > 0) return false;
+  return witnesses.every((id) => findFatalExit(id, logs) !== undefined);
 }
 
 /** Tests whether members had no leader only because they, or their logs, had just begun. */

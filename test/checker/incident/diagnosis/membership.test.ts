@@ -53,3 +53,10 @@ test("the model is not asked about a state with a single voter", async () => {
   expect(checked.reproductions.get(checked.analyzed!)?.kind).toBe("found");
   expect([checked.model, checked.modelError]).toEqual([null, undefined]);
 });
+
+test("the moments of a failed start are not an outage", async () => {
+  const { title, outages, findings } = await diagnose("wal-deleted-rotated");
+  expect(outages).toEqual([]);
+  expect(title).toBe("etcd 3.4.16: cp2 cannot start; it is unknown whether there was an outage");
+  expect(findings.remedy).not.toContain("Get the whole log");
+});
