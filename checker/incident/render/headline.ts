@@ -94,6 +94,10 @@ function summarizeOutage(
   if (isStillLeaderless(described, findings))
     return summarizeOngoingOutage(outage, described, logs);
 
+  // Without a length or a cause, "no stable leader" would read as the present state.
+  if (outage.isClusterWide && length === null && cause.clause === null && nextLeader !== null)
+    return { clause: `no stable leader for an unknown time, until ${nextLeader} was elected` };
+
   const duration = length === null ? "" : ` for ${length}`;
   const after = cause.clause === null ? "" : ` after ${cause.clause}`;
   return { clause: describeSubject(outage, logs) + duration + after };

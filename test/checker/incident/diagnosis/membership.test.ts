@@ -60,3 +60,9 @@ test("the moments of a failed start are not an outage", async () => {
   expect(title).toBe("etcd 3.4.16: cp2 cannot start; it is unknown whether there was an outage");
   expect(findings.remedy).not.toContain("Get the whole log");
 });
+
+test("the headline says that an outage of unknown length and cause is over", async () => {
+  expect((await diagnose("forced-stale")).title).toBe(
+    "etcd 3.6.17: no stable leader for an unknown time, until cp2 was elected. A new history began.",
+  );
+});
