@@ -48,9 +48,15 @@ export type LastState = Readonly<
 
 /** Returns the state of each member by ID, except for those that have left the cluster. */
 export function findLastStates(logs: LogAnalysis): Map<string, LastState> {
-  const voters = logs.listVoters(Infinity) ?? logs.history.absent.map(({ id }) => id);
+  const voters = logs.listVoters(Infinity) ?? listPossibleVotersWithoutLog(logs);
   const ids = uniq([...logs.summaries.keys(), ...voters]).filter((id) => !hasLeftCluster(id, logs));
   return dropDuplicates(new Map(ids.map((id) => [id, findLastState(id, logs)])), logs);
+}
+
+/** The last configuration may be too early to list all voters, but it does show who is a learner. */
+function listPossibleVotersWithoutLog({ history, raftEvents }: LogAnalysis): string[] {
+  const learners = raftEvents("switchedConfiguration").at(-1)?.line.parsed.fields.learners ?? [];
+  return history.absent.map(({ id }) => id).filter((id) => !learners.includes(id));
 }
 
 /** Tests whether a member was removed, or goes on under the ID that a new history gave it. */

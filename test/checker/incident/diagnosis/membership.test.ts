@@ -66,3 +66,8 @@ test("the headline says that an outage of unknown length and cause is over", asy
     "etcd 3.6.17: no stable leader for an unknown time, until cp2 was elected. A new history began.",
   );
 });
+
+test("a learner that never started is not to be started, and does not endanger the quorum", async () => {
+  const { findings, procedures } = await diagnose("learner-never-rotated");
+  expect([findings.remedy, procedures]).toEqual([null, []]);
+});
