@@ -27,17 +27,19 @@ import { groupToMap } from "#traces/util/group.ts";
 import { formatAtTime } from "./quotes.ts";
 import { adviseOnFlag, adviseOnPreVote } from "./settings.ts";
 
+const keepOldData =
+  "Keep the old data directories until you have checked the data of the new history.";
+
 /** Returns sentences about the cause of an outage, and about each member that went down in it. */
 export function adviseOnOutage(outage: Outage, diagnosis: Diagnosis): string[] {
   const { logs } = diagnosis;
   const request = askForEarlierLogs(outage, logs);
+  const repairs = listRepairsSince(outage.startMs - logs.failoverMs, logs);
   // A restore stops all members on purpose, so the usual advice on such a cause does not apply.
-  if (endsWithRepair(outage, logs))
-    return [
-      ...request,
-      "Keep the old data directories until you have checked the data of the new history.",
-    ];
-  return [...request, ...adviseOnCause(outage, diagnosis)];
+  const endsWithRepair = repairs.some(({ first }) => first.timeMs <= outage.endMs);
+
+  const sentences = endsWithRepair ? request : [...request, ...adviseOnCause(outage, diagnosis)];
+  return repairs.length === 0 ? sentences : [...sentences, keepOldData];
 }
 
 /** Without an outage, a slow disk or a member that missed the leader is still worth a look. */
@@ -187,11 +189,10 @@ function askForEarlierLogs(outage: Outage, logs: LogAnalysis): string[] {
   ];
 }
 
-/** Tests whether a member began a new history during an outage, or just before it. */
-function endsWithRepair({ startMs }: Outage, { periods, failoverMs }: LogAnalysis): boolean {
-  return periods.some(
-    ({ lineage, data, sign }) =>
-      lineage !== 0 && data !== null && sign.timeMs >= startMs - failoverMs,
+/** Lists the starts, from a time on, with which members began or joined a new history. */
+function listRepairsSince(fromMs: number, { periods }: LogAnalysis): LogAnalysis["periods"] {
+  return periods.filter(
+    ({ lineage, data, sign }) => lineage !== 0 && data !== null && sign.timeMs >= fromMs,
   );
 }
 

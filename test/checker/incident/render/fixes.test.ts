@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 
 import { describeIncident } from "#checker/incident/render/findings.ts";
+import { adviseOnOutage } from "#checker/incident/render/prevention.ts";
 import { readArchive } from "#test/checker/incident/diagnosis/samples.ts";
 import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
 
@@ -69,4 +70,20 @@ test("a member that cannot start for an unknown reason gets a way out", async ()
   );
   expect(fix).toMatch(/^Remove the cause of the fatal error of cp2 and cp3/);
   expect(procedures).toEqual(["startMember"]);
+});
+
+test("a restore replaces the advice on its own outage, but not that on an earlier one", async () => {
+  const { logs } = recordings.find(({ name }) => name === "3.7/all-restored")!;
+  const diagnosis = describeIncident(await readLogHistoryOrThrow(...logs));
+  const own = diagnosis.outages[diagnosis.analyzed!]!;
+  const keep = expect.stringMatching(/^Keep the old data directories/) as string;
+  expect(adviseOnOutage(own, diagnosis)).toEqual([keep]);
+
+  const hourMs = 3_600_000;
+  const cause = { kind: "unknown", sign: "none", members: [] } as unknown as typeof own.cause;
+  const earlier = { ...own, cause, startMs: own.startMs - hourMs, endMs: own.endMs - hourMs };
+  expect(adviseOnOutage(earlier, diagnosis)).toEqual([
+    expect.stringMatching(/^Get the whole log/),
+    keep,
+  ]);
 });
