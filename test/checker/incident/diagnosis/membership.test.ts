@@ -71,3 +71,9 @@ test("a learner that never started is not to be started, and does not endanger t
   const { findings, procedures } = await diagnose("learner-never-rotated");
   expect([findings.remedy, procedures]).toEqual([null, []]);
 });
+
+test("the start-up warnings of a replaced member are as harmless as those of the others", async () => {
+  const { logs } = readArchive("operations").find(({ name }) => name === "etcd-replaced-member")!;
+  const { findings } = describeIncident(await readLogHistoryOrThrow(...logs));
+  expect(findings.warnings.map(({ message }) => message).join()).not.toContain("simple token");
+});
