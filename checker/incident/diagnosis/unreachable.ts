@@ -221,11 +221,14 @@ export function findRepeatedRejection(
     if (!isRejection || !isRecent || writer === null || !leaderless.includes(writer)) return [];
     return { member: writer, error: failure.error, count };
   });
-  const [first] = recent;
-  if (first === undefined) return undefined;
+  const countAlike = (one: (typeof recent)[number]) =>
+    sumBy(recent, ({ member, error, count }) =>
+      member === one.member && error === one.error ? count : 0,
+    );
 
   // No client sends a cluster ID, so one such rejection is enough.
-  const isFromPeers =
-    first.error.reason === "otherCluster" || sumBy(recent, ({ count }) => count) >= minPeerRetries;
-  return isFromPeers ? { member: first.member, error: first.error } : undefined;
+  const found =
+    recent.find(({ error }) => error.reason === "otherCluster") ??
+    recent.find((rejection) => countAlike(rejection) >= minPeerRetries);
+  return found && { member: found.member, error: found.error };
 }

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 
+import { findRepeatedRejection } from "#checker/incident/diagnosis/unreachable.ts";
 import { connectionErrors } from "#traces/logs/history/known-errors.ts";
 import { readArchive } from "./samples.ts";
 import { describeText, excerpts, grep } from "./weakening.support.ts";
@@ -57,4 +58,22 @@ test("an error that first appears long into an outage is not its cause", async (
   const { outage, findings } = await describeText(`${text}\n${later}`);
   expect(outage.cause.unreachable?.map(({ reason }) => reason)).toEqual(["noRoute", "noRoute"]);
   expect(findings.remedy).toContain("Renew");
+});
+
+const expired = 'rejected connection from "10.0.0.7:1" (error "x509: certificate has expired")';
+const unsigned = 'rejected connection from "10.0.0.8:1" (error "x509: unknown authority")';
+const otherCluster = "request cluster ID mismatch (got 1a want 2b)";
+const repeat = (count: number, text: string) => Array.from({ length: count }, () => text);
+
+test.for([
+  ["another cluster after a client", [expired, otherCluster], "otherCluster"],
+  ["many rejections after another one", [expired, ...repeat(5, unsigned)], "rejectedCertificate"],
+  ["a few rejections of each kind", [...repeat(3, expired), ...repeat(3, unsigned)], undefined],
+] as const)("counts each error by itself: %s", async ([, warnings, reason]) => {
+  const text = [
+    "2026-01-05 10:00:00.000000 I | raft: a1 is starting a new election at term 2",
+    "2026-01-05 10:00:00.000000 I | raft: a1 became candidate at term 3",
+    ...warnings.map((warning, i) => `2026-01-05 10:00:00.${i + 1}00000 W | embed: ${warning}`),
+  ].join("\n");
+  expect(findRepeatedRejection((await describeText(text)).latest)?.error.reason).toBe(reason);
 });
