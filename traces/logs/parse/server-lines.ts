@@ -20,7 +20,7 @@ import { logFieldAsText, type StructuredLogFields } from "./structured-fields.ts
 /** Matches the lines with which a server refuses its options and exits. None is logged as fatal. */
 export const rejectedOptions =
   /^(?:flag provided but not defined|invalid .{1,200} for (?:flag )?-\w|error verifying flags|failed to verify flags)/;
-const rejectedOptionsMarker = /flag provided|for flag -|verifying flags|failed to /;
+const rejectedOptionsMarker = /flag provided| for (?:flag )?-|verifying flags|failed to /;
 
 /**
  * Parses the events in a message. A start-up message can contain several events.

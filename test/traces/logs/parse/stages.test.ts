@@ -152,3 +152,11 @@ test("a long warning keeps the reason at its end", async () => {
   expect(warning?.text).toMatch(/^cannot write .{40,50}….*: no space left on device$/);
   expect(warning?.severity).toBe("serious");
 });
+
+test.for([
+  'invalid value "x" for flag -election-timeout: parse error',
+  'invalid boolean value "x" for -pre-vote: parse error',
+])("the plain line '%s' ends a process", async (message) => {
+  const { members } = await readOne(`${log([0, `${a} became follower at term 7`])}\n${message}`);
+  expect(members[0]!.server.map(({ event }) => event)).toEqual([{ kind: "panic", message }]);
+});
