@@ -232,7 +232,7 @@ function buildEpisode(cursors: readonly MemberCursor[], logs: LogObservations): 
     const { id, name, part } = cursor;
     return {
       // The trace needs an ID and a name even for a member that never appears in the logs.
-      id: id ?? String(toNodeId(i)),
+      id: id ?? inventId(i, cursors),
       name: id === null ? `unknown-${toNodeId(i)}` : name,
       isVoter: voters === null || (id !== null && voters.includes(id)),
       stateBefore: part.stateBefore,
@@ -243,6 +243,13 @@ function buildEpisode(cursors: readonly MemberCursor[], logs: LogObservations): 
     };
   });
   return { members: dropNonMembers(members) };
+}
+
+/** Returns an ID that no other member has, whether that one's ID is logged or invented too. */
+function inventId(index: number, cursors: readonly MemberCursor[]): string {
+  let number: number = toNodeId(index);
+  while (cursors.some(({ id }) => id === String(number))) number += cursors.length;
+  return String(number);
 }
 
 /** The maximum error assumed for a clock's estimated offset, even if the logs allow a larger one. */
