@@ -81,7 +81,7 @@ function inferMissingTimers(
 ): ResolvedTimers {
   const { fitting, unusual } = guessTimers(members, stated);
   const inferred =
-    estimateTimers(members, events, stated.electionTick) ?? unusual ?? adaptDefaults(members);
+    estimateTimers(members, events, stated.electionTick) ?? unusual ?? adaptDefaults(members, stated);
   const tickMs = stated.tickMs ?? inferred.tickMs;
   const electionTick = stated.electionTick ?? inferred.electionTick;
 
@@ -110,11 +110,12 @@ function guessTimers(members: Members, stated: StatedTimers) {
 }
 
 /** Returns etcd's defaults, with as many ticks as a logged timeout or a logged lease requires. */
-function adaptDefaults(members: Members): ResolvedTimers {
-  const electionMs = findLoggedMs(members, "electionMs") ?? defaultElectionMs;
-  const ticks = Math.floor(electionMs / defaultTickMs);
+function adaptDefaults(members: Members, { tickMs = defaultTickMs }: StatedTimers): ResolvedTimers {
+  const loggedMs = findLoggedMs(members, "electionMs");
+  const ticks =
+    loggedMs === undefined ? defaultElectionMs / defaultTickMs : Math.floor(loggedMs / tickMs);
   const electionTick = Math.max(minElectionTick, ticks, findMaxLeaseTicks(members));
-  return { tickMs: defaultTickMs, electionTick, source: "defaults" };
+  return { tickMs, electionTick, source: "defaults" };
 }
 
 /** Returns the election timeout in milliseconds: the logged one, or else a guess. */
