@@ -236,7 +236,9 @@ const recoverWithoutQuorum: ProcedureDefinition = {
       text: `${dropForceOption} Start those members with their usual options. Never start a member with its old data again.`,
       commands: [],
     },
-    verifyOneCluster("repeat this procedure from step 2, with new paths and a new token. Your first copies remain candidates in step 3"),
+    verifyOneCluster(
+      "repeat this procedure from step 2, with new paths and a new token. Your first copies remain candidates in step 3",
+    ),
   ],
   mayLose:
     "Every write that the chosen file lacks. A backup lacks all later writes. A member's file lacks those that it had not received, " +
@@ -278,7 +280,9 @@ const freeQuota: ProcedureDefinition = {
         "Then raise --quota-backend-bytes on every member, restart one at a time, and disarm the alarm again.",
       commands: [`${etcdctl} alarm disarm`],
     },
-    verifyOneCluster('run "quorate incident" on the latest logs, because a full quota does not explain that'),
+    verifyOneCluster(
+      'run "quorate incident" on the latest logs, because a full quota does not explain that',
+    ),
   ],
   mayLose:
     "The earlier values of all keys. A client that reads or watches from an old revision gets an error. The snapshot keeps that history.",

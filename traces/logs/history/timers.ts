@@ -81,7 +81,9 @@ function inferMissingTimers(
 ): ResolvedTimers {
   const { fitting, unusual } = guessTimers(members, stated);
   const inferred =
-    estimateTimers(members, events, stated.electionTick) ?? unusual ?? adaptDefaults(members, stated);
+    estimateTimers(members, events, stated.electionTick) ??
+    unusual ??
+    adaptDefaults(members, stated);
   const tickMs = stated.tickMs ?? inferred.tickMs;
   const electionTick = stated.electionTick ?? inferred.electionTick;
 

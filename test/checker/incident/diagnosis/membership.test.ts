@@ -44,7 +44,9 @@ test("an outage whose start is uncertain by more than an election timeout has tw
 test("a cluster whose members all came back empty is to be recovered from a backup", async () => {
   const { findings, procedures } = await diagnose("all-wiped");
   expect(procedures).toEqual(["recoverWithoutQuorum"]);
-  expect(findings.remedy).toMatch(/^Every member came back empty.*backup.*copy every data directory/);
+  expect(findings.remedy).toMatch(
+    /^Every member came back empty.*backup.*copy every data directory/,
+  );
 });
 
 test("the model is not asked about a state with a single voter", async () => {

@@ -86,7 +86,9 @@ test.for(procedures)("$title says what to do if its last check fails", ({ steps 
 
 test("a release without learners is not asked to promote one", () => {
   expect(textOfStep("replaceMember", 5)).toContain("Before etcd 3.4, omit --learner");
-  expect(textOfStep("replaceMember", 7)).toMatch(/learner a voter.*Before etcd 3.4, skip this step/);
+  expect(textOfStep("replaceMember", 7)).toMatch(
+    /learner a voter.*Before etcd 3.4, skip this step/,
+  );
 });
 
 test("a member that may only lag is asked again before it leads to a recovery", () => {

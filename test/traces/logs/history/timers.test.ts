@@ -8,9 +8,12 @@ import { resolveTimers } from "#traces/logs/history/timers.ts";
 test.for([
   [{}, { tickMs: 100, electionTick: 15 }],
   [{ heartbeatInterval: 250 }, { tickMs: 250, electionTick: 6 }],
-] as const)("a logged election timeout keeps its length with the options %j", async ([options, timers]) => {
-  const { members } = await readHistoryFromTexts({
-    "a.log": formatCapnslogLines([0, "election = 1500ms"], [1, "a1 became follower at term 4"]),
-  });
-  expect(resolveTimers(members, [], options)).toMatchObject(timers);
-});
+] as const)(
+  "a logged election timeout keeps its length with the options %j",
+  async ([options, timers]) => {
+    const { members } = await readHistoryFromTexts({
+      "a.log": formatCapnslogLines([0, "election = 1500ms"], [1, "a1 became follower at term 4"]),
+    });
+    expect(resolveTimers(members, [], options)).toMatchObject(timers);
+  },
+);
