@@ -239,6 +239,7 @@ async function fuzzReport(random: SeededRandom): Promise<string | null> {
     property: text(),
     reason: text(),
     verdict: "violated",
+    status: { kind: "violated" },
     trace: text(),
     depth: 3,
     notes: [text()],
