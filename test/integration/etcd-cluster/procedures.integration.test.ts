@@ -255,6 +255,15 @@ describe("an operator who follows a procedure", { concurrent: true }, () => {
       const site = await startCluster(context, "3.6.17", 3);
       const { cluster, driver, operator, awaitWrite } = site;
       await Promise.all(["kv2", "kv3"].map((member) => cluster.terminate(member, "SIGTERM")));
+      // If the quorum returned within an election timeout, no log would show an outage.
+      await pollUntilReady("kv1 has no leader", async () => {
+        const status = await cluster.call<{ leader?: string }>(
+          "kv1",
+          "POST",
+          "/v3/maintenance/status",
+        );
+        return status.leader === undefined;
+      });
 
       const withoutQuorum = await operator.awaitAdvice(
         "startMember",
