@@ -3,7 +3,7 @@
  * states as one runs the module in only some of them, and tests that the others give the same result.
  */
 
-import type { PropertyResult } from "#checker/reports/check.ts";
+import type { PropertyResult } from "#checker/reports/check-schema.ts";
 import type { MethodRun } from "#checker/core/findings/method.ts";
 
 /** See variants/normalization-audit.ts and proofs/any-network/simulation-audit.ts. */

@@ -13,7 +13,7 @@ import Type, { type TSchema } from "typebox";
 
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import type { UserProperty } from "#checker/core/properties/user-property.ts";
-import { labelSeparator, type CheckReport } from "#checker/reports/check.ts";
+import { labelSeparator, type CheckReport } from "#checker/reports/check-schema.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";

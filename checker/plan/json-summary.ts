@@ -14,7 +14,7 @@ import {
   type PropertySummary,
   type RowSummary,
   type TaskSummary,
-} from "#checker/reports/check.ts";
+} from "#checker/reports/check-schema.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";

@@ -12,7 +12,7 @@ import {
   type ResultBasis,
   type ResultStatus,
   type SkipReason,
-} from "#checker/reports/check.ts";
+} from "#checker/reports/check-schema.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { formatList } from "#traces/util/format.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";

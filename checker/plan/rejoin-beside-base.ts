@@ -7,7 +7,7 @@
  * `check my-change.mjs etcd-3.4 --scenario rejoin` would. The answer does not affect the verdict.
  */
 
-import type { PropertyResult } from "#checker/reports/check.ts";
+import type { PropertyResult } from "#checker/reports/check-schema.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { planQuestion } from "./comparison.ts";

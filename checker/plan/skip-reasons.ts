@@ -6,7 +6,7 @@
  */
 
 import { isSampledScope } from "#checker/methods/scopes.ts";
-import type { SkipReason } from "#checker/reports/check.ts";
+import type { SkipReason } from "#checker/reports/check-schema.ts";
 import { isEverydayFault } from "./everyday-faults.ts";
 import type { PlannedTask } from "./planned-task.ts";
 

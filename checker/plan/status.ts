@@ -11,7 +11,7 @@ import type { MethodRun } from "#checker/core/findings/method.ts";
 import { allowsPass, type Reason } from "#checker/core/findings/reasons.ts";
 import { findInvariant, findProperty } from "#checker/core/properties/properties.ts";
 import { isSampledScope, stopsFaults } from "#checker/methods/scopes.ts";
-import type { PropertyResult, ResultStatus, SkipReason } from "#checker/reports/check.ts";
+import type { PropertyResult, ResultStatus, SkipReason } from "#checker/reports/check-schema.ts";
 import { missesChange } from "./missed-change.ts";
 import type { PlannedTask } from "./planned-task.ts";
 

@@ -15,7 +15,7 @@ import type {
   SearchStatistics,
   StatusFlag,
   TaskSummary,
-} from "#checker/reports/check.ts";
+} from "#checker/reports/check-schema.ts";
 import { isEverydayFault } from "./everyday-faults.ts";
 import { isOptional, wasLeftOut } from "./status.ts";
 import { listObstacles } from "./verdict.ts";

@@ -7,7 +7,7 @@ import { resolveFinding } from "#checker/core/findings/best-finding.ts";
 import { isViolated } from "#checker/core/findings/finding.ts";
 import { pickPanic, type MethodRun, type MethodSearch } from "#checker/core/findings/method.ts";
 import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
-import type { PropertyResult, TaskSummary } from "#checker/reports/check.ts";
+import type { PropertyResult, TaskSummary } from "#checker/reports/check-schema.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";

@@ -15,7 +15,7 @@ import {
   text,
   textOrNull,
 } from "#traces/logs/findings.ts";
-import { recoveryTimeEstimateSchema } from "./check.ts";
+import { recoveryTimeEstimateSchema } from "./check-schema.ts";
 import { stateSpaceSchema } from "./state-space.ts";
 
 /** A cell of a table. `status` is absent for a measurement, as opposed to a verdict. */

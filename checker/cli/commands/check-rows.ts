@@ -17,7 +17,7 @@ import {
 } from "#checker/plan/comparison.ts";
 import type { Plan } from "#checker/plan/planned-task.ts";
 import { rejectUnusedSkips } from "#checker/plan/skip.ts";
-import { labelSeparator } from "#checker/reports/check.ts";
+import { labelSeparator } from "#checker/reports/check-schema.ts";
 import { assertDistinctVariantNames } from "#checker/variants/load.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 

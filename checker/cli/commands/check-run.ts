@@ -32,7 +32,7 @@ import { summarizeCheck } from "#checker/plan/summary.ts";
 import { EndlessCallError } from "#checker/plan/threads/worker-entry.ts";
 import { WorkerPool } from "#checker/plan/threads/worker-pool.ts";
 import { exitCodes } from "#checker/plan/verdict.ts";
-import type { CheckReport } from "#checker/reports/check.ts";
+import type { CheckReport } from "#checker/reports/check-schema.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { UsageError } from "#traces/util/usage-error.ts";

@@ -17,7 +17,7 @@ import { resolveOutDirectory, TraceFileSaver } from "#checker/cli/output/trace-f
 import { findKindMismatch } from "#checker/core/judge/judge.ts";
 import { findProperty, type Property } from "#checker/core/properties/properties.ts";
 import { buildUnstartedResult } from "#checker/plan/check-state.ts";
-import { check } from "#checker/plan/check.ts";
+import { check } from "#checker/plan/run-check.ts";
 import { defaultMaxSeconds } from "#checker/plan/default-limits.ts";
 import type { SearchLimitOptions } from "#checker/plan/options/schema.ts";
 import { resolveVariant, withPreVote } from "#checker/plan/options/setup.ts";
@@ -29,7 +29,7 @@ import { compareSteps, planForVariant } from "#checker/replay/other-variant.ts";
 import { findExceededBudget, findUnfoundedSetting } from "#checker/replay/settings-audit.ts";
 import { findMisusedName } from "#checker/replay/trace-names.ts";
 import { verifyTrace } from "#checker/replay/verify.ts";
-import type { CheckReport } from "#checker/reports/check.ts";
+import type { CheckReport } from "#checker/reports/check-schema.ts";
 import { findClaimedInvariant } from "#checker/variants/design.ts";
 import { hasUserModule } from "#checker/variants/mutants.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";

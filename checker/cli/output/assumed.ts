@@ -12,7 +12,7 @@
 
 import { difference, intersection } from "es-toolkit";
 
-import type { TaskSummary } from "#checker/reports/check.ts";
+import type { TaskSummary } from "#checker/reports/check-schema.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { toSentence } from "./layout.ts";
 import { attributeRemarks, nameCells } from "./rows.ts";

@@ -10,7 +10,7 @@ import { partition, uniq } from "es-toolkit";
 import { isOptional, wasLeftOut } from "#checker/plan/status.ts";
 import type { Topic, VariantSummary } from "#checker/plan/summary.ts";
 import { findStopReason, type SearchedResult, type TaskResult } from "#checker/plan/task-result.ts";
-import type { CheckReport } from "#checker/reports/check.ts";
+import type { CheckReport } from "#checker/reports/check-schema.ts";
 import { formatList } from "#traces/util/format.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { describeEvidence } from "./result-text.ts";

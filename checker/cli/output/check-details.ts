@@ -7,7 +7,7 @@ import { compact, uniq } from "es-toolkit";
 
 import { methodTitles } from "#checker/core/findings/reasons.ts";
 import type { CheckSummary, VariantSummary } from "#checker/plan/summary.ts";
-import type { CheckReport, PropertyResult } from "#checker/reports/check.ts";
+import type { CheckReport, PropertyResult } from "#checker/reports/check-schema.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { formatCounterexample } from "#traces/render/counterexample.ts";
 import { endSentence, wrapText } from "#traces/util/format.ts";

@@ -14,7 +14,7 @@ import { findVerdict } from "#checker/plan/evidence.ts";
 import { identifyPropertyTopic, type Topic, type VariantSummary } from "#checker/plan/summary.ts";
 import type { TaskResult } from "#checker/plan/task-result.ts";
 import { decideVerdict } from "#checker/plan/verdict.ts";
-import { labelSeparator, type Estimate } from "#checker/reports/check.ts";
+import { labelSeparator, type Estimate } from "#checker/reports/check-schema.ts";
 import { formatTimeColumn } from "#checker/reports/estimate.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { describeCollisions, notePowerLosses } from "./result-text.ts";

@@ -11,7 +11,7 @@ import { compact, difference, uniq, uniqBy } from "es-toolkit";
 import { findVerdict } from "#checker/plan/evidence.ts";
 import type { Topic, VariantSummary } from "#checker/plan/summary.ts";
 import { isTimedSample, type SearchedResult } from "#checker/plan/task-result.ts";
-import type { CheckReport } from "#checker/reports/check.ts";
+import type { CheckReport } from "#checker/reports/check-schema.ts";
 import { endSentence, wrapText } from "#traces/util/format.ts";
 import { describeAssumed } from "./assumed.ts";
 import { formatBaseComparisons } from "./base-comparison.ts";

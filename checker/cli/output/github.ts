@@ -2,7 +2,7 @@
 
 import { stripVTControlCharacters } from "node:util";
 
-import type { CheckReport } from "#checker/reports/check.ts";
+import type { CheckReport } from "#checker/reports/check-schema.ts";
 import { formatTaskBounds } from "./bounds.ts";
 import { joinResults, type TaskResult } from "#checker/plan/task-result.ts";
 import { formatCheckReport } from "./check-report.ts";

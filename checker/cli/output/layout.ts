@@ -13,7 +13,7 @@ import { join } from "node:path";
 
 import { compact, uniq } from "es-toolkit";
 
-import type { CheckReport, PropertyResult } from "#checker/reports/check.ts";
+import type { CheckReport, PropertyResult } from "#checker/reports/check-schema.ts";
 import { endSentence, wrapText } from "#traces/util/format.ts";
 import { highlightAnswer, terminalColors } from "./terminal.ts";
 

@@ -2,7 +2,7 @@
 
 import { range, sumBy } from "es-toolkit";
 
-import type { PropertyResult, RecoveryTimeEstimate } from "#checker/reports/check.ts";
+import type { PropertyResult, RecoveryTimeEstimate } from "#checker/reports/check-schema.ts";
 import {
   formatChance,
   formatEstimate,

@@ -10,7 +10,7 @@
 
 import { compact, uniq } from "es-toolkit";
 
-import { labelSeparator } from "#checker/reports/check.ts";
+import { labelSeparator } from "#checker/reports/check-schema.ts";
 import { formatList } from "#traces/util/format.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { toSentence } from "./layout.ts";

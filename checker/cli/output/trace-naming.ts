@@ -22,7 +22,7 @@ import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.
 import { isRepeatable } from "#checker/methods/repetition.ts";
 import { isSampledScope } from "#checker/methods/scopes.ts";
 import type { ModelOptions } from "#checker/plan/options/schema.ts";
-import type { TaskSummary } from "#checker/reports/check.ts";
+import type { TaskSummary } from "#checker/reports/check-schema.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { formatTraceFileName, hashForFileName } from "#traces/format/write.ts";
 

@@ -1,9 +1,9 @@
 /** Defines how the jobs of a sweep are run, and runs them on this machine. See also queue.ts. */
 
-import type { CheckReport } from "#checker/reports/check.ts";
+import type { CheckReport } from "#checker/reports/check-schema.ts";
 import { buildCheckReport } from "#checker/plan/results.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { check } from "#checker/plan/check.ts";
+import { check } from "#checker/plan/run-check.ts";
 import { getDefaultMaxSeconds, startLimits } from "#checker/plan/default-limits.ts";
 import { restoreTask } from "#checker/plan/threads/job.ts";
 import type { SweepJob } from "./plan.ts";

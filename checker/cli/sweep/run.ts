@@ -9,7 +9,7 @@ import { uniqBy, zip } from "es-toolkit";
 
 import type { ProgressReporter } from "#checker/core/explore/progress-reporter.ts";
 import { labelRows } from "#checker/plan/comparison.ts";
-import type { CheckReport } from "#checker/reports/check.ts";
+import type { CheckReport } from "#checker/reports/check-schema.ts";
 import { getQuorateSourceHash } from "#traces/util/package-files.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { loadUserFile } from "#traces/util/usage-error.ts";

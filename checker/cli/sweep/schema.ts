@@ -7,7 +7,7 @@ import { mapValues } from "es-toolkit";
 import Type, { type TSchema } from "typebox";
 
 import { searchLimitOptionSchemas, type SearchLimitOptions } from "#checker/plan/options/schema.ts";
-import { checkReportSchema } from "#checker/reports/check.ts";
+import { checkReportSchema } from "#checker/reports/check-schema.ts";
 import {
   partialObject,
   createDocumentSchema,

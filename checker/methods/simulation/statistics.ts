@@ -8,7 +8,11 @@
 
 import { clamp, mean, sumBy } from "es-toolkit";
 
-import { tailEndRuns, type Estimate, type RecoveryTimeEstimate } from "#checker/reports/check.ts";
+import {
+  tailEndRuns,
+  type Estimate,
+  type RecoveryTimeEstimate,
+} from "#checker/reports/check-schema.ts";
 
 /** The end of one run. The weights of a batch add up to 1. */
 export interface Sample {

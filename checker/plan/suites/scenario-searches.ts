@@ -8,7 +8,7 @@ import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.
 import { scenarioMethods } from "#checker/plan/methods.ts";
 import type { CheckRequest } from "#checker/plan/options/request.ts";
 import { isDecidableWithPowerLosses } from "#checker/plan/power-losses.ts";
-import type { SkipReason } from "#checker/reports/check.ts";
+import type { SkipReason } from "#checker/reports/check-schema.ts";
 import { hasPowerLosses } from "#model/cluster/scenarios.ts";
 import * as executions from "./scenario-executions.ts";
 import { asAttempt, builtIn, largeSearch, type TaskSpec } from "./task-spec.ts";

@@ -13,7 +13,7 @@
 import type { Property } from "#checker/core/properties/properties.ts";
 import { resolveProperties } from "#checker/plan/options/property-files.ts";
 import type { PlannedTask } from "#checker/plan/planned-task.ts";
-import type { SkipReason, TaskRole } from "#checker/reports/check.ts";
+import type { SkipReason, TaskRole } from "#checker/reports/check-schema.ts";
 import type { BudgetName } from "#model/cluster/budgets.ts";
 
 export interface TaskSpec extends Pick<PlannedTask, "id" | "methods"> {

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import type { ModelOptions } from "#checker/plan/options/schema.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { planRejoinBesideBase } from "#checker/plan/rejoin-beside-base.ts";
-import type { PropertyResult } from "#checker/reports/check.ts";
+import type { PropertyResult } from "#checker/reports/check-schema.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { slowTest } from "#test/support/suite.ts";
 import { runQuorate } from "./in-process.ts";

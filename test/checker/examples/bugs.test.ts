@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
 import { decideVerdict } from "#checker/plan/verdict.ts";
-import type { CheckReport } from "#checker/reports/check.ts";
+import type { CheckReport } from "#checker/reports/check-schema.ts";
 import { selectBySuite } from "#test/support/suite.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 

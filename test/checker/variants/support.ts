@@ -2,7 +2,7 @@ import { fileURLToPath } from "node:url";
 
 import { expect } from "vitest";
 
-import type { CheckReport, PropertyResult } from "#checker/reports/check.ts";
+import type { CheckReport, PropertyResult } from "#checker/reports/check-schema.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 
 /** Returns the absolute path of a file in checker/examples/variants. */

@@ -8,7 +8,7 @@ import { once } from "es-toolkit";
 import { afterAll, expect, test } from "vitest";
 
 import { check } from "#checker/api.ts";
-import type { CheckReport } from "#checker/reports/check.ts";
+import type { CheckReport } from "#checker/reports/check-schema.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { assertAccessible, withPage } from "./assertions.ts";

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 
 import { replay } from "#checker/api.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
-import { check } from "#checker/plan/check.ts";
+import { check } from "#checker/plan/run-check.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { writeModule } from "#test/checker/variants/modules.support.ts";
 import { scaleSamples } from "#test/support/api.ts";

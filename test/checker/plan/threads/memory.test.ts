@@ -8,7 +8,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { describeUnstarted } from "#checker/plan/answer.ts";
 import type { TaskRunner } from "#checker/plan/check-state.ts";
-import { check } from "#checker/plan/check.ts";
+import { check } from "#checker/plan/run-check.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { MemoryGate } from "#checker/plan/threads/memory-gate.ts";
 import { readMemoryLimitMb } from "#checker/plan/threads/memory-limit.ts";

@@ -9,11 +9,11 @@ import {
   type ModelOptions,
   type SearchLimitOptions,
 } from "#checker/plan/options/schema.ts";
-import { check as runPlan } from "#checker/plan/check.ts";
+import { check as runPlan } from "#checker/plan/run-check.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { askForPicture, planQuestion } from "#checker/plan/comparison.ts";
 import { summarizeRow } from "#checker/plan/json-summary.ts";
-import type { RowSummary } from "#checker/reports/check.ts";
+import type { RowSummary } from "#checker/reports/check-schema.ts";
 import type { CheckResult as PlanResult } from "#checker/plan/results.ts";
 import { rejectUnusedSkips } from "#checker/plan/skip.ts";
 import { getDefaultMaxSeconds, startLimits } from "#checker/plan/default-limits.ts";
