@@ -198,8 +198,8 @@ function findAbsence(
 ): Pick<MemberDowntime, "exitMs" | "endMs"> {
   // If lines are missing after the exit and the log then goes on, the member restarted at an unknown
   // time within that gap. It is known to be down only until the gap begins.
-  const { gaps } = logs.summaries.get(member)!;
-  const gap = gaps.find(({ endMs }) => startMs < endMs && endMs < silence.startMs);
+  const { blindSpots } = logs.summaries.get(member)!;
+  const gap = blindSpots.find(({ endMs }) => startMs < endMs && endMs < silence.startMs);
   if (gap !== undefined) {
     const lastKnownMs = Math.max(startMs, gap.startMs);
     return { exitMs: lastKnownMs, endMs: lastKnownMs };

@@ -62,8 +62,8 @@ export function findFailedStart(downtime: MemberDowntime, logs: LogAnalysis): Fa
 }
 
 function hasProcessHadLeader({ member, line }: HistoryEvent, logs: LogAnalysis): boolean {
-  const { claims } = logs.summaries.get(member.id)!;
-  return claims.some(({ event }) => event.line.process === line.process);
+  const { sightings } = logs.summaries.get(member.id)!;
+  return sightings.some(({ event }) => event.line.process === line.process);
 }
 
 /** Of the known errors of a start, those about files can also end a server that has been running. */

@@ -18,7 +18,7 @@ import { difference, maxBy, sortBy } from "es-toolkit";
 
 import { quorumSize } from "#model/raft/quorum.ts";
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
-import type { LoggedLeaderClaim, MemberLogSummary } from "#traces/logs/history/member-summary.ts";
+import type { LeaderSighting, MemberLogSummary } from "#traces/logs/history/member-summary.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { findRemoval, findSuccessor, listMembersAtEnd, type LogEvidence } from "./lifecycle.ts";
 import { findLogEndMs } from "./log-extent.ts";
@@ -31,7 +31,7 @@ interface FinalGroup {
   /** Whether they still have a leader. */
   readonly isLed: boolean;
   /** The last line that names that leader. There is none if it was elected before the logs begin. */
-  readonly claim: LoggedLeaderClaim | undefined;
+  readonly claim: LeaderSighting | undefined;
   /** Whether a log lacks the lines about connections, which show that a peer has exited. */
   readonly isFiltered: boolean;
 }
@@ -121,7 +121,7 @@ function createLineageTest(
   );
   const haveCommonLeader =
     leader !== undefined &&
-    outsiders.some((id) => logs.summaries.get(id)!.claims.at(-1)?.leader === leader);
+    outsiders.some((id) => logs.summaries.get(id)!.sightings.at(-1)?.leader === leader);
   if (groups.length < 2 || haveCommonLeader) return () => true;
 
   const startMs = findFounder(mainLineage, logs)?.first.timeMs ?? -Infinity;
@@ -137,8 +137,8 @@ function divideByRemoval(
 ): FinalGroup[] {
   const loners: FinalGroup[] = [];
   const others: string[] = [];
-  for (const [id, { claims }] of logs.summaries) {
-    const last = claims.at(-1);
+  for (const [id, { sightings }] of logs.summaries) {
+    const last = sightings.at(-1);
     if (last?.leader === id && isAfterRemoval(last.event))
       loners.push(describeGroup(lineage, [id], last.event.timeMs, logs));
     else others.push(id);
@@ -164,7 +164,7 @@ function describeGroup(
   const unavailable = listMembersAtEnd([...logs.leaderless, ...logs.downtimes]);
   const served = difference(members, unavailable).map((id) => logs.summaries.get(id)!);
   const claim = maxBy(
-    served.flatMap(({ claims }) => claims.slice(-1)),
+    served.flatMap(({ sightings }) => sightings.slice(-1)),
     ({ event }) => event.position,
   );
   const mayServeGroup = (id: string): boolean => {
@@ -191,7 +191,7 @@ const lacksConnectionLines = ({ member }: MemberLogSummary): boolean =>
 
 /** Tests whether a leader may still have a quorum, and no member has lost it since the claim. */
 function isUnchallenged(
-  { leader, event }: LoggedLeaderClaim,
+  { leader, event }: LeaderSighting,
   members: readonly string[],
   mayServeGroup: (id: string) => boolean,
   logs: LogEvidence,

@@ -54,7 +54,8 @@ function findReturnToLeader(
   { member, startMs, next }: MemberLeaderlessInterval,
   { summaries }: LogAnalysis,
 ): HistoryEvent | undefined {
-  const claim = next ?? summaries.get(member)!.claims.find(({ event }) => event.timeMs > startMs);
+  const claim =
+    next ?? summaries.get(member)!.sightings.find(({ event }) => event.timeMs > startMs);
   return claim?.event;
 }
 
@@ -73,7 +74,7 @@ function includesLoss(
 /** Returns the member that led from one line to another, if a later line names it in the same term. */
 function findLastingLeader(first: HistoryEvent, end: HistoryEvent, logs: LogAnalysis) {
   const isConfirmed = ({ leader, term }: LeaderTenure) =>
-    logs.claims.some(
+    logs.sightings.some(
       (claim) =>
         claim.event.timeMs >= end.timeMs &&
         claim.leader === leader &&

@@ -198,7 +198,7 @@ function findRole(id: string, logs: LogAnalysis): LastState {
 
   const summary = logs.summaries.get(id);
   if (summary === undefined) return { state: "unknown", sign: "noLog" };
-  const claim = summary.claims.at(-1);
+  const claim = summary.sightings.at(-1);
   if (claim === undefined) return { state: "unknown", sign: "noClaim" };
 
   // The leader may have left for a new history since.

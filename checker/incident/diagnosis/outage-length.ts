@@ -108,7 +108,7 @@ function showsEnd(outage: LeaderOutage, cause: CauseKind, logs: LogAnalysis): bo
   // The logs end with the election. Only a member that does not follow the winner can depose it.
   if (!recurringCauses.includes(cause)) return true;
   return listKnownVoters(endMs, logs).every(
-    (id) => id === previous?.leader || logs.summaries.get(id)?.claims.at(-1)?.term === term,
+    (id) => id === previous?.leader || logs.summaries.get(id)?.sightings.at(-1)?.term === term,
   );
 }
 

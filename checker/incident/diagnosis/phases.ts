@@ -362,7 +362,7 @@ function describeFailedCampaigns(
     member,
     lines: linesOf(failed),
     isPreVote: failed.every(({ kind }) => kind === "preCampaign"),
-    hasGap: summary.member.raft.some(({ followsGap }) => followsGap),
+    hasGap: summary.member.raft.some(({ followsDroppedLines }) => followsDroppedLines),
     isAnswered: showsAnswers ? isAnswered : null,
   };
 }

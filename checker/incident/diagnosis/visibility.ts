@@ -17,7 +17,7 @@ import type { LogEvidence } from "./lifecycle.ts";
 /** Lists the gaps of all logs that touch a period. Whatever cut one log may have cut the others. */
 export const listGaps = (period: TimeInterval, { summaries }: LogEvidence): TimeInterval[] =>
   [...summaries.values()]
-    .flatMap(({ gaps }) => gaps.filter((gap) => intervalsOverlap(gap, period)))
+    .flatMap(({ blindSpots }) => blindSpots.filter((gap) => intervalsOverlap(gap, period)))
     .sort(compareByStartTime);
 
 /** Lists the voters at a time or, if no line does, every member that the logs mention. */
@@ -35,7 +35,9 @@ export const showsAllVoters = (period: TimeInterval, logs: LogEvidence): boolean
 /** Tests whether a leader's own log shows it in office, and would show a step-down at a time. */
 export function showsLeaderAt(leader: string, timeMs: number, logs: LogEvidence): boolean {
   if (!showsMemberAt(leader, timeMs, logs)) return false;
-  const ownClaims = logs.summaries.get(leader)!.claims.filter((claim) => claim.leader === leader);
+  const ownClaims = logs.summaries
+    .get(leader)!
+    .sightings.filter((claim) => claim.leader === leader);
   return ownClaims.some(({ kind, event }) => kind === "initial" || event.timeMs <= timeMs);
 }
 

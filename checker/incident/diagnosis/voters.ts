@@ -29,7 +29,7 @@ function restrictEvidence(logs: LogEvidence, keeps: (line: HistoryEvent) => bool
   if (logs.order.all.every(keeps)) return logs;
   return {
     ...logs,
-    claims: logs.claims.filter(({ event }) => keeps(event)),
+    sightings: logs.sightings.filter(({ event }) => keeps(event)),
     electionEvents: logs.electionEvents.filter(({ event }) => keeps(event)),
     leaderless: logs.leaderless.filter(({ first }) => keeps(first)),
     listVoters: createVoterLookup(logs.history.members, logs.order.all.filter(keeps)),

@@ -69,7 +69,7 @@ function summarizeWithoutOutage(findings: LogFindings, logs: LogAnalysis): strin
   // A brief handover is not analyzed while a failure lasts.
   if (outages.length > 0) return "the logs show no outage longer than a handover";
 
-  const hasElectionLines = logs.claims.length + logs.electionEvents.length > 0;
+  const hasElectionLines = logs.sightings.length + logs.electionEvents.length > 0;
   let clause = hasElectionLines ? "the logs show no outage" : "the logs show no election";
   // A raised alarm is in the headline already, and is itself a serious warning.
   if (alarms.length === 0 && warnings.some(({ serious }) => serious))

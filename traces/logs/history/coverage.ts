@@ -20,7 +20,7 @@ export interface LogCoverage {
   readonly lacksServerLines: boolean;
   /** The members whose logs end although their peers heard from them in a later term. */
   readonly endedEarly: readonly string[];
-  /** Tests whether a member's log has begun, has not ended, and has no gap in a period. */
+  /** Tests whether a member's log has begun, has not ended, and has no blind spot in a period. */
   readonly spans: (member: string, period: TimeInterval) => boolean;
   /** Tests whether a member's log has every line that Raft wrote in a period, as far as is visible. */
   readonly shows: (member: string, period: TimeInterval) => boolean;
@@ -36,7 +36,7 @@ export const hasCutRaftLines = ({ cutLines, unknownCount }: FileParseReport): bo
 
 /** Tests whether a member is known to have logged nothing of interest before its log's first line. */
 function coversEarlierTime(
-  { member, events, claims }: MemberLogSummary,
+  { member, events, sightings }: MemberLogSummary,
   summaries: readonly MemberLogSummary[],
   electionMs: number,
 ): boolean {
@@ -46,7 +46,7 @@ function coversEarlierTime(
   if (contacts.some((event) => isLoggedBySender(event) && event.timeMs < cutoffMs)) return false;
 
   // A member logs nothing while it has a leader, or while it is down.
-  return claims[0]?.kind === "initial" || member.processes[0]?.begins === true;
+  return sightings[0]?.kind === "initial" || member.processes[0]?.begins === true;
 }
 
 export function measureCoverage(
@@ -61,12 +61,12 @@ export function measureCoverage(
     summaries
       .filter(({ events }) => events.length > 0)
       .map((summary) => {
-        const { member, events, gaps } = summary;
+        const { member, events, blindSpots } = summary;
         const [first, last] = [events[0]!, events.at(-1)!];
         const log = {
           startMs: coversEarlierTime(summary, summaries, electionMs) ? -Infinity : first.timeMs,
           endMs: endedEarly.includes(member.id) ? last.timeMs : Infinity,
-          gaps,
+          blindSpots,
           isFiltered:
             filtered.includes(member) ||
             events.some(({ line }) => damagedFiles.includes(line.location.file)),
@@ -81,7 +81,7 @@ export function measureCoverage(
       log !== undefined &&
       log.startMs <= period.startMs &&
       period.endMs <= log.endMs &&
-      !log.gaps.some((gap) => intervalsOverlap(gap, period))
+      !log.blindSpots.some((blindSpot) => intervalsOverlap(blindSpot, period))
     );
   }
   return {

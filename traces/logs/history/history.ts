@@ -105,7 +105,7 @@ export interface RaftLogLine extends CommonLogLineFields {
   /** The release that the line's caller field implies, such as "3.5". */
   readonly callerRelease?: string | null;
   /** Whether the Raft lines just before this one were dropped to bound memory use. */
-  readonly followsGap?: boolean | undefined;
+  readonly followsDroppedLines?: boolean | undefined;
 }
 
 export interface ServerLogLine extends CommonLogLineFields {

@@ -10,14 +10,14 @@
  *     10:05:00  a1 is starting a new election at term 9      a new outage, and not the same one
  *
  * How soon we conclude that depends on the logs. If they are visibly filtered or cut, a short silence
- * is a *gap*, in which anything may have happened. In whole logs, a short silence is a paused process
+ * is a *blind spot*, in which anything may have happened. In whole logs, a short silence is a paused process
  * that still has no leader, and only a long one ends the interval.
  */
 
 import { causalOrderTimeIncrementMs, type HistoryEvent } from "./causal-order.ts";
 import type { MemberHistory, LogHistory } from "./history.ts";
 import type { TimeInterval } from "./intervals.ts";
-import type { LoggedLeaderClaim, MemberLeaderlessInterval } from "./member-summary.ts";
+import type { LeaderSighting, MemberLeaderlessInterval } from "./member-summary.ts";
 import {
   detectFilter,
   findTermJumps,
@@ -29,8 +29,8 @@ import {
 const shortSilenceTimeouts = 3;
 /** After this many, we assume even in whole logs that the line about the next leader is missing. */
 const longSilenceTimeouts = 30;
-/** No leader can have become stable in a gap of at most this many timeouts. */
-const maxHarmlessGapTimeouts = 2;
+/** No leader can have become stable in a blind spot of at most this many timeouts. */
+const maxHarmlessBlindSpotTimeouts = 2;
 
 interface OpenInterval {
   readonly first: HistoryEvent;
@@ -43,7 +43,7 @@ export class LeaderlessTracker {
   readonly #electionMs: number;
   readonly #mayHideLeaders: boolean;
   readonly #closed: MemberLeaderlessInterval[] = [];
-  readonly #gaps: TimeInterval[] = [];
+  readonly #blindSpots: TimeInterval[] = [];
   #open: OpenInterval | null = null;
   /** The time of the current process's last Raft line, or null if it has none yet. */
   #lastRaftMs: number | null = null;
@@ -92,7 +92,7 @@ export class LeaderlessTracker {
   }
 
   /** Ends the open interval, if there is one. */
-  end(endMs: number, how: { next?: LoggedLeaderClaim; endedSilently?: true } = {}): void {
+  end(endMs: number, how: { next?: LeaderSighting; endedSilently?: true } = {}): void {
     if (this.#open === null) return;
     const { first, isStart, campaigns, lostLeader } = this.#open;
     const { next = null, endedSilently = false } = how;
@@ -111,18 +111,18 @@ export class LeaderlessTracker {
   }
 
   /** Tests whether damaged logs have a short silence up to a time, while the member has no leader. */
-  isGapUntil(timeMs: number): boolean {
+  isBlindSpotUntil(timeMs: number): boolean {
     if (!this.#mayHideLeaders || !this.isLeaderless) return false;
     return timeMs - this.#findSilenceStartMs(timeMs) > shortSilenceTimeouts * this.#electionMs;
   }
 
   /** Records that lines are missing before a time. An interval is not assumed to last through that. */
-  addGapUntil(timeMs: number): void {
+  addBlindSpotUntil(timeMs: number): void {
     const startMs = this.#findSilenceStartMs(timeMs);
-    // The margin keeps the lines on either side out of the gap.
+    // The margin keeps the lines on either side out of the blind spot.
     const marginMs = causalOrderTimeIncrementMs / 2;
-    this.#gaps.push({ startMs: startMs + marginMs, endMs: timeMs - marginMs });
-    if (timeMs - startMs > maxHarmlessGapTimeouts * this.#electionMs) this.end(startMs);
+    this.#blindSpots.push({ startMs: startMs + marginMs, endMs: timeMs - marginMs });
+    if (timeMs - startMs > maxHarmlessBlindSpotTimeouts * this.#electionMs) this.end(startMs);
   }
 
   /** Ends the open interval where a long silence began. Only a voter's silence means anything. */
@@ -135,7 +135,7 @@ export class LeaderlessTracker {
   /** Returns the results. An interval that is still open is ongoing. */
   finish() {
     this.end(Infinity);
-    return { leaderless: this.#closed, gaps: this.#gaps };
+    return { leaderless: this.#closed, blindSpots: this.#blindSpots };
   }
 
   #findSilenceStartMs(nowMs: number): number {

@@ -3,7 +3,7 @@
  *
  *     10:00:00  raft.node: a1 lost leader b2 at term 7       a *leaderless interval* begins
  *     10:00:00  a1 is starting a new election at term 7      a campaign within it
- *     10:00:02  raft.node: a1 elected leader c3 at term 9    a *claim* that c3 leads, which ends it
+ *     10:00:02  raft.node: a1 elected leader c3 at term 9    a *sighting* of c3 as leader, which ends it
  *
  * These are one member's beliefs. Who really led, and whether there was an outage, is decided later
  * from the summaries of all members.
@@ -28,9 +28,9 @@ export interface MemberLogSummary {
   readonly interpretations: RaftLineInterpretations;
   readonly electionEvents: readonly LoggedElectionEvent[];
   readonly leaderless: readonly MemberLeaderlessInterval[];
-  readonly claims: readonly LoggedLeaderClaim[];
+  readonly sightings: readonly LeaderSighting[];
   /** The periods in which the member may have gained or lost a leader without a line in this log. */
-  readonly gaps: readonly TimeInterval[];
+  readonly blindSpots: readonly TimeInterval[];
   /** It is false for a learner, which never campaigns. */
   readonly isVoter: boolean;
   /** For each peer, the lines that show that the member heard from it. */
@@ -63,14 +63,14 @@ export interface MemberLeaderlessInterval extends TimeInterval {
   readonly campaigns: readonly HistoryEvent[];
   /** The leader before the interval, or null if it is unknown. */
   readonly lostLeader: string | null;
-  /** The claim that ended the interval, or null if none did. */
-  readonly next: LoggedLeaderClaim | null;
+  /** The sighting that ended the interval, or null if none did. */
+  readonly next: LeaderSighting | null;
   /** True if the member stopped campaigning without logging a new leader, so that it must have one. */
   readonly endedSilently: boolean;
 }
 
 /** A line that names a leader. The leader may be the member that wrote the line. */
-export interface LoggedLeaderClaim {
+export interface LeaderSighting {
   readonly leader: string;
   readonly term: number | null;
   readonly event: HistoryEvent;

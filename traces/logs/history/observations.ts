@@ -18,7 +18,7 @@ import { compareByStartTime } from "./intervals.ts";
 import { findLineages, type Lineages } from "./lineages.ts";
 import type {
   LoggedElectionEvent,
-  LoggedLeaderClaim,
+  LeaderSighting,
   MemberLeaderlessInterval,
   MemberLogSummary,
   RaftLineInterpretations,
@@ -54,7 +54,7 @@ export interface LogObservations extends Lineages {
    */
   readonly electionEvents: readonly LoggedElectionEvent[];
   readonly leaderless: readonly MemberLeaderlessInterval[];
-  readonly claims: readonly LoggedLeaderClaim[];
+  readonly sightings: readonly LeaderSighting[];
   readonly serverEvents: <Kind extends ServerLogEvent["kind"]>(
     kind: Kind,
   ) => readonly ServerHistoryEvent<Kind>[];
@@ -123,8 +123,8 @@ export function collectLogObservations(
       (event) => (event.kind === "elected" ? `${event.member} ${event.term}` : event),
     ),
     leaderless: summaries.flatMap(({ leaderless }) => leaderless).sort(compareByStartTime),
-    claims: summaries
-      .flatMap(({ claims }) => claims)
+    sightings: summaries
+      .flatMap(({ sightings }) => sightings)
       .sort((a, b) => a.event.timeMs - b.event.timeMs),
   };
 }

@@ -25,7 +25,7 @@ import {
   lacksRaftLines,
   type InterpretedLine,
   type LoggedElectionEvent,
-  type LoggedLeaderClaim,
+  type LeaderSighting,
   type MemberLogSummary,
 } from "./member-summary.ts";
 import { leaderOnlyLineKinds } from "./message-edges.ts";
@@ -74,7 +74,7 @@ function readLeaderChange({ electionEvent, stateDelta }: RaftLineInterpretation)
 }
 
 /** No leader has term 0, so it stands for an unknown term too. */
-const readClaimedTerm = ({ term }: PartialMemberState): number | null => term || null;
+const readLeaderTerm = ({ term }: PartialMemberState): number | null => term || null;
 
 class MemberLogReader {
   readonly #member: MemberHistory;
@@ -85,7 +85,7 @@ class MemberLogReader {
   readonly #leaderless: LeaderlessTracker;
   readonly #interpretations = new Map<HistoryEvent["line"], InterpretedLine>();
   readonly #electionEvents: LoggedElectionEvent[] = [];
-  readonly #claims: LoggedLeaderClaim[] = [];
+  readonly #sightings: LeaderSighting[] = [];
   readonly #contacts = new Map<string, HistoryEvent[]>();
 
   /** The index of the next Raft line. */
@@ -117,12 +117,13 @@ class MemberLogReader {
     if (lead == null) return;
     if (beginsWithDoubtfulLeader(this.#member, { lead, term }, this.#cluster.history.members))
       this.#state = { ...this.#state, lead: null };
-    else this.#claimInitialLeader(lead, first);
+    else this.#noteInitialLeader(lead, first);
   }
 
   restart(lastOfOld: HistoryEvent, firstOfNew: HistoryEvent): void {
     const leaderless = this.#leaderless;
-    if (leaderless.isGapUntil(firstOfNew.timeMs)) leaderless.addGapUntil(firstOfNew.timeMs);
+    if (leaderless.isBlindSpotUntil(firstOfNew.timeMs))
+      leaderless.addBlindSpotUntil(firstOfNew.timeMs);
     leaderless.end(lastOfOld.timeMs);
     leaderless.noteNewProcess();
     this.#start(firstOfNew);
@@ -162,7 +163,7 @@ class MemberLogReader {
     // A filtered log that ends with a vote may lack the election's result, however soon the others end.
     const observedUntilMs =
       this.#isFiltered && leaderless.isWaiting ? Infinity : this.#cluster.lastMs;
-    if (leaderless.isGapUntil(observedUntilMs)) leaderless.addGapUntil(Infinity);
+    if (leaderless.isBlindSpotUntil(observedUntilMs)) leaderless.addBlindSpotUntil(Infinity);
     if (this.#isVoter) leaderless.endIfLongSilent(lastMs);
 
     const contacts = this.#contacts;
@@ -170,7 +171,7 @@ class MemberLogReader {
       ...leaderless.finish(),
       interpretations: this.#interpretations,
       electionEvents: this.#electionEvents,
-      claims: this.#claims,
+      sightings: this.#sightings,
       isVoter: this.#isVoter,
       contacts,
       listContacts: (peer, fromMs = -Infinity, toMs = Infinity) =>
@@ -187,12 +188,12 @@ class MemberLogReader {
   /** Looks for signs that lines are missing just before this one. */
   #accountForMissingLines({ line, timeMs }: RaftHistoryEvent): void {
     const leaderless = this.#leaderless;
-    // In a filtered log, terms jump because of the filter, and not because of a gap.
+    // In a filtered log, terms jump because of the filter, and not because of a blind spot.
     const hasTermJumped = !this.#isFiltered && findTermJumps(this.#member).has(line);
-    if (hasTermJumped || leaderless.isGapUntil(timeMs)) leaderless.addGapUntil(timeMs);
+    if (hasTermJumped || leaderless.isBlindSpotUntil(timeMs)) leaderless.addBlindSpotUntil(timeMs);
 
     // If we dropped repeated campaigns to save memory, the member was not silent.
-    if (line.parsed.kind === "startingElection" && !line.followsGap)
+    if (line.parsed.kind === "startingElection" && !line.followsDroppedLines)
       leaderless.endIfLongSilent(timeMs);
   }
 
@@ -214,7 +215,7 @@ class MemberLogReader {
       this.#loseLeader(event, formerLeader, { isStart: parsed.kind === "newRaft" });
     } else if (change.kind === "found") {
       const kind = electionEvent?.kind === "elected" ? "elected" : "followed";
-      const term = readClaimedTerm(stateDelta);
+      const term = readLeaderTerm(stateDelta);
       this.#follow({ leader: change.leader, term, event, kind }, formerLeader);
     }
     this.#state = { ...stateBefore, ...stateDelta };
@@ -250,15 +251,15 @@ class MemberLogReader {
     else this.#leaderless.begin(event, namedLeader ?? this.#state.lead ?? null, cause);
   }
 
-  #follow(claim: LoggedLeaderClaim, formerLeader: string | null): void {
-    const { leader, event } = claim;
+  #follow(sighting: LeaderSighting, formerLeader: string | null): void {
+    const { leader, event } = sighting;
     // One leader that directly replaces another leaves an interval of no length.
     const replacesLeader = this.#state.lead != null && this.#state.lead !== leader;
     if (replacesLeader) this.#loseLeader(event, formerLeader, { isStart: false });
 
     this.#leaderless.noteLostLeader(formerLeader);
-    this.#leaderless.end(event.timeMs, { next: claim });
-    this.#claims.push(claim);
+    this.#leaderless.end(event.timeMs, { next: sighting });
+    this.#sightings.push(sighting);
     this.#hearFrom(leader, event);
   }
 
@@ -266,12 +267,12 @@ class MemberLogReader {
   #actAsLeader(event: HistoryEvent): void {
     const isLeaderUnknown = this.#state.lead === undefined;
     if (!isLeaderUnknown) return;
-    this.#claimInitialLeader(this.#member.id, event);
+    this.#noteInitialLeader(this.#member.id, event);
     this.#state = { ...this.#state, role: "leader", lead: this.#member.id };
   }
 
-  #claimInitialLeader(leader: string, event: HistoryEvent): void {
-    this.#claims.push({ leader, term: readClaimedTerm(this.#state), event, kind: "initial" });
+  #noteInitialLeader(leader: string, event: HistoryEvent): void {
+    this.#sightings.push({ leader, term: readLeaderTerm(this.#state), event, kind: "initial" });
   }
 
   #hearFrom(peer: string, event: HistoryEvent): void {

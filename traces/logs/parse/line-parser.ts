@@ -170,7 +170,7 @@ function createRaftRecord(message: RaftMessage, context: LineContext): RaftRecor
     parsed,
     callerRelease: metadata.callerRelease,
     group: groupField.exec(suffix)?.[1] ?? null,
-    followsGap: false,
+    followsDroppedLines: false,
   };
 }
 

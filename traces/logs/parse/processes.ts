@@ -136,8 +136,18 @@ const isOfSecondInstance = ({ event }: ServerLogLine, process: ProcessState): bo
 // These spell out every field, because objects that are built with spread syntax use more memory.
 
 function toRaftLine(record: RaftRecord, process: number, order: number): RaftLogLine {
-  const { source, location, timestamp, text, parsed, followsGap, callerRelease } = record;
-  return { source, location, timestamp, process, order, text, parsed, followsGap, callerRelease };
+  const { source, location, timestamp, text, parsed, followsDroppedLines, callerRelease } = record;
+  return {
+    source,
+    location,
+    timestamp,
+    process,
+    order,
+    text,
+    parsed,
+    followsDroppedLines,
+    callerRelease,
+  };
 }
 
 function toServerLine(record: ServerRecord, process: number, order: number): ServerLogLine {

@@ -99,7 +99,7 @@ function dropRepetitions(records: readonly LogRecord[]): LogRecord[] {
       continue;
     }
     // Without this mark, the gap would later be taken for a silence of the member.
-    if (isKept) kept.push(hasDroppedRaftLine ? { ...record, followsGap: true } : record);
+    if (isKept) kept.push(hasDroppedRaftLine ? { ...record, followsDroppedLines: true } : record);
     hasDroppedRaftLine = !isKept;
   }
   return kept;

@@ -47,7 +47,7 @@ export interface RaftRecord extends CommonRecordFields {
   /** The line's Raft group, if it names one. Some databases run several groups in one process. */
   readonly group: string | null;
   /** Whether the Raft lines just before this one were dropped to bound memory use. */
-  readonly followsGap: boolean;
+  readonly followsDroppedLines: boolean;
 }
 
 export interface ServerRecord extends CommonRecordFields {

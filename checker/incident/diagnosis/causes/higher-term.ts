@@ -63,9 +63,9 @@ function mayHideTransfer(
   if (message.type !== "MsgVote" || leaderless.includes(message.from)) return false;
 
   // Another program that uses etcd's Raft may have no lease. We believe that only of a whole log.
-  const { events, gaps } = logs.summaries.get(leader)!;
+  const { events, blindSpots } = logs.summaries.get(leader)!;
   const isEtcd = events.some((event) => event.timeMs < outage.endMs && !isRaftHistoryEvent(event));
-  const hasGap = gaps.some((gap) => gap.startMs < outage.endMs);
+  const hasGap = blindSpots.some((gap) => gap.startMs < outage.endMs);
   return isEtcd || hasGap || !showsRunUp(leader, context);
 }
 

@@ -94,8 +94,8 @@ function findTarget(
 /** A gap in the leader's log may hide another leader, unless the target logged who asked it. */
 function mayBeOtherLeadersTransfer(leader: string, { outage, logs }: OutageContext): boolean {
   const period = { startMs: outage.startMs - logs.electionMs, endMs: outage.endMs };
-  const gaps = logs.summaries.get(leader)?.gaps ?? [];
-  if (!gaps.some((gap) => intervalsOverlap(gap, period))) return false;
+  const blindSpots = logs.summaries.get(leader)?.blindSpots ?? [];
+  if (!blindSpots.some((gap) => intervalsOverlap(gap, period))) return false;
   return !logs
     .raftEvents("startedElectionForTransfer")
     .some(({ timeMs, line }) => containsTime(period, timeMs) && line.parsed.fields.from === leader);

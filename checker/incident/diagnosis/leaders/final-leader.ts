@@ -39,8 +39,8 @@ export function findFinalLeader(
 
 /** Tests whether a member comes out of a gap in its log with a term of which no leader is known. */
 function mayHideLastElection(last: LeaderTenure | undefined, logs: LogEvidence): boolean {
-  return [...logs.summaries.values()].some(({ gaps, member }) => {
-    const gap = gaps.at(-1);
+  return [...logs.summaries.values()].some(({ blindSpots, member }) => {
+    const gap = blindSpots.at(-1);
     if (gap === undefined || logs.coverage.isFiltered(member.id)) return false;
     const terms = member.raft.flatMap(({ parsed }) => readOwnTerm(parsed) ?? []);
     if ((terms.at(-1) ?? 0) <= (last?.term ?? 0)) return false;
@@ -93,9 +93,9 @@ function mayEndInElection({ raftEvents, downtimes, lastMs }: LogEvidence): boole
 }
 
 /** A filter may have kept the votes, but not the lines such as `raft.node: b elected leader a`. */
-function mayHideWinners({ coverage, claims }: LogEvidence): boolean {
+function mayHideWinners({ coverage, sightings }: LogEvidence): boolean {
   if (coverage.filteredTopics.length === 0) return false;
-  return !claims.some(
+  return !sightings.some(
     ({ event: { line } }) => line.source === "raft" && line.parsed.source === "node",
   );
 }

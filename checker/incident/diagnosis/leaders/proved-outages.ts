@@ -142,7 +142,8 @@ function findFirstProofMs(outage: LeaderOutage, logs: LogEvidence): number | und
 function canBeginAt(timeMs: number, { previous, endMs }: LeaderOutage, logs: LogEvidence): boolean {
   // A log that only begins at that time shows no leader before it, and must not shorten the outage.
   const isStartOfLog = [...logs.summaries.values()].some(
-    ({ claims, leaderless }) => claims[0]?.kind !== "initial" && leaderless[0]?.startMs === timeMs,
+    ({ sightings, leaderless }) =>
+      sightings[0]?.kind !== "initial" && leaderless[0]?.startMs === timeMs,
   );
   // More must be left of the outage than the election that ends it.
   const minLengthMs = previous === null ? logs.failoverMs : logs.roundTripMs;

@@ -349,7 +349,7 @@ function findQuorumExitMs(tenure: LeaderTenure, logs: LogEvidence): number | und
 function findGapEndMs({ leader, term, startMs }: LeaderTenure, logs: LogEvidence) {
   const leaderLog = logs.summaries.get(leader);
   if (leaderLog === undefined) return undefined;
-  const won = leaderLog.claims.find((claim) => claim.kind === "elected" && claim.term === term);
+  const won = leaderLog.sightings.find((claim) => claim.kind === "elected" && claim.term === term);
   const sinceMs = Math.max(startMs, won?.event.timeMs ?? startMs);
-  return leaderLog.gaps.find((gap) => gap.startMs > sinceMs)?.endMs;
+  return leaderLog.blindSpots.find((gap) => gap.startMs > sinceMs)?.endMs;
 }

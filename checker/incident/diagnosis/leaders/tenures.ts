@@ -15,7 +15,7 @@ import {
   type HistoryEvent,
 } from "#traces/logs/history/causal-order.ts";
 import { sliceByTime } from "#traces/logs/history/intervals.ts";
-import type { LoggedLeaderClaim } from "#traces/logs/history/member-summary.ts";
+import type { LeaderSighting } from "#traces/logs/history/member-summary.ts";
 import { findTenureEnd } from "./tenure-end.ts";
 
 /** Returns the leader tenures in chronological order. They do not overlap. */
@@ -50,18 +50,18 @@ function listElections(logs: LogEvidence): Election[] {
  * An "initial" claim names the leader that a member already had when its log begins. If that log
  * begins late, the claim comes after the election of that leader's successor, and has to be moved.
  */
-function putEarliestLeaderFirst({ claims, summaries }: LogEvidence): readonly LoggedLeaderClaim[] {
-  const [first] = claims;
-  if (first?.kind !== "elected") return claims;
+function putEarliestLeaderFirst({ sightings, summaries }: LogEvidence): readonly LeaderSighting[] {
+  const [first] = sightings;
+  if (first?.kind !== "elected") return sightings;
   for (const summary of summaries.values()) {
-    const [initial, next] = summary.claims;
+    const [initial, next] = summary.sightings;
     if (initial?.kind === "initial" && initial.leader !== first.leader && next?.term === first.term)
-      return [initial, ...claims.filter((claim) => claim !== initial)];
+      return [initial, ...sightings.filter((claim) => claim !== initial)];
   }
-  return claims;
+  return sightings;
 }
 
-function dateElection({ kind, event }: LoggedLeaderClaim, previous: Election | undefined): number {
+function dateElection({ kind, event }: LeaderSighting, previous: Election | undefined): number {
   if (kind !== "initial") return event.timeMs;
   if (previous === undefined) return -Infinity;
   // The line may itself report the loss of this leader, so the tenure must begin before it.
@@ -69,7 +69,7 @@ function dateElection({ kind, event }: LoggedLeaderClaim, previous: Election | u
 }
 
 /** Tests whether a claim begins a new tenure, as opposed to referring to the current or an older one. */
-function beginsTenure(claim: LoggedLeaderClaim, current: Election, logs: LogEvidence): boolean {
+function beginsTenure(claim: LeaderSighting, current: Election, logs: LogEvidence): boolean {
   if (mayCountTermsAnew(claim, current, logs)) return true;
 
   const { kind, leader, term } = claim;
@@ -81,7 +81,7 @@ function beginsTenure(claim: LoggedLeaderClaim, current: Election, logs: LogEvid
 
 /** After a restore or a new bootstrap, a new leader's term can be lower than its predecessor's. */
 function mayCountTermsAnew(
-  { kind, leader, event }: LoggedLeaderClaim,
+  { kind, leader, event }: LeaderSighting,
   current: Election,
   logs: LogEvidence,
 ): boolean {

@@ -33,7 +33,7 @@ const lateStepDown = `
 test("a trace that ends with the recovery says so, even if later lines were skipped", async () => {
   const { logs, facts } = await explain(formatLogs(lateStepDown));
   // The parser sets this mark only in logs of many thousands of lines.
-  Object.assign(logs.order.all.at(-1)!.line, { followsGap: true });
+  Object.assign(logs.order.all.at(-1)!.line, { followsDroppedLines: true });
   expect(await new OutageTraceFinder(logs).find(facts, new Limits())).toMatchObject({
     kind: "found",
     earlyEnd: { reason: "recovered" },

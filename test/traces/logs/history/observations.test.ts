@@ -71,18 +71,21 @@ test.for([
 test.for([
   [2, []],
   [20, [b]],
-] as const)("a successor that is given up after %i s is claimed: %j", async ([s, leaders]) => {
-  const { claims } = await observe({
-    "a.log": [
-      [0, `${a} became follower at term 8`],
-      [0, `raft.node: ${a} changed leader from ${a} to ${b} at term 8`],
-      [s, `raft.node: ${a} lost leader ${b} at term 9`],
-    ],
-  });
-  expect(claims.filter(({ kind }) => kind === "followed").map(({ leader }) => leader)).toEqual(
-    leaders,
-  );
-});
+] as const)(
+  "a successor that is given up after %i s counts as sighted: %j",
+  async ([s, leaders]) => {
+    const { sightings } = await observe({
+      "a.log": [
+        [0, `${a} became follower at term 8`],
+        [0, `raft.node: ${a} changed leader from ${a} to ${b} at term 8`],
+        [s, `raft.node: ${a} lost leader ${b} at term 9`],
+      ],
+    });
+    expect(sightings.filter(({ kind }) => kind === "followed").map(({ leader }) => leader)).toEqual(
+      leaders,
+    );
+  },
+);
 
 test("the cluster's size does not depend on the order of its members", async () => {
   const starts = (id: string, peers: string[]) =>
