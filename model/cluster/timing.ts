@@ -14,7 +14,7 @@ import { findRegisteredModule } from "./variant-modules.ts";
 export const findDeclaredTiming = ({ module }: VersionRules) =>
   findRegisteredModule(module)?.timing;
 
-/** Tests whether a variant claims a property only within its `timing`. */
+/** Tests whether a variant promises a property only within its `timing`. */
 export const assumesTiming = (rules: VersionRules, property: string): boolean =>
   findDeclaredTiming(rules)?.properties.includes(property) === true;
 

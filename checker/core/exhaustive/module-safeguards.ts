@@ -26,10 +26,10 @@ export async function searchWithModuleSafeguards(
     const searchConfig = withoutTermNormalization(setup.searchConfig);
     const { findings, searches } = await search({ ...setup, searchConfig });
     const note = `term normalization is disabled, because ${error.reason}`;
-    const gap = { kind: "notNormalized", cause: error.reason } as const;
+    const limitation = { kind: "notNormalized", cause: error.reason } as const;
     const explain = (finding: Finding): Finding =>
       finding.verdict === "unknown" && finding.property.kind === "progress"
-        ? weaken(finding, [gap, ...listReasons(finding)])
+        ? weaken(finding, [limitation, ...listReasons(finding)])
         : { ...finding, notes: [note, ...(finding.notes ?? [])] };
     return { findings: findings.map(explain), searches };
   }

@@ -159,7 +159,7 @@ export class CachedSystem<LocalState, Shared> {
   }
 }
 
-/** Appends nulls until `index` is valid. V8 turns an array with large gaps into a slow dictionary. */
+/** Appends nulls until `index` is valid. V8 turns an array with large holes into a slow dictionary. */
 function padToIndex(array: unknown[], index: number): void {
   while (array.length <= index) array.push(null);
 }

@@ -7,7 +7,7 @@ import { noop } from "es-toolkit";
  * line every few seconds.
  */
 export interface ProgressReporter {
-  /** Shows a transient status message, such as the name of the current phase. */
+  /** Shows a transient status message, such as the name of the current stage. */
   readonly note: (text: string) => void;
   /** Prints a line that later updates do not overwrite. */
   readonly print: (text: string) => void;

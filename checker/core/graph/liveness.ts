@@ -39,7 +39,7 @@ interface StateSet {
   readonly path: GraphPath;
 }
 
-/** The result of {@link checkAlwaysEventually}, with a witness unless the property holds. */
+/** The result of {@link checkAlwaysEventually}, with a counterexample unless the property holds. */
 export type AlwaysEventuallyResult =
   | { readonly kind: "holds" }
   | { readonly kind: "violated"; readonly lasso: Lasso }

@@ -1,13 +1,13 @@
 /**
- * Raft's safety properties (Raft §5, Figure 3) and the invariants that they depend on. Each is a claim
+ * Raft's safety properties (Raft §5, Figure 3) and the invariants that they depend on. Each is a statement
  * about a whole execution. One that a single state or step cannot refute has a rule for its history.
  *
  * Two entries are the same if they have the same index, term and membership change. The model gives a
  * write no contents, so LogMatching also demands that no two writes get the same index and term. For
  * a crashed member, the properties apply to its persistent state.
  *
- * A power loss can undo writes. Claims about the cluster are then stated on what its members have done,
- * synced or not. Claims that a member never forgets something are stated on its disk.
+ * A power loss can undo writes. Statements about the cluster then refer to what its members have done,
+ * synced or not. Statements that a member never forgets something refer to its disk.
  */
 
 import { isEqual, uniq } from "es-toolkit";

@@ -105,7 +105,7 @@ function mergeOutcomesByTimeoutRange(
   }
   const { result, rules } = group[0]!;
   const { probabilityEach: each } = ranges[0]!;
-  // A module that multiplies its draws leaves gaps. One state for each value would be far too many.
+  // A module that multiplies its draws skips values. One state for each value would be far too many.
   if (
     ranges.length > 1 &&
     ranges.every((range) => range.min === range.max && range.probabilityEach === each)

@@ -14,7 +14,7 @@ import {
 import type { RecoveryTimeEstimate } from "#checker/reports/check-schema.ts";
 import {
   buildTrace,
-  gap,
+  omission,
   holds,
   shortfall,
   suspicion,
@@ -34,7 +34,7 @@ const common = {
   base: { variant: "base", verdict: "holds" },
   notes: ["a note"],
 } as const;
-const doubted = unknown(name, gap);
+const doubted = unknown(name, omission);
 
 test.for<[string, Finding, object]>([
   ["what held is unknown", holds(name, common), { ...doubted, ...common }],
@@ -53,20 +53,20 @@ test.for<[string, Finding, object]>([
     { ...doubted, estimate },
   ],
   [
-    "only suspicions and gaps outlast the new reason",
+    "only suspicions and omissions outlast the new reason",
     unknown(name, shortfall, suspicion, { kind: "timelessCycle" }),
-    unknown(name, gap, suspicion, { kind: "timelessCycle" }),
+    unknown(name, omission, suspicion, { kind: "timelessCycle" }),
   ],
 ])("if executions were missed, %s", ([, finding, expected]) => {
-  expect(weaken(finding, [gap])).toEqual(expected);
+  expect(weaken(finding, [omission])).toEqual(expected);
   expect(weaken(finding, [])).toBe(finding);
 });
 
 test("added reasons follow the earlier ones", () => {
-  expect(addReasons(unknown(name, suspicion, shortfall), [gap])).toEqual(
-    unknown(name, suspicion, shortfall, gap),
+  expect(addReasons(unknown(name, suspicion, shortfall), [omission])).toEqual(
+    unknown(name, suspicion, shortfall, omission),
   );
-  expect(addReasons(holds(name), [gap])).toEqual(doubted);
+  expect(addReasons(holds(name), [omission])).toEqual(doubted);
 });
 
 test("only what holds can become vacuous", () => {
@@ -83,7 +83,7 @@ specify("a finding covers its scope", coversScope, {
 
 const bySuspicion = {
   yes: { "that is its second reason": unknown(name, shortfall, suspicion) },
-  no: { "it has other reasons": unknown(name, shortfall, gap), "it holds": holds() },
+  no: { "it has other reasons": unknown(name, shortfall, omission), "it holds": holds() },
 };
 
 specify("a finding is suspected", isSuspected, bySuspicion);

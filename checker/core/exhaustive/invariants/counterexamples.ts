@@ -207,7 +207,7 @@ function describeAbsenceOfViolation(
   property: ClusterInvariant,
   relevantStates: number,
 ): Finding {
-  const gaps: Reason[] = explainIncompleteSearch(
+  const limitations: Reason[] = explainIncompleteSearch(
     isUserProperty(property) ? withinCampaignBound(explored) : explored,
   );
   const notes: string[] = [];
@@ -217,10 +217,10 @@ function describeAbsenceOfViolation(
     const { expiries = 0, heartbeats = 0 } = setup.scenario.budgets;
     const budgets = { kind: "timerBudgets", expiries, heartbeats } as const;
     if (property.kind === "reads" || property.kind === "user") notes.push(describeReason(budgets));
-    else gaps.push(budgets);
+    else limitations.push(budgets);
   }
 
-  const finding = weaken({ property, verdict: "holds", notes }, gaps);
+  const finding = weaken({ property, verdict: "holds", notes }, limitations);
   if (explored.transitions === 0) return markVacuous(finding, "noStep");
   if (relevantStates > 0) return finding;
   return markVacuous(finding, property.kind === "reads" ? "noRelevantRead" : "noRelevantState");

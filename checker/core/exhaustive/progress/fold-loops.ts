@@ -152,7 +152,7 @@ export function confirmLoops(
 }
 
 function recordLoop(search: FinishedSearch, folded: FoldedGraph, loop: Loop): Trace | null {
-  // We want a fair cycle through the required arrow. That is the counterexample to the claim "eventually,
+  // We want a fair cycle through the required arrow. That is the counterexample to "eventually,
   // no edge has this label any more", if no state is bad in itself.
   const graph = markArrows(folded, loop.arrows, loop.through);
   const allStates = new Uint8Array(graph.states).fill(1);

@@ -41,7 +41,7 @@ export function foldStateSpace(
 ): NonNullable<MethodOutcome["folded"]> | null {
   const { setup, cluster, explored } = search;
   if (explored.states > max.states) return null;
-  // The picture claims to show every state, and every way out of a loop.
+  // The picture is meant to show every state, and every way out of a loop.
   if (explainIncompleteSearch(explored).length > 0) return null;
   // The verdict excuses endless split votes, which the picture would draw as a livelock.
   if (assumesFairTimeouts(setup.searchConfig.network)) return null;

@@ -81,7 +81,7 @@ async function searchOnce(
 
 function decideProperty(search: FinishedSearch, property: UserLivenessProperty): Finding {
   const outcome = analyzeGoal(search, property.createGoal(search.cluster));
-  const doubts = outcome.gaps.length > 0 ? outcome.gaps : explainStoppedTime(search);
+  const doubts = outcome.limitations.length > 0 ? outcome.limitations : explainStoppedTime(search);
   const unrefuted = weaken({ property, verdict: "holds" }, doubts);
   if (outcome.kind !== "violated") return unrefuted;
 

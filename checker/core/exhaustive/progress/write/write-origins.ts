@@ -3,7 +3,7 @@
  *
  * Take a cluster whose leader has crashed. A write during the election may be lost, so nothing is owed
  * there. Then a new leader catches its followers up, and finally it only sends heartbeats. In these last
- * two phases, a write is owed something:
+ * two stages, a write is owed something:
  *
  * - A state is *settled* if it lies on a cycle on which time passes under one leader, and nothing happens
  *   that need not. Every fair execution that has a stable leader ends among such states. From one of

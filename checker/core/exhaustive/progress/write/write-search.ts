@@ -99,8 +99,8 @@ function keepsLeaderWithoutMajority(
 
   const goal = (members: readonly Member[]): boolean => members.some(isRunningLeader);
   const property = { ...eventuallyStableLeader, expectation: "eventuallyAlways", goal } as const;
-  const { kind, gaps } = findViolatingCycle(prepareGraph(explored, false), property);
-  return kind === "noViolation" && gaps.length === 0;
+  const { kind, limitations } = findViolatingCycle(prepareGraph(explored, false), property);
+  return kind === "noViolation" && limitations.length === 0;
 }
 
 function needsSecondSearch({ explored, origins }: WriteGraph): boolean {
@@ -126,7 +126,7 @@ async function concludeWrites(
 ): Promise<{ committed: Finding; unsafe: Finding[] }> {
   const { explored, isServed } = writes;
   const { violations: unsafe, suspicions } = await findUnsafeWrites(writes);
-  const reasons = [...suspicions, ...listNewGaps(writes, known)];
+  const reasons = [...suspicions, ...listNewLimitations(writes, known)];
 
   const pending = findStateAvoiding(writes, flagStatesWhere(explored, isServed));
   if (pending === null) return { committed: addReasons(known, reasons), unsafe };
@@ -138,11 +138,13 @@ async function concludeWrites(
 }
 
 /** Lists the reasons why the graph may lack a violation, apart from those that a finding already has. */
-function listNewGaps(writes: WriteGraph, known: Finding): readonly Reason[] {
-  const gaps = explainIncompleteSearch(writes.explored).filter(
+function listNewLimitations(writes: WriteGraph, known: Finding): readonly Reason[] {
+  const limitations = explainIncompleteSearch(writes.explored).filter(
     ({ kind }) => !hasReason(known, kind),
   );
-  return gaps.length > 0 || known.verdict === "unknown" ? gaps : explainStoppedTime(writes);
+  return limitations.length > 0 || known.verdict === "unknown"
+    ? limitations
+    : explainStoppedTime(writes);
 }
 
 /**

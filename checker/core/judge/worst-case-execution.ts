@@ -1,7 +1,7 @@
 /**
  * Judges an execution that is offered as a worst case, such as "3 election rounds".
  *
- * The judge only measures it. That no other execution is worse is a claim about all of them, which no
+ * The judge only measures it. That no other execution is worse is a statement about all of them, which no
  * single one can show.
  */
 
@@ -15,7 +15,7 @@ import { isCollision } from "./collisions.ts";
 import { hasLabel, refute, type Execution, type Ruling } from "./ruling.ts";
 
 /** Measures an execution. It is a violation if it exceeds the property's limit. */
-export function judgeWitness(
+export function judgeWorstCase(
   { setup, cluster, path }: Execution,
   property: WorstCaseProperty,
 ): Ruling {

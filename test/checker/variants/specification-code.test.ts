@@ -7,13 +7,13 @@ import { evaluateModule } from "#checker/variants/evaluate.ts";
 import { writeFile } from "./modules.support.ts";
 
 const arrow = `const helper = (x) => x.a && x.b;`;
-const claim = `invariants: [{ checkState: (s) => (helper(s) ? "bad" : null) }],`;
+const specification = `invariants: [{ checkState: (s) => (helper(s) ? "bad" : null) }],`;
 
 test.for([
-  ["an invariant calls", false, arrow, claim, ""],
-  ["is also exported", false, `export ${arrow}`, claim, ""],
+  ["an invariant calls", false, arrow, specification, ""],
+  ["is also exported", false, `export ${arrow}`, specification, ""],
   [
-    "is a claim",
+    "is a specification",
     false,
     `function helper(s) { return null; }`,
     `invariants: [{ checkState: helper }],`,
@@ -23,25 +23,25 @@ test.for([
     "another helper calls",
     false,
     `const inner = (x) => x.a && helper(x), helper = (x) => inner(x);`,
-    claim,
+    specification,
     "",
   ],
   [
     "is a method",
     false,
     `class C { static f(x) { return x.a; } } const helper = (x) => C.f(x);`,
-    claim,
+    specification,
     "",
   ],
   [
     "is frozen",
     false,
     `const o = Object.freeze({ f: (x) => x.a && x.b }), helper = (x) => o.f(x);`,
-    claim,
+    specification,
     "",
   ],
   [
-    "a factory of claims gets",
+    "a factory of specifications gets",
     false,
     `const make = (f) => ({ checkState: f }), one = make((x) => x.a && x.b);`,
     `invariants: [one],`,
@@ -51,23 +51,23 @@ test.for([
     "another call gets",
     true,
     `const table = [], helper = table.push((x) => x.a && x.b);`,
-    claim,
+    specification,
     "table[0](node)",
   ],
   ["allowsStart calls", false, arrow, `allowsStart: (nodes) => nodes.every(helper),`, ""],
-  ["the step calls too", true, arrow, claim, "helper(node)"],
+  ["the step calls too", true, arrow, specification, "helper(node)"],
   [
     "the step reaches through another",
     true,
     `${arrow} const outer = (x) => helper(x);`,
-    claim,
+    specification,
     "outer(node)",
   ],
   [
     "the step finds in a table",
     true,
     `${arrow} const table = []; table.push(helper);`,
-    claim,
+    specification,
     "table[0](node)",
   ],
   ["nothing calls", true, `export ${arrow}`, "", ""],
@@ -80,7 +80,7 @@ test.for([
   expect([...lines]).toEqual(mustRun ? [1, 2] : [2]);
 });
 
-test("the step has to run even if a claim refers to the variant", () => {
+test("the step has to run even if a specification refers to the variant", () => {
   const file =
     writeFile(`const mine = { invariants: [{ checkState: () => mine.own }], step(node) { return node; } };
     export { mine as variant };`);

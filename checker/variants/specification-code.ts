@@ -7,12 +7,12 @@
  *       step(node, input, rules, base) { … },
  *     };
  *
- * In a correct design, the branch that reports the violation never runs. We call such a field a _claim_:
- * an invariant, `allowsStart` or `init`. A claim is exempt, and so is a helper such as `isWitness`, unless
+ * In a correct design, the branch that reports the violation never runs. We call such a field a _specification_:
+ * an invariant, `allowsStart` or `init`. A specification is exempt, and so is a helper such as `isWitness`, unless
  * the step can reach it too.
  *
  * Names are compared without their scopes. Mistaking two variables for one adds a use of a helper, and a
- * use outside the claims demands that it runs.
+ * use outside the specifications demands that it runs.
  */
 
 import type { AnyNode, Node, Program } from "acorn";
@@ -27,16 +27,16 @@ interface Helper {
   readonly uses: readonly Node[];
 }
 
-/** Lists the claims of a compiled module, and the helpers that only they can reach. */
-export function listClaimCode(program: Program): Node[] {
-  const claims = listClaims(program);
-  const helpers = listHelpers(program, claims);
-  const reachable = addReachableHelpers(claims, helpers);
-  return [...removeSharedHelpers(reachable, claims, helpers)];
+/** Lists the specifications of a compiled module, and the helpers that only they can reach. */
+export function listSpecificationCode(program: Program): Node[] {
+  const specifications = listSpecifications(program);
+  const helpers = listHelpers(program, specifications);
+  const reachable = addReachableHelpers(specifications, helpers);
+  return [...removeSharedHelpers(reachable, specifications, helpers)];
 }
 
-function listClaims(program: Program): Node[] {
-  const claims: Node[] = [];
+function listSpecifications(program: Program): Node[] {
+  const specifications: Node[] = [];
   simple(program, {
     ObjectExpression(object) {
       const find = (...names: string[]) =>
@@ -44,16 +44,16 @@ function listClaims(program: Program): Node[] {
       const isInvariant = find("checkState", "checkTransition").length > 0;
       const isModule = find("step", "quorum").length > 0;
 
-      if (isInvariant) claims.push(object);
-      claims.push(...find("allowsStart"));
+      if (isInvariant) specifications.push(object);
+      specifications.push(...find("allowsStart"));
       // These two names are common enough to mean something else in another object.
-      if (isModule) claims.push(...find("invariants", "init"));
+      if (isModule) specifications.push(...find("invariants", "init"));
     },
   });
-  return claims;
+  return specifications;
 }
 
-function listHelpers(program: Program, claims: readonly Node[]): Helper[] {
+function listHelpers(program: Program, specifications: readonly Node[]): Helper[] {
   const usesByName = groupUsesByName(program);
   const helpers: Helper[] = [];
   const add = (name: string, code: Node) =>
@@ -64,7 +64,7 @@ function listHelpers(program: Program, claims: readonly Node[]): Helper[] {
       if (declaration.id !== null) add(declaration.id.name, declaration);
     },
     VariableDeclarator({ id, init }) {
-      if (id.type === "Identifier" && init && isReachedOnlyByName(init, helpers, claims))
+      if (id.type === "Identifier" && init && isReachedOnlyByName(init, helpers, specifications))
         add(id.name, init);
     },
   });
@@ -98,24 +98,27 @@ const inertValueTypes = [
  * A call may put them elsewhere, as `const n = handlers.push((x) => …)` does. Two kinds of call are trusted:
  *
  *     const tools = Object.freeze({ f: (x) => … });
- *     const rule = makeInvariant((x) => …);    // a helper defined above, with a claim in its code
+ *     const rule = makeInvariant((x) => …);    // a helper defined above, with a specification in its code
  */
 function isReachedOnlyByName(
   value: AnyNode,
   helpersAbove: readonly Helper[],
-  claims: readonly Node[],
+  specifications: readonly Node[],
 ): boolean {
   if (value.type !== "CallExpression") return inertValueTypes.includes(value.type);
 
   const { callee } = value;
   if (callee.type === "MemberExpression") return isNamed(callee.property, "freeze");
   const called = helpersAbove.filter(({ name }) => isNamed(callee, name)).map(({ code }) => code);
-  return claims.some((claim) => isWithin(claim, called));
+  return specifications.some((specification) => isWithin(specification, called));
 }
 
-/** Returns the claims, and every helper that they refer to, directly or through other helpers. */
-function addReachableHelpers(claims: readonly Node[], helpers: readonly Helper[]): Set<Node> {
-  const reachable = new Set(claims);
+/** Returns the specifications, and every helper that they refer to, directly or through other helpers. */
+function addReachableHelpers(
+  specifications: readonly Node[],
+  helpers: readonly Helper[],
+): Set<Node> {
+  const reachable = new Set(specifications);
   // A loop over a set also visits what is added meanwhile.
   for (const user of reachable)
     for (const { code, uses } of helpers)
@@ -126,12 +129,14 @@ function addReachableHelpers(claims: readonly Node[], helpers: readonly Helper[]
 /** Removes each helper that other code uses. That makes its own code other code, so this repeats. */
 function removeSharedHelpers(
   reachable: ReadonlySet<Node>,
-  claims: readonly Node[],
+  specifications: readonly Node[],
   helpers: readonly Helper[],
 ): Set<Node> {
   const exempt = new Set(reachable);
   const isShared = ({ code, uses }: Helper): boolean =>
-    exempt.has(code) && !claims.includes(code) && uses.some((use) => !isWithin(use, exempt));
+    exempt.has(code) &&
+    !specifications.includes(code) &&
+    uses.some((use) => !isWithin(use, exempt));
 
   for (let shared = helpers.find(isShared); shared; shared = helpers.find(isShared))
     exempt.delete(shared.code);

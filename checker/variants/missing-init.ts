@@ -5,10 +5,10 @@
  * the countdown. Without `init`, a scenario's leader would begin with the declared 0 and resign at once,
  * and the check would report a violation that the module cannot have.
  *
- * So the probe boots a cluster and lets it elect a leader. It then resets `own` in a copy of that cluster,
+ * So a trial run boots a cluster and lets it elect a leader. It then resets `own` in a copy of that cluster,
  * and puts both through the same events. If they act differently, the check answers UNKNOWN.
  *
- * The probe can only raise that doubt: none of its states reaches a search. It can also miss a difference,
+ * The trial can only raise that doubt: none of its states reaches a search. It can also miss a difference,
  * since it has no reads, no rival candidate and no membership change.
  */
 
@@ -59,7 +59,7 @@ const emptyDisk: PersistentState = {
   log: { base: { term: noTerm, last: noIndex }, runs: [] },
 };
 
-/** The probe's answers, by the JSON of the rules. Those include the module's hash. */
+/** The results of `needsInit`, by the JSON of the rules. Those include the module's hash. */
 const answersByRules = new Map<string, boolean>();
 
 /** Throws `UnsupportedModuleError` if a setup's module has no `init`, and evidently needs one. */
@@ -71,10 +71,10 @@ export function assertHasInitIfNeeded(setup: ModelSetup): void {
   const rules = resolveSetupRules(setup);
   const key = JSON.stringify(rules);
   if (!answersByRules.has(key)) {
-    const probe = () => needsInit(steps.unchecked, start, rules);
+    const trial = () => needsInit(steps.unchecked, start, rules);
     answersByRules.set(
       key,
-      runWithoutCoverage(() => runWithoutClocksOrRandomness(probe)),
+      runWithoutCoverage(() => runWithoutClocksOrRandomness(trial)),
     );
   }
   if (answersByRules.get(key)) throw new UnsupportedModuleError("needsInit");
