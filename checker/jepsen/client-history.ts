@@ -1,7 +1,7 @@
 /** Pairs the invocations and completions of a Jepsen history into operations. */
 
 import type { ClientOperation, DataTypeName } from "#checker/reports/linearizability.ts";
-import { formatValueForError } from "#traces/format/read.ts";
+import { formatValueForError } from "#traces/format/schema-errors.ts";
 import { err, type Result } from "#traces/util/result.ts";
 import { selectEventParser, type RawClientEvent } from "./client-events.ts";
 import { ClientHistoryError, formatEdnValue, parseEdnValue, type EdnValue } from "./edn.ts";

@@ -1,6 +1,6 @@
 /** Validates the bounds on clocks and messages that a module declares. */
 
-import { formatValueForError } from "#traces/format/read.ts";
+import { formatValueForError } from "#traces/format/schema-errors.ts";
 
 /** This is etcd's default election timeout. The samples need timeouts of twice the sum of both bounds. */
 const maxTicks = 10;

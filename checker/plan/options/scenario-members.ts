@@ -15,7 +15,7 @@ import type {
   ScenarioFileChange,
   ScenarioFileMember,
 } from "#traces/format/input-files.ts";
-import { findInitialClusterStateError } from "#traces/format/read.ts";
+import { findInitialClusterStateError } from "#traces/format/initial-cluster.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { findMemberNumber } from "./member-references.ts";
 

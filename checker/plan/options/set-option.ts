@@ -15,7 +15,7 @@ import { camelCase, uniqBy } from "es-toolkit";
 import { listScenarioMembers, type Scenario } from "#model/cluster/scenarios.ts";
 import type { MemberRuleOverrides } from "#model/raft/rules.ts";
 import { memberOverridesSchema, raftRuleFieldSchemas } from "#traces/format/model-schema.ts";
-import { findSchemaError } from "#traces/format/read.ts";
+import { findSchemaError } from "#traces/format/schema-errors.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
 import { parseDurationMs } from "#traces/util/duration.ts";
 import { formatUnknownNameError } from "#traces/util/suggest.ts";

@@ -14,7 +14,7 @@ import { dirname } from "node:path";
 
 import { partition, uniqBy } from "es-toolkit";
 
-import { formatValueForError } from "#traces/format/read.ts";
+import { formatValueForError } from "#traces/format/schema-errors.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
 import type { FilePath } from "#traces/logs/history/identifiers.ts";
 import type { LogRecord, ParsedLogFile } from "./record.ts";
