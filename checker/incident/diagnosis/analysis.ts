@@ -39,7 +39,7 @@ import { followMainCluster, type FinalGroups } from "./groups.ts";
 import { findOutagesBetweenTenures, splitAtQuorumLoss } from "./leaders/cluster-outages.ts";
 import { findFinalLeader } from "./leaders/final-leader.ts";
 import { addMemberOutages } from "./leaders/member-outages.ts";
-import { confineToProvedStart, splitAtGaps } from "./leaders/proved-outages.ts";
+import { confineToProvedStart, splitAtBlindSpots } from "./leaders/proved-outages.ts";
 import { findLeaderTenures } from "./leaders/tenures.ts";
 import type { FinalLeaderStatus, LeaderOutage, LeaderTenure } from "./leadership.ts";
 import type { LogEvidence } from "./lifecycle.ts";
@@ -102,7 +102,7 @@ function buildTimeline(observations: LogObservations): Timeline {
   const tenures = findLeaderTenures(logs);
   const outages = addMemberOutages(findOutagesBetweenTenures(tenures, logs), tenures, logs)
     .flatMap((outage) => splitAtQuorumLoss(outage, logs))
-    .flatMap((outage) => splitAtGaps(outage, logs))
+    .flatMap((outage) => splitAtBlindSpots(outage, logs))
     .map((outage) => confineToProvedStart(outage, logs));
   return { ...logs, tenures, outages, leader: findFinalLeader(tenures, logs) };
 }

@@ -59,7 +59,7 @@ export function findMinority(
  * leader before `timeMs`, one of them must have campaigned without the rest hearing of it.
  */
 export function findCutOffMembers(member: string, timeMs: number, logs: LogEvidence): string[] {
-  const { leaderless, roundTripMs, reactionMs, heartbeatGapMs } = logs;
+  const { leaderless, roundTripMs, reactionMs, normalPauseMs } = logs;
   const loss = leaderless.findLast((own) => own.member === member && own.startMs <= timeMs);
   if (loss === undefined) return [];
 
@@ -72,7 +72,7 @@ export function findCutOffMembers(member: string, timeMs: number, logs: LogEvide
     // A campaign also goes unheard if the others are down, or if the candidate stalls before it sends.
     if (leavesNoQuorum(listMembers(logs.downtimes, startMs), logs, startMs)) continue;
     const side = findMinority(candidate.id, { startMs, endMs: startMs + reactionMs }, logs);
-    if (side.includes(member) && !findStall(candidate.id, startMs - heartbeatGapMs, logs))
+    if (side.includes(member) && !findStall(candidate.id, startMs - normalPauseMs, logs))
       return side;
   }
   return [];

@@ -197,11 +197,11 @@ function findAbsence(
   logs: TimedObservations,
 ): Pick<MemberDowntime, "exitMs" | "endMs"> {
   // If lines are missing after the exit and the log then goes on, the member restarted at an unknown
-  // time within that gap. It is known to be down only until the gap begins.
+  // time within that blind spot. It is known to be down only until the blind spot begins.
   const { blindSpots } = logs.summaries.get(member)!;
-  const gap = blindSpots.find(({ endMs }) => startMs < endMs && endMs < silence.startMs);
-  if (gap !== undefined) {
-    const lastKnownMs = Math.max(startMs, gap.startMs);
+  const blindSpot = blindSpots.find(({ endMs }) => startMs < endMs && endMs < silence.startMs);
+  if (blindSpot !== undefined) {
+    const lastKnownMs = Math.max(startMs, blindSpot.startMs);
     return { exitMs: lastKnownMs, endMs: lastKnownMs };
   }
 

@@ -31,7 +31,7 @@ interface FinalGroup {
   /** Whether they still have a leader. */
   readonly isLed: boolean;
   /** The last line that names that leader. There is none if it was elected before the logs begin. */
-  readonly claim: LeaderSighting | undefined;
+  readonly sighting: LeaderSighting | undefined;
   /** Whether a log lacks the lines about connections, which show that a peer has exited. */
   readonly isFiltered: boolean;
 }
@@ -115,7 +115,7 @@ function createLineageTest(
   logs: LogEvidence,
 ): (line: HistoryEvent) => boolean {
   // With the same IDs, the members of two lineages can elect a common leader. They are then one cluster.
-  const leader = groups.find(({ isLed }) => isLed)?.claim?.leader;
+  const leader = groups.find(({ isLed }) => isLed)?.sighting?.leader;
   const outsiders = groups.flatMap(({ lineage, members }) =>
     lineage === mainLineage ? [] : members,
   );
@@ -163,7 +163,7 @@ function describeGroup(
 ): FinalGroup {
   const unavailable = listMembersAtEnd([...logs.leaderless, ...logs.downtimes]);
   const served = difference(members, unavailable).map((id) => logs.summaries.get(id)!);
-  const claim = maxBy(
+  const sighting = maxBy(
     served.flatMap(({ sightings }) => sightings.slice(-1)),
     ({ event }) => event.position,
   );
@@ -179,17 +179,18 @@ function describeGroup(
   // If a filter has removed those reports, silence means nothing. A leader then counts until it is missed.
   const isFiltered = served.some(lacksConnectionLines);
   const mayBeHidden =
-    isFiltered && claim !== undefined && isUnchallenged(claim, members, mayServeGroup, logs);
+    isFiltered && sighting !== undefined && isUnchallenged(sighting, members, mayServeGroup, logs);
 
-  const isLed = (isLogging || mayBeHidden) && (claim === undefined || mayServeGroup(claim.leader));
-  return { lineage, members, isLed, isFiltered, claim: isLed ? claim : undefined };
+  const isLed =
+    (isLogging || mayBeHidden) && (sighting === undefined || mayServeGroup(sighting.leader));
+  return { lineage, members, isLed, isFiltered, sighting: isLed ? sighting : undefined };
 }
 
 /** Every start is followed by connections to the peers, so a log without any has been filtered. */
 const lacksConnectionLines = ({ member }: MemberLogSummary): boolean =>
   member.processes.at(-1)!.begins && !member.server.some(({ event }) => "peer" in event);
 
-/** Tests whether a leader may still have a quorum, and no member has lost it since the claim. */
+/** Tests whether a leader may still have a quorum, and no member has lost it since the sighting. */
 function isUnchallenged(
   { leader, event }: LeaderSighting,
   members: readonly string[],

@@ -54,9 +54,9 @@ function findReturnToLeader(
   { member, startMs, next }: MemberLeaderlessInterval,
   { summaries }: LogAnalysis,
 ): HistoryEvent | undefined {
-  const claim =
+  const sighting =
     next ?? summaries.get(member)!.sightings.find(({ event }) => event.timeMs > startMs);
-  return claim?.event;
+  return sighting?.event;
 }
 
 /** Tests whether a loss lies within an outage, or is the absence whose end caused that outage. */
@@ -75,10 +75,10 @@ function includesLoss(
 function findLastingLeader(first: HistoryEvent, end: HistoryEvent, logs: LogAnalysis) {
   const isConfirmed = ({ leader, term }: LeaderTenure) =>
     logs.sightings.some(
-      (claim) =>
-        claim.event.timeMs >= end.timeMs &&
-        claim.leader === leader &&
-        (term === null || claim.term === term),
+      (sighting) =>
+        sighting.event.timeMs >= end.timeMs &&
+        sighting.leader === leader &&
+        (term === null || sighting.term === term),
     );
   return logs.tenures.find(
     (tenure) =>

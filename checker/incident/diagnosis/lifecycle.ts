@@ -82,16 +82,16 @@ export function isFailedAttempt(exitLine: HistoryEvent | null): boolean {
 export function findStall(
   member: string,
   startMs: number,
-  { serverEvents, electionMs, heartbeatGapMs }: TimedObservations,
+  { serverEvents, electionMs, normalPauseMs }: TimedObservations,
 ): ServerHistoryEvent<"stalled"> | undefined {
   const covering = serverEvents("stalled").filter((stall) => {
     if (stall.member.id !== member) return false;
     // A stall is logged when it ends.
     const { durationMs } = stall.line.event;
     return (
-      durationMs >= electionMs - heartbeatGapMs &&
-      stall.timeMs - durationMs <= startMs + heartbeatGapMs &&
-      stall.timeMs >= startMs + electionMs - heartbeatGapMs
+      durationMs >= electionMs - normalPauseMs &&
+      stall.timeMs - durationMs <= startMs + normalPauseMs &&
+      stall.timeMs >= startMs + electionMs - normalPauseMs
     );
   });
   return maxBy(covering, ({ line }) => line.event.durationMs);

@@ -28,11 +28,11 @@ export type LastState = Readonly<
   Pick<LastMemberState, "state"> & { line?: HistoryEvent } &
     /** It has no log, or its log never names a leader. */
     (
-      | { sign: "noLog" | "noClaim" }
+      | { sign: "noLog" | "namesNoLeader" }
       /** A peer saw its connection close, found it inactive, or still owes it a snapshot. */
       | { sign: "closed" | "inactive" | "snapshot" }
-      /** It follows the current leader or, with "oldClaim", has logged nothing since an earlier one. */
-      | { sign: "claim" | "oldClaim"; leader: string }
+      /** It follows the current leader or, with "namesOldLeader", has logged nothing since an earlier one. */
+      | { sign: "namesLeader" | "namesOldLeader"; leader: string }
       /** It had no leader, and has stopped logging campaigns. */
       | { sign: "oldLoss" }
       /** It runs again, but the lines of its start are missing (see unlogged-restart.ts). */
@@ -193,22 +193,23 @@ function findFarBehind(id: string, logs: LogAnalysis): LastState | null {
 /** Describes a member that shows no trouble by the last leader that it names. */
 function findRole(id: string, logs: LogAnalysis): LastState {
   const group = logs.groups.find(({ members }) => members.includes(id));
-  const leader = group?.claim?.leader ?? logs.leader.member;
-  if (id === leader) return { state: "healthy", sign: "claim", leader };
+  const leader = group?.sighting?.leader ?? logs.leader.member;
+  if (id === leader) return { state: "healthy", sign: "namesLeader", leader };
 
   const summary = logs.summaries.get(id);
   if (summary === undefined) return { state: "unknown", sign: "noLog" };
-  const claim = summary.sightings.at(-1);
-  if (claim === undefined) return { state: "unknown", sign: "noClaim" };
+  const sighting = summary.sightings.at(-1);
+  if (sighting === undefined) return { state: "unknown", sign: "namesNoLeader" };
 
   // The leader may have left for a new history since.
   const isSameHistory =
-    logs.lineageOf(claim.leader, claim.event.position) === logs.lineageOf(claim.leader);
-  if (claim.leader === leader && isSameHistory) return { state: "healthy", sign: "claim", leader };
+    logs.lineageOf(sighting.leader, sighting.event.position) === logs.lineageOf(sighting.leader);
+  if (sighting.leader === leader && isSameHistory)
+    return { state: "healthy", sign: "namesLeader", leader };
 
-  // An initial claim was inferred from the loss of that leader, so only the loss has a time.
+  // An initial sighting was inferred from the loss of that leader, so only the loss has a time.
   const loss = summary.leaderless.at(-1);
-  if (claim.kind === "initial" && loss)
+  if (sighting.kind === "initial" && loss)
     return { state: "silent", sign: "oldLoss", line: loss.first };
-  return { state: "silent", sign: "oldClaim", leader: claim.leader, line: claim.event };
+  return { state: "silent", sign: "namesOldLeader", leader: sighting.leader, line: sighting.event };
 }

@@ -12,7 +12,7 @@ import type { LogAnalysis } from "./analysis.ts";
 import { hasLeaderExited, type LeaderOutage, type LeaderTenure } from "./leadership.ts";
 import { findLogEndMs } from "./log-extent.ts";
 import {
-  listGaps,
+  listBlindSpots,
   listKnownVoters,
   showsAllVoters,
   showsFateOfLeader,
@@ -56,8 +56,8 @@ export function findProvedEndMs(outage: LeaderOutage, logs: LogAnalysis): number
 function showsWholeOutage(outage: LeaderOutage, cause: CauseKind, logs: LogAnalysis): boolean {
   const { coverage, maxTimeoutMs } = logs;
   const nearby = { startMs: outage.startMs - maxTimeoutMs, endMs: outage.endMs + maxTimeoutMs };
-  if (listGaps(nearby, logs).length > 0) return false;
-  if (outage.witnesses.some(coverage.isFiltered) && !beginsWithOwnExit(outage, logs)) return false;
+  if (listBlindSpots(nearby, logs).length > 0) return false;
+  if (outage.observers.some(coverage.isFiltered) && !beginsWithOwnExit(outage, logs)) return false;
   // A step-down is dated back by the election timeout, which may be five times the guess.
   if (cause === "leaderLostQuorum" && areTimersGuessed(outage, logs)) return false;
   return showsStart(outage, cause, logs) && showsEnd(outage, cause, logs);
@@ -71,7 +71,7 @@ export const areTimersGuessed = (period: TimeInterval, logs: LogAnalysis): boole
 function beginsWithOwnExit(outage: LeaderOutage, { downtimes }: LogAnalysis): boolean {
   if (outage.isClusterWide) return false;
   return downtimes.some(
-    ({ member, startMs }) => outage.witnesses.includes(member) && startMs === outage.startMs,
+    ({ member, startMs }) => outage.observers.includes(member) && startMs === outage.startMs,
   );
 }
 

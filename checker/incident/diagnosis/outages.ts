@@ -40,8 +40,8 @@ export function listReportedOutages(analysis: LogAnalysis): Outage[] {
   return analysis.outages.flatMap((outage) => {
     const logs = analysis.during(outage);
     const isFinishedBootstrap = outage.isBootstrap && outage.next !== null;
-    const isUnwitnessed = !outage.isClusterWide && listWitnesses(outage, logs).length === 0;
-    if (isFinishedBootstrap || isUnwitnessed || isNormalStart(outage, logs)) return [];
+    const isUnobserved = !outage.isClusterWide && listObservers(outage, logs).length === 0;
+    if (isFinishedBootstrap || isUnobserved || isNormalStart(outage, logs)) return [];
 
     const context = createOutageContext(outage, logs);
     const cause = findCause(context);
@@ -55,7 +55,7 @@ export function listReportedOutages(analysis: LogAnalysis): Outage[] {
 
 /** A stall of 1.3 s that no member noticed is no outage if the real timeout is 2 s, and not 1 s. */
 function mayBeHarmlessStall(outage: LeaderOutage, { durationMs }: OutageLength, logs: LogAnalysis) {
-  const wasNoticed = outage.witnesses.length > 0;
+  const wasNoticed = outage.observers.length > 0;
   return !wasNoticed && durationMs < logs.maxTimeoutMs && areTimersGuessed(outage, logs);
 }
 
@@ -66,12 +66,12 @@ function mayBeHarmlessStall(outage: LeaderOutage, { durationMs }: OutageLength, 
 function isOnlyFailedStart(
   { events }: OutageContext,
   cause: Cause,
-  { isClusterWide, witnesses }: LeaderOutage,
+  { isClusterWide, observers }: LeaderOutage,
   logs: LogAnalysis,
 ): boolean {
   if (isClusterWide || cause.sign !== "noKnownLeader") return false;
   if (listCampaigns(events).length > 0) return false;
-  return witnesses.every((id) => findFatalExit(id, logs) !== undefined);
+  return observers.every((id) => findFatalExit(id, logs) !== undefined);
 }
 
 /** Tests whether members had no leader only because they, or their logs, had just begun. */
@@ -170,10 +170,10 @@ export function findDefaultOutage(all: readonly Outage[], hasFailure = false): O
   return findLongest(outages.filter(({ durationMs }) => durationMs > minMs)) ?? ofCluster;
 }
 
-/** Returns the witnesses whose logs cover an outage, give or take a few campaigns at either end. */
-export function listWitnesses(outage: LeaderOutage, logs: LogAnalysis): string[] {
+/** Returns the observers whose logs cover an outage, give or take a few campaigns at either end. */
+export function listObservers(outage: LeaderOutage, logs: LogAnalysis): string[] {
   const endMs = findProvedEndMs(outage, logs);
-  return outage.witnesses.filter((id) => {
+  return outage.observers.filter((id) => {
     const { events, lastMs } = logs.summaries.get(id)!;
     const beginsInTime = events[0]!.timeMs <= outage.startMs + logs.staleLogMs;
     return beginsInTime && lastMs >= endMs - logs.staleLogMs;

@@ -43,7 +43,7 @@ export type Shortfall = Readonly<
 
 /**
  * Returns the most basic shortfall, or null. Damage to the lines comes first, since it can make a
- * whole log seem to have gaps.
+ * whole log seem to have blind spots.
  *
  * @param outage - The outage that the report is about, if there is one.
  */
@@ -56,7 +56,7 @@ const findDoubtAboutOutage = (outage: Outage, logs: LogAnalysis): Shortfall | nu
   findCutLines(logs, logs.history.sources.length) ??
   (hasUnreadLineWithin(logs) ? findUnreadLines(logs) : null) ??
   findFilter(logs) ??
-  findGapInLog(logs) ??
+  findMissingLines(logs) ??
   findEarlyEnds(logs) ??
   explainUnknownCause(outage, logs);
 
@@ -64,7 +64,7 @@ const findDoubtAboutAllClear = (logs: LogAnalysis): Shortfall | null =>
   findCutLines(logs, 0) ??
   findUnreadLines(logs) ??
   findFilter(logs) ??
-  findGapInLog(logs) ??
+  findMissingLines(logs) ??
   findMissingTerms(logs) ??
   findEarlyEnds(logs) ??
   findOnlyLearners(logs) ??
@@ -94,7 +94,7 @@ function findFilter({ coverage, history }: LogAnalysis): Shortfall | null {
   return isServer && coverage.lacksServerLines ? { sign: "noServerLines" } : null;
 }
 
-function findGapInLog({ history }: LogAnalysis): Shortfall | null {
+function findMissingLines({ history }: LogAnalysis): Shortfall | null {
   for (const member of history.members) {
     const [jump] = findTermJumps(member);
     if (jump !== undefined)
@@ -103,7 +103,7 @@ function findGapInLog({ history }: LogAnalysis): Shortfall | null {
   return history.unattributed ? { sign: "unattributed", ...history.unattributed } : null;
 }
 
-/** Each log may be free of gaps, and yet cover another time than the others. */
+/** Each log may be free of blind spots, and yet cover another time than the others. */
 function findMissingTerms({ order }: LogAnalysis): Shortfall | null {
   let highest: number | undefined;
   for (const { line } of order.all.filter(isRaftHistoryEvent)) {

@@ -62,7 +62,7 @@ export type Phase = Readonly<
     | { kind: "ignored" | "lateRequests" | "lostElections"; votes: readonly Vote[] }
     | { kind: "rejected"; votes: readonly Vote[]; hadVoted: boolean }
     /** It campaigned in vain. `isAnswered` is null if its log may lack the answers. */
-    | { kind: "campaigns"; isPreVote: boolean; hasGap: boolean; isAnswered: boolean | null }
+    | { kind: "campaigns"; isPreVote: boolean; lacksLines: boolean; isAnswered: boolean | null }
     /** `round` counts the campaigns of the outage, if it won the last and the logs show them all. */
     | { kind: "elected"; term: number; hasTimedOut: boolean; round: number | null }
   )
@@ -362,7 +362,7 @@ function describeFailedCampaigns(
     member,
     lines: linesOf(failed),
     isPreVote: failed.every(({ kind }) => kind === "preCampaign"),
-    hasGap: summary.member.raft.some(({ followsDroppedLines }) => followsDroppedLines),
+    lacksLines: summary.member.raft.some(({ followsDroppedLines }) => followsDroppedLines),
     isAnswered: showsAnswers ? isAnswered : null,
   };
 }

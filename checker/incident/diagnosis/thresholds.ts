@@ -6,7 +6,7 @@ export const deriveThresholds = (electionMs: number) => ({
   /** Lines this close belong to one exchange: etcd advises a timeout of ten round trips. */
   roundTripMs: electionMs / 10,
   /** A member may be silent for this long without a fault, since heartbeats come at intervals. */
-  heartbeatGapMs: electionMs / 4,
+  normalPauseMs: electionMs / 4,
   /** A guess at how long a reachable peer may take to log a message, with load and clock error. */
   reactionMs: electionMs / 2,
   /** A leader that has lost its quorum steps down after one to two timeouts (CheckQuorum). */

@@ -46,7 +46,7 @@ const probeIntervalMs = 5000;
  * the whole cluster, that member must be the leader, or too many members must be in the same position.
  */
 export function findDecisiveLinks(outage: LeaderOutage, logs: LogAnalysis): BrokenLink[] {
-  const { startMs, endMs, witnesses, previous, isClusterWide } = outage;
+  const { startMs, endMs, observers, previous, isClusterWide } = outage;
   const onsetMs = Math.min(startMs + logs.failoverMs, endMs);
   const down = listMembers(logs.downtimes, onsetMs);
   const nearby = sliceByTime(listBrokenLinks(logs), startMs - logs.warningMarginMs, endMs);
@@ -56,7 +56,7 @@ export function findDecisiveLinks(outage: LeaderOutage, logs: LogAnalysis): Brok
     .map(([member, own]) => ({ member, links: selectOnePerPeer(own) }))
     .filter(({ member, links }) => {
       const outOfReach = [...links.map(({ peer }) => peer), ...down.filter((id) => id !== member)];
-      return witnesses.includes(member) && cannotWinWithout(outOfReach, member, startMs, logs);
+      return observers.includes(member) && cannotWinWithout(outOfReach, member, startMs, logs);
     });
 
   // One isolated follower does not explain why the others had no leader.

@@ -2,7 +2,7 @@
  * Asks whether the logs would show something if it had happened.
  *
  * That the leader logged no step-down means nothing if its log was rotated an hour earlier. So a
- * conclusion from the absence of a line first asks one of these questions. A *gap* is a period in
+ * conclusion from the absence of a line first asks one of these questions. A *blind spot* is a period in
  * which a member's log visibly lacks lines, as when its term jumps without a reason.
  */
 
@@ -14,10 +14,12 @@ import {
 import { hasLeaderExited, type LeaderTenure } from "./leadership.ts";
 import type { LogEvidence } from "./lifecycle.ts";
 
-/** Lists the gaps of all logs that touch a period. Whatever cut one log may have cut the others. */
-export const listGaps = (period: TimeInterval, { summaries }: LogEvidence): TimeInterval[] =>
+/** Lists the blind spots of all logs that touch a period. Whatever cut one log may have cut the others. */
+export const listBlindSpots = (period: TimeInterval, { summaries }: LogEvidence): TimeInterval[] =>
   [...summaries.values()]
-    .flatMap(({ blindSpots }) => blindSpots.filter((gap) => intervalsOverlap(gap, period)))
+    .flatMap(({ blindSpots }) =>
+      blindSpots.filter((blindSpot) => intervalsOverlap(blindSpot, period)),
+    )
     .sort(compareByStartTime);
 
 /** Lists the voters at a time or, if no line does, every member that the logs mention. */
@@ -35,10 +37,10 @@ export const showsAllVoters = (period: TimeInterval, logs: LogEvidence): boolean
 /** Tests whether a leader's own log shows it in office, and would show a step-down at a time. */
 export function showsLeaderAt(leader: string, timeMs: number, logs: LogEvidence): boolean {
   if (!showsMemberAt(leader, timeMs, logs)) return false;
-  const ownClaims = logs.summaries
+  const ownSightings = logs.summaries
     .get(leader)!
-    .sightings.filter((claim) => claim.leader === leader);
-  return ownClaims.some(({ kind, event }) => kind === "initial" || event.timeMs <= timeMs);
+    .sightings.filter((sighting) => sighting.leader === leader);
+  return ownSightings.some(({ kind, event }) => kind === "initial" || event.timeMs <= timeMs);
 }
 
 /** Tests whether a leader's own log, or a closed connection, shows what became of it at `endMs`. */

@@ -77,13 +77,13 @@ export function findUnsentVotes(
     const refuting = byMember.get(subject)?.find(({ line }) => rulesOutVote(line, vote));
     if (refuting === undefined || mayHaveVotedAfterRestart(refuting, term)) return [];
 
-    const claim =
+    const statement =
       subject === candidate
         ? `${vote.member.name} logs a campaign of ${nameOf(subject)}`
         : `${nameOf(candidate)} counts a vote of ${nameOf(subject)}`;
     const denial =
       refuting.line.parsed.kind === "rejectedVote" ? "logs as rejected" : "cannot have sent";
-    const message = `${claim} in term ${term}, which ${nameOf(subject)} ${denial}`;
+    const message = `${statement} in term ${term}, which ${nameOf(subject)} ${denial}`;
     return createViolation("ReceivedWasSent", message, refuting, vote);
   });
 }

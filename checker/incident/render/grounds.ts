@@ -6,7 +6,7 @@
  *     Checked  Every interleaving of etcd 3.1.4 after mn-1 restarted (30,261 states). Safety holds. …
  *     Assumed  Messages are instant, and there are no new faults or writes. …
  *
- * The report adds that a remedy has passed the harder conditions. That claim and its bound on delays
+ * The report adds that a remedy has passed the harder conditions. That statement and its bound on delays
  * always appear together.
  */
 
@@ -132,8 +132,8 @@ function describeHarderChecks(row: Row): string | null {
   const undecided = harder.filter((check) => !recovers(check));
   if (undecided.length > 0) return `${name} is undecided for ${formatConditions(undecided)}.`;
   const isProved = harder.every((check) => findResult(check, liveness).basis?.kind === "proof");
-  const claim = `${name} also recovers with ${formatConditions(harder)}`;
-  return isProved ? `${claim}, as a proof shows.` : `${claim}.`;
+  const statement = `${name} also recovers with ${formatConditions(harder)}`;
+  return isProved ? `${statement}, as a proof shows.` : `${statement}.`;
 }
 
 function formatConditions(checks: readonly OutageCheck[]): string {

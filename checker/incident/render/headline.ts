@@ -11,7 +11,7 @@ import type { LogAnalysis } from "#checker/incident/diagnosis/analysis.ts";
 import type { Diagnosis } from "#checker/incident/diagnosis/incident.ts";
 import {
   isClusterStillDown,
-  listWitnesses,
+  listObservers,
   type Outage,
 } from "#checker/incident/diagnosis/outages.ts";
 import { listMissingLogs } from "#checker/incident/diagnosis/partial-logs.ts";
@@ -127,6 +127,6 @@ function describePresentSubject(outage: Outage, logs: LogAnalysis): string {
   const hadBriefLeader = logs.tenures.some(({ startMs }) => startMs > outage.startMs);
   const lack = hadBriefLeader ? "no stable leader" : "no leader";
   if (outage.isClusterWide) return lack;
-  const witnesses = listWitnesses(outage, logs);
-  return `${logs.formatNames(witnesses)} ${witnesses.length === 1 ? "has" : "have"} had ${lack}`;
+  const observers = listObservers(outage, logs);
+  return `${logs.formatNames(observers)} ${observers.length === 1 ? "has" : "have"} had ${lack}`;
 }

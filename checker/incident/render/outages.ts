@@ -16,7 +16,7 @@ import {
 import type { MemberDowntime } from "#checker/incident/diagnosis/lifecycle.ts";
 import {
   isPlannedHandover,
-  listWitnesses,
+  listObservers,
   type Outage,
 } from "#checker/incident/diagnosis/outages.ts";
 import type { LoggedOutage, OutageCause } from "#traces/logs/findings.ts";
@@ -61,9 +61,9 @@ export function describeOutage(
 export function describeSubject(outage: Outage, logs: LogAnalysis): string {
   if (outage.cause.sign === "stall" && outage.cause.hasKeptTerm) return "writes were held up";
   if (outage.isClusterWide) return "no stable leader";
-  const witnesses = logs.formatNames(listWitnesses(outage, logs));
+  const observers = logs.formatNames(listObservers(outage, logs));
   const isDirectChange = outage.next !== null && outage.durationMs === 0;
-  return `${witnesses} ${isDirectChange ? "saw the leader change" : "had no stable leader"}`;
+  return `${observers} ${isDirectChange ? "saw the leader change" : "had no stable leader"}`;
 }
 
 /** Returns " (10:41:08 to 10:41:10)" or the like, or "" if the logs have no timestamps. */

@@ -123,7 +123,7 @@ function adviseOnLeaderExit({ cause }: Outage, logs: LogAnalysis): string[] {
   const { clusterSize } = logs.history;
   if (cause.exit === "stopped" && clusterSize !== null && clusterSize < 3)
     return ["Run three members, so that one can be stopped without an outage."];
-  if (cause.sign === "witnessExit")
+  if (cause.sign === "observerExit")
     return ["Get the logs of the other members, to see whether they had a leader."];
   return ["Before you stop or remove a leader, move the leadership to another member."];
 }

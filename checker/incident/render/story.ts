@@ -156,8 +156,8 @@ function explainRejection({ votes, hadVoted }: PhaseOf<"rejected">): string {
 }
 
 function describeCampaigns(phase: PhaseOf<"campaigns">, name: string): string {
-  const { lines, isPreVote, hasGap, isAnswered } = phase;
-  const times = (hasGap ? "at least " : "") + formatTimesOccurred(lines.length);
+  const { lines, isPreVote, lacksLines, isAnswered } = phase;
+  const times = (lacksLines ? "at least " : "") + formatTimesOccurred(lines.length);
   const attempts = `${name} ${isPreVote ? "asked for pre-votes" : "campaigned"} ${times}`;
   if (isAnswered === null) return `${attempts}.`;
   return isAnswered

@@ -25,7 +25,7 @@ type QuorumSign =
   /** A member reports errors on its connections to too many peers. */
   | { kind: "peersUnreachable"; sign: "brokenLinks" }
   /** The only member that shows the outage was down itself. It may have been the leader. */
-  | { kind: "leaderDown" | "unknown"; sign: "witnessExit"; exit: ProcessExitKind };
+  | { kind: "leaderDown" | "unknown"; sign: "observerExit"; exit: ProcessExitKind };
 
 /** The signs of what became of the leader. */
 type LeaderSign =

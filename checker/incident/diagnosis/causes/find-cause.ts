@@ -10,7 +10,7 @@
  * the outage's *trigger*. Errors at start-up or on connections may then refine it.
  *
  * Unless a silent member reports a stall, logs do not show whether it was paused or cut off, so no
- * cause claims either.
+ * cause asserts either.
  */
 
 import { difference } from "es-toolkit";
@@ -23,7 +23,7 @@ import {
   findLeaderLinks,
   type BrokenLink,
 } from "#checker/incident/diagnosis/unreachable.ts";
-import { listGaps } from "#checker/incident/diagnosis/visibility.ts";
+import { listBlindSpots } from "#checker/incident/diagnosis/visibility.ts";
 import { containsTime, isIntervalOngoing, sliceByTime } from "#traces/logs/history/intervals.ts";
 import type { Cause } from "./cause.ts";
 import { firstLineOf, type OutageContext } from "./context.ts";
@@ -54,10 +54,12 @@ function findTrigger(context: OutageContext): Cause {
 
   // Missing lines just before the outage may hide an earlier fault, or another leader.
   const justBefore = { startMs: outage.startMs - logs.electionMs, endMs: outage.startMs };
-  const followsGap = listGaps(justBefore, logs).some((gap) => !isIntervalOngoing(gap));
-  if (found !== null && !(followsGap && assumesLastLeader.includes(found.kind))) return found;
+  const followsBlindSpot = listBlindSpots(justBefore, logs).some(
+    (blindSpot) => !isIntervalOngoing(blindSpot),
+  );
+  if (found !== null && !(followsBlindSpot && assumesLastLeader.includes(found.kind))) return found;
 
-  const sign = leader === undefined || followsGap ? "noKnownLeader" : "none";
+  const sign = leader === undefined || followsBlindSpot ? "noKnownLeader" : "none";
   const lines = [findLogEventAtOrAfter(logs, outage.startMs)];
   return { kind: "unknown", sign, members: [], lines };
 }

@@ -65,8 +65,8 @@ function mayHideTransfer(
   // Another program that uses etcd's Raft may have no lease. We believe that only of a whole log.
   const { events, blindSpots } = logs.summaries.get(leader)!;
   const isEtcd = events.some((event) => event.timeMs < outage.endMs && !isRaftHistoryEvent(event));
-  const hasGap = blindSpots.some((gap) => gap.startMs < outage.endMs);
-  return isEtcd || hasGap || !showsRunUp(leader, context);
+  const lacksLines = blindSpots.some((blindSpot) => blindSpot.startMs < outage.endMs);
+  return isEtcd || lacksLines || !showsRunUp(leader, context);
 }
 
 /** Tests whether the leader may have failed, or lost its quorum, in lines that are missing. */

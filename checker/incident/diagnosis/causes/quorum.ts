@@ -28,7 +28,7 @@ export const findQuorumCause = (context: OutageContext): Cause | null =>
   findCrashes(context) ??
   // A member's own log is better evidence than its peers' lost connections.
   findQuorumDown(context) ??
-  findWitnessDown(context) ??
+  findObserverDown(context) ??
   findQuorumDisconnected(context);
 
 /** Detects that the logs show no earlier leader, and that fatal errors ended too many members. */
@@ -111,16 +111,16 @@ const findAddition = (id: string, { serverEvents }: LogAnalysis): HistoryEvent |
  * Detects that the member whose log shows the outage had itself gone down and restarted. The other
  * members may have had a leader all along.
  */
-function findWitnessDown({ outage, downtimes }: OutageContext): Cause | null {
+function findObserverDown({ outage, downtimes }: OutageContext): Cause | null {
   if (outage.isClusterWide) return null;
   const downtime = downtimes.find(
     ({ member, startMs, endMs }) =>
-      outage.witnesses.includes(member) && startMs === outage.startMs && endMs <= outage.endMs,
+      outage.observers.includes(member) && startMs === outage.startMs && endMs <= outage.endMs,
   );
   if (downtime === undefined) return null;
   const { member, exit } = downtime;
   const kind = member === outage.previous?.leader ? "leaderDown" : "unknown";
-  return { kind, sign: "witnessExit", members: [member], exit, lines: [firstLineOf(downtime)] };
+  return { kind, sign: "observerExit", members: [member], exit, lines: [firstLineOf(downtime)] };
 }
 
 /** Detects that too many voters are gone, counting those without a log whose connections closed. */

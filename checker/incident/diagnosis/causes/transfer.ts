@@ -91,11 +91,11 @@ function findTarget(
   return requested.find((id) => id === outage.next?.leader || id === candidate);
 }
 
-/** A gap in the leader's log may hide another leader, unless the target logged who asked it. */
+/** A blind spot in the leader's log may hide another leader, unless the target logged who asked it. */
 function mayBeOtherLeadersTransfer(leader: string, { outage, logs }: OutageContext): boolean {
   const period = { startMs: outage.startMs - logs.electionMs, endMs: outage.endMs };
   const blindSpots = logs.summaries.get(leader)?.blindSpots ?? [];
-  if (!blindSpots.some((gap) => intervalsOverlap(gap, period))) return false;
+  if (!blindSpots.some((blindSpot) => intervalsOverlap(blindSpot, period))) return false;
   return !logs
     .raftEvents("startedElectionForTransfer")
     .some(({ timeMs, line }) => containsTime(period, timeMs) && line.parsed.fields.from === leader);

@@ -189,7 +189,7 @@ function describeOutage(vacancy: Vacancy, logs: LogEvidence): LeaderOutage {
   return {
     ...vacancy,
     earliestStartMs: findEarliestStart(vacancy, logs),
-    witnesses: uniq(listMembers(losses, startMs, endMs)),
+    observers: uniq(listMembers(losses, startMs, endMs)),
     isClusterWide:
       rulesOutOtherLeader(vacancy, logs) ||
       endsJustAfterExit(vacancy, logs) ||

@@ -37,17 +37,17 @@ export function findFinalLeader(
   return { state: "none", member: null, term: null };
 }
 
-/** Tests whether a member comes out of a gap in its log with a term of which no leader is known. */
+/** Tests whether a member comes out of a blind spot in its log with a term of which no leader is known. */
 function mayHideLastElection(last: LeaderTenure | undefined, logs: LogEvidence): boolean {
   return [...logs.summaries.values()].some(({ blindSpots, member }) => {
-    const gap = blindSpots.at(-1);
-    if (gap === undefined || logs.coverage.isFiltered(member.id)) return false;
+    const blindSpot = blindSpots.at(-1);
+    if (blindSpot === undefined || logs.coverage.isFiltered(member.id)) return false;
     const terms = member.raft.flatMap(({ parsed }) => readOwnTerm(parsed) ?? []);
     if ((terms.at(-1) ?? 0) <= (last?.term ?? 0)) return false;
-    // If it campaigns after the gap, it has no leader, whatever the gap hides.
+    // If it campaigns after the blind spot, it has no leader, whatever the blind spot hides.
     return !logs
       .raftEvents("startingElection")
-      .some((line) => line.member === member && line.timeMs > gap.endMs);
+      .some((line) => line.member === member && line.timeMs > blindSpot.endMs);
   });
 }
 

@@ -105,8 +105,8 @@ function findScope(
 ): "cluster" | "member" | "noOutage" {
   const { startMs, endMs, loss } = period;
   const hasAllLogs = logs.hasAllLogs(startMs);
-  const isSoleWitness = isOnlyWitness(period, logs);
-  if (!isSoleWitness) {
+  const isSoleObserver = isOnlyObserver(period, logs);
+  if (!isSoleObserver) {
     // Whole logs would show it if one member's restart had cost the cluster its leader.
     if (loss.isStart && hasAllLogs) return "noOutage";
     if (overlapping.some(({ isClusterWide }) => isClusterWide)) return "noOutage";
@@ -120,7 +120,7 @@ function findScope(
   if (!loss.isStart && leavesNoQuorum(unavailable, logs, startMs)) return "cluster";
 
   const isInEveryLog = [...logs.summaries.keys()].every((id) => unavailable.includes(id));
-  return isSoleWitness || (!hasAllLogs && isInEveryLog) ? "member" : "noOutage";
+  return isSoleObserver || (!hasAllLogs && isInEveryLog) ? "member" : "noOutage";
 }
 
 /** Members notice the same fault at different times, so either end may be off by a failover. */
@@ -131,7 +131,7 @@ const roughlyCovers = (outer: TimeInterval, inner: TimeInterval, logs: LogEviden
  * Tests whether all other logs begin with a restart well into a period, and show no leader until the
  * period is nearly over. That is what `kubectl logs` gives for containers that have restarted.
  */
-function isOnlyWitness({ member, startMs, endMs }: MemberInterval, logs: LogEvidence): boolean {
+function isOnlyObserver({ member, startMs, endMs }: MemberInterval, logs: LogEvidence): boolean {
   const others = [...logs.summaries.values()].filter((summary) => summary.member.id !== member);
   if (others.length === 0 || endMs - startMs <= logs.failoverMs) return false;
   return others.every(({ leaderless: [firstLoss], events: [firstLine] }) => {
@@ -149,11 +149,11 @@ function createOutage(
   tenures: readonly LeaderTenure[],
 ): LeaderOutage {
   // The member shows only when it found its next leader, so that tenure is given no length.
-  const claim = loss.next;
-  const next = claim && {
-    leader: claim.leader,
-    term: claim.term,
-    first: claim.event,
+  const sighting = loss.next;
+  const next = sighting && {
+    leader: sighting.leader,
+    term: sighting.term,
+    first: sighting.event,
     startMs: endMs,
     endMs,
   };
@@ -164,7 +164,7 @@ function createOutage(
     previous: tenures.findLast((tenure) => tenure.startMs < startMs) ?? null,
     next,
     isBootstrap: false,
-    witnesses: [member],
+    observers: [member],
     isClusterWide: scope === "cluster",
   };
 }

@@ -3,7 +3,7 @@
  * whole, and so may include time for which lines are missing:
  *
  *     10:00:01  b is starting a new election at term 2
- *               (a gap: b's next line shows term 7, and no line shows how it got there)
+ *               (a blind spot: b's next line shows term 7, and no line shows how it got there)
  *     10:05:00  b is starting a new election at term 7
  *
  * The cluster may have had a leader for most of those five minutes. So these are two short outages,
@@ -21,7 +21,7 @@ import {
   type MemberInterval,
 } from "#checker/incident/diagnosis/lifecycle.ts";
 import {
-  listGaps,
+  listBlindSpots,
   listKnownVoters,
   showsFateOfLeader,
 } from "#checker/incident/diagnosis/visibility.ts";
@@ -34,17 +34,17 @@ import {
 import type { MemberLeaderlessInterval } from "#traces/logs/history/member-summary.ts";
 
 /** Cuts out of an outage each time in which a leader could have served without a line that shows it. */
-export function splitAtGaps(outage: LeaderOutage, logs: LogEvidence): LeaderOutage[] {
-  const gaps = listGaps(outage, logs);
-  if (gaps.length === 0) return [outage];
+export function splitAtBlindSpots(outage: LeaderOutage, logs: LogEvidence): LeaderOutage[] {
+  const blindSpots = listBlindSpots(outage, logs);
+  if (blindSpots.length === 0) return [outage];
   const losses = logs.leaderless.filter((loss) => intervalsOverlap(loss, outage));
   const isProved = (timeMs: number) => provesOutageAt(timeMs, outage, losses, logs);
 
   const parts: LeaderOutage[] = [];
   let rest = outage;
-  for (const gap of gaps) {
-    const unseenMs = Math.max(gap.startMs, rest.startMs);
-    if (unseenMs > gap.endMs || isProved(unseenMs)) continue;
+  for (const blindSpot of blindSpots) {
+    const unseenMs = Math.max(blindSpot.startMs, rest.startMs);
+    if (unseenMs > blindSpot.endMs || isProved(unseenMs)) continue;
 
     const resumption = losses.find(({ startMs }) => startMs > unseenMs && isProved(startMs));
     // No leader can have become stable in a shorter time.
@@ -80,8 +80,8 @@ function cutOffAt(
 ): LeaderOutage {
   const part = { ...outage, endMs, next: null, isEndUnseen: true };
   if (outage.isClusterWide) return part;
-  const witnesses = intersection(outage.witnesses, listMembers(losses, outage.startMs, endMs));
-  return { ...part, witnesses };
+  const observers = intersection(outage.observers, listMembers(losses, outage.startMs, endMs));
+  return { ...part, observers };
 }
 
 /** A member that campaigns to the end of the logs has an outage of its own, whatever the others do. */
@@ -93,13 +93,13 @@ function findLoneRemainder(
   const loss = losses.find(isIntervalOngoing);
   if (loss === undefined || !isIntervalOngoing(outage)) return [];
   const startMs = Math.max(sinceMs, loss.startMs);
-  return [{ ...outage, startMs, isClusterWide: false, witnesses: [loss.member] }];
+  return [{ ...outage, startMs, isClusterWide: false, observers: [loss.member] }];
 }
 
 /**
  * A follower that misses its leader may merely be cut off. Unless the logs show what became of the
  * leader, the cluster's outage is certain only once too many members are without one. If that is much
- * later, the outage either begins then, or counts only as that of its first witnesses.
+ * later, the outage either begins then, or counts only as that of its first observers.
  */
 export function confineToProvedStart(outage: LeaderOutage, logs: LogEvidence): LeaderOutage {
   const { previous, startMs, endMs } = outage;
@@ -117,7 +117,7 @@ export function confineToProvedStart(outage: LeaderOutage, logs: LogEvidence): L
     return { ...outage, startMs: provedMs, earliestStartMs: -Infinity };
 
   const early = listMembers(listAbsences(outage, logs), startMs, onsetEndMs);
-  return { ...outage, isClusterWide: false, witnesses: intersection(outage.witnesses, early) };
+  return { ...outage, isClusterWide: false, observers: intersection(outage.observers, early) };
 }
 
 const listAbsences = (period: TimeInterval, logs: LogEvidence): MemberInterval[] =>

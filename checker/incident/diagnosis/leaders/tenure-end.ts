@@ -345,11 +345,13 @@ function findQuorumExitMs(tenure: LeaderTenure, logs: LogEvidence): number | und
   });
 }
 
-/** After a gap in its own log, a leader is in a later term. Returns the end of the first such gap. */
+/** After a blind spot in its own log, a leader is in a later term. Returns the end of the first such blind spot. */
 function findGapEndMs({ leader, term, startMs }: LeaderTenure, logs: LogEvidence) {
   const leaderLog = logs.summaries.get(leader);
   if (leaderLog === undefined) return undefined;
-  const won = leaderLog.sightings.find((claim) => claim.kind === "elected" && claim.term === term);
+  const won = leaderLog.sightings.find(
+    (sighting) => sighting.kind === "elected" && sighting.term === term,
+  );
   const sinceMs = Math.max(startMs, won?.event.timeMs ?? startMs);
-  return leaderLog.blindSpots.find((gap) => gap.startMs > sinceMs)?.endMs;
+  return leaderLog.blindSpots.find((blindSpot) => blindSpot.startMs > sinceMs)?.endMs;
 }

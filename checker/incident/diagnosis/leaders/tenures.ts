@@ -37,18 +37,23 @@ type Election = Omit<LeaderTenure, "endMs">;
 
 function listElections(logs: LogEvidence): Election[] {
   const elections: Election[] = [];
-  for (const claim of putEarliestLeaderFirst(logs)) {
+  for (const sighting of putEarliestLeaderFirst(logs)) {
     const current = elections.at(-1);
-    if (current !== undefined && !beginsTenure(claim, current, logs)) continue;
-    const startMs = dateElection(claim, current);
-    elections.push({ leader: claim.leader, term: claim.term, first: claim.event, startMs });
+    if (current !== undefined && !beginsTenure(sighting, current, logs)) continue;
+    const startMs = dateElection(sighting, current);
+    elections.push({
+      leader: sighting.leader,
+      term: sighting.term,
+      first: sighting.event,
+      startMs,
+    });
   }
   return elections;
 }
 
 /**
- * An "initial" claim names the leader that a member already had when its log begins. If that log
- * begins late, the claim comes after the election of that leader's successor, and has to be moved.
+ * An "initial" sighting names the leader that a member already had when its log begins. If that log
+ * begins late, the sighting comes after the election of that leader's successor, and has to be moved.
  */
 function putEarliestLeaderFirst({ sightings, summaries }: LogEvidence): readonly LeaderSighting[] {
   const [first] = sightings;
@@ -56,7 +61,7 @@ function putEarliestLeaderFirst({ sightings, summaries }: LogEvidence): readonly
   for (const summary of summaries.values()) {
     const [initial, next] = summary.sightings;
     if (initial?.kind === "initial" && initial.leader !== first.leader && next?.term === first.term)
-      return [initial, ...sightings.filter((claim) => claim !== initial)];
+      return [initial, ...sightings.filter((sighting) => sighting !== initial)];
   }
   return sightings;
 }
@@ -68,11 +73,11 @@ function dateElection({ kind, event }: LeaderSighting, previous: Election | unde
   return event.timeMs - causalOrderTimeIncrementMs / 2;
 }
 
-/** Tests whether a claim begins a new tenure, as opposed to referring to the current or an older one. */
-function beginsTenure(claim: LeaderSighting, current: Election, logs: LogEvidence): boolean {
-  if (mayCountTermsAnew(claim, current, logs)) return true;
+/** Tests whether a sighting begins a new tenure, as opposed to referring to the current or an older one. */
+function beginsTenure(sighting: LeaderSighting, current: Election, logs: LogEvidence): boolean {
+  if (mayCountTermsAnew(sighting, current, logs)) return true;
 
-  const { kind, leader, term } = claim;
+  const { kind, leader, term } = sighting;
   const isOtherLeader = leader !== current.leader;
   if (term !== null && current.term !== null)
     return term > current.term && (kind !== "initial" || isOtherLeader);

@@ -18,7 +18,7 @@ export function formatTimeline(history: LogHistory): string {
   ];
   for (const [i, outage] of outages.entries()) {
     const { cause, phases, durationMs, maxDurationMs } = outage;
-    const subject = outage.isClusterWide ? "the cluster" : formatNames(outage.witnesses);
+    const subject = outage.isClusterWide ? "the cluster" : formatNames(outage.observers);
     lines.push(
       `${formatPeriod(outage)}: outage of ${subject}${i === analyzed ? ", analyzed" : ""}`,
       `  lasts ${formatTime(durationMs)} to ${formatTime(maxDurationMs ?? Infinity)}`,
