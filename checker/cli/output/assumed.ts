@@ -14,9 +14,9 @@ import { difference, intersection } from "es-toolkit";
 
 import type { TaskSummary } from "#checker/reports/check-schema.ts";
 import { groupToMap } from "#traces/util/group.ts";
+import type { Citation } from "./citations.ts";
 import { toSentence } from "./layout.ts";
 import { attributeRemarks, nameCells } from "./rows.ts";
-import type { Citation } from "./topic-text.ts";
 
 /** A citation, with those of its bounds that no sentence has stated yet. */
 interface Unstated {

@@ -15,9 +15,10 @@ import { groupToMap } from "#traces/util/group.ts";
 import { quorateVersion } from "#traces/util/version.ts";
 import { formatBaseComparisons } from "./base-comparison.ts";
 import { formatTaskBounds } from "./bounds.ts";
+import { formatFootnote } from "./footnote.ts";
 import { formatFilePaths } from "./layout.ts";
 import { formatRecoveryTimes } from "./recovery-time.ts";
-import { describeResult, formatAssumptions, toVerdictCell } from "./result-text.ts";
+import { describeResult, toVerdictCell } from "./result-text.ts";
 import { formatTerminalTable } from "./table.ts";
 
 /** Looks up the counterexample or the worst case of a result. A report has only the names of the files. */
@@ -51,7 +52,7 @@ function formatVariant({ name, results }: VariantSummary): string[][] {
   ]);
   return [
     formatTerminalTable({ head: ["Property", "Task", name, "Method"], rows }),
-    formatAssumptions(results),
+    formatFootnote(results),
     formatReasons(results),
     formatRecoveryTimes(name, results, true),
   ];

@@ -1,107 +1,136 @@
 /**
- * Words the section "Checked": whether a verdict rests on an exhaustive search, a proof, a random
- * search or a simulation. For example:
+ * Words the section "Checked", which says how the cells of the table of results were obtained:
  *
  *     For ElectionRounds, the results cover every interleaving of the scenario rejoin, by exhaustive search.
  *     For Safety, the search of the scenario rejoin did not decide.
  *     Recovery times come from a simulation of the scenario rejoin.
+ *
+ * This file writes one clause for each cell. rows.ts then merges equal clauses, and adds the "For …".
  */
 
 import { partition, uniq } from "es-toolkit";
 
 import type { SearchedResult } from "#checker/plan/task-result.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import { describeEvidence, describeVerdict } from "./result-text.ts";
+import { isOfScenarioAsAsked, type Citation } from "./citations.ts";
+import { describeEvidence, describeScope } from "./evidence-text.ts";
+import { describeVerdict } from "./result-text.ts";
 import { attributeRemarks, type Remark } from "./rows.ts";
-import type { Citation } from "./topic-text.ts";
 
-/** Returns sentences that account for every citation of a comparison, whose rows have these labels. */
+/** A cell of the table, with the words by which a sentence refers to the cell's scenario. */
+interface Cell extends Citation {
+  readonly row: string;
+  readonly scenario: string;
+}
+
+/** Returns sentences that account for every cell of a comparison. `allRows` has the labels of its rows. */
 export function describeChecked(
   citations: readonly Citation[],
   allRows: readonly string[],
 ): string[] {
-  const { covered, others, simulated } = listRemarks(citations);
-  return attributeRemarks([...covered, ...others, ...simulated], allRows);
+  const [estimates, verdicts] = partition(toCells(citations), isEstimate);
+  const [complete, others] = partition(verdicts, coversScenario);
+
+  const aboutVerdicts = [
+    ...describeComplete(complete),
+    ...others.map((cell) => ({ row: cell.row, column: cell.column, text: describeOther(cell) })),
+  ];
+  const remarks = [...widenToRows(aboutVerdicts, verdicts), ...estimates.map(describeEstimate)];
+  return attributeRemarks(remarks, allRows);
 }
 
 /** Says only which scenarios were covered or simulated. The table of a single variant gives the rest. */
 export function describeCoverage(citations: readonly Citation[], row: string): string[] {
-  const inScenarios = citations.filter(({ result }) => hasScenario(result));
-  const { covered, simulated } = listRemarks(inScenarios);
-  return attributeRemarks([...covered, ...simulated], [row]);
+  const cells = toCells(citations.filter(({ result }) => hasScenario(result)));
+  const [estimates, verdicts] = partition(cells, isEstimate);
+
+  const aboutVerdicts = describeComplete(verdicts.filter(coversScenario));
+  const remarks = [...widenToRows(aboutVerdicts, verdicts), ...estimates.map(describeEstimate)];
+  return attributeRemarks(remarks, [row]);
 }
 
-function listRemarks(citations: readonly Citation[]) {
-  const nameScenario = chooseScenarioNames(citations.map(({ result }) => result));
-  const [estimates, verdicts] = partition(citations, (each) => each.result.verdict === "estimated");
-  const [covering, others] = partition(verdicts, ({ result }) => coversScenario(result));
+function toCells(citations: readonly Citation[]): Cell[] {
+  // If the rows compare scenarios, their labels already name those, and all rows can share a sentence.
+  const areNamedByRows = comparesScenarios(citations.map(({ result }) => result));
 
-  const methods = uniq(covering.map(({ result }) => result.basis.kind))
-    .map((kind) => (kind === "proof" ? "by proof" : "by exhaustive search"))
-    .sort()
-    .join(" or ");
-  const describeCovered = (result: SearchedResult) =>
-    `the results cover every interleaving of ${nameScenario(result)}, ${methods}`;
-
-  return {
-    covered: toRemarks(covering, describeCovered, verdicts),
-    others: toRemarks(others, (result) => describeOther(result, nameScenario(result)), verdicts),
-    simulated: estimates.map(({ result }) => ({
-      row: result.variant,
-      text: `recovery times come from a simulation of ${nameScenario(result)}`,
-    })),
-  };
+  return citations.map(({ column, result }) => ({
+    row: result.variant,
+    column,
+    result,
+    scenario: areNamedByRows ? "each row's scenario" : `the scenario ${result.task.label}`,
+  }));
 }
 
+/** Tests whether there are several scenarios, but only one in each row. */
+function comparesScenarios(results: readonly SearchedResult[]): boolean {
+  const inScenarios = results.filter(hasScenario);
+  const rows = [...groupToMap(inScenarios, ({ variant }) => variant).values()];
+  return countScenarios(inScenarios) > 1 && rows.every((row) => countScenarios(row) === 1);
+}
+
+const countScenarios = (results: readonly SearchedResult[]): number =>
+  uniq(results.map(({ task }) => task.label)).length;
+
+/** A task of the kind "latency" simulates its scenario. */
 const hasScenario = ({ task }: SearchedResult): boolean =>
   task.kind === "scenario" || task.kind === "latency";
 
-/** Tests whether a result accounts for all executions of its scenario, with all faults that were asked for. */
-function coversScenario({ verdict, task, basis }: SearchedResult): boolean {
-  if (task.kind !== "scenario" || task.without !== undefined || verdict === "unknown") return false;
+const isEstimate = ({ result }: Cell): boolean => result.verdict === "estimated";
+
+/** Tests whether a cell accounts for all executions of its scenario. */
+function coversScenario({ result }: Cell): boolean {
+  const { verdict, basis } = result;
+  if (!isOfScenarioAsAsked(result) || verdict === "unknown") return false;
   if (basis.kind === "proof") return verdict === "holds";
+
+  // A search that stops at its first counterexample is partial.
   return basis.kind === "exhaustive" && !basis.isPartial;
 }
 
-function describeOther(result: SearchedResult, scenario: string): string {
+/** Words the cells that cover their scenario. All name the same methods, so that their clauses merge. */
+function describeComplete(cells: readonly Cell[]): Remark[] {
+  const kinds = cells.map(({ result }) => result.basis.kind);
+  const methods: string[] = [];
+  if (kinds.includes("exhaustive")) methods.push("by exhaustive search");
+  if (kinds.includes("proof")) methods.push("by proof");
+
+  return cells.map(({ row, column, scenario }) => ({
+    row,
+    column,
+    text: `the results cover every interleaving of ${scenario}, ${methods.join(" or ")}`,
+  }));
+}
+
+/** Words a cell whose search was incomplete, or was not the search of a scenario. */
+function describeOther({ result, scenario }: Cell): string {
   const { verdict, task, basis } = result;
-  if (task.kind === "scenario" && verdict === "unknown")
-    return `the search of ${scenario} did not decide`;
-  if (verdict === "violated")
-    return `a counterexample was found ${task.kind === "scenario" ? `in ${scenario}` : describeEvidence(result)}`;
+  if (task.kind === "scenario") {
+    if (verdict === "unknown") return `the search of ${scenario} did not decide`;
+    if (verdict === "violated") return `a counterexample was found in ${scenario}`;
+  }
+
+  if (verdict === "violated") return `a counterexample was found ${describeScope(result)}`;
   if (verdict === "holds" && basis.kind === "proof")
-    return `there is a proof ${describeEvidence(result, "")}`;
+    return `there is a proof ${describeScope(result)}`;
   return `the result is "${describeVerdict(result)}" ${describeEvidence(result)}`;
 }
 
-/** If each row has one scenario, and they differ, the rows' labels name them and the rows share a sentence. */
-function chooseScenarioNames(results: readonly SearchedResult[]): (of: SearchedResult) => string {
-  const listNames = (some: readonly SearchedResult[]) => uniq(some.map(({ task }) => task.label));
-  const inScenarios = results.filter(hasScenario);
-  const rows = [...groupToMap(inScenarios, ({ variant }) => variant).values()];
+const describeEstimate = ({ row, scenario }: Cell): Remark => ({
+  row,
+  text: `recovery times come from a simulation of ${scenario}`,
+});
 
-  const variesByRow =
-    listNames(inScenarios).length > 1 && rows.every((row) => listNames(row).length === 1);
-  return ({ task }) => (variesByRow ? "each row's scenario" : `the scenario ${task.label}`);
-}
+/**
+ * Drops the column from each remark that is true of every cell in its row. The sentence then begins with
+ * "For etcd-3.4" instead of "For Safety, EventuallyStableLeader and ElectionRounds of etcd-3.4".
+ */
+function widenToRows(remarks: readonly Remark[], cells: readonly Cell[]): Remark[] {
+  const isSaidOf = ({ row, column }: Cell, text: string) =>
+    remarks.some((each) => each.row === row && each.column === column && each.text === text);
 
-/** Words some citations. A remark names its column, unless its text applies to all columns of its row. */
-function toRemarks(
-  citations: readonly Citation[],
-  describe: (result: SearchedResult) => string,
-  all: readonly Citation[],
-): Remark[] {
-  const remarks = citations.map(({ column, result }) => ({
-    row: result.variant,
-    column,
-    text: describe(result),
-  }));
-
-  return remarks.map(({ row, column, text }) => {
-    const alike = remarks.filter((other) => other.row === row && other.text === text);
-    const isWholeRow = all
-      .filter(({ result }) => result.variant === row)
-      .every((cell) => alike.some((other) => other.column === cell.column));
-    return { row, column: isWholeRow ? undefined : column, text };
+  return remarks.map((remark) => {
+    const { row, text } = remark;
+    const cellsOfRow = cells.filter((cell) => cell.row === row);
+    return cellsOfRow.every((cell) => isSaidOf(cell, text)) ? { row, text } : remark;
   });
 }

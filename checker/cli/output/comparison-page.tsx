@@ -21,7 +21,7 @@ import {
 } from "./comparison-table.ts";
 import { describeAllGrounds, type ComparedCheck } from "./comparison.ts";
 import { explainCulprit } from "./headline.ts";
-import { describeTestedAssumptions } from "./result-text.ts";
+import { describeTestedAssumptions } from "./footnote.ts";
 
 /**
  * Saves the page in the directory that has the traces of the checks, and returns its name.

@@ -17,9 +17,10 @@ import { decideVerdict } from "#checker/plan/verdict.ts";
 import { labelSeparator, type Estimate } from "#checker/reports/check-schema.ts";
 import { formatTimeColumn } from "#checker/reports/estimate.ts";
 import { groupToMap } from "#traces/util/group.ts";
+import { hasEvidence, nameColumn } from "./citations.ts";
 import { describeCollisions, notePowerLosses } from "./result-text.ts";
 import { formatSplitTable, type Cell, type VerdictCell } from "./table.ts";
-import { describeTopic, hasEvidence, nameColumn } from "./topic-text.ts";
+import { describeTopic } from "./topic-text.ts";
 
 export interface ComparisonCell extends VerdictCell {
   /** The topic that the cell shows, and its best result. Both are absent if it was not checked. */

@@ -15,22 +15,24 @@ import type { CheckReport } from "#checker/reports/check-schema.ts";
 import { endSentence, wrapText } from "#traces/util/format.ts";
 import { describeAssumed } from "./assumed.ts";
 import { formatBaseComparisons } from "./base-comparison.ts";
-import { listNotes, listOmissions, stoppedAtFailure, wasStoppedByFailure } from "./caveats.ts";
 import { describeChecked } from "./checked.ts";
-import { formatComparisonTable, listConditions, tabulateComparison } from "./comparison-table.ts";
-import { explainCulprit } from "./headline.ts";
-import { formatSections, type Sections } from "./layout.ts";
-import { formatAssumptions, listQualifications } from "./result-text.ts";
-import { attributeRemarks, type Remark } from "./rows.ts";
 import {
   chooseMainEvidence,
-  describeTopic,
-  isFruitlessSample,
+  cite,
   nameColumn,
-  selectRelied,
-  survivesFaults,
+  selectShownOrCounted,
   type Citation,
-} from "./topic-text.ts";
+} from "./citations.ts";
+import { formatComparisonTable, listConditions, tabulateComparison } from "./comparison-table.ts";
+import { survivesFaults } from "./everyday-faults-text.ts";
+import { formatFootnote } from "./footnote.ts";
+import { explainCulprit } from "./headline.ts";
+import { formatSections, type Sections } from "./layout.ts";
+import { listNotes } from "./notes.ts";
+import { listOmissions, stoppedAtFailure, wasStoppedByFailure } from "./omissions.ts";
+import { listQualifications } from "./result-text.ts";
+import { attributeRemarks, type Remark } from "./rows.ts";
+import { describeTopic, isFruitlessSample } from "./topic-text.ts";
 
 /** A check, and the report that has its searches. */
 export type ComparedCheck = VariantSummary & { readonly report: CheckReport };
@@ -42,7 +44,7 @@ export function formatComparison(checks: readonly ComparedCheck[]): string[][] {
   const reports = uniq(checks.map(({ report }) => report));
 
   return [
-    [...formatComparisonTable(table), ...formatAssumptions(topics.flatMap(selectRelied))],
+    [...formatComparisonTable(table), ...formatFootnote(topics.flatMap(selectShownOrCounted))],
     explainFailures(checks),
     ...reports.flatMap((report) => formatBaseComparisons(report, true)),
     formatSections(describeGrounds(checks, topics, (topic) => [chooseMainEvidence(topic)])),
@@ -77,8 +79,6 @@ function describeGrounds(
   selectEvidence: (topic: Topic) => SearchedResult[],
 ): Sections {
   const rows = uniq(checks.map(({ name }) => name));
-  const cite = (topic: Topic, results: readonly SearchedResult[]): Citation[] =>
-    results.map((result) => ({ column: nameColumn(topic), result }));
 
   const counted = topics.filter(isOnlyCounted);
   const citations = difference(topics, counted).flatMap((each) => cite(each, selectEvidence(each)));

@@ -14,12 +14,21 @@ import { areCitedByNumber, formatCitations } from "#checker/incident/render/cita
 import { shortenNames } from "#checker/incident/render/short-names.ts";
 import type { IncidentReport } from "#checker/reports/incident.ts";
 import type { LogStatement } from "#traces/logs/findings.ts";
-import { splitAtOptions, toUnicodeEscape, wrapText } from "#traces/util/format.ts";
+import {
+  formatCountWithNoun,
+  splitAtOptions,
+  toUnicodeEscape,
+  wrapText,
+} from "#traces/util/format.ts";
 import { terminalColors } from "./terminal.ts";
 
 export type Lines = readonly string[];
 
 const screenWidth = 80;
+
+/** Returns the outage that the screen is about, or null if the logs have none. */
+export const getAnalyzedOutage = ({ outages, analyzed }: IncidentReport) =>
+  analyzed === null ? null : outages[analyzed]!;
 
 export const escapeControls = (text: string): string =>
   text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}]/gu, toUnicodeEscape);
@@ -60,6 +69,15 @@ export class IncidentWriter {
     return isBare ? `${text} [${numbers}]` : `${text} [${noun} ${numbers}]`;
   }
 
+  citeEach(statements: readonly LogStatement[]): string[] {
+    return statements.map((statement) => this.cite(statement));
+  }
+
+  /** Wraps the items of a list, with a hanging indent. */
+  list(items: readonly string[]): Lines {
+    return items.flatMap((item) => this.wrap(item, "  ", "    "));
+  }
+
   /** Wraps paragraphs in a column beside a label, which appears once. */
   label(label: string, width: number, paragraphs: readonly string[]): Lines {
     const indent = " ".repeat(width);
@@ -86,6 +104,17 @@ function matchNamesInProse(names: readonly string[]): RegExp {
     `${notAfterSlash}(?:${longestFirst.join("|")})${notBeforeQuoteSlashOrSuffix}`,
     "g",
   );
+}
+
+/** Puts a heading above some lines, unless there are none. */
+export const addHeading = (heading: string, lines: Lines): Lines =>
+  lines.length === 0 ? [] : [terminalColors.bold(heading), ...lines];
+
+/** Keeps the first `limit` texts, and says how many more the report has. */
+export function abridge(texts: readonly string[], limit: number, noun: string): string[] {
+  if (texts.length <= limit) return [...texts];
+  const omitted = formatCountWithNoun(texts.length - limit, `more ${noun}`);
+  return [...texts.slice(0, limit), `(${omitted} in the report)`];
 }
 
 /** Wraps a command for a POSIX shell. A line breaks only before an option, and outside quotes. */

@@ -1,131 +1,63 @@
 /**
- * Words what a check has found about one topic (see plan/summary.ts): a verdict, and a phrase for each
- * search or proof on which it rests.
+ * Words one entry of the table of results. An entry is about a topic, which is a property or a group of
+ * properties. It has the verdict of the best result, and a phrase for each search or proof behind it:
  *
- *     holds   in every interleaving of rejoin;
- *             proved on any network, for 2-entry logs
+ *     Safety (12 invariants)  holds  in every interleaving of rejoin;
+ *                                    not proved on any network
  */
 
-import { uniq, uniqBy } from "es-toolkit";
-
 import { isSampledScope } from "#checker/methods/scopes.ts";
-import { isOptional, wasLeftOut } from "#checker/plan/status.ts";
 import type { Topic } from "#checker/plan/summary.ts";
-import { wasSearched, type SearchedResult, type TaskResult } from "#checker/plan/task-result.ts";
+import type { SearchedResult } from "#checker/plan/task-result.ts";
+import { describeSurvivedFaults, survivesFaults } from "./everyday-faults-text.ts";
+import { describeEvidence, describeRandomSearches } from "./evidence-text.ts";
 import {
-  describeEvidence,
-  describeResult,
-  describeSamples,
   describeVerdict,
   listQualifications,
   notePowerLosses,
   toVerdictCell,
+  type VerdictWithEvidence,
 } from "./result-text.ts";
-import type { VerdictCell } from "./table.ts";
 
-export interface TopicText extends VerdictCell {
-  readonly evidence: readonly string[];
-}
-
-/** A result on which a screen relies. The screen must then state its method and its bounds. */
-export interface Citation {
-  /** The short title of the result's topic. */
-  readonly column: string;
-  readonly result: SearchedResult;
-}
-
-/** Returns the verdict of a topic that {@link hasEvidence}, and what that rests on. */
-export function describeTopic(topic: Topic): TopicText {
-  if (survivesFaults(topic)) return describeEverydayFaults(topic);
+/** Words a topic, which must have some evidence. */
+export function describeTopic(topic: Topic): VerdictWithEvidence {
+  if (survivesFaults(topic)) return describeSurvivedFaults(topic);
 
   const best = topic.evidence[0]!;
   const verdict = describeVerdict(best);
-
-  // The random searches that found nothing share one phrase, in the place of the first.
-  const samples = topic.evidence.filter(isFruitlessSample);
-  const evidence = topic.evidence
-    .filter((result) => !samples.slice(1).includes(result))
-    .map((result) => {
-      const where = result === samples[0] ? describeSamples(samples) : describeEvidence(result);
-      const conditions = [...listQualifications(result), ...notePowerLosses(result)];
-      return [introduceEvidence(result, topic, verdict) + where, ...conditions].join("; ");
-    });
-
-  return { ...toVerdictCell(best, verdict), evidence };
+  return { ...toVerdictCell(best, verdict), evidence: listPhrases(topic, verdict) };
 }
 
-/** Returns what a phrase must say first, because the title and the verdict of its topic do not. */
-function introduceEvidence(result: SearchedResult, topic: Topic, topicVerdict: string): string {
-  if (topic.kind !== "property" && result.verdict === "violated") return `${result.property}, `;
+function listPhrases(topic: Topic, topicVerdict: string): string[] {
+  // The random searches that found nothing are added up in one phrase, at the position of the first.
+  const fruitless = topic.evidence.filter(isFruitlessSample);
+  const [firstFruitless, ...laterFruitless] = fruitless;
+  const listed = topic.evidence.filter((result) => !laterFruitless.includes(result));
 
-  const verdict = describeVerdict(result);
-  const saysProved = result.verdict === "holds" && result.basis.kind === "proof" && !result.assumes;
-  return verdict === topicVerdict || saysProved ? "" : `${verdict} `;
+  return listed.map((result) => {
+    const prefix = choosePrefix(result, topic, topicVerdict);
+    const evidence =
+      result === firstFruitless ? describeRandomSearches(fruitless) : describeEvidence(result);
+    return [prefix + evidence, ...listQualifications(result), ...notePowerLosses(result)].join(
+      "; ",
+    );
+  });
 }
 
-export const hasEvidence = ({ evidence }: Topic): boolean => evidence.length > 0;
-
-export const nameColumn = ({ kind, title }: Topic): string =>
-  kind === "safety" ? "Safety" : title;
-
+/** Tests whether a result is from a random search that found no violation. */
 export const isFruitlessSample = ({ status, task }: SearchedResult): boolean =>
   status.kind === "noneFound" && isSampledScope(task);
 
-/** Returns the results that a screen shows one by one. Everyday faults that pass are only counted. */
-export const selectShown = (topic: Topic): readonly SearchedResult[] =>
-  survivesFaults(topic) ? [] : topic.evidence;
+/** Returns what a phrase must say first, because the topic's title and verdict do not say it. */
+function choosePrefix(result: SearchedResult, topic: Topic, topicVerdict: string): string {
+  // A title such as "Safety" does not say which of its properties is violated.
+  const isGroup = topic.kind !== "property";
+  if (isGroup && result.verdict === "violated") return `${result.property}, `;
 
-/** Returns the results that stand behind the verdict of a topic, whether shown or counted. */
-export const selectRelied = (topic: Topic): readonly TaskResult[] =>
-  survivesFaults(topic) ? topic.results : topic.evidence;
+  // The phrase begins with "proved", which implies "holds".
+  if (result.verdict === "holds" && result.basis.kind === "proof" && !result.assumes) return "";
 
-/**
- * Chooses one result to stand for a topic. If the search of the scenario says the same as a wider proof,
- * we cite the search, because the other topics rest on it too.
- */
-export function chooseMainEvidence({ evidence, results }: Topic): SearchedResult {
-  const best = evidence[0]!;
-  if (best.task.kind !== "anyState") return best;
-
-  const saysTheSame = (other: SearchedResult): boolean =>
-    other.task.kind === "scenario" &&
-    other.task.without === undefined &&
-    other.property === best.property &&
-    other.status.kind === best.status.kind &&
-    describeResult(other) === describeResult(best);
-  return results.filter(wasSearched).find(saysTheSame) ?? best;
+  // A weaker result states its own verdict, like "not proved" in the example above.
+  const verdict = describeVerdict(result);
+  return verdict === topicVerdict ? "" : `${verdict} `;
 }
-
-// The everyday faults: many small searches (see plan/everyday-faults.ts), which share one topic
-
-/** Tests whether a topic is that of the everyday faults, and none of them prevents a PASS. */
-export const survivesFaults = ({ kind, results }: Topic): boolean =>
-  kind === "everydayFaults" &&
-  results.every((each) => isOptional(each) || each.verdict === "holds" || isLeftToOtherTasks(each));
-
-/** A module's invariant need not be exercised by every everyday fault. */
-const isLeftToOtherTasks = ({ status }: TaskResult): boolean =>
-  status.kind === "vacuous" && status.excusedBy === "sameProperty";
-
-function describeEverydayFaults({ results }: Topic): TopicText {
-  const planned = results.filter((each) => !wasLeftOut(each, "excluded", "zeroBudget", "noQuorum"));
-  const total = countTasks(planned);
-  const finished = total - countTasks(planned.filter(isCutShort));
-  if (finished === 0)
-    return { text: "not decided", evidence: [`in ${total} searches of 2 or 3 members`] };
-
-  const count = finished < total ? `${finished} of ${total}` : total;
-  const where = `in ${count} exhaustive ${total === 1 ? "search" : "searches"} of 2 or 3 members`;
-  const evidence = [[where, ...uniq(planned.flatMap(notePowerLosses))].join("; ")];
-  if (planned.some(({ verdict }) => verdict === "unknown")) return { text: "none found", evidence };
-
-  const text = results.some(({ assumes }) => assumes) ? "holds*" : "holds";
-  return { text, verdict: "holds", evidence };
-}
-
-const countTasks = (results: readonly TaskResult[]): number =>
-  uniqBy(results, ({ taskId }) => taskId).length;
-
-/** A large everyday fault only samples a module's invariants, but its search is complete all the same. */
-const isCutShort = ({ verdict, basis }: TaskResult): boolean =>
-  verdict === "unknown" && basis?.kind !== "sample";

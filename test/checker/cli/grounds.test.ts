@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 
 import { describeAssumed } from "#checker/cli/output/assumed.ts";
 import { describeChecked } from "#checker/cli/output/checked.ts";
-import type { Citation } from "#checker/cli/output/topic-text.ts";
+import type { Citation } from "#checker/cli/output/citations.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { resolveProperties } from "#checker/plan/options/property-files.ts";
 import { findKnownBug } from "#checker/replay/fixed-release.ts";
