@@ -25,12 +25,13 @@ import {
 } from "./task-result.ts";
 import { sortByImportance } from "./verdict.ts";
 
-/** Selects the results to cite for one property, or one group of them. The most telling comes first. */
+/** Selects the results to cite for one property, or one group of them. The best comes first. */
 export function selectEvidence(results: readonly TaskResult[]): SearchedResult[] {
   const obstacle = findMainObstacle(results);
   if (obstacle === undefined) return selectSupport(results);
 
-  // A violation says all. And that other everyday faults were survived says nothing about this one.
+  // Beside a violation, it does not matter where the property holds. Likewise, each everyday fault is a
+  // separate question, so the faults that were survived are no evidence about an undecided one.
   const cited = [obstacle].filter(isInformative);
   if (obstacle.status.kind === "violated" || isFromEverydayFault(obstacle)) return cited;
 
@@ -71,7 +72,7 @@ function isInformative(result: TaskResult): result is SearchedResult {
 
   switch (result.status.kind) {
     case "missedChange":
-      // The task tested only the built-in base.
+      // The user's change never ran, so the task has tested only the built-in variant that it modifies.
       return false;
     case "undecided":
     case "noneFound":
@@ -86,10 +87,12 @@ function isInformative(result: TaskResult): result is SearchedResult {
 /** Tests whether a result with the verdict "holds" makes it pointless to cite another result. */
 function supersedes(holding: SearchedResult, other: SearchedResult): boolean {
   if (isSample(other)) {
+    // A random search adds nothing to "holds", unless it tried power losses or a module's declared timing.
     const addsPowerLosses = hasPowerLosses(other) && !hasPowerLosses(holding);
     return !addsPowerLosses && !isTimedSample(other);
   }
 
+  // A search without the requested faults is only a fallback for the search with them.
   if (isMilderThanAsked(other)) return holding.role === "asked";
 
   // A proof from any state covers the start of the default scenario. A proof on any network does not,
@@ -97,7 +100,7 @@ function supersedes(holding: SearchedResult, other: SearchedResult): boolean {
   return other.role === "default" && holding.task.kind === "anyState";
 }
 
-/** The order matters, because a table that compares variants has room only for the first result. */
+/** Puts the best result first, which is all that a comparison shows. Earlier criteria take precedence. */
 function sortForDisplay(results: readonly SearchedResult[]): SearchedResult[] {
   type Test = (result: SearchedResult) => boolean;
   const first = (test: Test) => (result: SearchedResult) => (test(result) ? 0 : 1);
@@ -109,7 +112,9 @@ function sortForDisplay(results: readonly SearchedResult[]): SearchedResult[] {
     // "Holds" without a fault must not hide that the search with that fault was left undecided.
     last(isMilderThanAsked),
     first(({ status }) => status.kind === "holds"),
+    // "None found" says more than "not proved".
     first(isSample),
+    // This proof is limited to short logs.
     last(({ task }) => task.kind === "anyNetwork"),
   ]);
 }

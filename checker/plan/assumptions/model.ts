@@ -1,30 +1,36 @@
 /**
- * Words the parts of a model: its rules, network, clocks, bounds and faults. assumptions.ts picks those
- * that apply to a task. A `describe…` function gives the full wording of `--verbose`, and a `summarize…`
- * function the clauses of which the usual screen makes its sentences.
+ * Words the settings of a model: its rules, network, clocks and bounds. Most settings have two wordings:
+ *
+ *     summarize…  for the usual screen   "messages are instant"
+ *     describe…   for --verbose          "synchronous (messages arrive before any member's next tick), FIFO"
  */
 
-import { compact, partition } from "es-toolkit";
+import { uniq } from "es-toolkit";
 
+import type { Sampling } from "#checker/methods/scopes.ts";
+import type { CheckAssumptions } from "#checker/reports/check-schema.ts";
 import { guaranteesOf } from "#model/cluster/guarantees.ts";
-import {
-  hasUnappliedEntries,
-  listScenarioMembers,
-  scenarioHasLateApplication,
-  scenarioHasMembershipChanges,
-  type Scenario,
-} from "#model/cluster/scenarios.ts";
+import { listScenarioMembers, type Scenario } from "#model/cluster/scenarios.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
-import { formatNetworkLink, nameMembers } from "#traces/format/member-names.ts";
+import { nameMembers } from "#traces/format/member-names.ts";
 import { listOverrides } from "#traces/render/configuration.ts";
-import { formatChange } from "#traces/render/values.ts";
-import { formatCountWithNoun, formatDuration } from "#traces/util/format.ts";
-import { hasTargetedFaults, lateApplication, listAllowedEvents } from "./allowed-events.ts";
-import { listInitialMembers } from "./options/unusable-budgets.ts";
+import { formatCountWithNoun, formatDuration, formatList } from "#traces/util/format.ts";
 
-const withNames = (scenario: Scenario) => nameMembers(scenario, listScenarioMembers(scenario));
+/** The assumptions that depend on the kind of a task's scope. */
+export type ScopeDescription = Pick<
+  CheckAssumptions,
+  "brief" | "scenario" | "network" | "clocks" | "bounds" | "faults" | "excludedFaults"
+>;
+
+export const finalWrite = "1 final write for EventuallyCommitted";
+export const fairVotes = "votes do not split forever";
+export const anyNetwork = "asynchronous: any delay, loss, duplication and reordering";
 
 // Members and rules
+
+/** Replaces the IDs of members in a scenario by their names. */
+export const withNames = (scenario: Scenario) =>
+  nameMembers(scenario, listScenarioMembers(scenario));
 
 export const summarizeSize = (members: number | string): string =>
   `the cluster has ${members} members`;
@@ -60,6 +66,7 @@ export function summarizeTiming({ scenario, searchConfig: { network } }: ModelSe
     hasClocks ? summarizeTimeout(scenario) : "a timer may expire at any time",
   ];
   if (order === "any") items.push("messages arrive in any order");
+  // A skew of 1 is the default: the clocks run at the same rate, but need not tick together.
   if (hasClocks && skew !== 1) items.push(summarizeSkew(skew));
   return items;
 }
@@ -99,9 +106,13 @@ export function describeClocks({
   searchConfig: { network },
 }: ModelSetup): string {
   const { tickMs, electionTick } = scenario;
-  if (network.timers === "free" && !guaranteesOf(variant.rules).readsOnlyExpiries)
+  if (network.timers === "free") {
+    // A module may read a timer's value, and not only react when the timer expires.
+    const readsTimerValues = !guaranteesOf(variant.rules).readsOnlyExpiries;
+    if (!readsTimerValues) return "not modeled; a timer may expire at any time";
     return `not modeled; in each step, the timers may have any value, with a base election timeout of ${electionTick} ticks`;
-  if (network.timers === "free") return "not modeled; a timer may expire at any time";
+  }
+
   const skew =
     network.skew === "async"
       ? "unbounded skew"
@@ -110,9 +121,23 @@ export function describeClocks({
   return `tick ${tickMs} ms, base election timeout ${timeout}, ${skew}`;
 }
 
-// Bounds and faults
+/** Describes the clocks of a proof or a random search, which do not count ticks. */
+export function describeFreeTimers(setup: ModelSetup, scope: Sampling): string {
+  const text = "any timer may expire at any time";
+  const timeouts = nameTimeouts(setup, scope);
+  return timeouts === null ? text : `${text}; the module runs with ${timeouts}`;
+}
 
-/** The usual screen omits these: a search that fills a channel says so in an unknown verdict. */
+/** Names the election timeouts that were tried. Returns null if their length cannot affect the variant. */
+export function nameTimeouts({ variant }: ModelSetup, { electionTicks }: Sampling): string | null {
+  if (guaranteesOf(variant.rules).readsOnlyExpiries) return null;
+  const ticks = uniq(electionTicks).map(String);
+  return `${ticks.length === 1 ? "a timeout" : "timeouts"} of ${formatList(ticks)} ticks`;
+}
+
+// Bounds
+
+/** Lists the bounds that only `--verbose` shows. If a channel does fill up, the verdict is unknown and says so. */
 export function listMinorBounds({ searchConfig: { bounds, network } }: ModelSetup): string[] {
   const list = [`${formatCountWithNoun(bounds.capacity, "message")} per channel`];
   if (network.timers !== "free" && bounds.maxCampaigns === null)
@@ -120,6 +145,7 @@ export function listMinorBounds({ searchConfig: { bounds, network } }: ModelSetu
   return list;
 }
 
+/** Lists the bounds that rule out executions, such as "2 election rounds". */
 export function listBounds({ scenario, searchConfig: { bounds, network } }: ModelSetup): string[] {
   const list: string[] = [];
   const { expiries = 0, heartbeats = 0, soloCampaigns } = scenario.budgets;
@@ -135,84 +161,4 @@ export function listBounds({ scenario, searchConfig: { bounds, network } }: Mode
   if (scenario.maxInflight !== undefined)
     list.push(`${formatCountWithNoun(scenario.maxInflight, "append")} in flight`);
   return list;
-}
-
-/** Lists the faults and client requests that may occur. */
-export function listFaults(setup: ModelSetup): string[] {
-  const { scenario } = setup;
-  return [
-    ...listEventCounts(setup),
-    ...listFaultLocations(scenario),
-    ...listMembershipEvents(setup),
-    ...listLateApplication(scenario),
-  ];
-}
-
-/** Returns the items of {@link listFaults} as clauses. */
-export function summarizeFaults(setup: ModelSetup): string[] {
-  const { scenario } = setup;
-  const allow = (events: string) => `there can be ${events}`;
-  return [
-    ...listEventCounts(setup).map(allow),
-    ...listFaultLocations(scenario),
-    ...listMembershipEvents(setup),
-    ...listLateApplication(scenario).map(allow),
-  ];
-}
-
-/** Returns items such as "up to 1 crash, 2 restarts" and "any number of partitions". */
-function listEventCounts(setup: ModelSetup): string[] {
-  const [endless, limited] = partition(listAllowedEvents(setup), ({ count }) => count === Infinity);
-  const counts = limited.map(
-    ({ count, nouns: [one, many] }) => `${count} ${count === 1 ? one : many}`,
-  );
-  const unlimited = endless.map(({ nouns: [, many] }) => many);
-
-  const items: string[] = [];
-  if (counts.length > 0) items.push(`up to ${counts.join(", ")}`);
-  if (unlimited.length > 0) items.push(`any number of ${unlimited.join(", ")}`);
-  return items;
-}
-
-function listFaultLocations(scenario: Scenario): string[] {
-  const { targets, broken = [], flappingLinks = [], pauseTicks } = withNames(scenario);
-  const items: string[] = [];
-  if (hasTargetedFaults(scenario))
-    items.push(`members that may fail: ${compact(targets).join(", ") || "none"}`);
-  if (pauseTicks !== undefined)
-    items.push(
-      `members are paused for ${formatCountWithNoun(pauseTicks, "tick")} instead of partitioned`,
-    );
-  if (broken.length > 0) items.push(`broken links: ${broken.map(formatNetworkLink).join(", ")}`);
-  if (flappingLinks.length > 0)
-    items.push(`flapping links: ${flappingLinks.map(formatNetworkLink).join(", ")}`);
-  return items;
-}
-
-function listMembershipEvents(setup: ModelSetup): string[] {
-  const { scenario } = setup;
-  const items: string[] = [];
-
-  const { steps } = withNames(scenario);
-  const changes = steps?.map((step) => (typeof step === "string" ? step : formatChange(step)));
-  if (changes !== undefined) items.push(`membership changes: ${changes.join(", ")}`);
-  if (!scenarioHasMembershipChanges(scenario)) return items;
-
-  const members = listScenarioMembers(scenario);
-  for (const { isNew, node } of listInitialMembers(setup)) {
-    if (isNew) items.push(`${members[node.id - 1]!.name} may start once`);
-  }
-  const keepsRunning = scenario.removedMembers === "keep-running";
-  items.push(`a removed member ${keepsRunning ? "keeps running" : "stops"}`);
-  return items;
-}
-
-function listLateApplication(scenario: Scenario): string[] {
-  if (!scenarioHasLateApplication(scenario)) return [];
-
-  // Unless the scenario says that all members apply late, those do that begin with unapplied entries.
-  const late = listScenarioMembers(scenario)
-    .filter((_, i) => scenario.appliesLate ?? hasUnappliedEntries(scenario.cluster![i]!))
-    .map(({ name }) => name);
-  return [`${lateApplication} at ${late.join(", ")}, for any finite time`];
 }
