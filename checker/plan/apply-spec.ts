@@ -1,15 +1,16 @@
 /**
- * Turns one spec of a suite (see suites/task-spec.ts) into tasks.
+ * Applies the user's options to one entry of a suite, a *spec* (see suites/task-spec.ts).
  *
- * Take the spec that searches the scenario for safety and progress:
+ * Usually, a spec becomes one task. What cannot be checked under the options stays in the plan as a
+ * skipped task, so that the report can say why. With `check etcd-3.6 --delay 1`, for example, the spec
+ * "scenario" becomes three tasks:
  *
- *     no options                  one task, with all of the spec's properties
- *     --property ElectionRounds   one task with that property, which it must decide
- *     --property RecoveryTime     no task
- *     --delay 1                   one task, and a skipped one for each reason to leave a property out
+ *     scenario-leftToProof   the safety invariants                    skipped
+ *     scenario               EventuallyStableLeader, ElectionRounds   runs
+ *     scenario-tooLarge      EventuallyCommitted                      skipped
  */
 
-import { intersection, xor } from "es-toolkit";
+import { omit, xor } from "es-toolkit";
 
 import { safetyProperties, type Property } from "#checker/core/properties/properties.ts";
 import { listAllInvariants } from "#checker/core/variant-steps/loaded-module.ts";
@@ -18,65 +19,44 @@ import { isStartAllowed } from "#checker/variants/design.ts";
 import { findTimingConflict } from "#model/cluster/timing.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
+import { mayLeaveUndecided, mustDecide, selectSpecProperties } from "./named-properties.ts";
 import type { CheckRequest } from "./options/request.ts";
 import { isBaseComparison, type PlannedTask } from "./planned-task.ts";
 import type { TaskSpec } from "./suites/task-spec.ts";
 
+/** Returns the tasks of a spec. There are none if the options leave it no property. */
 export function applySpec(spec: TaskSpec, request: CheckRequest): PlannedTask[] {
-  const selected = selectProperties(spec, request);
-  if (selected.length === 0) return [];
+  const properties = selectSpecProperties(spec, request.named);
+  if (properties.length === 0) return [];
 
-  const bySkipReason = groupToMap(selected, (property) =>
-    mustDecide(spec, request, property) ? null : (spec.findSkipReason?.(property) ?? null),
-  );
-  const task = skipIfBudgetIsZero(
-    buildTask(spec, request, bySkipReason.get(null) ?? []),
-    spec,
-    request,
-  );
+  const tasks = splitBySkipReason(spec, request, properties)
+    .map((task) => dropUntestableProperties(task, request))
+    .filter((task) => task.properties.length > 0);
 
-  let tasks = [...bySkipReason].map(([skipped, properties]) =>
-    skipped === null
-      ? skipIfExcluded(task)
-      : { ...task, id: `${spec.id}-${skipped}`, properties, skipped },
-  );
+  // `--quick` leaves out the whole spec, so it replaces any other reason to skip a task.
   if (request.options.quick && spec.needsFullCheck)
-    tasks = tasks.map((each) => ({ ...each, skipped: "quick" }));
-
-  return tasks
-    .map((each) => dropUnclaimedProperties(each, request))
-    .filter(({ properties }) => properties.length > 0);
+    return tasks.map((task) => ({ ...task, skipped: "quick" }));
+  return tasks;
 }
 
-/** Tests whether `--property` moves a spec to the front of its suite. */
-export function runsFirst(
-  { decides = [], runsFirstFor = decides }: TaskSpec,
-  named: readonly Property[],
-): boolean {
-  return named.some((property) => runsFirstFor.includes(planningKindOf(property)));
-}
+/** Returns a task for the properties that the spec can examine, and a skipped task for each reason why not. */
+function splitBySkipReason(
+  spec: TaskSpec,
+  request: CheckRequest,
+  selected: readonly Property[],
+): PlannedTask[] {
+  const groups = groupToMap(selected, (property) => {
+    if (mustDecide(spec, request.named, property)) return "examined";
+    return spec.findSkipReason?.(property) ?? "examined";
+  });
 
-/** The proofs cover only the standard invariants, so any other is planned like a user's. */
-function planningKindOf(property: Property): Property["kind"] {
-  return property.kind === "safety" && !safetyProperties.includes(property)
-    ? "user"
-    : property.kind;
-}
-
-/** Lists the properties of a spec or, with `--property`, those of the named ones that it takes. */
-function selectProperties(spec: TaskSpec, request: CheckRequest): readonly Property[] {
-  if (request.named.length === 0) return spec.properties;
-
-  const isListed = ({ name }: Property) => spec.properties.some((each) => each.name === name);
-  return request.named.filter((each) => isListed(each) || mustDecide(spec, request, each));
-}
-
-function mustDecide(
-  { decides = [] }: TaskSpec,
-  { named }: CheckRequest,
-  property: Property,
-): boolean {
-  return named.includes(property) && decides.includes(planningKindOf(property));
+  // The skipped tasks are copies of the main task. They cannot be built from their own properties,
+  // because `spec.executions` throws for a property that the options make undecidable.
+  const mainTask = buildTask(spec, request, groups.get("examined") ?? []);
+  return [...groups].map(([group, properties]) => {
+    if (group === "examined") return skipIfStartIsExcluded(mainTask);
+    return { ...mainTask, id: `${spec.id}-${group}`, properties, skipped: group };
+  });
 }
 
 function buildTask(
@@ -84,77 +64,85 @@ function buildTask(
   request: CheckRequest,
   properties: readonly Property[],
 ): PlannedTask {
-  const { id, methods, role = "added", stoppedBy = "anyViolation" } = spec;
-  const task = {
-    id,
-    methods,
+  const { named, options } = request;
+  const optional = properties.filter((property) => mayLeaveUndecided(spec, named, property));
+  let task: PlannedTask = {
+    ...pickDefined(spec, ["maxStates", "unless", "isFallback", "comparesWithBase"]),
     ...spec.executions(properties),
+    id: spec.id,
+    methods: spec.methods,
     properties,
-    optional: properties.filter((each) => isOptional(spec, request, each)).map(({ name }) => name),
+    optional: optional.map(({ name }) => name),
+    role: spec.role ?? "added",
+    stoppedBy: spec.stoppedBy ?? "anyViolation",
     userSeed: request.seed,
-    hints: pickDefined(spec, ["prefersSecondThread"]),
+    hints: { ...pickDefined(spec, ["prefersSecondThread"]), isSlow: spec.needsFullCheck === true },
   };
 
-  const isNamedScenario = request.options.scenario !== undefined && role === "asked";
-  if (!isNamedScenario && !properties.some((each) => mustDecide(spec, request, each))) {
-    const settings = pickDefined(spec, ["maxStates", "unless", "isFallback", "comparesWithBase"]);
-    const hints = { ...task.hints, isSlow: spec.needsFullCheck === true };
-    return { ...task, ...settings, role, stoppedBy, hints };
+  const searchesNamedScenario = options.scenario !== undefined && task.role === "asked";
+  if (searchesNamedScenario) {
+    task = requireFullAnswer(task, "nothing");
+  } else if (properties.some((property) => mustDecide(spec, named, property))) {
+    // Each named property gets an answer, even if another is violated. `--property safety` is the
+    // exception: one violation shows that a protocol is unsafe, and it may then have endless states.
+    const isSafetyGroup = xor(properties, safetyProperties).length === 0;
+    task = requireFullAnswer(task, isSafetyGroup ? "safetyViolation" : "nothing");
   }
 
-  // The user has asked this very question. So the task has no limit of its own, and it answers for each
-  // of its properties, even if another one is violated. `--property safety` is the exception: the first
-  // violation answers whether a protocol is safe, and an unsafe one may have endless states.
-  const asksOnlySafety = !isNamedScenario && xor(properties, safetyProperties).length === 0;
-  return {
-    ...task,
-    role: "asked",
-    stoppedBy: asksOnlySafety ? "safetyViolation" : "nothing",
-    // A suite leaves this to its samples, because it is slow for a module's own invariants.
-    writeInvariants: listAllInvariants(task.setup.variant).map(({ name }) => name),
-  };
-}
-
-function isOptional(spec: TaskSpec, request: CheckRequest, property: Property): boolean {
-  if (mustDecide(spec, request, property)) return false;
-  // Another task must decide a named safety invariant, so this one only looks for a violation.
-  if (property.kind === "safety" && request.named.includes(property)) return true;
-  return spec.isOptional?.(property) ?? false;
-}
-
-/** A task that is already skipped keeps its reason. */
-function skipIfBudgetIsZero(
-  task: PlannedTask,
-  { needs = [] }: TaskSpec,
-  request: CheckRequest,
-): PlannedTask {
-  const [lackedBudget] = intersection(needs, request.excluded);
+  // For example, `--crashes 0` rules out a task that needs a crash.
+  const lackedBudget = spec.needs?.find((budget) => request.excluded.includes(budget));
   if (lackedBudget === undefined) return task;
   return { ...task, skipped: task.skipped ?? "zeroBudget", lackedBudget };
 }
 
-/** Skips a task whose only initial state the module rules out. */
-export function skipIfExcluded(task: PlannedTask): PlannedTask {
-  // A design that cannot do without a member may well insist that this member leads.
+/**
+ * Adapts a task that the user has asked for with `--scenario` or `--property`. Such a task has no state
+ * limit of its own, and does not wait for quicker tasks. No proof replaces it, and it is not repeated for
+ * the base of a custom variant.
+ */
+function requireFullAnswer(task: PlannedTask, stoppedBy: PlannedTask["stoppedBy"]): PlannedTask {
+  // While a search follows a client's write, it normally tests only the built-in invariants, because a
+  // module's own are slow to test. This task tests them too.
+  const writeInvariants = listAllInvariants(task.setup.variant)
+    .filter((invariant) => isWithinTiming(task, invariant))
+    .map(({ name }) => name);
+
+  return {
+    ...omit(task, ["maxStates", "unless", "isFallback", "comparesWithBase"]),
+    role: "asked",
+    stoppedBy,
+    writeInvariants,
+    hints: omit({ ...task.hints }, ["isSlow"]),
+  };
+}
+
+/** Skips a task that has a single initial state, if the module's `allowsStart` rejects that state. */
+export function skipIfStartIsExcluded(task: PlannedTask): PlannedTask {
+  // A design that cannot do without some member may also insist that this member leads. The missing
+  // quorum is then the real reason to skip the task.
   if (task.skipped === "noQuorum") return task;
 
-  const hasOneStart =
-    !isSampledScope(task.scope) && task.scope.kind !== "anyState" && !isBaseComparison(task);
-  return hasOneStart && !isStartAllowed(task.setup) ? { ...task, skipped: "excluded" } : task;
+  const hasManyStarts =
+    isSampledScope(task.scope) || task.scope.kind === "anyState" || isBaseComparison(task);
+  if (hasManyStarts || isStartAllowed(task.setup)) return task;
+  return { ...task, skipped: "excluded" };
 }
 
 /**
- * A module claims its reads and invariants only within its `timing`, so an added task with a looser
- * network does not test them. Nor does it test reads after `--reads 0`. A task that the user asked for
- * keeps its properties, and a conflict is then a usage error.
+ * Removes what a task cannot test, if the check has added that task of its own accord. A task that the
+ * user has asked for keeps its properties, and a conflict is then a usage error.
  */
-function dropUnclaimedProperties(task: PlannedTask, { excluded }: CheckRequest): PlannedTask {
-  const isClaimed = (name: string): boolean => findTimingConflict(task.setup, name) === null;
-  if (task.writeInvariants !== undefined)
-    return { ...task, writeInvariants: task.writeInvariants.filter(isClaimed) };
+function dropUntestableProperties(task: PlannedTask, { excluded }: CheckRequest): PlannedTask {
   if (task.role !== "added") return task;
 
-  const isTestable = ({ name, kind }: Property): boolean =>
-    isClaimed(name) && !(kind === "reads" && excluded.includes("reads"));
-  return { ...task, properties: task.properties.filter(isTestable) };
+  let properties = task.properties.filter((property) => isWithinTiming(task, property));
+  if (excluded.includes("reads")) properties = properties.filter(({ kind }) => kind !== "reads");
+  return { ...task, properties };
 }
+
+/**
+ * A module may declare the clock skew and the delay that a property assumes, as a lease does for reads.
+ * A violation on a network that exceeds those bounds would not be the module's fault.
+ */
+const isWithinTiming = ({ setup }: PlannedTask, { name }: Property): boolean =>
+  findTimingConflict(setup, name) === null;

@@ -1,18 +1,22 @@
 /**
- * Reduces the runs of one task to one final finding for each property.
+ * Reduces the runs of one task to one final finding for each property, its *conclusion*.
  *
- * A task tries several methods in turn. For ElectionSafety, a proof may give up, a sample may suspect a
- * violation that the judge then rejects, and an exhaustive search may run out of time. The *conclusion*
- * is the finding of that search, but it keeps the sample's suspicion and notes why the proof failed.
+ * A task tries several methods in turn. For ElectionSafety, they might end like this:
+ *
+ *     proof               gives up
+ *     random search       reports a violation, which the judge cannot confirm: a *suspicion*
+ *     exhaustive search   unknown, because it runs out of time
+ *
+ * `resolveFinding` picks the finding that says most, here the last. This file adds what that finding does
+ * not know: the suspicion, which must prevent a PASS, and a note on why the proof gave up.
  */
 
-import { differenceWith, isEqual, partition, uniq } from "es-toolkit";
+import { differenceWith, isEqual, uniq } from "es-toolkit";
 
 import { noteAskedSettings } from "#checker/core/exhaustive/traces/asked-settings.ts";
 import { explainFailure, resolveFinding } from "#checker/core/findings/best-finding.ts";
 import {
   addReasons,
-  claimViolation,
   hasReason,
   isSuspected,
   isViolated,
@@ -24,12 +28,12 @@ import {
 import type { MethodRun } from "#checker/core/findings/method.ts";
 import { describeReason, isSuspicion, type Reason } from "#checker/core/findings/reasons.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
-import { findInvariant, findProperty } from "#checker/core/properties/properties.ts";
+import type { Property } from "#checker/core/properties/properties.ts";
 import { listOwnFields } from "#model/cluster/variant-modules.ts";
 import { endsTask } from "./answer.ts";
 import { blameScenario } from "./blame.ts";
 import { missesChange } from "./missed-change.ts";
-import { addUncheckedCode, type UncheckedCode } from "./module-coverage.ts";
+import { weakenByCoverage, type UncheckedCode } from "./module-coverage.ts";
 import type { PlannedTask } from "./planned-task.ts";
 
 /** The final finding about a property, and the run on which it rests. */
@@ -39,8 +43,8 @@ export interface Conclusion {
 }
 
 /**
- * Returns the conclusions of a task. If it has ended at a violation, the properties that no search had
- * decided by then have none.
+ * Returns the conclusions of a task. If a violation has ended the task, the properties that were still
+ * undecided get no conclusion, and the report lists them as not checked.
  *
  * @param unchecked - What the whole check has left out of a custom variant, if that is known.
  */
@@ -50,128 +54,124 @@ export function concludeTask(
   unchecked: UncheckedCode | null,
 ): Conclusion[] {
   const violations = runs.flatMap(({ findings }) => findings.filter(isViolated));
-  const endedScenario = task.scope.kind === "scenario" && endsTask(task, violations);
-  // The write of EventuallyCommitted may violate an invariant that the task does not ask about.
+
+  let conclusions = listReportedProperties(task, violations)
+    .map((property) => concludeProperty(property, task, runs))
+    .filter((conclusion) => conclusion !== null);
+
+  if (task.scope.kind === "scenario" && endsTask(task, violations))
+    conclusions = conclusions.filter(({ finding }) => !isMerelyUndecided(finding));
+
+  return conclusions.map(({ finding, run }) => {
+    const weakened = weakenByCoverage(finding, task, unchecked);
+    return { finding: prepareTraces(weakened, task, run), run };
+  });
+}
+
+/**
+ * Lists the task's properties, and any other invariant that it has found violated. The search for
+ * EventuallyCommitted, for example, also tests the invariants while it follows a client's write.
+ */
+function listReportedProperties(task: PlannedTask, violations: readonly Violated[]): Property[] {
   const violatedInvariants = violations
     .map(({ property }) => property)
     .filter(({ kind }) => kind === "safety" || kind === "user");
-
-  const conclusions: Conclusion[] = [];
-  for (const property of uniq([...task.properties, ...violatedInvariants])) {
-    const best = resolveFinding(property, runs);
-    if (best === undefined) continue;
-
-    let finding = keepWithdrawnEvidence(best.finding, runs);
-    if (finding.verdict === "violated") finding = explainViolation(finding, task);
-    if (finding.verdict === "unknown") finding = explainUnknown(finding, task, runs);
-    if (endedScenario && hasNothingToReport(finding)) continue;
-
-    finding = addUncheckedCode(finding, task, unchecked);
-    // An execution in which the change never ran would only illustrate the base.
-    if (missesChange(task, finding, best.run))
-      finding = { ...dropTrace(finding), alsoViolates: [] };
-    if (task.askedSetup !== undefined) finding = noteAskedSettings(finding, task.askedSetup);
-    conclusions.push({ finding, run: best.run });
-  }
-  return conclusions;
+  return uniq([...task.properties, ...violatedInvariants]);
 }
 
-function hasNothingToReport(finding: Finding): boolean {
+/** Returns null if the task ended before any method examined the property. */
+function concludeProperty(
+  property: Property,
+  task: PlannedTask,
+  runs: readonly MethodRun[],
+): Conclusion | null {
+  const best = resolveFinding(property, runs);
+  if (best === undefined) return null;
+
+  let finding = keepUnconfirmedEvidence(best.finding, runs);
+  if (finding.verdict === "violated") finding = addCause(finding, task);
+  if (finding.verdict === "unknown")
+    finding = blameIndexFields(noteFailedProofs(finding, runs), task);
+  return { finding, run: best.run };
+}
+
+function isMerelyUndecided(finding: Finding): boolean {
   const { verdict, alsoViolates = [] } = finding;
   return verdict === "unknown" && !isSuspected(finding) && alsoViolates.length === 0;
 }
 
-/**
- * A later method's finding replaces an earlier one that was only suspected, or that the judge rejected.
- * The earlier trace still consists of real steps, so the invariants that it violates are kept. So is the
- * suspicion, unless `best` decides the property.
- */
-function keepWithdrawnEvidence(best: Finding, runs: readonly MethodRun[]): Finding {
-  // A sample that has confirmed one violation explains what else a proof could not rule out.
-  const isExplained = (earlier: Finding): boolean =>
-    hasReason(best, "endedEarly") && hasReason(earlier, "notRuledOut");
-  const withdrawn = runs
-    .flatMap(({ findings }) => findings.filter(({ property }) => property === best.property))
-    .filter((earlier) => isSuspected(earlier) || hasReason(earlier, "rejectedDeadlock"))
-    .filter((earlier) => !isExplained(earlier));
+function prepareTraces(finding: Finding, task: PlannedTask, run: MethodRun): Finding {
+  // If a custom variant acted like its base throughout the run, a trace would only illustrate the base.
+  if (!isViolated(finding) && missesChange(task, finding, run)) {
+    const { trace, ...withoutTrace } = finding;
+    return { ...withoutTrace, alsoViolates: [] };
+  }
+  // A method may record a trace under other bounds than the user's, which `replay --on` needs to know.
+  return task.askedSetup === undefined ? finding : noteAskedSettings(finding, task.askedSetup);
+}
 
-  const alsoViolates = uniq([best, ...withdrawn].flatMap((each) => each.alsoViolates ?? []));
+// Violations that were not confirmed
+
+/** Adds to the best finding what must not be lost from the unconfirmed violations of its property. */
+function keepUnconfirmedEvidence(best: Finding, runs: readonly MethodRun[]): Finding {
+  const unconfirmed = listUnconfirmedViolations(best, runs);
+
+  // A trace that fails to show its claim still consists of real steps. If those steps violate some other
+  // invariant, that violation is real.
+  const alsoViolates = uniq([best, ...unconfirmed].flatMap((each) => each.alsoViolates ?? []));
+
+  // Deciding the property clears every suspicion. Otherwise, one suspicion must remain to prevent a PASS.
   if (best.verdict !== "unknown" || isSuspected(best)) return { ...best, alsoViolates };
-
-  const suspicions = withdrawn.flatMap(listReasons).filter(isSuspicion);
+  const suspicions = unconfirmed.flatMap(listReasons).filter(isSuspicion);
   return { ...addReasons(best, suspicions), alsoViolates };
 }
 
+function listUnconfirmedViolations(best: Finding, runs: readonly MethodRun[]): Finding[] {
+  // A deadlock that the judge has rejected is no suspicion, since the search only ran into a bound. But
+  // its trace can violate an invariant like any other.
+  const unconfirmed = runs
+    .flatMap(({ findings }) => findings.filter(({ property }) => property === best.property))
+    .filter((finding) => isSuspected(finding) || hasReason(finding, "rejectedDeadlock"));
+
+  // One bug can make a proof suspect several invariants ("notRuledOut"). If a random search has then
+  // stopped at a real violation of another invariant ("endedEarly"), that bug explains the suspicion.
+  if (hasReason(best, "endedEarly"))
+    return unconfirmed.filter((finding) => !hasReason(finding, "notRuledOut"));
+  return unconfirmed;
+}
+
+// Explanations, which do not change a finding's verdict
+
 /** Marks a livelock as such, and says so if any protocol would fail in this scenario. */
-function explainViolation(finding: Violated, task: PlannedTask): Finding {
+function addCause(finding: Violated, task: PlannedTask): Violated {
   const isLivelock = finding.trace.claim.property === eventuallyStableLeader.name;
   return blameScenario(isLivelock ? { ...finding, cause: "livelock" } : finding, task);
 }
 
-/** Adds what a reader would ask next: why no proof helped, and what in a module may be the cause. */
-function explainUnknown(finding: Unknown, task: PlannedTask, runs: readonly MethodRun[]): Finding {
-  const proofFailures = runs.filter((run) => isFailedProof(run, finding)).map(explainFailure);
-  const news = differenceWith(proofFailures, finding.reasons, isSameReason);
-  const notes = [...(finding.notes ?? []), ...news.map(describeReason)];
-
-  // A field of a module is taken for a log index by its name. If it is none, it can look like a gap.
-  const fields = listOwnFields(task.setup.variant.rules, "index");
-  if (finding.reasons[0].kind === "largeGap" && fields.length > 0)
-    return { ...finding, notes, reasons: [{ kind: "ownIndex", fields }, ...finding.reasons] };
-  return { ...finding, notes };
+/** Adds a note for each proof that gave up, unless the finding already states the same reason. */
+function noteFailedProofs(finding: Unknown, runs: readonly MethodRun[]): Unknown {
+  const failures = runs.filter((run) => isFailedProof(run, finding.property)).map(explainFailure);
+  const unstated = differenceWith(failures, finding.reasons, isSameReason);
+  return { ...finding, notes: [...(finding.notes ?? []), ...unstated.map(describeReason)] };
 }
 
-function isFailedProof(run: MethodRun, { property }: Finding): boolean {
+function isFailedProof(run: MethodRun, property: Property): boolean {
   if (run.kind !== "proof" || !run.examined.includes(property.name)) return false;
-  return run.isUnaccepted === true || run.findings.every((each) => each.property !== property);
+  const hasFinding = run.findings.some((finding) => finding.property === property);
+  return !hasFinding || run.isUnaccepted === true;
 }
 
-/** A limit that has stopped several methods is named once. */
+/** Two methods that reach the same limit, such as the time limit, fail for the same reason. */
 const isSameReason = (a: Reason, b: Reason): boolean =>
   "limit" in a && "limit" in b ? a.limit === b.limit : isEqual(a, b);
 
-/** Removes the trace of a finding, unless that is its counterexample. */
-function dropTrace(finding: Finding): Finding {
-  if (isViolated(finding)) return finding;
-  const { trace, ...rest } = finding;
-  return rest;
-}
-
 /**
- * Reports the invariants that a trace violates in passing. A livelock, say, may include a panic, which
- * matters more. If the check asks about NoPanic, that becomes a violation of its own, and replaces
- * whatever this task has concluded about NoPanic. Otherwise it stays a remark in `alsoViolates`.
+ * A search renumbers log indexes, and cannot decide anything if they drift too far apart ("largeGap").
+ * It takes a module's field for a log index if the name suggests so. A misnamed counter can therefore
+ * cause the drift, and the user should hear of those fields first.
  */
-export function addIncidentalViolations(
-  conclusions: readonly Conclusion[],
-  isAsked: (property: string) => boolean,
-): Conclusion[] {
-  const byProperty = new Map(
-    conclusions.map(({ finding, run }) => [
-      finding.property.name,
-      { finding: keepUnaskedViolations(finding, isAsked), run },
-    ]),
-  );
-  for (const { finding, run } of conclusions) {
-    for (const trace of finding.alsoViolates ?? []) {
-      const name = trace.claim.property;
-      if (isAsked(name) && !isViolated(byProperty.get(name)?.finding))
-        byProperty.set(name, { finding: claimViolation(findProperty(name)!, trace), run });
-    }
-  }
-  return [...byProperty.values()];
-}
-
-/** Returns a finding without the incidental violations that get results of their own. */
-function keepUnaskedViolations(finding: Finding, isAsked: (property: string) => boolean): Finding {
-  const { property, trace, alsoViolates = [] } = finding;
-  const [asked, unasked] = partition(alsoViolates, ({ claim }) => isAsked(claim.property));
-
-  // A trace that claims one of those violations belongs to that result.
-  const givesTraceAway = asked.some(({ claim }) => claim.property === trace?.claim.property);
-  const rest = givesTraceAway ? dropTrace(finding) : finding;
-
-  // Once the variant is shown to be unsafe, a list of further broken invariants is no news.
-  const isUnsafe = isViolated(finding) && findInvariant(property.name) !== null;
-  return { ...rest, alsoViolates: isUnsafe ? [] : unasked };
+function blameIndexFields(finding: Unknown, task: PlannedTask): Unknown {
+  const fields = listOwnFields(task.setup.variant.rules, "index");
+  if (finding.reasons[0].kind !== "largeGap" || fields.length === 0) return finding;
+  return { ...finding, reasons: [{ kind: "ownIndex", fields }, ...finding.reasons] };
 }

@@ -52,7 +52,7 @@ function classifyUnknown(task: PlannedTask, finding: Finding, run: MethodRun): R
   if (isSuspected(finding)) return { kind: "suspected" };
 
   const isRequired = !mayStayUndecided(task, finding, run);
-  if (missesChange(task, finding, run) && !hasOtherGap(task, finding))
+  if (missesChange(task, finding, run) && !hasOtherReasonToReport(task, finding))
     return { kind: "missedChange", isRequired };
   if (isRequired) return { kind: "undecided" };
 
@@ -66,7 +66,7 @@ function classifyUnknown(task: PlannedTask, finding: Finding, run: MethodRun): R
  * Code that never ran is added as a reason to every sample. The sample of safety shows it, so that of
  * recovery need not repeat it.
  */
-function hasOtherGap(task: PlannedTask, finding: Finding): boolean {
+function hasOtherReasonToReport(task: PlannedTask, finding: Finding): boolean {
   const isRepeated = ({ kind }: Reason): boolean =>
     stopsFaults(task) && (kind === "unchangedSteps" || kind === "unreachedCode");
   return listReasons(finding).some((reason) => !allowsPass(reason) && !isRepeated(reason));

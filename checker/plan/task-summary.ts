@@ -57,7 +57,7 @@ function listDecisiveSearches(task: PlannedTask, runs: readonly MethodRun[]): Me
 }
 
 function isCompleteSearch(search: MethodSearch, { properties }: PlannedTask): boolean {
-  // A user's invariant is only claimed within the bound on campaigns, so reaching that bound is no gap.
+  // A user's invariant is only checked within the bound on campaigns, so its search may reach that bound.
   const isBounded = properties.every(({ kind }) => kind === "user");
   const boundsHit = explainBoundsHit(isBounded ? withinCampaignBound(search) : search);
   return search.stopReason === null && !search.frontier && boundsHit.length === 0;

@@ -72,7 +72,7 @@ test("one violation answers for the group safety, but not for invariants that ar
 
 test("a search that stands in for a proof waits for it", () => {
   const plan = resolvePlan("etcd-3.6", {});
-  expect(new CheckState(plan).awaitsProof(plan.find(({ isFallback }) => isFallback)!)).toBe(true);
+  expect(new CheckState(plan).shouldWait(plan.find(({ isFallback }) => isFallback)!)).toBe(true);
 });
 
 test("a search that stands in for an undecided proof is reported even if it cannot run", () => {
