@@ -8,9 +8,9 @@ import {
   listOwnNumbers,
   logIndexFieldNames,
   mapNumericFields,
-  respaceSortedNumbers,
   termFieldNames,
 } from "#model/cluster/numbered-fields.ts";
+import { respaceSortedNumbers } from "#test/support/respace.ts";
 import { buildLeader, buildMessage, buildPeerProgress } from "#test/support/builders.ts";
 
 test.for([
