@@ -17,11 +17,14 @@ import { ancestor, full } from "acorn-walk";
 
 import { isWithin, listsExports } from "./syntax.ts";
 
-/** Whenever `test` is reached and `condition`, an expression of options, is true, no node of `off` can run. */
-export interface Switch {
+/** Code that the module's options may switch off. */
+export interface OptionalCode {
+  /** The expression that guards the code, such as `wakesLeader && isIdle(node)`. */
   readonly test: Node;
+  /** JavaScript to evaluate just before `test`, such as "!wakesLeader". It reads only options. */
   readonly condition: string;
-  readonly off: readonly Node[];
+  /** The code that can never run if `condition` is true. */
+  readonly skipped: readonly Node[];
 }
 
 /** Code that is skipped whenever a test has a certain outcome. */
@@ -39,21 +42,21 @@ interface NamedFunction {
   readonly uses: readonly { readonly node: Node; readonly isCallWhileLoading: boolean }[];
 }
 
-export function listSwitches(program: Program): Switch[] {
+export function listOptionalCode(program: Program): OptionalCode[] {
   const functions = listFunctions(program);
   const builders = functions.filter(isBuilder).map(({ code }) => code);
 
-  const switches: Switch[] = [];
+  const found: OptionalCode[] = [];
   function visit(node: AnyNode, _state: unknown, ancestors: AnyNode[]): void {
     const scopes = ancestors.filter((each) => mayRepeat(each) && !builders.includes(each));
-    const variables = scopes.flatMap(listVariables);
+    const nonOptions = scopes.flatMap(listVariables);
     for (const branch of listBranches(node, ancestors.at(-2)!)) {
-      const condition = formatCondition(branch, variables);
+      const condition = formatCondition(branch, nonOptions);
       if (condition === null || branch.skipped.length === 0) continue;
-      switches.push({
+      found.push({
         test: branch.test,
         condition,
-        off: addUnusedFunctions(branch.skipped, functions),
+        skipped: addUnusedFunctions(branch.skipped, functions),
       });
     }
   }
@@ -63,7 +66,7 @@ export function listSwitches(program: Program): Switch[] {
     ConditionalExpression: visit,
     LogicalExpression: visit,
   });
-  return switches;
+  return found;
 }
 
 function listBranches(node: AnyNode, parent: AnyNode): Branch[] {
@@ -178,21 +181,21 @@ function listVariables(scope: Node): string[] {
 }
 
 /** Returns an expression of options that is true only if a branch is skipped, or null if there is none. */
-function formatCondition({ test, outcome }: Branch, variables: string[]): string | null {
-  if (outcome.kind === "truth") return formatDecision(test, outcome.value, variables);
-  return formatComparison(test, "!==", outcome.label, variables);
+function formatCondition({ test, outcome }: Branch, nonOptions: string[]): string | null {
+  if (outcome.kind === "truth") return formatDecision(test, outcome.value, nonOptions);
+  return formatComparison(test, "!==", outcome.label, nonOptions);
 }
 
 /** Returns an expression of options that is true only if they give `node` this truth value, or else null. */
-function formatDecision(node: AnyNode, value: boolean, variables: string[]): string | null {
-  const constant = formatConstant(node, variables);
+function formatDecision(node: AnyNode, value: boolean, nonOptions: string[]): string | null {
+  const constant = formatConstant(node, nonOptions);
   if (constant !== null) return `${value ? "!!" : "!"}${constant}`;
   if (node.type === "UnaryExpression" && node.operator === "!")
-    return formatDecision(node.argument, !value, variables);
+    return formatDecision(node.argument, !value, nonOptions);
   if (node.type !== "LogicalExpression" || node.operator === "??") return null;
 
-  const left = formatDecision(node.left, value, variables);
-  const right = formatDecision(node.right, value, variables);
+  const left = formatDecision(node.left, value, nonOptions);
+  const right = formatDecision(node.right, value, nonOptions);
   // It takes both operands to make `a && b` true, or `a || b` false. Otherwise either is enough.
   const needsBoth = value === (node.operator === "&&");
   if (left !== null && right !== null) return `(${left}${needsBoth ? "&&" : "||"}${right})`;
@@ -200,24 +203,24 @@ function formatDecision(node: AnyNode, value: boolean, variables: string[]): str
 }
 
 /** Returns the text of an expression that reads only options and cannot throw, or else null. */
-function formatConstant(node: AnyNode, variables: string[]): string | null {
+function formatConstant(node: AnyNode, nonOptions: string[]): string | null {
   switch (node.type) {
     case "Literal":
       return node.raw ?? null;
     case "ChainExpression":
-      return formatConstant(node.expression, variables);
+      return formatConstant(node.expression, nonOptions);
     case "Identifier":
-      if (variables.includes(node.name)) return null;
+      if (nonOptions.includes(node.name)) return null;
       return `(typeof ${node.name}==="undefined"?void 0:${node.name})`;
     case "MemberExpression": {
       if (node.computed || node.property.type !== "Identifier") return null;
-      const object = formatConstant(node.object, variables);
+      const object = formatConstant(node.object, nonOptions);
       return object && `${object}?.${node.property.name}`;
     }
     case "BinaryExpression": {
       const isComparison = /^([=!]==?|[<>]=?)$/.test(node.operator);
       return isComparison
-        ? formatComparison(node.left, node.operator, node.right, variables)
+        ? formatComparison(node.left, node.operator, node.right, nonOptions)
         : null;
     }
     default:
@@ -225,7 +228,7 @@ function formatConstant(node: AnyNode, variables: string[]): string | null {
   }
 }
 
-function formatComparison(a: AnyNode, operator: string, b: AnyNode, variables: string[]) {
-  const [left, right] = [formatConstant(a, variables), formatConstant(b, variables)];
+function formatComparison(a: AnyNode, operator: string, b: AnyNode, nonOptions: string[]) {
+  const [left, right] = [formatConstant(a, nonOptions), formatConstant(b, nonOptions)];
   return left === null || right === null ? null : `(${left}${operator}${right})`;
 }

@@ -7,12 +7,12 @@
  *       step(node, input, rules, base) { … },
  *     };
  *
- * In a correct design, the branch that reports the violation never runs. We call such a field a _specification_:
- * an invariant, `allowsStart` or `init`. A specification is exempt, and so is a helper such as `isWitness`, unless
- * the step can reach it too.
+ * A _specification_ is an invariant, `allowsStart` or `init`. In a correct design, the branch that reports a
+ * violation never runs. So specifications are exempt from coverage, and so is a helper such as `isWitness`,
+ * unless the step can reach that helper too.
  *
- * Names are compared without their scopes. Mistaking two variables for one adds a use of a helper, and a
- * use outside the specifications demands that it runs.
+ * Names are compared without their scopes. If the step has a variable with the name of a helper, we take
+ * that for a use of the helper, which then has to run.
  */
 
 import type { AnyNode, Node, Program } from "acorn";
@@ -126,7 +126,7 @@ function addReachableHelpers(
   return reachable;
 }
 
-/** Removes each helper that other code uses. That makes its own code other code, so this repeats. */
+/** Removes each helper that non-exempt code uses, then the helpers that those use, and so on. */
 function removeSharedHelpers(
   reachable: ReadonlySet<Node>,
   specifications: readonly Node[],

@@ -14,7 +14,7 @@ import {
 import type { InspectableModule } from "#checker/core/properties/purity.ts";
 import { adaptUserProperty, type UserProperty } from "#checker/core/properties/user-property.ts";
 import { compileModule, isModulePath } from "#checker/variants/compile.ts";
-import { findPropertyProblem } from "#checker/variants/design.ts";
+import { findPropertyProblem } from "#checker/variants/property-fields.ts";
 import { evaluateModule } from "#checker/variants/evaluate.ts";
 import { findMistakeInFunctions } from "#checker/variants/lint.ts";
 import { formatUnknownNameError } from "#traces/util/suggest.ts";
