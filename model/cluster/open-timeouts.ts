@@ -1,4 +1,13 @@
-/** Converts between a node whose election timeout is still open, and the nodes for which it stands. */
+/**
+ * Converts between a node whose election timeout is still open, and the nodes for which it stands. With an
+ * `electionTick` of 5, a node with `timeoutOpen` has one of these forms:
+ *
+ *     timeout: 5                                   5 to 9, which is etcd's range
+ *     timeout: 10, maxTimeout: 14                  10 to 14
+ *     timeout: 10, maxTimeout: 14, undrawn: […]    only the listed choices, such as 10, 12 and 14
+ *
+ * A listed choice may also set fields of a module's `own`.
+ */
 
 import { countBy, isEqual, pickBy, range, sortBy, uniq, uniqBy } from "es-toolkit";
 
@@ -26,11 +35,13 @@ export function mergeDrawnNodes(
   electionTick: number,
   initialOwn: NodeState["own"] = {},
 ): NodeState {
+  // Duplicates make a choice more likely, so they can be dropped only if every choice has equally many.
   const toKey = ({ timeout, own }: NodeState) => `${timeout} ${JSON.stringify(own)}`;
   const isUniform = uniq(Object.values(countBy(drawn, toKey))).length === 1;
   const nodes = sortBy(isUniform ? uniqBy(drawn, toKey) : drawn, ["timeout"]);
   const [first, maxTimeout] = [nodes[0]!, nodes.at(-1)!.timeout];
   if (nodes.length === 1) return first;
+
   const open = copyNode(first, { timeoutOpen: true });
   if (nodes.some(({ own }) => !isEqual(own, first.own))) {
     const varies = (value: unknown, name: string) =>

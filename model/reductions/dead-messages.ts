@@ -3,18 +3,19 @@
  * message may be delayed indefinitely, so removing a message that can never have an effect removes
  * no behavior. The following messages are dead:
  *
- * - A message with a lower term that the receiver ignores now. Terms never decrease, so it will
- *   always be ignored.
- * - The response to a read that the server is no longer waiting for.
- * - A response with the receiver's current term that has no effect now. Only a leader or candidate
- *   handles responses, and a member that is neither cannot become one in this term. At a leader, a
- *   response may advance the peer's match index, which never decreases, and may confirm a read. The
- *   response can therefore have a later effect only if the leader appends an entry or a read ID is
- *   reused. An ID is reused when a message is duplicated or a member retries a read with the same
- *   ID. If the configuration allows the leader to append an entry or a read ID to be reused, such
- *   responses are kept. So are they with compactions, where a snapshot report can end a pause.
- *   A leader that may change its membership or leave joint consensus appends entries too. A candidate
- *   cannot change its log, and so neither its membership if changes count once appended.
+ * 1. A message with a lower term that the receiver ignores now. Terms never decrease, so it will
+ *    always be ignored.
+ * 2. The response to a read that the server is no longer waiting for.
+ * 3. A response with the receiver's current term that has no effect now. Only a leader or candidate
+ *    handles responses, and a member that is neither cannot become one in this term. A candidate cannot
+ *    change its log, and so neither its membership if changes count once appended. At a leader, a response
+ *    may advance the peer's match index, which never decreases, and may confirm a read.
+ *
+ * Case 3 does not apply to a leader if one of these events could give the response an effect later:
+ *
+ * - The leader appends an entry, for a proposal, a membership change or the end of joint consensus.
+ * - A read ID is reused, because a message is duplicated or a member retries a read with the same ID.
+ * - After a compaction, a snapshot report ends a pause.
  */
 
 import type { SearchConfig } from "#model/cluster/config.ts";
@@ -27,7 +28,7 @@ import { isResponseType, type Message, type ResponseType } from "#model/raft/mes
 import { noTerm } from "#model/raft/ids.ts";
 import type { NodeState } from "#model/raft/node.ts";
 
-/** The responses that the last case covers. A follower can yet start a pre-vote or a read. */
+/** The responses that case 3 covers. A follower can yet start a pre-vote or a read. */
 const isCovered: Record<ResponseType, boolean> = {
   MsgAppResp: true,
   MsgHeartbeatResp: true,
@@ -55,12 +56,20 @@ export function createDeadMessageFilter(
   function isDead({ node, serverReads }: Member, message: Message): boolean {
     const isReadResponse = message.type === "MsgReadIndexResp" && message.term <= node.term;
     if (isReadResponse && serverReads?.waiting.includes(message.context) !== true) return true;
+
     const isOld = message.term !== noTerm && message.term < node.term;
-    const isResponse =
-      message.term === node.term && isResponseType(message.type) && isCovered[message.type];
-    const mayMatterLater =
-      node.role === "leader" && (keepsAllResponses || (reusesReadIds && message.context !== ""));
-    if (!isOld && (!isResponse || mayMatterLater)) return false;
+    return (isOld || isCoveredResponse(node, message)) && hasNoEffectNow(node, message);
+  }
+
+  /** Tests whether case 3 applies, so that a response without an effect now will never have one. */
+  function isCoveredResponse(node: NodeState, { type, term, context }: Message): boolean {
+    if (term !== node.term || !isResponseType(type) || !isCovered[type]) return false;
+    if (node.role !== "leader") return true;
+    const mayConfirmLaterRead = reusesReadIds && context !== "";
+    return !keepsAllResponses && !mayConfirmLaterRead;
+  }
+
+  function hasNoEffectNow(node: NodeState, message: Message): boolean {
     const [outcome] = steps.outcomes(node, { kind: "deliver", message });
     if (outcome === undefined) return false;
     const { sent, readStates, panic, node: after } = outcome.step;
