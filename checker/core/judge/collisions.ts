@@ -28,6 +28,7 @@ export function objectToCollisions(
   if (suspects.length === 0) return null;
   if (!steps.some((step) => isLeftToChance(step, cluster))) return null;
 
+  // A module's own message may be a poll: like a pre-vote, it asks for support before a campaign.
   return suspects.some((step) => isCollision(step, cluster))
     ? refute("the cycle needs endless collisions of timeouts, which the trace assumes to stop")
     : doubt("random timeouts may end the cycle, if the module's own messages in it are a poll");

@@ -1,5 +1,7 @@
-/** Runs the definitions of invariants over a concrete execution. A page can run it too. */
+/** Runs the definitions of invariants over a concrete execution. This code also runs in a browser. */
 
+import type { ObservableEnvironmentState } from "#model/cluster/environment.ts";
+import type { ObservableMemberState } from "#model/cluster/member.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
 import type { Trace } from "#traces/format/documents.ts";
@@ -7,6 +9,11 @@ import type { Party } from "#traces/format/party.ts";
 import { formatBreach, type Breach } from "#checker/core/properties/breach.ts";
 import { History } from "#checker/core/properties/history.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
+
+type ObservedCluster = Pick<
+  ClusterTransitionSystem,
+  "members" | "pastNodes" | "observe" | "observeShared"
+>;
 
 /** The first violation of an invariant. `claim.step` is null if the initial state violates it. */
 export interface Violation extends Pick<Trace, "claim" | "reason"> {
@@ -20,48 +27,97 @@ export interface Violation extends Pick<Trace, "claim" | "reason"> {
  * @param cluster - For a user's invariant, it must observe the full state.
  */
 export function findViolations(
-  cluster: Pick<ClusterTransitionSystem, "members" | "pastNodes" | "observe" | "observeShared">,
+  cluster: ObservedCluster,
   { initial, steps }: { readonly initial: ClusterState; readonly steps: readonly ClusterStep[] },
   invariants: readonly ClusterInvariant[],
 ): Violation[] {
   const violations: Violation[] = [];
-  let state = initial;
-  let observed = state.localStates.map((member, i) => cluster.observe(i, member));
-  let history = History.begin(invariants, observed, cluster.pastNodes);
-
-  function judgeStep(step: number | null, earlier: typeof observed): void {
-    const present = { localStates: observed, shared: cluster.observeShared(state.shared) };
+  function judgeMoment(step: number | null, moment: Moment): void {
     for (const invariant of invariants) {
       if (violations.some((known) => known.invariant === invariant)) continue;
-      const { checkState, checkTransition, history: rule } = invariant;
-      const fromPast = rule && history.violations.get(rule);
-      // If the present state shows the same conflict, name the members in which one can see it.
-      let breach = rule && fromPast === undefined ? null : (checkState?.(present) ?? null);
-      for (const [i, after] of observed.entries())
-        if (after !== earlier[i]) breach ??= checkTransition?.(earlier[i]!, after) ?? null;
-      breach ??= fromPast ?? null;
+      const breach = findBreach(invariant, moment);
       if (breach !== null) violations.push(describeViolation(cluster, invariant, step, breach));
     }
   }
 
-  judgeStep(null, observed);
-  for (const [index, { action, sent, after }] of steps.entries()) {
+  let moment = observeStart(cluster, initial, invariants);
+  judgeMoment(null, moment);
+  for (const [index, step] of steps.entries()) {
     if (violations.length === invariants.length) break;
-    const earlier = observed;
-    observed = after.localStates.map((member, i) =>
-      member === state.localStates[i] ? earlier[i]! : cluster.observe(i, member),
-    );
-    state = after;
-    history = history.extend(
-      observed.map((member, i) => ({
-        before: earlier[i]!,
-        after: member,
-        sent: member.id === action.member ? sent : [],
-      })),
-    );
-    judgeStep(index, earlier);
+    moment = observeStep(cluster, moment, step);
+    judgeMoment(index, moment);
   }
   return violations;
+}
+
+/** One state of an execution, with all that an invariant can see there. */
+interface Moment {
+  readonly state: ClusterState;
+  readonly observed: {
+    readonly localStates: readonly ObservableMemberState[];
+    readonly shared: ObservableEnvironmentState;
+  };
+  /** The members before the last step. A member that has not changed is the same object in `observed`. */
+  readonly membersBefore: readonly ObservableMemberState[];
+  readonly history: History;
+}
+
+function observeStart(
+  cluster: ObservedCluster,
+  state: ClusterState,
+  invariants: readonly ClusterInvariant[],
+): Moment {
+  const localStates = state.localStates.map((member, i) => cluster.observe(i, member));
+  return {
+    state,
+    observed: { localStates, shared: cluster.observeShared(state.shared) },
+    membersBefore: localStates,
+    history: History.begin(invariants, localStates, cluster.pastNodes),
+  };
+}
+
+function observeStep(
+  cluster: ObservedCluster,
+  previous: Moment,
+  { action, sent, after: state }: ClusterStep,
+): Moment {
+  const membersBefore = previous.observed.localStates;
+  const localStates = state.localStates.map((member, i) =>
+    member === previous.state.localStates[i] ? membersBefore[i]! : cluster.observe(i, member),
+  );
+  const memberSteps = localStates.map((member, i) => ({
+    before: membersBefore[i]!,
+    after: member,
+    sent: member.id === action.member ? sent : [],
+  }));
+  return {
+    state,
+    observed: { localStates, shared: cluster.observeShared(state.shared) },
+    membersBefore,
+    history: previous.history.extend(memberSteps),
+  };
+}
+
+function findBreach(
+  { checkState, checkTransition, history: historyRule }: ClusterInvariant,
+  { observed, membersBefore, history }: Moment,
+): Breach | string | null {
+  const inHistory = historyRule && history.violations.get(historyRule);
+
+  // A rule for histories takes the place of `checkState`. But if the present state shows the same conflict,
+  // we prefer its description, which names the members in which a reader can see the conflict.
+  if (historyRule === undefined || inHistory !== undefined) {
+    const inState = checkState?.(observed) ?? null;
+    if (inState !== null) return inState;
+  }
+
+  for (const [i, after] of observed.localStates.entries()) {
+    const before = membersBefore[i]!;
+    if (after === before) continue;
+    const inStep = checkTransition?.(before, after) ?? null;
+    if (inStep !== null) return inStep;
+  }
+  return inHistory ?? null;
 }
 
 function describeViolation(

@@ -69,7 +69,7 @@ export function judgeLasso(
   const evidence = examineIteration(execution, second, property);
   if (evidence === "nothing") return refute(`the cycle does not violate ${name}`);
 
-  const repetition = repeatOnce(execution, first, second);
+  const repetition = repeatForeverCached(execution, first, second);
   if (repetition.outcome !== "endless") {
     const times = `${repetition.iterations.toLocaleString("en")} times`;
     return repetition.outcome === "ends"
@@ -104,7 +104,11 @@ const assumesThatCollisionsStop = ({ setup }: Execution, property: LivenessPrope
 const getRepetitionsOfPath = memoizeByObject<Path, Record<string, Repetition>>(() => ({}));
 
 /** Caches {@link repeatForever}, because several properties are often judged on one cycle of one path. */
-function repeatOnce({ setup, path }: Execution, first: Iteration, second: Iteration): Repetition {
+function repeatForeverCached(
+  { setup, path }: Execution,
+  first: Iteration,
+  second: Iteration,
+): Repetition {
   const known = getRepetitionsOfPath(path);
   return (known[`${first.length} ${second.length}`] ??= repeatForever(setup, [first, second]));
 }

@@ -1,6 +1,7 @@
 /**
  * Makes it an error for a user's property to read a field that does not exist. Such a field would
- * be undefined in every state, and most properties would then hold by mistake.
+ * be undefined in every state, and most properties would then hold by mistake. For example,
+ * `member.state === "leader"` would never be true, because the field is called `role`.
  */
 
 import { mapValues, union } from "es-toolkit";
@@ -24,35 +25,46 @@ type OptionalField<T> = {
 }[keyof T];
 
 /** Omitting an optional field of `T` is a compile error. */
-const listOptional = <T>(fields: Record<OptionalField<T>, 0>): string[] => Object.keys(fields);
+const listOptional = <T>(fields: Record<OptionalField<T>, true>): string[] => Object.keys(fields);
 
-/** The fields that an object may lack, by the name of the field that holds the object. */
+/** The fields that an object may lack, by the name of the field that holds the object or its array. */
 const optionalFields: Readonly<Record<string, readonly string[]>> = {
   members: listOptional<TraceMemberState>({
-    ...{
-      applied: 0,
-      isApplyPaused: 0,
-      reads: 0,
-      own: 0,
-      maxTimeout: 0,
-      undrawn: 0,
-      serverReads: 0,
-    },
-    ...{ membership: 0, disk: 0, broken: 0, paused: 0, snapshotTicks: 0, isInStableCluster: 0 },
-    isNew: 0,
+    applied: true,
+    isApplyPaused: true,
+    reads: true,
+    own: true,
+    maxTimeout: true,
+    undrawn: true,
+    serverReads: true,
+    membership: true,
+    disk: true,
+    broken: true,
+    paused: true,
+    snapshotTicks: true,
+    isInStableCluster: true,
+    isNew: true,
   }),
   inbox: listOptional<Partial<Omit<Message, "type" | "from" | "to">>>({
-    ...{ term: 0, logTerm: 0, index: 0, commit: 0, entries: 0 },
-    ...{ reject: 0, rejectHint: 0, context: 0, membership: 0, own: 0 },
+    term: true,
+    logTerm: true,
+    index: true,
+    commit: true,
+    entries: true,
+    reject: true,
+    rejectHint: true,
+    context: true,
+    membership: true,
+    own: true,
   }),
-  synced: listOptional<StoredState>({ applied: 0, own: 0 }),
-  torn: listOptional<StoredState>({ applied: 0, own: 0 }),
-  progress: listOptional<PeerProgress>({ sentCommit: 0, pendingSnapshot: 0 }),
-  base: listOptional<CompactionPoint>({ membership: 0 }),
-  membership: listOptional<Membership>({ outgoing: 0 }),
+  synced: listOptional<StoredState>({ applied: true, own: true }),
+  torn: listOptional<StoredState>({ applied: true, own: true }),
+  progress: listOptional<PeerProgress>({ sentCommit: true, pendingSnapshot: true }),
+  base: listOptional<CompactionPoint>({ membership: true }),
+  membership: listOptional<Membership>({ outgoing: true }),
   change: ["member", "changes", "autoLeave"],
-  runs: listOptional<LogEntryRun>({ change: 0 }),
-  entries: listOptional<LogEntryRun>({ change: 0 }),
+  runs: listOptional<LogEntryRun>({ change: true }),
+  entries: listOptional<LogEntryRun>({ change: true }),
   remainingBudget: budgetDefinitions.map(({ name }) => name),
 };
 
@@ -73,7 +85,9 @@ export const rejectUnknownFields = <T extends object>(object: T, holder: string)
       const value: unknown = target[field as keyof T];
       if (value !== undefined || typeof field === "symbol" || field === "toJSON") return value;
       if (Array.isArray(target)) {
-        if (!/^[a-z]/.test(field) || field === "undefined") return value;
+        // `members[7]`, and `members[i]` with an undefined `i`, are failed lookups and no misspellings.
+        const isLookup = !/^[a-z]/.test(field) || field === "undefined";
+        if (isLookup) return value;
         throw new UnknownFieldError(`"${field}" of ${holder}, which is an array`);
       }
       const optional = optionalFields[holder] ?? [];

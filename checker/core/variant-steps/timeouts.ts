@@ -88,36 +88,62 @@ export function listOutcomes(
   }));
 }
 
-/** Merges a group into one branch for each range of consecutive, equally likely timeouts. */
+/** Consecutive timeouts that are equally likely. */
+interface TimeoutRange {
+  readonly min: number;
+  max: number;
+  readonly probabilityEach: number;
+}
+
+/** Merges calls whose results differ only in the timeout into outcomes in which that timeout is open. */
 function mergeOutcomesByTimeoutRange(
   group: readonly StepCallWithProbability[],
 ): TimeoutDrawOutcome[] {
-  const byTimeout = new Map<number, number>();
-  for (const { result, probability } of group) {
-    byTimeout.set(result.node.timeout, (byTimeout.get(result.node.timeout) ?? 0) + probability);
+  const { result, rules } = group[0]!;
+  const toOutcome = (node: NodeState, probability: number): TimeoutDrawOutcome => ({
+    step: copyWith(result, { node, drawn: 0 }),
+    draws: "open",
+    probability,
+  });
+  const ranges = listTimeoutRanges(group);
+
+  // A module that doubles its draws has the timeouts 10, 12, 14 and so on. One outcome for each would give
+  // far too many states, so a single node lists them all.
+  const firstProbability = ranges[0]!.probabilityEach;
+  const areEquallyLikelyValues = ranges.every(
+    ({ min, max, probabilityEach }) => min === max && probabilityEach === firstProbability,
+  );
+  if (ranges.length > 1 && areEquallyLikelyValues) {
+    const nodes = ranges.map(({ min }) => copyNode(result.node, { timeout: min }));
+    return [
+      toOutcome(mergeDrawnNodes(nodes, rules.electionTick), firstProbability * ranges.length),
+    ];
   }
-  const ranges: { min: number; max: number; probabilityEach: number }[] = [];
-  for (const [timeout, probabilityEach] of [...byTimeout].sort(([a], [b]) => a - b)) {
+
+  return ranges.map(({ min, max, probabilityEach }) => {
+    const node = copyNode(result.node, { timeout: min, timeoutOpen: min < max });
+    // An open timeout without `maxTimeout` ends where etcd's range does.
+    if (min < max && max !== 2 * rules.electionTick - 1) node.maxTimeout = max;
+    return toOutcome(node, probabilityEach * (max - min + 1));
+  });
+}
+
+/** Divides the resulting timeouts of some calls into ranges, in ascending order. */
+function listTimeoutRanges(calls: readonly StepCallWithProbability[]): TimeoutRange[] {
+  const probabilities = new Map<number, number>();
+  for (const { result, probability } of calls) {
+    const { timeout } = result.node;
+    probabilities.set(timeout, (probabilities.get(timeout) ?? 0) + probability);
+  }
+
+  const ranges: TimeoutRange[] = [];
+  for (const [timeout, probabilityEach] of [...probabilities].sort(([a], [b]) => a - b)) {
     const last = ranges.at(-1);
-    if (last?.max === timeout - 1 && Math.abs(last.probabilityEach / probabilityEach - 1) < 1e-9)
+    if (last?.max === timeout - 1 && isEqualUpToRounding(last.probabilityEach, probabilityEach))
       last.max = timeout;
     else ranges.push({ min: timeout, max: timeout, probabilityEach });
   }
-  const { result, rules } = group[0]!;
-  const { probabilityEach: each } = ranges[0]!;
-  // A module that multiplies its draws skips values. One state for each value would be far too many.
-  if (
-    ranges.length > 1 &&
-    ranges.every((range) => range.min === range.max && range.probabilityEach === each)
-  ) {
-    const nodes = ranges.map(({ min }) => copyNode(result.node, { timeout: min }));
-    const step = copyWith(result, { node: mergeDrawnNodes(nodes, rules.electionTick), drawn: 0 });
-    return [{ step, draws: "open", probability: each * ranges.length }];
-  }
-  return ranges.map(({ min, max, probabilityEach }) => {
-    const node = copyNode(result.node, { timeout: min, timeoutOpen: min < max });
-    if (min < max && max !== 2 * rules.electionTick - 1) node.maxTimeout = max;
-    const step = copyWith(result, { node, drawn: 0 });
-    return { step, draws: "open", probability: probabilityEach * (max - min + 1) };
-  });
+  return ranges;
 }
+
+const isEqualUpToRounding = (a: number, b: number): boolean => Math.abs(a / b - 1) < 1e-9;

@@ -15,7 +15,7 @@ import type { ClusterSearchResult } from "#checker/core/exhaustive/incompletenes
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import { OwnVoteMonitor } from "./own-votes.ts";
 import { StepRuleMonitor } from "./step-rules.ts";
-import { followFromTermOrder, premisesOfTermOrder, TermOrderMonitor } from "./term-order.ts";
+import { followFromTermOrder, assumptionsOfTermOrder, TermOrderMonitor } from "./term-order.ts";
 
 export class PastMonitor {
   /** The cluster to search. It has the same steps as the original, and shows each of them to this monitor. */
@@ -46,7 +46,7 @@ export class PastMonitor {
 
     const followsFromOrder =
       followFromTermOrder.includes(invariant) &&
-      this.#stepRules.findBroken(premisesOfTermOrder) === undefined &&
+      this.#stepRules.findBroken(assumptionsOfTermOrder) === undefined &&
       this.#termOrder.isInOrder(explored);
     return followsFromOrder ? null : doubt;
   }

@@ -1,24 +1,30 @@
 /**
- * Rules that a single step can be seen to obey, and from which the invariants follow for whole
- * histories. A search that finds them obeyed in every step need not remember the past. They are
- * stronger than the invariants, so to break one is no violation.
+ * Proves invariants about whole histories from rules about single steps.
+ *
+ * "No member votes twice in a term" refers to the past. A search could keep every vote in its states, but
+ * would then have far more of them. Instead it tests that no step lowers a term (`keepsTerm`), and that each
+ * vote is recorded and stays so (`recordsVotes`). If every step obeys both rules, the invariant follows.
+ *
+ * The rules are stronger than the invariants. So a broken rule is no violation: it only voids this proof.
  *
  * ## Soundness
  *
  * This is the proof of Raft §5.2 to §5.4. It assumes that the search has also run each invariant's
  * `checkState` and `checkTransition`.
  *
- * - VoteOncePerTerm. Every vote is the one recorded for the present term, a record never changes, and
- *   no term returns.
- * - LeaderAppendOnly. A member leads a term only once, so single steps cover all of its reign.
- * - ElectionSafety. A leader has the votes of a majority of the initial voters, and two majorities
- *   share a voter. If the initial state shows that a term was led, no majority is free to vote in it.
+ * - VoteOncePerTerm. See above.
+ * - LeaderAppendOnly. A member leads a term only once (`campaignsOnce`), so single steps cover all of
+ *   its leadership.
+ * - ElectionSafety. A leader has the votes of a majority of the initial voters (`needsMajorityOfVotes`),
+ *   and two majorities share a voter. If the initial state shows that a term had a leader, no majority is
+ *   free to vote in that term (`startsIntact`, `refusesLedTerm`).
  * - LogMatching. Only the one leader of a term creates its entries, each at a new index. Every other
- *   log or message copies an entry together with its predecessor.
- * - LeaderCompleteness. An entry is first committed by a leader, with one of its own term, once a
- *   majority has acknowledged that. Take the first later term whose leader lacks it. One of its voters
- *   had acknowledged the entry, and has kept it, since only a leader's conflicting entry replaces one.
- *   That voter grants its vote only to a log that is as up to date, which then has the entry too.
+ *   log or message copies an entry together with its predecessor (`copiesEntries`).
+ * - LeaderCompleteness. An entry is first committed by a leader, together with an entry of the leader's
+ *   term that a majority has acknowledged (`commitsByMajority`, `reportsTruly`). Take the first later
+ *   leader that lacks the entry. One of its voters had acknowledged the entry, and has kept it, since only
+ *   a leader's conflicting entry can replace it (`followsLeader`). That voter grants its vote only to a log
+ *   that is as up to date (`votesForLaterLog`), which then has the entry too.
  * - StateMachineSafety and CommittedEntriesSurvive. A member commits or replaces entries only as the
  *   leader of its term has them, and that leader has all that was committed before. Neither argument
  *   reads an old commit index, so a restart may forget it.
@@ -77,6 +83,14 @@ const toLog = ({ logTerm, index, entries }: Message): RaftLog => ({
 
 const isPartOf = (log: RaftLog, message: Message): boolean =>
   log.base.last <= message.index && findMissingEntry(log, toLog(message)) === null;
+
+/** Tests whether a step removes or replaces an entry. Compaction does not count. */
+const losesEntry = ({ before, after }: NodeStep): boolean =>
+  findMissingEntry(after.log, before.log) !== null;
+
+/** Returns the first index at which a step adds or replaces an entry, or null. */
+const findFirstNewIndex = ({ before, after }: NodeStep): number | null =>
+  findMissingEntry(before.log, after.log);
 
 /** Returns the message of a step if it has the member's new term. */
 const findCurrentMessage = ({ received, after }: NodeStep): Message | undefined =>
@@ -145,7 +159,10 @@ export const needsMajorityOfVotes: StepRule = {
   },
 };
 
-/** An initial state need not record the votes that have elected a leader. */
+/**
+ * An initial state need not record the votes that have elected a leader. So an entry of the present term
+ * must keep a member from voting in that term, as a recorded vote would.
+ */
 export const refusesLedTerm: StepRule = {
   otherwise: "a member may vote in a term of which it has had an entry",
   isObeyed(step) {
@@ -160,17 +177,29 @@ export const copiesEntries: StepRule = {
   isObeyed(step) {
     const { before, received, after, sent } = step;
     const { log } = after;
-    if (sent.some((message) => carriesEntries(message) && !isPartOf(log, message))) return false;
+    const sendsOnlyItsLog = sent.every(
+      (message) => !carriesEntries(message) || isPartOf(log, message),
+    );
+    if (!sendsOnlyItsLog) return false;
     if (log === before.log) return true;
-    const isExtended = findMissingEntry(log, before.log) === null;
+
+    // Compacted entries never return, and neither a leader nor a candidate loses an entry.
     if (log.base.last < before.log.base.last) return false;
-    if (!isExtended && (after.role === "leader" || after.role === "candidate")) return false;
-    const first = findMissingEntry(before.log, log);
-    if (first === null) return true;
-    const isOwn = ({ term, last }: LogEntryRun): boolean => last < first || term === after.term;
-    if (actsAsLeader(step)) return isExtended && log.base.last < first && log.runs.every(isOwn);
+    if (losesEntry(step) && (after.role === "leader" || after.role === "candidate")) return false;
+
+    const firstNew = findFirstNewIndex(step);
+    if (firstNew === null) return true;
+
+    // A leader only appends, and only in its own term.
+    if (actsAsLeader(step)) {
+      const isOldOrOwn = ({ term, last }: LogEntryRun): boolean =>
+        last < firstNew || term === after.term;
+      return !losesEntry(step) && log.base.last < firstNew && log.runs.every(isOldOrOwn);
+    }
+
+    // Any other member takes the new entries from a message that also names their predecessor.
     if (received === undefined || !carriesEntries(received)) return false;
-    const hasPredecessor = received.index <= Math.max(first - 1, log.base.last);
+    const hasPredecessor = received.index <= Math.max(firstNew - 1, log.base.last);
     return hasPredecessor && findMissingEntry(toLog(received), log) === null;
   },
 };
@@ -183,9 +212,9 @@ export const followsLeader: StepRule = {
     if (sent.some((message) => carriesEntries(message) && !isFromLeader(message))) return false;
     if (after.log === before.log) return true;
     // With `copiesEntries`, a log that gains an entry is then a prefix of its leader's.
-    if (findMissingEntry(before.log, after.log) !== null)
+    if (findFirstNewIndex(step) !== null)
       return actsAsLeader(step) || findCurrentMessage(step) !== undefined;
-    return findMissingEntry(after.log, before.log) === null;
+    return !losesEntry(step);
   },
 };
 
@@ -207,23 +236,35 @@ export const reportsTruly: StepRule = {
   otherwise: "a member claims more than it knows to be replicated or committed",
   isObeyed(step) {
     const { after, sent } = step;
-    const isTrue = ({ type, to, term, index, commit, reject }: Message): boolean => {
-      if (type === "MsgAppResp" && !reject && index > 0)
-        return term === after.term && index <= Math.max(after.commit, findVerifiedIndex(step));
-      if (type === "MsgHeartbeat" && commit > 0)
-        return (
-          term === after.term && commit <= Math.min(after.commit, findAcknowledgedIndex(step, to))
-        );
-      return type === "MsgSnap"
-        ? index <= after.commit
-        : type !== "MsgApp" || commit <= after.commit;
-    };
     const peers = after.role === "leader" ? after.progress : [];
     return (
-      sent.every(isTrue) && peers.every(({ id, match }) => match <= findAcknowledgedIndex(step, id))
+      sent.every((message) => isJustified(message, step)) &&
+      peers.every(({ id, match }) => match <= findAcknowledgedIndex(step, id))
     );
   },
 };
+
+/** Tests whether a sent message acknowledges or commits no more than its sender knows. */
+function isJustified({ type, to, term, index, commit, reject }: Message, step: NodeStep): boolean {
+  const sender = step.after;
+  switch (type) {
+    case "MsgAppResp":
+      if (reject || index <= 0) return true;
+      return term === sender.term && index <= Math.max(sender.commit, findVerifiedIndex(step));
+    case "MsgHeartbeat":
+      // A follower takes this commit index without comparing logs, so it must have acknowledged as much.
+      if (commit <= 0) return true;
+      return (
+        term === sender.term && commit <= Math.min(sender.commit, findAcknowledgedIndex(step, to))
+      );
+    case "MsgSnap":
+      return index <= sender.commit;
+    case "MsgApp":
+      return commit <= sender.commit;
+    default:
+      return true;
+  }
+}
 
 export const commitsByMajority: StepRule = {
   otherwise: "a member commits an entry that no majority of the initial voters has acknowledged",
@@ -266,10 +307,10 @@ const wholeProof = [
 ];
 
 const stepRules = [...wholeProof, keepsCommitIndex].filter(
-  (premise): premise is StepRule => "isObeyed" in premise,
+  (assumption): assumption is StepRule => "isObeyed" in assumption,
 );
 
-/** For an invariant with a history, the lists of premises of which each one implies it. */
+/** The proofs of each invariant with a history, as lists of assumptions. Any one proof is enough. */
 const argumentsByInvariant = new Map<
   invariants.ClusterInvariant,
   readonly (readonly Assumption[])[]
@@ -291,24 +332,28 @@ export class StepRuleMonitor {
   constructor(scenario: Scenario, initial: readonly NodeState[]) {
     this.#voters =
       scenario.voters ?? initial[0]!.log.base.membership?.voters ?? initial.map(({ id }) => id);
-    // A leader's record of its followers may be given, or an older leader may yet falsify it.
+
+    // A leader's match indexes may be wrong from the beginning: the scenario may set them, or an older
+    // leader may yet overwrite the entries that they count.
     const isRecordDoubtful =
       scenario.cluster?.some(({ progress }) => progress !== undefined) === true ||
       initial.filter(({ role }) => role === "leader").length > 1 ||
       hasFalseAcknowledgment(initial);
+    if (isRecordDoubtful) this.#broken.add(reportsTruly);
+
     if (mayBeDamaged(scenario)) this.#broken.add(startsIntact);
+    // A restart just before the initial state may have lowered the commit index that the scenario gives.
     if (scenario.cluster?.some(({ commit }, i) => commit > initial[i]!.commit))
       this.#broken.add(keepsCommitIndex);
-    if (isRecordDoubtful) this.#broken.add(reportsTruly);
   }
 
   check(step: NodeStep): void {
     for (const rule of stepRules) if (!rule.isObeyed(step, this.#voters)) this.#broken.add(rule);
   }
 
-  /** Returns the first of some premises that is known to be false. */
-  findBroken(premises: readonly Assumption[]): Assumption | undefined {
-    return premises.find((premise) => this.#broken.has(premise));
+  /** Returns the first of some assumptions that is known to be false. */
+  findBroken(assumptions: readonly Assumption[]): Assumption | undefined {
+    return assumptions.find((assumption) => this.#broken.has(assumption));
   }
 
   /** Says why the steps so far do not imply an invariant for histories, or returns null if they do. */

@@ -36,7 +36,7 @@ export const followFromTermOrder: readonly ClusterInvariant[] = [
 ];
 
 /** The rules for single steps on which the argument still rests. */
-export const premisesOfTermOrder = [
+export const assumptionsOfTermOrder = [
   rules.keepsTerm,
   rules.copiesEntries,
   rules.followsLeader,
