@@ -480,3 +480,18 @@ test("the second planned change says so to the environment", () => {
 test("a tick that the delay forbids counts as refused", () => {
   expect([listEnabled(waiting).refused, listEnabled({}).refused]).toEqual([["delay"], []]);
 });
+
+const sparing = { sparesLeaders: true, budgets: { crashes: 1, partitions: 1, heals: 1 } } as const;
+
+specifyTransitions("faults that spare leaders", {
+  "strike a follower": [sparing, tick, crash, isolate],
+  "and a pre-candidate": [{ ...sparing, node: { role: "preCandidate" } }, tick, crash, isolate],
+  "but no leader": [{ ...sparing, node: leader }, tick],
+  "and no candidate": [{ ...sparing, node: { role: "candidate" } }, tick],
+  "unless it is cut off already": [
+    { ...sparing, node: { role: "candidate" }, server: { isolated: true } },
+    tick,
+    crash,
+    "heal; heals; isolated=false",
+  ],
+});

@@ -67,6 +67,7 @@ function listFaultLocations(scenario: Scenario): string[] {
   const items: string[] = [];
   if (hasTargetedFaults(scenario))
     items.push(`members that may fail: ${compact(targets).join(", ") || "none"}`);
+  if (scenario.sparesLeaders) items.push("no fault strikes a connected leader or candidate");
   if (pauseTicks !== undefined)
     items.push(
       `members are paused for ${formatCountWithNoun(pauseTicks, "tick")} instead of partitioned`,

@@ -63,14 +63,17 @@ function tryFault(
 /** Takes the first of the fault's scenarios that the module allows, and in which it has its quorums. */
 function buildExecutions(
   { variant, cluster }: CheckRequest,
-  { name, scenarios, options, isLarge }: faults.EverydayFault,
+  { name, scenarios, options, isLarge, needsFollower }: faults.EverydayFault,
   properties: readonly Property[],
 ): Executions {
   // The scenarios list their members, so `--members` cannot apply to them.
   const setups = scenarios.map((scenario) =>
     buildModel(variant, { ...options, ...omit(cluster, ["members"]), scenario }),
   );
-  const setup = setups.find((each) => isAllowed(each) && keepsQuorums(each)) ?? setups[0]!;
+  let setup = setups.find((each) => isAllowed(each) && keepsQuorums(each)) ?? setups[0]!;
+  // Under the built-in rules, a leader hands over only on request, and these scenarios make none.
+  if (needsFollower && variant.rules.module !== undefined)
+    setup = { ...setup, scenario: { ...setup.scenario, sparesLeaders: true } };
 
   const scope = { kind: "scenario", isLarge } as const;
   const executions = { ...inModel(setup, properties), scope, scopeName: name };

@@ -23,6 +23,7 @@ const usurp = `
 
 slowTest.for([
   ["a handover to a preferred member", { verdict: "holds" }, handOverIf("to === 1")],
+  ["a handover to the member that may drop out", { verdict: "holds" }, handOverIf("to === 2")],
   ["handing over forever", { verdict: "violated", cause: "livelock" }, handOverIf("to + id === 4")],
   ["a returning follower that feigns a handover", { verdict: "violated" }, usurp],
 ] as const)("%s gives %o for StepDowns:0", async ([, expected, body]) => {
