@@ -12,6 +12,7 @@
 
 import { difference, intersection } from "es-toolkit";
 
+import { anyTimers, summarizeTimeout } from "#checker/plan/assumptions/model.ts";
 import type { TaskSummary } from "#checker/reports/check-schema.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import type { Citation } from "./citations.ts";
@@ -40,7 +41,7 @@ export function describeAssumed(
     row: variant,
     column,
     method: nameMethod(task, isComparison),
-    bounds: task.assumptions.brief,
+    bounds: [...task.assumptions.brief, ...listImpliedBounds(task, citations)],
   }));
 
   const ofAll = takeSharedBounds(all, () => "all");
@@ -57,6 +58,22 @@ export function describeAssumed(
   if (isComparison && particular.length > maxSentencesAboutRows)
     return [...general, "Each row has further bounds, which --json lists."];
   return [...general, ...particular];
+}
+
+/**
+ * The proof of safety usually covers every election timeout, and so names none. It is then also valid for
+ * the timeout of the other tasks, which lets the screen state that timeout once for all of them.
+ */
+function listImpliedBounds(task: TaskSummary, citations: readonly Citation[]): string[] {
+  if (task.kind !== "anyNetwork" || task.assumptions.clocks !== anyTimers) return [];
+
+  const timeout = summarizeTimeout(task.scenarioSettings);
+  const others = citations
+    .map(({ result }) => result.task)
+    .filter(({ kind }) => kind !== "anyNetwork");
+  const isShared =
+    others.length > 0 && others.every(({ assumptions }) => assumptions.brief.includes(timeout));
+  return isShared ? [timeout] : [];
 }
 
 function nameMethod({ kind, label }: TaskSummary, isComparison: boolean): string {
@@ -106,11 +123,17 @@ function stateRest(citations: readonly Unstated[], allRows: readonly string[]): 
 }
 
 const stateBounds = (method: string, bounds: readonly string[]): string =>
-  `In ${method}, ${joinClauses(bounds)}.`;
+  toSentence(`in ${method}, ${joinClauses(bounds)}`);
 
-/** Joins clauses as "a, b, and c". Semicolons separate them if one has a comma of its own. */
+const maxClausesPerSentence = 4;
+
+/** Joins clauses as "a, b, and c". If that would be hard to read, each later clause becomes a sentence. */
 function joinClauses(clauses: readonly string[]): string {
-  const separator = clauses.some((clause) => clause.includes(", ")) ? "; " : ", ";
-  const isLast = (i: number) => i > 0 && i === clauses.length - 1;
-  return clauses.map((clause, i) => (isLast(i) ? `and ${clause}` : clause)).join(separator);
+  const [first = "", ...rest] = clauses;
+  if (rest.length === 0) return first;
+
+  const hasCommas = clauses.some((clause) => clause.includes(", "));
+  if (hasCommas || clauses.length > maxClausesPerSentence)
+    return [`${first}.`, ...rest.map(toSentence)].join(" ");
+  return `${clauses.slice(0, -1).join(", ")}, and ${clauses.at(-1)}`;
 }

@@ -1,7 +1,7 @@
 /**
- * Words the section "Checked", which says how the cells of the table of results were obtained:
+ * Words the section "Checked", which says how the cells of a comparison were obtained:
  *
- *     For ElectionRounds, the results cover every interleaving of the scenario rejoin, by exhaustive search.
+ *     For ElectionRounds, the results cover every interleaving of the scenario rejoin.
  *     For Safety, the search of the scenario rejoin did not decide.
  *     Recovery times come from a simulation of the scenario rejoin.
  *
@@ -29,24 +29,17 @@ export function describeChecked(
   allRows: readonly string[],
 ): string[] {
   const [estimates, verdicts] = partition(toCells(citations), isEstimate);
-  const [complete, others] = partition(verdicts, coversScenario);
+  const completeFirst = partition(verdicts, coversScenario).flat();
+  const remarks = completeFirst.map((cell) => ({
+    row: cell.row,
+    column: cell.column,
+    text: describeMethod(cell),
+  }));
 
-  const aboutVerdicts = [
-    ...describeComplete(complete),
-    ...others.map((cell) => ({ row: cell.row, column: cell.column, text: describeOther(cell) })),
-  ];
-  const remarks = [...widenToRows(aboutVerdicts, verdicts), ...estimates.map(describeEstimate)];
-  return attributeRemarks(remarks, allRows);
-}
-
-/** Says only which scenarios were covered or simulated. The table of a single variant gives the rest. */
-export function describeCoverage(citations: readonly Citation[], row: string): string[] {
-  const cells = toCells(citations.filter(({ result }) => hasScenario(result)));
-  const [estimates, verdicts] = partition(cells, isEstimate);
-
-  const aboutVerdicts = describeComplete(verdicts.filter(coversScenario));
-  const remarks = [...widenToRows(aboutVerdicts, verdicts), ...estimates.map(describeEstimate)];
-  return attributeRemarks(remarks, [row]);
+  return attributeRemarks(
+    [...widenToRows(remarks, verdicts), ...estimates.map(describeEstimate)],
+    allRows,
+  );
 }
 
 function toCells(citations: readonly Citation[]): Cell[] {
@@ -87,23 +80,11 @@ function coversScenario({ result }: Cell): boolean {
   return basis.kind === "exhaustive" && !basis.isPartial;
 }
 
-/** Words the cells that cover their scenario. All name the same methods, so that their clauses merge. */
-function describeComplete(cells: readonly Cell[]): Remark[] {
-  const kinds = cells.map(({ result }) => result.basis.kind);
-  const methods: string[] = [];
-  if (kinds.includes("exhaustive")) methods.push("by exhaustive search");
-  if (kinds.includes("proof")) methods.push("by proof");
-
-  return cells.map(({ row, column, scenario }) => ({
-    row,
-    column,
-    text: `the results cover every interleaving of ${scenario}, ${methods.join(" or ")}`,
-  }));
-}
-
-/** Words a cell whose search was incomplete, or was not the search of a scenario. */
-function describeOther({ result, scenario }: Cell): string {
+function describeMethod(cell: Cell): string {
+  const { result, scenario } = cell;
   const { verdict, task, basis } = result;
+  if (coversScenario(cell)) return `the results cover every interleaving of ${scenario}`;
+
   if (task.kind === "scenario") {
     if (verdict === "unknown") return `the search of ${scenario} did not decide`;
     if (verdict === "violated") return `a counterexample was found in ${scenario}`;

@@ -27,6 +27,7 @@ import { formatComparisonTable, listConditions, tabulateComparison } from "./com
 import { survivesFaults } from "./everyday-faults-text.ts";
 import { formatFootnote } from "./footnote.ts";
 import { explainCulprit } from "./headline.ts";
+import { listScenarios } from "./introductions.ts";
 import { formatSections, type Sections } from "./layout.ts";
 import { listNotes } from "./notes.ts";
 import { listOmissions, stoppedAtFailure, wasStoppedByFailure } from "./omissions.ts";
@@ -43,11 +44,15 @@ export function formatComparison(checks: readonly ComparedCheck[]): string[][] {
   const topics = compact(table.rows.flatMap(({ cells }) => cells.map(({ topic }) => topic)));
   const reports = uniq(checks.map(({ report }) => report));
 
+  const sections = describeGrounds(checks, topics, (topic) => [chooseMainEvidence(topic)]);
+  const scenarios = listScenarios(topics.map(chooseMainEvidence));
+  sections.Checked.push(...scenarios.map(({ name, outline }) => `In ${name}, ${outline}.`));
+
   return [
     [...formatComparisonTable(table), ...formatFootnote(topics.flatMap(selectShownOrCounted))],
     explainFailures(checks),
     ...reports.flatMap((report) => formatBaseComparisons(report, true)),
-    formatSections(describeGrounds(checks, topics, (topic) => [chooseMainEvidence(topic)])),
+    formatSections(sections),
   ];
 }
 
@@ -77,7 +82,7 @@ function describeGrounds(
   checks: readonly ComparedCheck[],
   topics: readonly Topic[],
   selectEvidence: (topic: Topic) => SearchedResult[],
-): Sections {
+): Record<"Checked" | "Assumed" | "Omitted" | "Note", string[]> {
   const rows = uniq(checks.map(({ name }) => name));
 
   const counted = topics.filter(isOnlyCounted);

@@ -4,7 +4,7 @@
  *
  *     FAIL  etcd-3.1.4 can livelock. etcd-3.4+prevote passes.
  *     …
- *     Checked  The results cover every interleaving of the scenario rejoin, by exhaustive search.
+ *     Checked  The results cover every interleaving of the scenario rejoin.
  *
  *     Report   traces-out/comparison.html
  */

@@ -16,7 +16,7 @@ import {
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { formatNetworkLink } from "#traces/format/member-names.ts";
 import { formatChange } from "#traces/render/values.ts";
-import { formatCountWithNoun } from "#traces/util/format.ts";
+import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 import {
   hasTargetedFaults,
   lateApplication,
@@ -29,7 +29,7 @@ import { withNames } from "./model.ts";
 export function listFaults(setup: ModelSetup): string[] {
   const { scenario } = setup;
   return [
-    ...listEventCounts(setup),
+    ...listEventCounts(setup, (events) => events.join(", ")),
     ...listFaultLocations(scenario),
     ...listMembershipEvents(setup),
     ...listLateApplication(scenario),
@@ -41,7 +41,7 @@ export function summarizeFaults(setup: ModelSetup): string[] {
   const { scenario } = setup;
   const allow = (events: string) => `there can be ${events}`;
   return [
-    ...listEventCounts(setup).map(allow),
+    ...listEventCounts(setup, formatList).map(allow),
     ...listFaultLocations(scenario),
     ...listMembershipEvents(setup),
     ...listLateApplication(scenario).map(allow),
@@ -49,7 +49,7 @@ export function summarizeFaults(setup: ModelSetup): string[] {
 }
 
 /** Returns items such as "up to 1 crash, 2 restarts" and "any number of partitions". */
-function listEventCounts(setup: ModelSetup): string[] {
+function listEventCounts(setup: ModelSetup, join: (events: string[]) => string): string[] {
   const [endless, limited] = partition(listAllowedEvents(setup), ({ count }) => count === Infinity);
   const counts = limited.map(
     ({ count, nouns: [one, many] }) => `${count} ${count === 1 ? one : many}`,
@@ -57,8 +57,8 @@ function listEventCounts(setup: ModelSetup): string[] {
   const unlimited = endless.map(({ nouns: [, many] }) => many);
 
   const items: string[] = [];
-  if (counts.length > 0) items.push(`up to ${counts.join(", ")}`);
-  if (unlimited.length > 0) items.push(`any number of ${unlimited.join(", ")}`);
+  if (counts.length > 0) items.push(`up to ${join(counts)}`);
+  if (unlimited.length > 0) items.push(`any number of ${join(unlimited)}`);
   return items;
 }
 

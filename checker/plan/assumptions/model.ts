@@ -24,6 +24,7 @@ export type ScopeDescription = Pick<
 
 export const finalWrite = "1 final write for EventuallyCommitted";
 export const fairVotes = "votes do not split forever";
+export const anyTimers = "any timer may expire at any time";
 export const anyNetwork = "asynchronous: any delay, loss, duplication and reordering";
 
 // Members and rules
@@ -83,7 +84,10 @@ function summarizeSkew(skew: number | "async"): string {
   return `clocks differ by at most ${formatCountWithNoun(skew, "tick")}`;
 }
 
-export const summarizeTimeout = ({ electionTick, tickMs }: Scenario): string =>
+export const summarizeTimeout = ({
+  electionTick,
+  tickMs,
+}: Pick<Scenario, "electionTick" | "tickMs">): string =>
   `the election timeout is ${(electionTick * tickMs) / 1000} s (${electionTick} ticks)`;
 
 export function describeNetwork({ searchConfig: { network } }: ModelSetup): string {
@@ -123,9 +127,8 @@ export function describeClocks({
 
 /** Describes the clocks of a proof or a random search, which do not count ticks. */
 export function describeFreeTimers(setup: ModelSetup, scope: Sampling): string {
-  const text = "any timer may expire at any time";
   const timeouts = nameTimeouts(setup, scope);
-  return timeouts === null ? text : `${text}; the module runs with ${timeouts}`;
+  return timeouts === null ? anyTimers : `${anyTimers}; the module runs with ${timeouts}`;
 }
 
 /** Names the election timeouts that were tried. Returns null if their length cannot affect the variant. */
@@ -145,20 +148,39 @@ export function listMinorBounds({ searchConfig: { bounds, network } }: ModelSetu
   return list;
 }
 
-/** Lists the bounds that rule out executions, such as "2 election rounds". */
-export function listBounds({ scenario, searchConfig: { bounds, network } }: ModelSetup): string[] {
-  const list: string[] = [];
+interface Bound {
+  /** For the list in `--verbose`, as in "2 election rounds". */
+  readonly item: string;
+  /** For the usual screen, as in "at most 2 election rounds can occur". */
+  readonly clause: string;
+}
+
+/** Lists the bounds that rule out executions. */
+export function listBounds({ scenario, searchConfig: { bounds, network } }: ModelSetup): Bound[] {
   const { expiries = 0, heartbeats = 0, soloCampaigns } = scenario.budgets;
-  if (bounds.maxCampaigns !== null)
-    list.push(formatCountWithNoun(bounds.maxCampaigns, "election round"));
+  const list: Bound[] = [];
+
+  if (bounds.maxCampaigns !== null) list.push(limitEvents(bounds.maxCampaigns, "election round"));
   if (network.timers === "free")
     list.push(
-      formatCountWithNoun(expiries, "election timeout"),
-      formatCountWithNoun(heartbeats, "periodic heartbeat"),
+      limitEvents(expiries, "election timeout"),
+      limitEvents(heartbeats, "periodic heartbeat"),
     );
-  if (soloCampaigns === 0) list.push("no campaigns by partitioned members");
-  if (scenario.oneEntryPerAppend) list.push("one entry per append");
-  if (scenario.maxInflight !== undefined)
-    list.push(`${formatCountWithNoun(scenario.maxInflight, "append")} in flight`);
+  if (soloCampaigns === 0)
+    list.push({
+      item: "no campaigns by partitioned members",
+      clause: "a partitioned member does not campaign",
+    });
+  if (scenario.oneEntryPerAppend)
+    list.push({ item: "one entry per append", clause: "a leader sends one entry per append" });
+  if (scenario.maxInflight !== undefined) {
+    const item = `${formatCountWithNoun(scenario.maxInflight, "append")} in flight`;
+    list.push({ item, clause: `there can be at most ${item}` });
+  }
   return list;
+}
+
+function limitEvents(count: number, noun: string): Bound {
+  const item = formatCountWithNoun(count, noun);
+  return { item, clause: count === 0 ? `there are no ${noun}s` : `at most ${item} can occur` };
 }

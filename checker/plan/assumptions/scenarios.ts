@@ -35,10 +35,9 @@ export function describeScenario(task: AnyTask): ScopeDescription {
   const { setup, properties } = task;
   const faults = listFaults(setup);
   const mainBounds = listBounds(setup);
-  const limits = mainBounds.length > 0 ? [`the bounds allow ${mainBounds.join(", ")}`] : [];
   const definitions = properties.some(countsStepDowns) ? [countedStepDowns] : [];
 
-  const bounds = [...listMinorBounds(setup), ...mainBounds, ...definitions];
+  const bounds = [...listMinorBounds(setup), ...mainBounds.map(({ item }) => item), ...definitions];
   if (properties.some(submitsWrite)) bounds.push(finalWrite);
 
   return {
@@ -47,7 +46,7 @@ export function describeScenario(task: AnyTask): ScopeDescription {
       ...summarizeTiming(setup),
       ...summarizeFaults(setup),
       faults.length === 0 ? "there are no new faults" : "there are no other faults",
-      ...limits,
+      ...mainBounds.map(({ clause }) => clause),
       ...definitions,
       ...listScenarioCaveats(task),
     ],

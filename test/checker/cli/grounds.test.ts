@@ -16,8 +16,7 @@ function cite(row: string, column: string, task: object = {}, result: object = {
   return { column, result: full as Citation["result"] };
 }
 
-const covered =
-  "the results cover every interleaving of the scenario rejoin, by exhaustive search.";
+const covered = "the results cover every interleaving of the scenario rejoin.";
 
 test("a search that has not finished, or is of another scenario, is not said to be covered", () => {
   const citations = [
