@@ -33,7 +33,7 @@ export function explainSkip(task: PlannedTask, cause: SkipReason): Explanation {
     case "byOption":
       return excused("--skip leaves it out");
     case "quick":
-      return excused("--quick leaves out the scenario, the proofs and most of the samples");
+      return excused("--quick leaves out the longer searches and the proofs");
     case "zeroBudget":
       return excused(`--${task.lackedBudget} 0 omits the searches that need ${task.lackedBudget}`);
 
@@ -57,7 +57,7 @@ export function explainSkip(task: PlannedTask, cause: SkipReason): Explanation {
     case "excluded":
       return explainExcludedStart(task);
     case "cannotHost":
-      return required(`${scenario} cannot host this module`);
+      return required(`${scenario} cannot start this module`);
     case "needsInit":
       return required("the module needs an init");
   }

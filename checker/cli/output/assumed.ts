@@ -92,7 +92,7 @@ function nameMethod({ kind, label }: TaskSummary, isComparison: boolean): string
     case "sample":
       return "the random search";
     case "starts":
-      return "the search from generated starts";
+      return "the search from random initial states";
     case "trace":
       return "the replay";
   }

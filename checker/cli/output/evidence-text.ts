@@ -13,7 +13,11 @@ import { eventuallyStableLeader } from "#checker/core/properties/progress-proper
 import { isOptional } from "#checker/plan/status.ts";
 import { wasSearched, type SearchedResult, type TaskResult } from "#checker/plan/task-result.ts";
 import type { sampleCounts } from "#checker/reports/check-schema.ts";
-import { formatList, formatWithThousandsSeparators as formatCount } from "#traces/util/format.ts";
+import {
+  formatCountWithNoun,
+  formatList,
+  formatWithThousandsSeparators as formatCount,
+} from "#traces/util/format.ts";
 import { describeTail } from "./recovery-time.ts";
 
 /** Returns the phrase for a result. If no search ran, it returns the reason for that instead. */
@@ -49,7 +53,7 @@ export function describeScope(result: SearchedResult): string {
     return `the change never runs in ${place}`;
   }
   if (followsFromLivelock(result)) return "by a livelock";
-  if (result.start !== undefined) return "from a generated start";
+  if (result.start !== undefined) return "from a random initial state";
 
   switch (task.kind) {
     case "scenario":
@@ -63,11 +67,11 @@ export function describeScope(result: SearchedResult): string {
       if (verdict === "violated") return "on an unreliable network";
       // An optional proof that was inconclusive states nothing, so it needs no bound.
       if (isOptional(result)) return "on any network";
-      return `on any network, for ${task.maxEntries}-entry logs`;
+      return `on any network, for logs up to length ${task.maxEntries}`;
     case "sample":
       return verdict === "violated" ? "in a random execution" : describeRandomSearches([result]);
     case "starts":
-      if (status.kind === "suspected") return "from generated starts";
+      if (status.kind === "suspected") return "from random initial states";
       return describeRandomSearches([result]);
     case "trace":
       return "with the actions of the trace";
@@ -92,8 +96,8 @@ function describeScenario({ verdict, cause, basis, task: { label } }: SearchedRe
 }
 
 /**
- * Adds up the sizes of random searches, as in "in 80,000 random steps and 20 generated starts". One kind
- * of search takes random steps. The other draws initial states, and searches exhaustively from each.
+ * Adds up the sizes of random searches, as in "in 80,000 random steps and from 20 random initial states".
+ * One kind of search takes random steps. The other draws initial states, and searches exhaustively from each.
  */
 export function describeRandomSearches(results: readonly TaskResult[]): string {
   const randomExecutions = results.filter(({ task }) => task?.kind === "sample");
@@ -103,15 +107,16 @@ export function describeRandomSearches(results: readonly TaskResult[]): string {
   const excludedStarts = addUp(results, "excludedStarts");
 
   const sizes: string[] = [];
-  if (steps > 0) sizes.push(`${formatCount(steps)} random steps`);
-  if (finishedStarts > 0) sizes.push(`${formatCount(finishedStarts)} generated starts`);
+  if (steps > 0) sizes.push(`in ${formatCount(steps)} random steps`);
+  if (finishedStarts > 0)
+    sizes.push(`from ${formatCountWithNoun(finishedStarts, "random initial state")}`);
 
-  let text = sizes.length > 0 ? `in ${formatList(sizes)}` : "but the random search did not finish";
+  let text = sizes.length > 0 ? formatList(sizes) : "but the random search did not finish";
   if (sizes.length > 0 && unfinishedStarts > 0)
     text += `; the search of ${formatCount(unfinishedStarts)} more did not finish`;
   if (excludedStarts > 0) {
     const drawnStarts = addUp(results, "drawnStarts");
-    text += `; the module excludes ${formatCount(excludedStarts)} of ${formatCount(drawnStarts)} starts`;
+    text += `; the module excludes ${formatCount(excludedStarts)} of ${formatCount(drawnStarts)} initial states`;
   }
   return text;
 }

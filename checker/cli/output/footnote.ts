@@ -27,7 +27,7 @@ export function describeTestedAssumptions(results: readonly PropertyResult[]): s
 
   const clauses = uniq(tested.flatMap(({ assumption }) => assumption.split(clauseSeparator)));
   const steps = formatRange(tested.map(({ testedSteps }) => testedSteps));
-  return `if ${clauses.join(clauseSeparator)}; tested on ${steps} steps`;
+  return `Assumes that ${clauses.join(clauseSeparator)}. That was tested on ${steps} steps, but not proved.`;
 }
 
 function formatRange(counts: readonly number[]): string {

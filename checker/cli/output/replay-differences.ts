@@ -1,10 +1,10 @@
 /**
  * Shows where another variant departs from a trace, for `replay --on`:
  *
- *       step 12   trace  mn-1 becomes a candidate in term 153.
- *                 now    mn-1 becomes a pre-candidate.
+ *       step 12   trace   mn-1 becomes a candidate in term 153.
+ *                 replay  mn-1 becomes a pre-candidate.
  *
- *     With the trace's actions, sn-2 leads term 151 throughout.
+ *     In the replay, sn-2 leads term 151 throughout.
  *
  * Once one step differs, most later ones do too. So we show at most three, which explain the rest.
  */
@@ -95,10 +95,10 @@ function findUnsentStep({ steps }: Trace, { positions }: Comparison): number | n
 function formatDifference({ step, before, now }: StepDifference): string[] {
   const start = `  step ${step}`.padEnd("  step 100  ".length);
   const margin = " ".repeat(start.length);
-  const indent = margin + " ".repeat("trace  ".length);
+  const indent = margin + " ".repeat("trace   ".length);
   return [
-    ...wrapText(before, `${start}trace  `, indent),
-    ...wrapText(now, `${margin}now    `, indent),
+    ...wrapText(before, `${start}trace   `, indent),
+    ...wrapText(now, `${margin}replay  `, indent),
   ];
 }
 
@@ -116,10 +116,10 @@ function describeLastLeader(steps: readonly TimelineStep[]): string {
 
   const leader = nameLeader(last.after);
   const change = steps.findLast(({ before }) => nameLeader(before) !== leader);
-  if (change === undefined) return `With the trace's actions, ${leader} throughout.`;
+  if (change === undefined) return `In the replay, ${leader} throughout.`;
 
   const since = change.timeMs ? `after ${formatDuration(change.timeMs)}` : "at the end";
-  return `With the trace's actions, ${leader} ${since}.`;
+  return `In the replay, ${leader} ${since}.`;
 }
 
 function nameLeader(states: TimelineStep["after"]): string {

@@ -17,7 +17,7 @@ import { selectMainDifferences } from "#traces/render/differing-steps.ts";
 import { computeMembership } from "#traces/render/member-state.ts";
 import type { TimelineStep } from "#traces/render/timeline.ts";
 import { formatLog } from "#traces/render/values.ts";
-import { computeMaxCellWidth, type Facet } from "./layout.ts";
+import { computeMaxCellWidth, cutBeginning, type Facet } from "./layout.ts";
 
 /** A facet that the table does not show is null. */
 export interface Facets {
@@ -81,16 +81,17 @@ function createRoleFacet(states: readonly PartialMemberState[], showsVotes: bool
       const text = `${roleLetters[role!]} ${term}`;
       return showsVotes ? `${text} ${vote ?? "-"}` : text;
     },
-    legend: `Each cell is role (${roles})${rest}; a dot is no change`,
+    legend: `A cell has the role (${roles})${rest}. A dot means no change.`,
   };
 }
 
 /** The characters in {@link formatLog}'s notation that the legend explains, if they occur. */
 const logMarks = {
-  s: "s is an entry in the snapshot",
-  c: "1c is a membership change",
-  x: "(1x9) is nine entries",
-  "?": "? is missing",
+  s: "An s is an entry in the snapshot.",
+  c: "1c is a membership change.",
+  x: "(1x9) is nine entries of term 1.",
+  "?": "A ? is a missing entry.",
+  "…": "A … stands for earlier entries.",
 };
 
 function createLogFacet(states: readonly PartialMemberState[], maxCellWidth: number): Facet {
@@ -101,13 +102,14 @@ function createLogFacet(states: readonly PartialMemberState[], maxCellWidth: num
   const isTooWide = logs.some(({ length }) => length > maxCellWidth);
   const separator = isTooWide && states.every(({ term }) => term! < 10) ? "" : " ";
 
-  const notation = `1${separator}1|2 is a log: the term of each entry, committed up to the bar`;
+  const notation = `A log such as 1${separator}1|2 lists the terms of its entries, and is committed up to the bar.`;
+  const shown = logs.map((log) => cutBeginning(log.replaceAll(" ", separator), maxCellWidth));
   const meanings = Object.entries(logMarks)
-    .filter(([mark]) => logs.some((log) => log.includes(mark)))
+    .filter(([mark]) => shown.some((log) => log.includes(mark)))
     .map(([, meaning]) => meaning);
   return {
     format: (state) => format(state).replaceAll(" ", separator),
-    legend: [notation, ...meanings].join("; "),
+    legend: [notation, ...meanings].join(" "),
     mayLoseBeginning: true,
   };
 }
@@ -116,9 +118,10 @@ function createMembershipFacet(
   states: readonly PartialMemberState[],
   names: readonly string[],
 ): Facet {
-  let legend = "<vl-> is the membership in its view, column by column: voter, learner, neither";
+  let legend =
+    "<vl-> is a member's view of the cluster. Each column's member is a voter, a learner or neither.";
   if (states.some((state) => computeMembership(state)?.outgoing))
-    legend += "; in joint consensus, o is only an old voter, and n only a new one";
+    legend += " In joint consensus, o is only an old voter, and n only a new one.";
   return {
     format: (state) => `<${names.map((name) => chooseMembershipLetter(name, state)).join("")}>`,
     legend,

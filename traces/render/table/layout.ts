@@ -108,7 +108,7 @@ function formatCell(row: Row, name: string, { names, facets }: TableShape): Cell
     );
 }
 
-function cutBeginning(text: string, maxWidth: number): string {
+export function cutBeginning(text: string, maxWidth: number): string {
   if (text.length <= maxWidth) return text;
   const end = text.slice(-(maxWidth - "…".length));
   // The cut may fall within a word such as "151" or "(3x40)", whose remainder would be misread.

@@ -57,7 +57,7 @@ slowTest("an invariant that is violated behind a gap of terms is violated", asyn
   const { out } = await run(
     "check late-bug.mjs --scenario terms-behind.json --property VoteOncePerTerm",
   );
-  expect(out).toMatch(/^FAIL {2}in the scenario \S+ late-bug violates\s+VoteOncePerTerm/);
+  expect(out).toMatch(/^FAIL {2}In the scenario \S+ late-bug violates\s+VoteOncePerTerm/);
 });
 
 slowTest(
