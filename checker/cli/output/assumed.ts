@@ -12,7 +12,13 @@
 
 import { difference, intersection } from "es-toolkit";
 
-import { anyTimers, summarizeTimeout } from "#checker/plan/assumptions/model.ts";
+import {
+  anyTimers,
+  summarizeDelay,
+  summarizeSize,
+  summarizeTimeout,
+} from "#checker/plan/assumptions/model.ts";
+import type { SearchedResult } from "#checker/plan/task-result.ts";
 import type { TaskSummary } from "#checker/reports/check-schema.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import type { Citation } from "./citations.ts";
@@ -37,11 +43,11 @@ export function describeAssumed(
   allRows: readonly string[],
 ): string[] {
   const isComparison = allRows.length > 1;
-  const all = citations.map(({ column, result: { variant, task } }) => ({
-    row: variant,
+  const all = citations.map(({ column, result }) => ({
+    row: result.variant,
     column,
-    method: nameMethod(task, isComparison),
-    bounds: [...task.assumptions.brief, ...listImpliedBounds(task, citations)],
+    method: nameMethod(result.task, isComparison),
+    bounds: [...selectBounds(result), ...listImpliedBounds(result.task, citations)],
   }));
 
   const ofAll = takeSharedBounds(all, () => "all");
@@ -58,6 +64,16 @@ export function describeAssumed(
   if (isComparison && particular.length > maxSentencesAboutRows)
     return [...general, "Each row has further bounds, which --json lists."];
   return [...general, ...particular];
+}
+
+/**
+ * The check adds some scenarios only to look for a known bug. If it finds the bug, the limits of that search
+ * no longer matter. The reader still needs to know in what cluster, and on what network, the bug occurs.
+ */
+function selectBounds({ task, role, verdict }: SearchedResult): readonly string[] {
+  const hasFoundBug = task.kind === "scenario" && role === "added" && verdict === "violated";
+  if (!hasFoundBug) return task.assumptions.brief;
+  return [summarizeSize(task.scenarioSettings.members), summarizeDelay(task.network.delay)];
 }
 
 /**

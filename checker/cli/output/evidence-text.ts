@@ -49,8 +49,8 @@ export function describeScope(result: SearchedResult): string {
   const { verdict, status, basis, task, scope } = result;
 
   if (status.kind === "missedChange") {
-    const place = basis.kind === "exhaustive" ? task.label : `the ${basis.kind}`;
-    return `the change never runs in ${place}`;
+    const places = { exhaustive: task.label, proof: "the proof", sample: "the random search" };
+    return `the change never runs in ${places[basis.kind]}`;
   }
   if (followsFromLivelock(result)) return "by a livelock";
   if (result.start !== undefined) return "from a random initial state";

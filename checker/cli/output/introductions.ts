@@ -3,7 +3,7 @@
  * or two, such as "rejoin", which means nothing to a reader who has not asked for them:
  *
  *     Checked  The scenario rejoin, in which mn-1 returns with a higher term and a stale log.
- *              Everyday faults, such as a member that stays down.
+ *              Everyday faults, which are small scenarios such as a dead leader.
  */
 
 import { uniqBy } from "es-toolkit";
@@ -15,17 +15,20 @@ import { survivesFaults } from "./everyday-faults-text.ts";
 import { isFruitlessSample } from "./topic-text.ts";
 
 /** Returns the section "Checked" of a single variant, whose table already gives each method. */
-export function introduceSearches(topics: readonly Topic[]): string[] {
+export function introduceSearches(topics: readonly Topic[], hasFailed: boolean): string[] {
   const results = topics.flatMap(({ evidence }) => evidence);
   const texts = listScenarios(results).map(
     ({ name, outline }) => `The scenario ${name}, in which ${outline}.`,
   );
 
+  // Beside a failure, the searches that found nothing are not worth the room.
+  if (hasFailed) return texts;
+
   const hasFinishedFault = topics
     .filter(survivesFaults)
     .some(({ evidence }) => evidence.some(({ verdict }) => verdict === "holds"));
   if (hasFinishedFault)
-    texts.push("Everyday faults, which are small scenarios that any variant should survive.");
+    texts.push("Everyday faults, which are small scenarios such as a dead leader.");
 
   const random = results.filter(isFruitlessSample).find(({ task }) => task.kind === "sample");
   if (random !== undefined) {

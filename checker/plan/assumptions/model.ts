@@ -72,7 +72,7 @@ export function summarizeTiming({ scenario, searchConfig: { network } }: ModelSe
   return items;
 }
 
-function summarizeDelay(delay: number | "sync" | "async"): string {
+export function summarizeDelay(delay: number | "sync" | "async"): string {
   if (delay === "sync") return "messages are instant";
   if (delay === "async") return "messages may take any time";
   if (delay === 0) return "messages arrive before the receiver's next tick";

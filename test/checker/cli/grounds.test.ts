@@ -5,6 +5,8 @@ import { expect, test } from "vitest";
 import { describeAssumed } from "#checker/cli/output/assumed.ts";
 import { describeChecked } from "#checker/cli/output/checked.ts";
 import type { Citation } from "#checker/cli/output/citations.ts";
+import { listScenarios } from "#checker/cli/output/introductions.ts";
+import { anyTimers } from "#checker/plan/assumptions/model.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { resolveProperties } from "#checker/plan/options/property-files.ts";
 import { findKnownBug } from "#checker/replay/fixed-release.ts";
@@ -46,6 +48,56 @@ test("each bound is stated for the tasks that have it, and for no other", () => 
     "For a, there are 3.",
     "In the search for Safety of b, nobody writes.",
   ]);
+});
+
+const size = "the cluster has 3 members";
+const timeout = "the election timeout is 1.5 s (5 ticks)";
+const scenarioSettings = {
+  name: "rejoin",
+  start: "rejoin",
+  members: 3,
+  electionTick: 5,
+  tickMs: 300,
+};
+
+test("a counterexample from an added scenario keeps its network, and loses its limits", () => {
+  const rejoin = { assumptions: { brief: [size, "messages are instant"] } };
+  const brief = [size, "messages may take any time", "no client writes"];
+  const reads = {
+    label: "reads",
+    scenarioSettings,
+    network: { delay: "async" },
+    assumptions: { brief },
+  };
+  const describe = (result: object) =>
+    describeAssumed([cite("a", "Safety", rejoin), cite("a", "Reads", reads, result)], ["a"]);
+
+  expect(describe({ role: "added", verdict: "violated" })).toStrictEqual([
+    "The cluster has 3 members.",
+    "In the search of rejoin, messages are instant.",
+    "In the search of reads, messages may take any time.",
+  ]);
+  expect(describe({ role: "added" }).join()).toContain("no client writes");
+  expect(describe({ role: "asked", verdict: "violated" }).join()).toContain("no client writes");
+});
+
+test("the timeout is stated for all tasks only if the proof of safety covers every timeout", () => {
+  const search = cite("a", "Safety", { assumptions: { brief: [timeout] } });
+  const describe = (clocks: string) => {
+    const proof = { kind: "anyNetwork", scenarioSettings, assumptions: { brief: [], clocks } };
+    return describeAssumed([search, cite("a", "Safety", proof)], ["a"]);
+  };
+  expect(describe(anyTimers)).toStrictEqual(["The election timeout is 1.5 s (5 ticks)."]);
+  expect(describe("timeouts of 2 ticks")).toStrictEqual([`In the search of rejoin, ${timeout}.`]);
+});
+
+test("a scenario is outlined only if no row has changed its initial state", () => {
+  const usual = cite("a", "Safety", { scenarioSettings }).result;
+  const changed = cite("b", "Safety", {
+    scenarioSettings: { ...scenarioSettings, cluster: [] },
+  }).result;
+  expect(listScenarios([usual, usual])).toMatchObject([{ name: "rejoin" }]);
+  expect(listScenarios([usual, changed])).toStrictEqual([]);
 });
 
 test("the proof of safety notes the bug of transfers, in a release that has it", () => {

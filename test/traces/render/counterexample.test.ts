@@ -48,7 +48,7 @@ test("a cycle that ends within a campaign shows that campaign", async () => {
 
 test("the legend says what a cell holds", () => {
   const claim = { ...livelock.claim, property: "ElectionSafety" };
-  expect(formatCounterexample(livelock).join()).toMatch(/A cell has the role.* and term/);
+  expect(formatCounterexample(livelock).join()).toMatch(/Cells show role.* and term/);
   expect(formatCounterexample({ ...livelock, claim }).join()).toMatch(/role.*, term and vote/);
 });
 

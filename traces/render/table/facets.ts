@@ -81,7 +81,7 @@ function createRoleFacet(states: readonly PartialMemberState[], showsVotes: bool
       const text = `${roleLetters[role!]} ${term}`;
       return showsVotes ? `${text} ${vote ?? "-"}` : text;
     },
-    legend: `A cell has the role (${roles})${rest}. A dot means no change.`,
+    legend: `Cells show role (${roles})${rest}. A dot means no change.`,
   };
 }
 
