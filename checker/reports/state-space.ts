@@ -14,7 +14,7 @@ export const stateSpaceSchema = strictObject({
   /** Each state is in one box. The first box has the initial state. */
   boxes: Type.Array(
     strictObject({
-      /** A leader is at risk if it can lose its office or its quorum without a further fault. */
+      /** A leader is at risk if it can step down or lose its quorum without a further fault. */
       leader: stringEnum("none", "atRisk", "stable"),
       /** Whether no leader is stable, and only members whose logs are too old to win have the highest term. */
       isStaleAhead: Type.Boolean(),
@@ -23,6 +23,8 @@ export const stateSpaceSchema = strictObject({
       states: countSchema,
     }),
   ),
+  /** The member that is stale and ahead, if it is the same member in every such state. */
+  staleMember: Type.Optional(nameSchema),
   /** The steps from one box to another, which are given by their indexes. */
   arrows: Type.Array(
     strictObject({

@@ -14,6 +14,7 @@ import {
   leaderChangeLabels,
 } from "#model/cluster/edge-labels.ts";
 import type { Member } from "#model/cluster/member.ts";
+import { listScenarioMembers } from "#model/cluster/scenarios.ts";
 import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
 import { isLogAtLeastAsUpToDate } from "#model/raft/log.ts";
 import type { QuorumRule } from "#model/raft/rules.ts";
@@ -48,7 +49,8 @@ export function foldStateSpace(
 
   const graph = explored.graph!;
   const hasLeader = flagStatesWithLeader(explored, findDeclaredQuorum(cluster.rules));
-  const { boxes, boxOf } = sortIntoBoxes(search, hasLeader);
+  const { staleAhead, staleMember } = flagStaleAhead(search);
+  const { boxes, boxOf } = sortIntoBoxes(search, hasLeader, staleAhead);
   const { arrows, arrowOf } = collectArrows(graph, boxOf);
   if (boxes.length > max.boxes || arrows.length > max.arrows) return null;
 
@@ -59,17 +61,22 @@ export function foldStateSpace(
   if (loopTraces === null) return null;
 
   const stateSpace = { boxes, arrows, loops: loops.map((loop) => ({ arrows: loop.arrows })) };
-  return { stateSpace, loopTraces };
+  return {
+    stateSpace: staleMember === null ? stateSpace : { ...stateSpace, staleMember },
+    loopTraces,
+  };
 }
 
 /** Returns the boxes in the order in which the search first met them, and the index of each state's box. */
-function sortIntoBoxes({ explored, cluster }: FinishedSearch, hasLeader: Uint8Array) {
-  const quorum = findDeclaredQuorum(cluster.rules);
+function sortIntoBoxes(
+  { explored }: FinishedSearch,
+  hasLeader: Uint8Array,
+  staleAhead: Uint8Array,
+) {
   const stability = { destabilizing: leaderChangeLabels, faults: faultOrRepairLabels };
   const stable = findStableStates(explored.graph!, hasLeader, stability);
   const leads = explored.flagStates((_, each) => isPresent(each) && each.node.role === "leader");
   const away = explored.flagStates((_, each) => !isPresent(each));
-  const staleAhead = explored.flagStatesByKey(toGoalKey, (all) => isHighestTermStale(all, quorum));
 
   const boxes: (StateBox & { states: number })[] = [];
   const boxOf = stable.map((isStable, state) => {
@@ -93,12 +100,29 @@ function sortIntoBoxes({ explored, cluster }: FinishedSearch, hasLeader: Uint8Ar
 
 const isPresent = ({ up, isolated }: Member): boolean => up && !isolated;
 
-/** Tests whether the highest term belongs only to members that cannot win an election. */
-function isHighestTermStale(all: readonly Member[], quorum: QuorumRule | undefined): boolean {
+/** Returns the members with the highest term if none of them can win an election, and otherwise nobody. */
+function listStaleAhead(all: readonly Member[], quorum: QuorumRule | undefined): Member[] {
   const present = all.filter(isPresent);
   const highestTerm = Math.max(...present.map(({ node }) => node.term));
   const ahead = present.filter(({ node }) => node.term === highestTerm);
-  return ahead.length > 0 && ahead.every((member) => isStale(member, all, quorum));
+  return ahead.every((member) => isStale(member, all, quorum)) ? ahead : [];
+}
+
+/**
+ * Flags the states in which a stale member is ahead, and names that member if it is always the same one.
+ * A search for livelocks uses no symmetry reduction, so a member has the same ID in every state.
+ */
+function flagStaleAhead({ explored, cluster, setup }: FinishedSearch) {
+  const quorum = findDeclaredQuorum(cluster.rules);
+  const ids = new Set<number>();
+  const staleAhead = explored.flagStatesByKey(toGoalKey, (all) => {
+    const members = listStaleAhead(all, quorum);
+    for (const { node } of members) ids.add(node.id);
+    return members.length > 0;
+  });
+
+  const named = listScenarioMembers(setup.scenario).filter((_, i) => ids.has(i + 1));
+  return { staleAhead, staleMember: named.length === 1 ? named[0]!.name : null };
 }
 
 /** Tests whether a member would lose an election, because others have newer logs. */
