@@ -37,7 +37,7 @@ const commandAdvice: Advice = [
   ],
   [
     /^(explain|describe)$/,
-    '"quorate incident LOGS" explains an outage, and "quorate list" describes the properties and variants.',
+    '"quorate incident LOGS" explains an outage. "quorate list" describes the properties and variants, and "quorate list rules" the settings, such as PreVote.',
   ],
   [/^version$/, 'Run "quorate --version".'],
 ];
