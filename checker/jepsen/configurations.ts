@@ -35,15 +35,15 @@ export interface Configuration {
   readonly usedCount: number;
   /** The state before the last operation, if that was indeterminate. */
   readonly stateBefore: string | null;
-  /** The configuration in which the probe was placed, if it has been. */
-  readonly probed: Configuration | null;
+  /** The configuration in which the wildcard was placed, if it has been. */
+  readonly atWildcard: Configuration | null;
 }
 
 export interface ExtensionOptions {
   /** Lets an indeterminate operation take effect any number of times, which accepts more histories. */
   readonly reusesIndeterminate?: boolean;
-  /** An operation to treat as a read that accepts any state (see probe.ts). */
-  readonly probe?: ClientOperation;
+  /** An operation to treat as a read that accepts any state (see possible-states.ts). */
+  readonly wildcard?: ClientOperation;
 }
 
 export class Extender {
@@ -60,7 +60,7 @@ export class Extender {
       used: 0n,
       usedCount: 0,
       stateBefore: null,
-      probed: null,
+      atWildcard: null,
     };
   }
 
@@ -69,7 +69,7 @@ export class Extender {
     const read = current.rest.pending.find(
       (operation) =>
         !isUpdate(operation) &&
-        operation !== this.options.probe &&
+        operation !== this.options.wildcard &&
         this.history.step(current.state, operation) !== null,
     );
     return read === undefined ? null : this.#place(current, read, current.state);
@@ -82,8 +82,8 @@ export class Extender {
     isWanted: StateTest,
   ): Generator<Configuration> {
     for (const operation of candidates) {
-      const isProbe = operation === this.options.probe;
-      const state = isProbe ? current.state : this.#step(current, operation);
+      const isWildcard = operation === this.options.wildcard;
+      const state = isWildcard ? current.state : this.#step(current, operation);
       if (state !== null && isWanted(state)) yield this.#place(current, operation, state);
     }
   }
@@ -141,7 +141,7 @@ export class Extender {
       used: this.options.reusesIndeterminate ? used : used | bit,
       usedCount: current.usedCount + 1,
       stateBefore: current.state,
-      probed: current.probed,
+      atWildcard: current.atWildcard,
     };
   }
 
@@ -161,7 +161,7 @@ export class Extender {
       used: current.used,
       usedCount: current.usedCount,
       stateBefore: null,
-      probed: operation === this.options.probe ? current : current.probed,
+      atWildcard: operation === this.options.wildcard ? current : current.atWildcard,
     };
   }
 }
@@ -176,9 +176,9 @@ export class VisitedConfigurations {
    *
    * @param stateClass - Its state, or a text that stands for all states that are equivalent to it.
    */
-  add({ rest, used, probed }: Configuration, stateClass: string): boolean {
+  add({ rest, used, atWildcard }: Configuration, stateClass: string): boolean {
     const pending = rest.pending.map(({ invokedAt }) => invokedAt).join();
-    const key = `${stateClass}\n${probed?.state ?? ""}\n${pending}`;
+    const key = `${stateClass}\n${atWildcard?.state ?? ""}\n${pending}`;
     const known = this.#usedSets.get(key) ?? [];
     if (known.some((other) => isSubset(other, used))) return false;
     this.#usedSets.set(key, [...known.filter((other) => !isSubset(used, other)), used]);

@@ -88,7 +88,7 @@ export class LinearizationSearch {
     return true;
   }
 
-  // probe.ts overrides the next four methods, to find every way to the goal.
+  // possible-states.ts overrides the next four methods, to find every way to the goal.
 
   protected isFinished(goal: number): boolean {
     return this.frontier >= goal;

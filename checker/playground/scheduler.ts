@@ -29,7 +29,7 @@ export const maxRunSteps = 10_000;
 
 interface Schedule {
   /** The time of each member's next tick, in ticks from now. Its later ticks follow at intervals of 1. */
-  readonly phases: readonly number[];
+  readonly tickOffsets: readonly number[];
   readonly dice: Dice;
   /** Decides whether a timeout expires, if the model allows both. By default, the dice do. */
   readonly fires?: (member: Member) => boolean;
@@ -77,7 +77,7 @@ class Scheduler {
     private state: ClusterState,
     private readonly schedule: Schedule,
   ) {
-    this.#dueAt = [...schedule.phases];
+    this.#dueAt = [...schedule.tickOffsets];
   }
 
   takeStep(): TimedStep | undefined {

@@ -23,9 +23,9 @@ export interface Protocol {
   readonly step: typeof stepNodeUnfrozen;
 }
 
-/** Gives up on the proof unless a claim is true. The claim completes the sentence "it cannot show that …". */
-export function assertClaim(isTrue: boolean, claim: string): void {
-  if (!isTrue) throw new ProofFailure(`it cannot show that ${claim}`);
+/** Gives up on the proof unless a statement is true. Its text completes the sentence "it cannot show that …". */
+export function assertProved(isTrue: boolean, statement: string): void {
+  if (!isTrue) throw new ProofFailure(`it cannot show that ${statement}`);
 }
 
 export function runInput(
@@ -35,7 +35,7 @@ export function runInput(
 ): RaftStepResult {
   const result = step(node, withTimeoutDraws(input, "open"), rules);
   const isSane = result.panic === null && result.node.term >= node.term;
-  assertClaim(isSane, "no step panics or lowers a term");
+  assertProved(isSane, "no step panics or lowers a term");
   return result;
 }
 
@@ -56,7 +56,7 @@ export function deliver(
 
   const result = runInput(node, { kind: "deliver", message }, protocol);
   const followsLeader = result.node.lead === findExpectedLeader(node, message, result.node);
-  assertClaim(followsLeader, "members follow only leaders (F5)");
+  assertProved(followsLeader, "members follow only leaders (F5)");
   return result;
 }
 

@@ -7,7 +7,7 @@ import { announcesLeader, messageTraits, messageTypes, type Message } from "#mod
 import type { NodeState } from "#model/raft/node.ts";
 import { quorumSize } from "#model/raft/quorum.ts";
 import {
-  assertClaim,
+  assertProved,
   deliver,
   isUnchanged,
   reachesAll,
@@ -20,7 +20,7 @@ import { campaignerLog, createTaughtNode, listRepresentatives } from "./represen
 export function checkFacts(protocol: Protocol): void {
   const anyMember = { term: "lower", isLeaderless: false, isNotAhead: false } as const;
   const nodes = listRepresentatives(anyMember, protocol.rules);
-  // These checks choose their own gaps between terms.
+  // These checks choose their own distances between terms.
   for (const node of nodes.filter(({ term }) => term === nodes[0]!.term)) {
     checkFollowing(node, protocol);
     checkStoring(node, protocol);
@@ -39,17 +39,21 @@ function checkFollowing(before: NodeState, protocol: Protocol): void {
   for (const type of messageTypes.filter(announcesLeader)) {
     const answer = messageTraits[type].response;
     // No term has two leaders.
-    for (const gap of before.role === "leader" ? [1, 2] : [0, 1, 2]) {
-      const term = asTerm(before.term + gap);
+    for (const distance of before.role === "leader" ? [1, 2] : [0, 1, 2]) {
+      const term = asTerm(before.term + distance);
       const { node, sent } = deliver(before, { type, term, commit: before.commit }, protocol);
       const follows = node.role === "follower" && node.term === term && node.electionElapsed === 0;
       const answers = sent.length === 1 && sent[0]!.type === answer && sent[0]!.term === term;
-      assertClaim(follows && answers && sent[0]!.to === node.lead, "members follow a leader (F2)");
+      assertProved(follows && answers && sent[0]!.to === node.lead, "members follow a leader (F2)");
     }
-    for (const gap of [1, 2]) {
-      const { node, sent } = deliver(before, { type, term: asTerm(before.term - gap) }, protocol);
+    for (const distance of [1, 2]) {
+      const { node, sent } = deliver(
+        before,
+        { type, term: asTerm(before.term - distance) },
+        protocol,
+      );
       const tells = sent.some((reply) => reply.type === "MsgAppResp" && reply.term === node.term);
-      assertClaim(
+      assertProved(
         isUnchanged(before, node) && (tells || type !== "MsgHeartbeat"),
         "a stale leader is told (F3)",
       );
@@ -58,7 +62,7 @@ function checkFollowing(before: NodeState, protocol: Protocol): void {
   for (const term of [before.term + 1, before.term + 2].map(asTerm)) {
     const { node, sent } = deliver(before, { type: "MsgAppResp", term }, protocol);
     const isTaught = isUnchanged(createTaughtNode(before, term, protocol.rules), node);
-    assertClaim(isTaught && sent.length === 0, "a response teaches a higher term (F3)");
+    assertProved(isTaught && sent.length === 0, "a response teaches a higher term (F3)");
   }
 }
 
@@ -68,7 +72,7 @@ function checkStoring(before: NodeState, protocol: Protocol): void {
   const entries = [{ term, last: incrementIndex(index) }];
   const append = { type: "MsgApp", term, index, logTerm: lastTerm(before.log), entries } as const;
   const { node, sent } = deliver(before, append, protocol);
-  assertClaim(
+  assertProved(
     sent.every((reply) => reply.index <= lastIndex(node.log)),
     "members store what they acknowledge (F2)",
   );
@@ -83,10 +87,10 @@ function checkLease(start: NodeState, protocol: Protocol): void {
     const result = runInput(node, { kind: "tick", fires: true }, protocol);
     node = result.node;
     const waits = isUnchanged({ ...follower, electionElapsed: ticks }, node);
-    assertClaim(waits && result.sent.length === 0, "no timer expires early (F4)");
+    assertProved(waits && result.sent.length === 0, "no timer expires early (F4)");
     const heard = deliver(node, { type: "MsgHeartbeat", term }, protocol);
     const isRenewed = isUnchanged(follower, heard.node) && heard.sent.length === 1;
-    assertClaim(isRenewed, "members keep following a leader (F2)");
+    assertProved(isRenewed, "members keep following a leader (F2)");
   }
 }
 
@@ -97,7 +101,7 @@ function checkExpiry(start: NodeState, protocol: Protocol): void {
     if (result.sent.length > 0) return;
     node = result.node;
   }
-  assertClaim(false, "every timer expires (F4)");
+  assertProved(false, "every timer expires (F4)");
 }
 
 /**
@@ -136,7 +140,7 @@ function checkLeading(candidate: NodeState, protocol: Protocol, pace: "slowest" 
       node = result.node;
       const heartbeats = result.sent.filter(({ type }) => type === "MsgHeartbeat");
       const leads = node.role === "leader" && node.term === term;
-      assertClaim(
+      assertProved(
         leads && reachesAll(heartbeats, node, protocol.rules),
         "a leader stays in office (F1)",
       );

@@ -2,7 +2,7 @@
  * Explains an operation that cannot be linearized, by finding the states that it could have seen.
  *
  * "A read returned 1" tells a reader less than "a read returned 1, but the value could only be 2 or 3".
- * So we search again, and treat that operation, the probe, as a read that accepts any state. Each
+ * So we search again, and treat that operation, the wildcard, as a read that accepts any state. Each
  * linearization that gets past it gives one possible state.
  */
 
@@ -12,18 +12,23 @@ import type { SearchHints } from "./data-types.ts";
 import type { KeyHistory } from "./key-history.ts";
 import { LinearizationSearch, type Effort, type SearchOptions } from "./search.ts";
 
-const maxProbedStates = 10;
+const maxPossibleStates = 10;
 
-export class ProbingSearch extends LinearizationSearch {
-  /** The states that the probe can read, each with an update that can precede it. */
+export class PossibleStatesSearch extends LinearizationSearch {
+  /** The states that the wildcard can read, each with an update that can precede it. */
   readonly writers = new Map<string, ClientOperation | null>();
-  /** The last read that must precede the probe. */
+  /** The last read that must precede the wildcard. */
   readonly #lastRead: ClientOperation | undefined;
 
-  constructor(history: KeyHistory, effort: Effort, options: SearchOptions, probe: ClientOperation) {
-    super(history, effort, { ...options, probe });
+  constructor(
+    history: KeyHistory,
+    effort: Effort,
+    options: SearchOptions,
+    wildcard: ClientOperation,
+  ) {
+    super(history, effort, { ...options, wildcard });
     this.#lastRead = history.completed.findLast(
-      ({ written, completedAt }) => written === null && completedAt! < probe.invokedAt,
+      ({ written, completedAt }) => written === null && completedAt! < wildcard.invokedAt,
     );
   }
 
@@ -33,19 +38,19 @@ export class ProbingSearch extends LinearizationSearch {
   }
 
   protected override hasEnoughResults(): boolean {
-    return this.writers.size >= maxProbedStates;
+    return this.writers.size >= maxPossibleStates;
   }
 
-  protected override examine({ rest, probed }: Configuration, goal: number): boolean {
-    if (probed !== null && this.writers.has(probed.state)) return false;
+  protected override examine({ rest, atWildcard }: Configuration, goal: number): boolean {
+    if (atWildcard !== null && this.writers.has(atWildcard.state)) return false;
     if (rest.frontier < goal) return true;
-    if (probed !== null) this.writers.set(probed.state, probed.writer);
+    if (atWildcard !== null) this.writers.set(atWildcard.state, atWildcard.writer);
     return false;
   }
 
-  /** Hints know only the history's own reads, so they do not apply where the probe may read next. */
-  protected override selectHints({ rest: { pending }, probed }: Configuration): SearchHints {
-    if (probed !== null) return this.history.hints;
+  /** Hints know only the history's own reads, so they do not apply where the wildcard may read next. */
+  protected override selectHints({ rest: { pending }, atWildcard }: Configuration): SearchHints {
+    if (atWildcard !== null) return this.history.hints;
     const read = this.#lastRead;
     if (read === undefined) return {};
     const isReadAhead = read.invokedAt > pending[0]!.completedAt! || pending.includes(read);
