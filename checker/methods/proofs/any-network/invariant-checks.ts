@@ -42,16 +42,24 @@ export class PairChecker {
 
   readonly #observations = new Interner<ObservableMemberState>(JSON.stringify);
 
-  constructor(private readonly sets: IntegerSetInterner) {}
+  constructor(
+    private readonly sets: IntegerSetInterner,
+    private readonly nodes: Interner<NodeState>,
+  ) {}
 
-  /** Returns the observation of a node, and notes which invariants that node exercises. */
-  observe(node: NodeState): ObservationNumber {
+  /** Maps a set of nodes to the set of their observations, and notes which invariants they exercise. */
+  readonly observeAll = memoizeByIds((nodes: InternedSetId): InternedSetId =>
+    this.sets.of(this.sets.elements(nodes).map((node) => this.#observe(node))),
+  );
+
+  readonly #observe = memoizeByIds((nodeNumber): ObservationNumber => {
+    const node = this.nodes.valueOf(nodeNumber);
     const observed = observeNode(node);
     this.#noteExercised([observed]);
     // State invariants ignore IDs and votes, and treat all non-leaders alike. That leaves fewer pairs.
     const role = node.role === "leader" ? "leader" : "follower";
     return this.#observations.idOf({ ...observed, id: asNodeId(1), vote: noNode, role });
-  }
+  });
 
   /** Returns the state invariants that two members violate, given a set of observations of each. */
   readonly checkPairs = memoizeByIds(

@@ -1,0 +1,88 @@
+/**
+ * The members as the term-by-term search (term-search.ts) sees them: each is a set of possible Raft
+ * states (*nodes*), and has a set of messages as its inbox. One search shares these caches across all terms.
+ *
+ * Only member 1 can lead, and the others are interchangeable. So they all take their steps under ID 2,
+ * and a closure that was computed for one serves the rest. For example, member 3 gets an append that is
+ * addressed to ID 2, and answers under that ID. `route` then restores 3 as the sender of the answer.
+ */
+
+import { asLogIndex, asNodeId, type NodeId } from "#model/raft/ids.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { IntegerSetInterner, memoizeByIds } from "#checker/methods/proofs/id-sets.ts";
+import type { AbstractProtocol } from "./abstract-protocol.ts";
+import type { BrokenAssumption } from "./assumptions.ts";
+import { PairChecker } from "./invariant-checks.ts";
+import { ClosureBuilder, type Closure } from "./local-closure.ts";
+import {
+  MemberTransitions,
+  type MessageSet,
+  type NodeNumber,
+  type NodeSet,
+} from "./member-transitions.ts";
+import {
+  createAbstractFollower,
+  earlierTermsPlaceholder,
+  onlyElectableNodeId,
+  type LogAndCommitIndex,
+} from "./term-model.ts";
+
+export class AbstractMembers {
+  readonly sets = new IntegerSetInterner();
+  readonly transitions: MemberTransitions;
+  readonly pairChecker: PairChecker;
+  readonly #closureBuilder: ClosureBuilder;
+
+  /** @param maxEntries - The bound on the length of each log. */
+  constructor(
+    readonly protocol: AbstractProtocol,
+    maxEntries: number,
+  ) {
+    this.transitions = new MemberTransitions(protocol, maxEntries);
+    this.pairChecker = new PairChecker(this.sets, this.transitions.nodes);
+    this.#closureBuilder = new ClosureBuilder(protocol.rules, this.transitions, this.sets);
+  }
+
+  /** If this is not null, the closures so far may be incomplete. */
+  get brokenAssumption(): BrokenAssumption | null {
+    if (this.#closureBuilder.hasTooManyNodes) return { name: "finiteState" };
+    return this.transitions.brokenAssumption;
+  }
+
+  nodesIn(set: NodeSet): readonly NodeState[] {
+    return this.sets.elements(set).map((number) => this.transitions.nodes.valueOf(number));
+  }
+
+  /** Returns the nodes with which a member starts a term: one for each commit index up to `commit`. */
+  startNodes(id: NodeId, { log, commit }: LogAndCommitIndex): NodeSet {
+    const { rules } = this.protocol;
+    const nodes: NodeNumber[] = [];
+    for (let lower = 0; lower <= commit; lower += 1) {
+      const replica = { log, commit: asLogIndex(lower) };
+      const node = createAbstractFollower(toSharedId(id), replica, earlierTermsPlaceholder, rules);
+      nodes.push(this.transitions.nodes.idOf(node));
+    }
+    return this.sets.of(nodes);
+  }
+
+  /** Returns all that a member can reach from `start` without changing its log. */
+  readonly close = memoizeByIds((start: NodeSet, inbox: MessageSet): Closure =>
+    this.#closureBuilder.build(start, inbox),
+  );
+
+  /** Splits the messages that a member has sent into one set per receiver. */
+  readonly route = memoizeByIds((sent: MessageSet, senderIndex): readonly MessageSet[] => {
+    const { members } = this.protocol.rules;
+    const interner = this.transitions.messages;
+    const messages = this.sets.elements(sent).map((number) => interner.valueOf(number));
+    return members.map((receiver) => {
+      // A leader counts its followers, so it must see their true IDs.
+      const address = { from: members[senderIndex]!, to: toSharedId(receiver) };
+      const received = messages.filter(({ to }) => to === receiver);
+      return this.sets.of(received.map((message) => interner.idOf({ ...message, ...address })));
+    });
+  });
+}
+
+const toSharedId = (member: NodeId): NodeId =>
+  member === onlyElectableNodeId ? member : asNodeId(2);
