@@ -21,8 +21,9 @@
  * No single step can show that a user's module behaves like this, so it keeps all three.
  */
 
-import { noNode } from "#model/raft/ids.ts";
+import { noNode, type NodeId } from "#model/raft/ids.ts";
 import { isResponseType } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
 import { ProofFailure } from "#checker/core/findings/method.ts";
 import type { UntimedMessage, UntimedNode } from "./interner.ts";
 import { hasRunningLeader, listReactions, type UntimedCluster } from "./silence.ts";
@@ -53,13 +54,29 @@ export function forgetPast(cluster: UntimedCluster, state: UntimedState): Untime
 }
 
 function forgetElection(
-  { steps }: UntimedCluster,
+  cluster: UntimedCluster,
   node: UntimedNode,
   members: readonly UntimedMember[],
 ): UntimedNode {
-  if (steps.isModule) return node;
+  if (cluster.steps.isModule) return node;
   const { id, vote } = node.state;
-  return steps.endElection(node, mayVoteBeRead(node, members) ? vote : id);
+  return endElection(cluster, node, mayVoteBeRead(node, members) ? vote : id);
+}
+
+/** Returns a node without its campaign, and with its vote replaced by `vote`. */
+export function endElection(
+  { memberRules, steps }: Pick<UntimedCluster, "memberRules" | "steps">,
+  node: UntimedNode,
+  vote: NodeId,
+): UntimedNode {
+  const known = node.afterElection[vote];
+  if (known !== undefined) return known;
+
+  // A pre-candidate of etcd 3.1 carries its tally into its next campaign, so that must be kept.
+  const { preVote, preCandidateKeeps } = memberRules[node.state.id - 1]!;
+  const keepsRole = node.isLeader || (preVote && preCandidateKeeps !== "neither");
+  const ended: Partial<NodeState> = keepsRole ? { vote } : { vote, role: "follower", votes: [] };
+  return (node.afterElection[vote] = steps.interner.internNode({ ...node.state, ...ended }));
 }
 
 /** Tests whether a later request can depend on whom a node has voted for, or on its having no vote. */

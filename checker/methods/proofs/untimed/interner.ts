@@ -18,7 +18,7 @@ import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { copyNode, copyProgress } from "#model/raft/update.ts";
-import { relabelNode, type MemberPermutation } from "#model/reductions/relabel.ts";
+import { relabelMessage, relabelNode, type MemberPermutation } from "#model/reductions/relabel.ts";
 import { isRequest } from "#checker/core/exhaustive/delivery-order.ts";
 import { RowTable } from "#checker/core/explore/row-table.ts";
 
@@ -31,9 +31,9 @@ export interface UntimedNode extends Pick<NodeState, "term" | "role" | "lead"> {
   readonly shape: number;
   /** One number for each member, by index. */
   readonly relations: readonly number[];
-  /** The cache of steps.ts: the steps from this node, by the `id` of a message or the name of an input. */
+  /** The cache of steps.ts: the steps from this node, by the `id` of a message or the name of a trigger. */
   readonly steps: Map<number | string, readonly UntimedStep[]>;
-  /** The cache of `UntimedSteps.endElection`, by vote. */
+  /** The cache of `endElection` in forget.ts, by vote. */
   readonly afterElection: UntimedNode[];
 }
 
@@ -49,6 +49,21 @@ export interface UntimedMessage extends Pick<Message, "type" | "term"> {
   /** Numbers the fields other than the sender and the receiver, from 1. */
   readonly shape: number;
 }
+
+/** What makes a node take a step. */
+export type Trigger =
+  | UntimedMessage
+  | "propose"
+  | "restart"
+  /** The tick on which the election timeout of a non-leader expires. */
+  | "timeout"
+  /** A tick on which a leader only sends heartbeats. */
+  | "heartbeat"
+  /** The tick on which a leader checks its quorum, before it sends heartbeats. */
+  | "quorumCheck";
+
+export const isMessage = (trigger: Trigger): trigger is UntimedMessage =>
+  typeof trigger !== "string";
 
 /** One result of the step function, which may be the same for many values of the timer. */
 export interface UntimedStep {
@@ -106,6 +121,10 @@ export class UntimedInterner {
   renameNode(node: UntimedNode, permutation: MemberPermutation): UntimedNode {
     const relations = node.relations.map((_, i) => node.relations[permutation.indexOf(i)]!);
     return this.#findOrAdd(node.shape, relations, () => relabelNode(node.state, { permutation }));
+  }
+
+  renameMessage({ message }: UntimedMessage, permutation: MemberPermutation): UntimedMessage {
+    return this.internMessage(relabelMessage(message, { permutation }));
   }
 
   internMessage(message: Message): UntimedMessage {

@@ -8,6 +8,7 @@
 
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
 import { mayReceiveWrite } from "#model/cluster/requests.ts";
+import { listSnapshotStatusMessages } from "#model/cluster/snapshot-reports.ts";
 import { countDeferredRestartTicks } from "#model/raft/restart.ts";
 import { ProofFailure } from "#checker/core/findings/method.ts";
 import { forgetPast, isObsolete } from "./forget.ts";
@@ -97,7 +98,7 @@ function listTicks(cluster: UntimedCluster, state: UntimedState, i: number): Unt
   if (advance !== "none" && !isolated) return [];
   if (node.isLeader) return listLeaderTicks(cluster, state, i);
   if (silence !== cluster.silenceLimit) return [];
-  const timeouts = cluster.steps.timeOut(node);
+  const timeouts = cluster.steps.list(node, "timeout");
   return timeouts.map((step) => applyStep(cluster, state, i, step, edgeLabelFlags.time));
 }
 
@@ -105,7 +106,9 @@ function listLeaderTicks(cluster: UntimedCluster, state: UntimedState, i: number
   const { steps, silenceLimit } = cluster;
   const { node, silence } = state.members[i]!;
   // The server reports on every unanswered snapshot before the next tick.
-  const reports = steps.reportSnapshots(node);
+  const reports = listSnapshotStatusMessages(node.state).flatMap((report) =>
+    steps.list(node, steps.interner.internMessage(report)),
+  );
   if (reports.length > 0) return reports.map((step) => applyStep(cluster, state, i, step));
 
   const members = state.members.map((member) =>
@@ -114,8 +117,8 @@ function listLeaderTicks(cluster: UntimedCluster, state: UntimedState, i: number
       : member,
   );
   const later = { members, messages: [], budget: state.budget };
-  const quorumChecks = silence === silenceLimit ? steps.tickLeader(node, "atQuorumCheck") : [];
-  const ticks = [...steps.tickLeader(node, "beforeQuorumCheck"), ...quorumChecks];
+  const quorumChecks = silence === silenceLimit ? steps.list(node, "quorumCheck") : [];
+  const ticks = [...steps.list(node, "heartbeat"), ...quorumChecks];
   return ticks.map((step) => applyStep(cluster, later, i, step, edgeLabelFlags.time));
 }
 
@@ -135,7 +138,7 @@ function listAdvances(cluster: UntimedCluster, state: UntimedState, i: number): 
 
   const silence = cluster.silenceLimit;
   const advanced = updateMember(state, i, { advance: "none", silence });
-  const timeouts = advance === "late" ? cluster.steps.timeOut(node) : [];
+  const timeouts = advance === "late" ? cluster.steps.list(node, "timeout") : [];
   const edges = [toPlainEdge(cluster, advanced)];
   for (const step of timeouts) {
     const { target, edgeLabels, resets } = applyStep(cluster, advanced, i, step);
@@ -150,7 +153,7 @@ export const mayPropose = (cluster: UntimedCluster, state: UntimedState, i: numb
   mayReceiveWrite(state.members[i]!.node.state, cluster.memberRules[i]!);
 
 function listWrites(cluster: UntimedCluster, state: UntimedState, i: number): UntimedEdge[] {
-  const steps = cluster.steps.propose(state.members[i]!.node);
+  const steps = cluster.steps.list(state.members[i]!.node, "propose");
   return steps.map((step) => applyStep(cluster, spend(state, "proposals"), i, step));
 }
 
@@ -183,7 +186,7 @@ function listRestarts(cluster: UntimedCluster, state: UntimedState, i: number): 
   const { node, isTarget, isolated } = state.members[i]!;
   if (!isTarget || state.budget.restarts === 0) return [];
   const defersAdvance = countDeferredRestartTicks(cluster.memberRules[i]!) > 0;
-  return cluster.steps.restart(node).map((step) => {
+  return cluster.steps.list(node, "restart").map((step) => {
     const advance = defersAdvance ? classifyAdvance(isolated, step.resetsTimer) : "none";
     return applyStep(cluster, updateMember(spend(state, "restarts"), i, { advance }), i, step);
   });

@@ -6,6 +6,7 @@ import { expect, test, vi } from "vitest";
 import { UntimedModel } from "#checker/methods/proofs/untimed/model.ts";
 import type { UntimedMember, UntimedState } from "#checker/methods/proofs/untimed/state.ts";
 import { avoidTermZero, createRenumberer } from "#checker/methods/proofs/untimed/renumber.ts";
+import { endElection } from "#checker/methods/proofs/untimed/forget.ts";
 import { UntimedSteps } from "#checker/methods/proofs/untimed/steps.ts";
 import { StateNumbering } from "#checker/methods/proofs/untimed/symmetry.ts";
 import { emptyMember } from "#model/cluster/scenarios.ts";
@@ -418,7 +419,7 @@ function describeSteps([timers, change, isModule = true]: Timers): string {
   ];
   const { steps } = createModel({ edit, isModule });
   return steps
-    .deliver(
+    .list(
       steps.interner.internNode(buildNode()),
       steps.interner.internMessage(buildMessage("MsgApp", { term: 4 })),
     )
@@ -455,7 +456,9 @@ test("each member takes its steps by its own rules", () => {
   const mixed = buildSmallSetup([{}, {}], { memberOverrides: { 2: { preVote: false } } });
   const { model, steps } = createUntimedModel(mixed);
   expect(
-    model.initial.members.map(({ node }) => steps.timeOut(node).map((step) => step.node.role)),
+    model.initial.members.map(({ node }) =>
+      steps.list(node, "timeout").map((step) => step.node.role),
+    ),
   ).toEqual([["preCandidate"], ["candidate"]]);
 });
 
@@ -465,9 +468,11 @@ test.for([
 ] as const)(
   "after its election, a pre-candidate that keeps %s is a %s",
   ([preCandidateKeeps, role]) => {
-    const { steps } = createUntimedModel(buildSmallSetup([{}, {}], {}, { preCandidateKeeps }));
+    const pair = buildSmallSetup([{}, {}], {}, { preCandidateKeeps });
+    const { steps } = createUntimedModel(pair);
+    const { memberRules } = createCluster(pair);
     const node = steps.interner.internNode(buildNode({ role: "preCandidate" }));
-    expect(steps.endElection(node, node.state.vote).role).toBe(role);
+    expect(endElection({ memberRules, steps }, node, node.state.vote).role).toBe(role);
   },
 );
 
