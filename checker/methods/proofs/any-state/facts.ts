@@ -1,4 +1,15 @@
-/** Checks the facts of README.md about heartbeats and timers, which the searches do not model. */
+/**
+ * Checks what the proof from any state assumes about heartbeats and timers, which its searches do not model.
+ * README.md states these facts in full:
+ *
+ * - F1: a leader sends heartbeats on every tick, and stays in office while a quorum answers.
+ * - F2: a member follows a leader whose term is not lower than its own.
+ * - F3: a leader of a lower term is told the higher one, and steps down.
+ * - F4: a timer expires after one to two timeouts.
+ *
+ * Each check runs the real step function on nodes that represent all others (representatives.ts). For
+ * example, rules that ignore a stale heartbeat fail F3, since the stale leader might never step down.
+ */
 
 import { computeMaxElectionTimeout } from "#model/raft/election.ts";
 import { asTerm, incrementIndex } from "#model/raft/ids.ts";
@@ -20,7 +31,7 @@ import { campaignerLog, createTaughtNode, listRepresentatives } from "./represen
 export function checkFacts(protocol: Protocol): void {
   const anyMember = { term: "lower", isLeaderless: false, isNotAhead: false } as const;
   const nodes = listRepresentatives(anyMember, protocol.rules);
-  // These checks choose their own distances between terms.
+  // These checks choose their own distances between terms, so the nodes of one term are enough.
   for (const node of nodes.filter(({ term }) => term === nodes[0]!.term)) {
     checkFollowing(node, protocol);
     checkStoring(node, protocol);
@@ -35,6 +46,7 @@ export function checkFacts(protocol: Protocol): void {
   }
 }
 
+/** Checks F2 and F3: how a member treats messages of a higher, an equal and a lower term. */
 function checkFollowing(before: NodeState, protocol: Protocol): void {
   for (const type of messageTypes.filter(announcesLeader)) {
     const answer = messageTraits[type].response;
@@ -120,7 +132,9 @@ function checkLeading(candidate: NodeState, protocol: Protocol, pace: "slowest" 
     for (const from of quorum)
       node = deliver(node, { type, term, from, reject, index }, protocol).node;
   };
+
   respond("MsgVoteResp", false);
+
   // Each timeout has another state of flow control, and none may hold back a heartbeat.
   for (const state of ["probe", "replicate", "snapshot"] as const) {
     // Late responses of any kind must not depose the leader.

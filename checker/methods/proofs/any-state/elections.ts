@@ -1,0 +1,147 @@
+/**
+ * The abstract model of one election, which the proof from any state searches (README.md).
+ *
+ * One member, the *campaigner*, times out, and the others only answer it. A term is known only as the *top*
+ * term of the cluster, a "lower" one, or the "next" one. For example, the campaigner asks for pre-votes
+ * for the next term. Once a majority has granted them, it enters that term, which thereby becomes the top
+ * term, and leaves all other members in a lower one.
+ *
+ * One edge is a whole round trip, so only requests are ever in flight. steps.ts computes what a single
+ * member does.
+ */
+
+import { uniqBy } from "es-toolkit";
+
+import { createNumbering, memoizeByObject } from "#model/memoize.ts";
+import type { EveryField } from "#model/raft/update.ts";
+import type { Protocol } from "./checked-steps.ts";
+import type { AbstractMember, RelativeTerm } from "./representatives.ts";
+import {
+  listAnswers,
+  listTallies,
+  listTimeouts,
+  type AbstractMessage,
+  type AbstractStep,
+} from "./steps.ts";
+
+/** A running member, and the campaigner's requests that are in flight to it, oldest first. */
+interface Participant {
+  readonly member: AbstractMember;
+  readonly inbox: readonly AbstractMessage[];
+}
+
+/** An election in progress. It is over once every inbox is empty. */
+export interface Election {
+  readonly campaigner: AbstractMember;
+  readonly others: readonly Participant[];
+  /** How often the top term has risen, in this election and in earlier ones. */
+  readonly rises: number;
+  /** Whether the step that led here raised any member's term. */
+  readonly raisesTerm: boolean;
+}
+
+/** Members of which only the term is known. Only the campaigner can enter the next term. */
+const unknownMembers = {
+  lower: { term: "lower", isLeaderless: false, isNotAhead: false },
+  top: { term: "top", isLeaderless: false, isNotAhead: false },
+} as Readonly<Record<RelativeTerm, AbstractMember>>;
+
+export const isOver = ({ others }: Election): boolean =>
+  others.every(({ inbox }) => inbox.length === 0);
+
+/** Returns the functions that list the first states of an election, and the successors of a state. */
+export function createElectionModel(protocol: Protocol) {
+  const cache = new Map<string, AbstractStep[]>();
+
+  /** Lists a member's reactions to a message, or its timeouts if there is no message. */
+  function listSteps(member: AbstractMember, message?: AbstractMessage): AbstractStep[] {
+    const key = `${numberOf(member)} ${message && numberOf(message)}`;
+    if (!cache.has(key)) cache.set(key, computeSteps(member, message));
+    return cache.get(key)!;
+  }
+
+  function computeSteps(member: AbstractMember, message?: AbstractMessage): AbstractStep[] {
+    if (message === undefined) return listTimeouts(member, protocol);
+    if (member.campaign === undefined) return listAnswers(member, message, protocol);
+    return listTallies(member, message, protocol);
+  }
+
+  /** Member `i` times out. */
+  function start(members: readonly AbstractMember[], i: number, rises: number): Election[] {
+    const others = members.toSpliced(i, 1).map((member) => ({ member, inbox: [] }));
+    const election = { campaigner: members[i]!, others, rises, raisesTerm: false };
+    return listSteps(members[i]!).map((step) => applyCampaignerStep(election, step));
+  }
+
+  /** Any one member answers. Of equal members, only the first need be tried. */
+  const advance = (election: Election): Election[] =>
+    uniqBy(election.others, toParticipantKey).flatMap((participant) =>
+      listRoundTrips(election, participant),
+    );
+
+  /** A member handles its oldest request, and the campaigner handles the response. */
+  function listRoundTrips(election: Election, participant: Participant): Election[] {
+    const i = election.others.indexOf(participant);
+    const [request, ...inbox] = participant.inbox;
+    if (request === undefined) return [];
+
+    // Forgetting what an answer reveals about its member is always sound, and saves states. The proof
+    // needs that knowledge only once the top term has risen, or is about to.
+    const mayForget = election.rises === 0 && request.term !== "next";
+    return listSteps(participant.member, request).flatMap(({ member, sent, raisesTerm }) => {
+      const known = mayForget ? unknownMembers[member.term] : member;
+      const others = election.others.with(i, { member: known, inbox });
+      const answered = { ...election, others, raisesTerm };
+      if (sent === null) return [answered];
+      const steps = listSteps(election.campaigner, sent);
+      return steps.map((step) => applyCampaignerStep(answered, step));
+    });
+  }
+
+  return { start, advance };
+}
+
+/** If the campaigner enters the next term, that becomes the top term. */
+function applyCampaignerStep(election: Election, step: AbstractStep): Election {
+  const { member: campaigner, sent } = step;
+  const raisesTerm = election.raisesTerm || step.raisesTerm;
+  const others =
+    sent === null
+      ? election.others
+      : election.others.map(({ member, inbox }) => ({ member, inbox: [...inbox, sent] }));
+  if (campaigner.term !== "next") return { campaigner, others, rises: election.rises, raisesTerm };
+  return {
+    campaigner: shiftTerm(campaigner),
+    others: others.map(({ member, inbox }) => ({
+      member: shiftTerm(member),
+      inbox: inbox.map(shiftTerm),
+    })),
+    rises: election.rises + 1,
+    raisesTerm,
+  };
+}
+
+const shiftTerm = <Value extends AbstractMember | AbstractMessage>(value: Value): Value => ({
+  ...value,
+  term: value.term === "next" ? "top" : "lower",
+});
+
+const numberOfText = createNumbering();
+
+/** Numbers the few distinct members and messages, which keeps keys short. */
+const numberOf = memoizeByObject((value: AbstractMember | AbstractMessage): number =>
+  numberOfText(JSON.stringify(value)),
+);
+
+const toParticipantKey = memoizeByObject(
+  ({ member, inbox }: EveryField<Participant, "member" | "inbox">): string =>
+    [member, ...inbox].map(numberOf).join(),
+);
+
+/** The key omits the order of members, and `raisesTerm`, which describes a step and not a state. */
+export function toElectionKey(
+  election: EveryField<Election, "campaigner" | "others" | "rises" | "raisesTerm">,
+): string {
+  const { campaigner, others, rises } = election;
+  return `${rises} ${numberOf(campaigner)} ${others.map(toParticipantKey).sort().join(" ")}`;
+}
