@@ -25,16 +25,16 @@ interface BranchProps extends SessionProps {
 }
 
 export function Tools({ session }: SessionProps) {
-  const { start } = session;
+  const { start, position } = session.state;
   return (
     <>
       <StepField session={session} />
-      {start.position === null ? (
+      {start.root === null ? (
         <button onClick={() => session.say(start.refusal)}>What if?</button>
       ) : (
         <button
           {...withKey("undo")}
-          aria-disabled={!start.position.previous}
+          aria-disabled={!position?.previous}
           onClick={() => session.undo()}
         >
           Undo
@@ -81,7 +81,7 @@ function StartSelect({ session }: SessionProps) {
   return (
     <select
       aria-label="Lesson"
-      value={session.start.index}
+      value={session.state.start.index}
       onChange={({ currentTarget }) => session.chooseStart(currentTarget.selectedIndex)}
     >
       {session.starts.map(({ title }, i) => (

@@ -6,7 +6,14 @@ import { formatList } from "#traces/util/format.ts";
 import { answers } from "./answers.ts";
 import { getTip, type Branch } from "./branch.ts";
 import { withKey } from "./keys.tsx";
-import { describeFailure, formatLink, makeMove, runScript, type Position } from "./moves.ts";
+import {
+  describeFailure,
+  formatLink,
+  makeMove,
+  runScript,
+  stopAfter,
+  type Position,
+} from "./moves.ts";
 import { presentBranch } from "./record.ts";
 
 /** What a lesson says at one of its positions. */
@@ -49,7 +56,7 @@ export function runLesson(lesson: PlaygroundStart, start: Position): Slide[] {
 
   const { slides, earlierRuns, end, warnings } = runSteps(steps, start);
 
-  const position = makeMove(end, { after: countDecisiveSteps(end), kind: "stop", argument: "" });
+  const position = makeMove(end, stopAfter(countDecisiveSteps(end)));
   const comparesVariants = earlierRuns.length > 0;
   const findings = [...earlierRuns, end.branch].map((run) => {
     const finding = conclude(topic, run);

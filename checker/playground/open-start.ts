@@ -6,6 +6,7 @@
 import { attempt } from "es-toolkit";
 
 import type { TracePageData } from "#traces/render/html/page-data.ts";
+import { prefersReducedMotion } from "#traces/render/html/playback.ts";
 import { cutBranch, openBranch } from "./branch.ts";
 import { runLesson, type Slide } from "./lesson.tsx";
 import { loadPageModule, type EmbeddedModule } from "./modules.ts";
@@ -23,18 +24,19 @@ export type OpenedStart = {
   readonly index: number;
   /** A lesson has several slides, free play has only its introduction, and a trace has none. */
   readonly slides: readonly Slide[];
-} & (
-  | {
-      /** The position before any move. */
-      readonly root: Position;
-      /** The position after the moves so far. */
-      readonly position: Position;
-    }
-  /** The trace can be read, but allows no move. `refusal` says why. */
-  | { readonly position: null; readonly refusal: string }
-);
+} &
+  /** `root` is the position before any move. */
+  (
+    | { readonly root: Position }
+    /** The trace can be read, but allows no move. `refusal` says why. */
+    | { readonly root: null; readonly refusal: string }
+  );
 
-export function openStart({ data, module }: Page): OpenedStart {
+/** Returns the start that the URL names, and the position after the URL's moves, if moves are possible. */
+export function openStart({ data, module }: Page): {
+  start: OpenedStart;
+  position: Position | null;
+} {
   const index = Number(readQuery().get("start"));
   const start = data.options?.starts?.[index];
   const { trace } = start ?? data;
@@ -44,10 +46,20 @@ export function openStart({ data, module }: Page): OpenedStart {
     return cutBranch(openBranch(trace), start?.opensAfter ?? Infinity);
   });
   if (branch === null)
-    return { index, slides: [], position: null, refusal: describeFailure(error) };
+    return {
+      start: { index, slides: [], root: null, refusal: describeFailure(error) },
+      position: null,
+    };
 
   const root = { branch, moves: [] };
-  return { index, root, position: followUrl(root), slides: start ? runLesson(start, root) : [] };
+  const position = followUrl(root);
+  return { start: { index, root, slides: start ? runLesson(start, root) : [] }, position };
+}
+
+/** Time runs at once in free play, unless the page opens on earlier moves. */
+export function opensRunning({ slides, root }: OpenedStart, position: Position | null): boolean {
+  const isFreePlay = slides.length === 1;
+  return isFreePlay && position === root && !prefersReducedMotion();
 }
 
 function followUrl(root: Position): Position {

@@ -1,0 +1,55 @@
+/**
+ * Connects a {@link Session} to Preact. This hook holds the state between renderings, lets the model compute
+ * more steps whenever playback runs out of them, and keeps the reader's moves in the URL.
+ */
+
+import { attempt } from "es-toolkit";
+import { useLayoutEffect, useMemo, useState } from "preact/hooks";
+
+import { findOpeningStep } from "#traces/render/html/execution-viewer.tsx";
+import { usePlayback } from "#traces/render/html/playback.ts";
+import { describeFailure, isTimePassing, moveAtEnd, type Position } from "./moves.ts";
+import { openStart, opensRunning, type Page } from "./open-start.ts";
+import { presentPosition, type View } from "./present.ts";
+import { Session, type SessionState, type UpdateState } from "./session.ts";
+
+export function useSession(page: Page): { session: Session; view: View } {
+  const [state, setState] = useState<SessionState>(() => ({
+    ...openStart(page),
+    notice: "",
+    comparison: null,
+    linksByStart: {},
+  }));
+  const update: UpdateState = (changes) => setState((current) => ({ ...current, ...changes }));
+  const { start, position } = state;
+
+  const view = useMemo(() => presentPosition(page.data, position), [position]);
+  const stepCount = view.timeline.steps.length;
+  // If a trace stops its faults, its branch ends at that step. The model then cannot continue the trace.
+  const canContinue = position !== null && position.branch.steps.length === stepCount;
+  const playback = usePlayback(view.timeline, {
+    opensAt: view.isBranch ? stepCount - 1 : findOpeningStep(view.timeline),
+    isLive: view.isBranch,
+    extend: canContinue ? () => computeAhead(position, update) : undefined,
+  });
+
+  const session = new Session(page, state, update, playback, stepCount);
+  useLayoutEffect(() => {
+    // If the reader has only let time pass, the URL waits for a pause.
+    const isOnlyWatching = playback.goal !== null && position?.moves.every(isTimePassing);
+    if (!isOnlyWatching) session.saveLink();
+  }, [position, playback.goal]);
+  useLayoutEffect(() => {
+    if (opensRunning(start, position)) playback.play("onward");
+  }, []);
+  return { session, view };
+}
+
+/** Appends further ticks to the branch, with random timeouts. Returns whether that was possible. */
+function computeAhead(position: Position, update: UpdateState): boolean {
+  const seed = Math.floor(Math.random() * 1e6);
+  const [error, next] = attempt(() => moveAtEnd(position, "play", seed));
+  if (next === null) update({ notice: `Paused. ${describeFailure(error)}` });
+  else update({ position: next });
+  return next !== null;
+}
