@@ -44,24 +44,32 @@ const maxHistoryBytes = 256 << 20;
 export async function classifyFiles(sources: readonly LogSource[]): Promise<ClassifiedFile[]> {
   const files: ClassifiedFile[] = [];
   for (const source of sources) {
-    const sourceName = nameOfSource(source);
     try {
-      for (const { name, chunks: stream } of openSource(source)) {
-        const isRereadable =
-          typeof source === "string" && source !== "-" && statSync(name).isFile();
-        const [head, chunks] = isRereadable ? [stream, stream] : await bufferHead(stream);
-        const text = await decodeHead(head);
-        const isHistory = selectEventParser(text) !== null;
-        const isTrace = isRereadable && /^\s*\{[^{]*"format":\s*"quorate-trace"/.test(text);
-        const otherFormat = otherFormats.find(([pattern]) => pattern.test(text))?.[1];
-        files.push({ name, chunks, isHistory, isTrace, otherFormat, isNamed: name === sourceName });
-      }
+      for (const file of openSource(source)) files.push(await classifyFile(file, source));
     } catch (error) {
-      const { path = sourceName } = error as NodeJS.ErrnoException;
+      const { path = nameOfSource(source) } = error as NodeJS.ErrnoException;
       throw new UsageError(describeUnreadablePath(path, error));
     }
   }
   return files.map((file) => ({ ...file, isCopy: isCopy(file, files) }));
+}
+
+async function classifyFile(
+  { name, chunks: stream }: StreamedLogFile,
+  source: LogSource,
+): Promise<ClassifiedFile> {
+  // A regular file can simply be read twice. The beginning of a pipe must be kept for the next reader.
+  const isRereadable = typeof source === "string" && source !== "-" && statSync(name).isFile();
+  const [head, chunks] = isRereadable ? [stream, stream] : await bufferHead(stream);
+  const text = await decodeHead(head);
+  return {
+    name,
+    chunks,
+    isHistory: selectEventParser(text) !== null,
+    isTrace: isRereadable && /^\s*\{[^{]*"format":\s*"quorate-trace"/.test(text),
+    otherFormat: otherFormats.find(([pattern]) => pattern.test(text))?.[1],
+    isNamed: name === nameOfSource(source),
+  };
 }
 
 /** The files in which Jepsen saves the one history of a run, the most exact first. */

@@ -27,6 +27,10 @@ export function formatEdnValue(value: EdnValue): string {
   return `{${entries.sort().join(", ")}}`;
 }
 
+/**
+ * An EDN token is `#{` or `#"`, or an atom such as `:ok`, `-1.5` or the character `\(`, or else one bracket
+ * or quote. JSON's commas and colons count as space, so its objects and arrays are read just like EDN's.
+ */
 const syntaxes = {
   EDN: { space: /[\s,]*/y, token: /#[{"]|(?:\\.|[^"()[\]{}])[^\s,;"()[\]{}\\]*|./sy },
   JSON: { space: /[\s,:]*/y, token: /[\w.+-]+|./sy },
@@ -86,7 +90,10 @@ export class ValueReader {
     if (token.length <= 2 && token in closers) return this.#readCollection(token, depth + 1);
     if ("])}".includes(token)) this.fail(`unexpected ${token}`);
     if (this.notation === "JSON" && token === "null") return "nil";
-    if (!/^#[^#']/.test(token)) return normalizeNumber(token, this.notation === "EDN");
+
+    // `##Inf` and `#'name` are atoms. Any other # begins a tag, which applies to the next value.
+    const isTag = /^#[^#']/.test(token);
+    if (!isTag) return normalizeNumber(token, this.notation === "EDN");
     const tagged = this.read(depth + 1);
     return depth === 0 && tagged instanceof Map ? tagged : `${token} ${formatEdnValue(tagged)}`;
   }
@@ -150,6 +157,8 @@ function normalizeNumber(token: string, hasFloats: boolean): string {
   const [, sign = "", whole, fraction, exponent] = decimalNumber.exec(token) ?? [];
   if (whole === undefined) return token;
   if (fraction === undefined && exponent === undefined) return whole === "0" ? whole : sign + whole;
+
+  // Zeros on both sides leave room to move the point: 1.5e2 is 001.500, and then 00150.0.
   const padding = "0".repeat(Math.abs(Number(exponent ?? 0)));
   const digits = padding + whole + (fraction ?? "") + padding;
   const point = padding.length + whole.length + Number(exponent ?? 0);

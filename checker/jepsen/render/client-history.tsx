@@ -5,7 +5,8 @@ import type {
   LinearizabilityResult,
   LinearizabilityViolation,
 } from "#checker/reports/linearizability.ts";
-import type { ClientHistory, NemesisEvent } from "#checker/jepsen/client-history.ts";
+import type { ClientHistory } from "#checker/jepsen/client-history.ts";
+import type { NemesisEvent } from "#checker/jepsen/pairing.ts";
 import {
   abbreviate,
   describeViolation,
