@@ -1,6 +1,6 @@
 /**
  * `quorate sweep` has two modes. Given a plan, it runs the plan's jobs (sweep/run.ts) and prints all
- * results. With `--worker`, it runs the jobs that other sweeps have put in a queue (sweep/queue.ts).
+ * results. With `--worker`, it runs the jobs that other sweeps have put in a queue (sweep/queue-worker.ts).
  */
 
 import { availableParallelism } from "node:os";
@@ -12,7 +12,8 @@ import { createInterruptSignal, createProgressReporter } from "#checker/cli/outp
 import { formatSweepCsv } from "#checker/cli/output/sweep-csv.ts";
 import { formatSweep, formatSweepAnswer, listChecks } from "#checker/cli/output/sweep-report.ts";
 import { createThreadPoolExecutor, type JobExecutor } from "#checker/cli/sweep/executor.ts";
-import { createRedisQueueExecutor, runRedisQueueWorker } from "#checker/cli/sweep/queue.ts";
+import { createRedisQueueExecutor } from "#checker/cli/sweep/queue.ts";
+import { runRedisQueueWorker } from "#checker/cli/sweep/queue-worker.ts";
 import { decideSweep, runSweep, type FinishedSweep } from "#checker/cli/sweep/run.ts";
 import { resolveVariant } from "#checker/plan/options/setup.ts";
 import { exitCodes } from "#checker/plan/verdict.ts";

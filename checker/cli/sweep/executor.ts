@@ -26,12 +26,20 @@ export type JobExecutor = (
   signal: AbortSignal,
 ) => Promise<void>;
 
-/** Runs a job of a sweep. A failure is an outcome, so that the other jobs can continue. */
-export const runSweepJob = (pool: WorkerPool, job: SweepJob, signal: AbortSignal) =>
-  pool.gate.run<JobOutcome>(
-    async (first) => (first && signal.aborted ? first : await attemptJob(pool, job, signal)),
-    ({ result }) => result?.explorations.some(({ stopReason }) => stopReason === "memory") === true,
-  );
+/**
+ * Runs a job of a sweep. A failure is an outcome, so that the other jobs can continue. A job that runs
+ * out of memory beside other jobs is repeated alone.
+ */
+export function runSweepJob(pool: WorkerPool, job: SweepJob, signal: AbortSignal) {
+  async function attempt(failedAttempt?: JobOutcome): Promise<JobOutcome> {
+    if (failedAttempt !== undefined && signal.aborted) return failedAttempt;
+    return await attemptJob(pool, job, signal);
+  }
+  return pool.gate.run(attempt, ranOutOfMemory);
+}
+
+const ranOutOfMemory = ({ result }: JobOutcome): boolean =>
+  result !== null && result.explorations.some(({ stopReason }) => stopReason === "memory");
 
 async function attemptJob(
   pool: WorkerPool,
