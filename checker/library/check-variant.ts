@@ -88,6 +88,7 @@ export async function check(
 ): Promise<CheckResult> {
   const given = readCheckArguments(config, options);
   const { variant, signal, stateSpace, maxStates, maxSeconds: seconds, ...question } = given;
+
   let plan = planQuestion({ ...question, variant: toVariant(variant) });
   if (stateSpace) plan = askForPicture(plan);
   if (stateSpace && !plan.some(({ foldsStates }) => foldsStates))
@@ -95,11 +96,14 @@ export async function check(
       "check: stateSpace has no effect without the property EventuallyStableLeader.",
     );
   rejectUnusedSkips([plan], question.skip ?? []);
+
   const maxSeconds = seconds ?? getDefaultMaxSeconds(plan);
   const isInterrupted = (): boolean => signal?.aborted === true;
   const limits = startLimits({ ...given, maxSeconds }).with({ isInterrupted });
   const result = await runPlan(plan, limits);
-  const [summary, traces] = [summarizeRow(result), mapValues(result.traces, withEvents)];
+
+  const summary = summarizeRow(result);
+  const traces = mapValues(result.traces, withEvents);
   const counterexample = summary.verdict === "fail" ? (traces[summary.culprit!] ?? null) : null;
   const loops = result.loopTraces && { loopTraces: result.loopTraces.map(withEvents) };
   return { ...result, ...loops, summary, counterexample, states: summary.states, traces };
