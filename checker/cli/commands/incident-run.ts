@@ -173,9 +173,16 @@ async function writeReportFiles(analysis: IncidentAnalysis, directory: string): 
   if (replaced.length > 0) notes.push(`updated ${replaced.join(", ")}`);
   if (stale.length > 0)
     notes.push(
-      `${directory} also has files that are not part of this report: ${stale.join(", ")}.`,
+      `${directory} also has files that are not part of this report: ${nameFirstFiles(stale)}.`,
     );
   return notes;
+}
+
+const maxNamedFiles = 4;
+
+function nameFirstFiles(names: readonly string[]): string {
+  const first = names.slice(0, maxNamedFiles).join(", ");
+  return names.length > maxNamedFiles ? `${first} and ${names.length - maxNamedFiles} more` : first;
 }
 
 /** Tests whether the logs violate an invariant of Raft, or end with two clusters. */

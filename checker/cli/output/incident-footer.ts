@@ -78,7 +78,7 @@ export function formatModelResults(
   if (command !== undefined) checked.push("To verify that a rejoin causes no election:");
 
   return [
-    ...formatSection("Model", [finding]),
+    ...formatSection("Result", [finding]),
     ...formatSection("Checked", checked),
     ...(command === undefined ? [] : wrapCommand(command)),
     ...formatSection("Assumed", [summary?.assumed]),

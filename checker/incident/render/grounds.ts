@@ -164,7 +164,7 @@ function describeAssumptions(model: ModelResults, delays: string | null): string
   if (delays !== null) sentences.push(delays);
 
   const down = cluster.length - countRunning(scenario);
-  if (down > 0) sentences.push(`Down or silent: ${down} of ${cluster.length} members.`);
+  if (down > 0) sentences.push(`The model takes ${down} of ${cluster.length} members to be down.`);
   if (memberOverrides)
     sentences.push(`The settings differ at ${formatList(Object.keys(memberOverrides))}.`);
   if (model.isReleaseGuessed)

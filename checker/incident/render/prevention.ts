@@ -230,7 +230,7 @@ function selectWording(downtime: MemberDowntime, logs: LogAnalysis): Wording | n
 }
 
 const explainSilentExit: Wording = (names) =>
-  `Find out why ${names} went down: look in the host's journal for a power loss, a reboot or a kill, as for lack of memory.`;
+  `Find out why ${names} went down: look in the host's journal for a power loss, a reboot or an out-of-memory kill.`;
 
 const removeFatalError: Wording = (names) =>
   `Remove the cause of the fatal error of ${names}, but save the data directory before you change it.`;
