@@ -1,6 +1,9 @@
 /**
- * Detects clock offsets from events that two members log at nearly the same time, such as a vote
- * request and its rejection.
+ * Detects clock offsets from events that two members log at nearly the same time. These lines suggest
+ * that b2's clock is a minute ahead:
+ *
+ *     a1.log   10:00:05  raft.node: a1 elected leader c3 at term 8
+ *     b2.log   10:01:05  raft.node: b2 elected leader c3 at term 8
  *
  * A single pair of such lines can be misleading, because a paused or restarted member learns of
  * events late. An offset is therefore accepted only if several separate events support it and far
@@ -58,28 +61,42 @@ export function estimateOffsetsFromAlignmentEvents(
   const logs = new Map(members.map((member) => [member.id, indexSharedEvents(member)]));
   const first = maxBy([...logs], ([, byKey]) => byKey.size)?.[0];
   if (first === undefined) return new Map();
-  const offsets = new Map([[first, 0]]);
-  const samples = new Map([...logs.keys()].map((member) => [member, [] as OffsetSample[]]));
-  // Align one member at a time against all those already aligned, starting with the member whose
-  // offset has the most support.
-  for (let latest = first; ;) {
-    samples.delete(latest);
-    for (const [member, memberSamples] of samples)
-      for (const sample of pairEvents(logs.get(member)!, logs.get(latest)!, offsets.get(latest)!))
-        memberSamples.push(sample);
-    const majorityMs = findMajorityOffsetMs(offsets);
-    const estimates = [...samples].flatMap(([member, memberSamples]) => {
-      const estimate = estimateOffset(memberSamples, majorityMs);
-      return estimate === null ? [] : [{ member, ...estimate }];
-    });
-    const best = maxBy(estimates, ({ support }) => support);
-    if (best === undefined)
-      return new Map([...offsets].map(([member, ms]) => [member, ms - majorityMs]));
-    offsets.set(best.member, best.offsetMs);
-    latest = best.member;
+
+  // Align one member at a time against all those that are already aligned.
+  const offsets = new Map<string, number>();
+  const unaligned = new Map([...logs.keys()].map((member) => [member, [] as OffsetSample[]]));
+  let next: MemberOffset | undefined = { member: first, offsetMs: 0 };
+  while (next !== undefined) {
+    offsets.set(next.member, next.offsetMs);
+    unaligned.delete(next.member);
+    for (const [member, samples] of unaligned) {
+      for (const sample of pairEvents(logs.get(member)!, logs.get(next.member)!, next.offsetMs))
+        samples.push(sample);
+    }
+    next = findBestSupportedOffset(unaligned, findMajorityOffsetMs(offsets));
   }
+
+  const majorityMs = findMajorityOffsetMs(offsets);
+  return new Map([...offsets].map(([member, ms]) => [member, ms - majorityMs]));
 }
 
+interface MemberOffset {
+  readonly member: string;
+  readonly offsetMs: number;
+}
+
+function findBestSupportedOffset(
+  samplesByMember: ReadonlyMap<string, readonly OffsetSample[]>,
+  majorityMs: number,
+): MemberOffset | undefined {
+  const estimates = [...samplesByMember].flatMap(([member, samples]) => {
+    const estimate = estimateOffset(samples, majorityMs);
+    return estimate === null ? [] : [{ member, ...estimate }];
+  });
+  return maxBy(estimates, ({ support }) => support);
+}
+
+/** If a majority of the clocks agree, the median is one of them. */
 const findMajorityOffsetMs = (offsets: ReadonlyMap<string, number>): number =>
   [...offsets.values()].sort((a, b) => a - b)[Math.floor(offsets.size / 2)]!;
 
@@ -97,6 +114,7 @@ function indexSharedEvents({ id, raft, server }: MemberHistory): EventsByKey {
   const seenPeers = new Set<string>();
   for (const { event, timestamp, process } of server) {
     if (event.kind !== "streamUp" || timestamp === null) continue;
+    // Two new members connect for the first time only once.
     const isUnique = isNew && process === 0 && !seenPeers.has(event.peer);
     events.push({ key: `stream ${[id, event.peer].sort().join(" ")}`, timestamp, isUnique });
     seenPeers.add(event.peer);
@@ -156,6 +174,13 @@ function measureSupport(samples: readonly OffsetSample[]): number {
  */
 const maxCandidateOffsets = 200;
 
+/** One ordinary event is not enough, because a member may have learned of it late. */
+const minSupport = 2;
+/** An offset needs more than this many times the support for clocks that are in sync. */
+const minSupportRatio = 2;
+/** Up to this offset, one pair of lines can be within the tolerance of both the offset and zero. */
+const minMeasurableOffsetMs = 2 * sharedEventToleranceMs;
+
 /**
  * Returns the best supported offset, preferring `defaultMs`, or null if no offset has enough
  * support.
@@ -173,10 +198,12 @@ function estimateOffset(
     .map(({ offsetMs }) => selectNear(offsetMs));
   const best = maxBy(candidates, measureSupport) ?? [];
   const support = measureSupport(best);
-  if (support >= 2 && support > 2 * defaultSupport) {
-    const offsetMs = median(best.map((sample) => sample.offsetMs));
-    if (Math.abs(offsetMs - defaultMs) > 2 * sharedEventToleranceMs) return { offsetMs, support };
-    return { offsetMs: defaultMs, support };
-  }
-  return defaultSupport > 0 ? { offsetMs: defaultMs, support: defaultSupport } : null;
+
+  const isConvincing = support >= minSupport && support > minSupportRatio * defaultSupport;
+  if (!isConvincing)
+    return defaultSupport > 0 ? { offsetMs: defaultMs, support: defaultSupport } : null;
+
+  const offsetMs = median(best.map((sample) => sample.offsetMs));
+  const isMeasurable = Math.abs(offsetMs - defaultMs) > minMeasurableOffsetMs;
+  return { offsetMs: isMeasurable ? offsetMs : defaultMs, support };
 }

@@ -1,7 +1,15 @@
 /**
  * Estimates the offsets between members' clocks. A message cannot arrive before it is sent, so each
- * logged message bounds the offset. If these bounds are wide or missing, the offset is estimated
- * from events that several members log.
+ * logged message bounds an offset. These lines show that b2's clock is 2.9 to 3.0 s behind a1's:
+ *
+ *     a1.log   10:00:05.000  a1 […] sent MsgVote request to b2 at term 8
+ *     b2.log   10:00:02.100  b2 […] cast MsgVote for a1 […] at term 8
+ *     a1.log   10:00:05.100  a1 received MsgVoteResp from b2 at term 8
+ *
+ * If the bounds are wide or missing, we also use the estimate of clock-alignment.ts.
+ *
+ * A timestamp's *basis* says which parts of a date it has. Timestamps with different bases, such as one
+ * with a year and one without, can be related only through messages.
  */
 
 import { clamp, maxBy } from "es-toolkit";
@@ -47,27 +55,26 @@ export function estimateClockSkew(
 ): ClockSkewEstimate {
   const reference = maxBy(members, ({ raft }) => raft.length)?.id ?? "";
   const bases = new Map(members.map((member) => [member.id, findMainBasis(member)]));
+
   const delays = edges.flatMap((edge) => measureDelay(edge, bases));
-  const upperBounds = boundOffsets(reference, delays);
+  const maxBehindMs = boundOffsets(reference, delays);
   const reversed = delays.map(({ from, to, ms }) => ({ from: to, to: from, ms }));
-  const lowerBounds = boundOffsets(reference, reversed);
+  const maxAheadMs = boundOffsets(reference, reversed);
   const aligned = estimateOffsetsFromAlignmentEvents(members);
+
   const clockOffsets = members
     .filter(({ id }) => id !== reference)
     .map(({ id: member }): ClockOffset => {
       const basis = bases.get(member) ?? null;
-      const isSameBasis = basis !== null && basis === bases.get(reference);
-      const minMs = -(lowerBounds.get(member) ?? Infinity);
-      const maxMs = upperBounds.get(member) ?? Infinity;
-      const bounded = { member, reference, ...chooseOffset(minMs, maxMs, isSameBasis) };
-      const alignedMs = (aligned.get(member) ?? 0) - (aligned.get(reference) ?? 0);
-      const uncertaintyMs = sharedEventToleranceMs;
-      const isUsable =
-        isSameBasis && minMs - uncertaintyMs < alignedMs && alignedMs < maxMs + uncertaintyMs;
-      if (!isUsable || maxMs - minMs <= 2 * uncertaintyMs || alignedMs === 0) return bounded;
-      const offsetMs = clamp(alignedMs, minMs, maxMs);
-      return { ...bounded, offsetMs, uncertaintyMs, isSkewed: true };
+      const offset = chooseOffset({
+        minMs: -(maxAheadMs.get(member) ?? Infinity),
+        maxMs: maxBehindMs.get(member) ?? Infinity,
+        alignedMs: (aligned.get(member) ?? 0) - (aligned.get(reference) ?? 0),
+        isSameBasis: basis !== null && basis === bases.get(reference),
+      });
+      return { member, reference, ...offset };
     });
+
   const offsets = new Map(clockOffsets.map(({ member, offsetMs }) => [member, offsetMs]));
   return {
     offsets: clockOffsets,
@@ -79,10 +86,7 @@ export function estimateClockSkew(
   };
 }
 
-/**
- * Returns the most common timestamp format in a member's log. Timestamps in different formats
- * cannot be compared.
- */
+/** Returns the most common basis of the timestamps in a member's log. */
 function findMainBasis({ raft, server }: MemberHistory): TimestampCompleteness | null {
   const bases = (raft.length > 0 ? raft : server).flatMap(
     ({ timestamp }) => timestamp?.basis ?? [],
@@ -132,16 +136,34 @@ function boundOffsets(reference: string, delays: readonly Delay[]): ReadonlyMap<
   return bounds;
 }
 
-/**
- * Chooses an offset from its exclusive bounds. The offset is 0 if the bounds allow that and both
- * members use the same timestamp format. Otherwise it is the midpoint of the finite bounds, or null
- * if there are none.
- */
-function chooseOffset(
-  minMs: number,
-  maxMs: number,
-  isSameBasis: boolean,
-): Omit<ClockOffset, "member" | "reference"> {
+/** What the logs show about one clock's offset from the reference clock. */
+interface OffsetEvidence {
+  /** The exclusive bounds that messages prove. A missing bound is infinite. */
+  readonly minMs: number;
+  readonly maxMs: number;
+  /** The estimate of clock-alignment.ts, which is 0 if it has found no offset. */
+  readonly alignedMs: number;
+  readonly isSameBasis: boolean;
+}
+
+type ChosenOffset = Omit<ClockOffset, "member" | "reference">;
+
+/** Bounds are proof, so the estimate counts only if it agrees with them and is more precise. */
+function chooseOffset(evidence: OffsetEvidence): ChosenOffset {
+  const { minMs, maxMs, alignedMs, isSameBasis } = evidence;
+  const fromBounds = chooseOffsetFromBounds(evidence);
+  if (!isSameBasis || alignedMs === 0) return fromBounds;
+
+  const uncertaintyMs = sharedEventToleranceMs;
+  const agreesWithBounds = minMs - uncertaintyMs < alignedMs && alignedMs < maxMs + uncertaintyMs;
+  const isMorePrecise = 2 * uncertaintyMs < maxMs - minMs;
+  if (!agreesWithBounds || !isMorePrecise) return fromBounds;
+
+  return { ...fromBounds, offsetMs: clamp(alignedMs, minMs, maxMs), uncertaintyMs, isSkewed: true };
+}
+
+/** Assumes that the clocks agree if that is possible, and otherwise takes the middle of the bounds. */
+function chooseOffsetFromBounds({ minMs, maxMs, isSameBasis }: OffsetEvidence): ChosenOffset {
   const bounds = [minMs, maxMs].filter(Number.isFinite);
   const range = {
     uncertaintyMs: bounds.length === 2 ? Math.abs(maxMs - minMs) / 2 : null,

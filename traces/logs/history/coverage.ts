@@ -1,6 +1,9 @@
 /**
- * Knows of which members, times and kinds of lines the logs are complete. That a line is absent shows
- * that nothing happened only if the logs would have had it, so such a conclusion must ask here.
+ * Records for which members, times and kinds of line the logs are complete.
+ *
+ * A diagnosis often argues from silence: "b2 logged no campaign, so it still had a leader". That is false
+ * if b2's log went through `grep`, begins later, ends earlier, or has a *blind spot*, which is a period
+ * whose lines are visibly missing. Every such argument must first ask {@link LogCoverage}.
  */
 
 import { isRaftHistoryEvent, type HistoryEvent } from "./causal-order.ts";
@@ -14,7 +17,7 @@ export interface LogCoverage {
   readonly filteredTopics: readonly LineTopic[];
   /** Tests whether a member's log lacks whole kinds of Raft's lines, or has unreadable ones. */
   readonly isFiltered: (member: string) => boolean;
-  /** Tests whether those may include the lines that report a message from a peer. */
+  /** Tests whether the lines that a log lacks may include those that report a message from a peer. */
   readonly hidesMessages: (member: string) => boolean;
   /** Whether Raft's lines show a start that the server's do not. Exits and stalls may then be hidden. */
   readonly lacksServerLines: boolean;
@@ -57,6 +60,7 @@ export function measureCoverage(
   const damagedFiles = sources.filter(hasCutRaftLines).map(({ file }) => file);
   const { topics: filteredTopics, filtered } = detectFilter(members);
   const endedEarly = [...new Set(findUnloggedMessages(members).values())];
+
   const logs = new Map(
     summaries
       .filter(({ events }) => events.length > 0)
@@ -74,6 +78,7 @@ export function measureCoverage(
         return [member.id, log];
       }),
   );
+
   const isFiltered = (member: string) => logs.get(member)?.isFiltered === true;
   function spans(member: string, period: TimeInterval): boolean {
     const log = logs.get(member);
@@ -84,6 +89,7 @@ export function measureCoverage(
       !log.blindSpots.some((blindSpot) => intervalsOverlap(blindSpot, period))
     );
   }
+
   return {
     filteredTopics,
     lacksServerLines: members.some(

@@ -218,7 +218,7 @@ export interface FileParseReport {
   readonly lastInfoTimes: readonly LogTimestamp[] | null;
   /** The same for the first such line. */
   readonly firstInfoTimes: readonly LogTimestamp[] | null;
-  /** Warnings about gaps in the log, and about overlong, binary or unordered lines. */
+  /** Warnings about missing, overlong, binary or unordered lines. */
   readonly warnings: readonly string[];
   /** The lines that etcd logged as warnings or errors, in the order of the file. */
   readonly serverWarnings: readonly ServerWarning[];

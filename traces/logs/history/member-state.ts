@@ -9,15 +9,11 @@
  * `interpretRaftLine` reports it at the second. The cause or the result alone shows it just as well.
  */
 
-import {
-  inferStateBeforeLine,
-  interpretRaftLine,
-  type PartialMemberState,
-  type RaftLineContext,
-  type RaftLineInterpretation,
-} from "#traces/format/election-events.ts";
+import type { PartialMemberState } from "#traces/format/election-events.ts";
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import type { MemberId } from "./identifiers.ts";
+import { interpretRaftLine, type RaftLineInterpretation } from "./line-events.ts";
+import { inferStateBeforeLine, type RaftLineContext } from "./line-states.ts";
 import { readOwnTerm } from "./missing-lines.ts";
 
 /**
@@ -90,14 +86,14 @@ export function inferInitialState(
   id: MemberId,
 ): PartialMemberState {
   const firstChange = lines.findIndex(isStateChange);
-  const witnesses = firstChange === -1 ? [...lines] : lines.slice(0, firstChange);
+  const evidence = firstChange === -1 ? [...lines] : lines.slice(0, firstChange);
 
   const firstChangeOfLeader = lines.find((line, i) => changesLeader(line, lines[i + 1], id));
-  if (firstChangeOfLeader !== undefined) witnesses.push(firstChangeOfLeader);
+  if (firstChangeOfLeader !== undefined) evidence.push(firstChangeOfLeader);
 
   // If lines disagree, the earliest counts.
   const state: PartialMemberState = {};
-  for (const line of witnesses.reverse()) Object.assign(state, inferStateBeforeLine(line, id));
+  for (const line of evidence.reverse()) Object.assign(state, inferStateBeforeLine(line, id));
   return state;
 }
 

@@ -10,14 +10,11 @@
  */
 
 import { memoizeByObject } from "#model/memoize.ts";
-import type {
-  ElectionEvent,
-  PartialMemberState,
-  RaftLineInterpretation,
-} from "#traces/format/election-events.ts";
+import type { ElectionEvent, PartialMemberState } from "#traces/format/election-events.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import type { LogHistory, MemberHistory } from "./history.ts";
 import type { TimeInterval } from "./intervals.ts";
+import type { RaftLineInterpretation } from "./line-events.ts";
 
 export interface MemberLogSummary {
   readonly member: MemberHistory;

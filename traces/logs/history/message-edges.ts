@@ -42,6 +42,20 @@ export function findSendReceiveEdges({ members }: LogHistory): readonly SendRece
 }
 
 /**
+ * A sender's line and a receiver's line match if they yield the same key. Only votes are logged by their
+ * senders. Of any other message, we know only that its sender had entered or won its term.
+ */
+const messageKeys = {
+  request: (type: string, to: string, senderTerm: number) => `request ${type} ${to} ${senderTerm}`,
+  requestByLastEntry: (type: string, to: string, logTerm: number, index: number) =>
+    `request ${type} ${to} ${logTerm}/${index}`,
+  response: (requestType: string, to: string, term: number) =>
+    `response ${requestType} ${to} ${term}`,
+  anyAsLeader: (term: number) => `lead ${term}`,
+  anyInTerm: (term: number) => `term ${term}`,
+};
+
+/**
  * Indexes a member's lines by the keys of the messages that the member may have sent at or after
  * each line.
  */
@@ -51,7 +65,8 @@ function indexSentMessages({ raft }: MemberHistory): ReadonlyMap<string, readonl
     for (const key of listSentKeys(line.parsed)) {
       const known = found.get(key) ?? [];
       // One line per process is enough, except for vote requests, which a candidate repeats.
-      if (known.at(-1)?.process !== line.process || key.startsWith("request")) known.push(line);
+      if (known.at(-1)?.process !== line.process || line.parsed.kind === "sentVoteRequest")
+        known.push(line);
       found.set(key, known);
     }
   }
@@ -59,15 +74,26 @@ function indexSentMessages({ raft }: MemberHistory): ReadonlyMap<string, readonl
 }
 
 function listSentKeys({ kind, fields }: ParsedRaftLine): string[] {
-  if (kind === "sentVoteRequest") {
-    const { type, to, term, logTerm, index } = fields;
-    return [`request ${type} ${to} ${term}`, `request ${type} ${to} ${logTerm}/${index}`];
+  switch (kind) {
+    case "sentVoteRequest": {
+      const { type, to, term, logTerm, index } = fields;
+      return [
+        messageKeys.request(type, to, term),
+        messageKeys.requestByLastEntry(type, to, logTerm, index),
+      ];
+    }
+    case "castVote":
+    case "rejectedVote":
+      return [messageKeys.response(fields.type, fields.from, fields.term)];
+    case "becameLeader":
+      return [messageKeys.anyAsLeader(fields.term), messageKeys.anyInTerm(fields.term)];
+    case "becameCandidate":
+    case "becameFollower":
+    case "newRaft":
+      return [messageKeys.anyInTerm(fields.term)];
+    default:
+      return [];
   }
-  if (kind === "castVote" || kind === "rejectedVote")
-    return [`response ${fields.type} ${fields.from} ${fields.term}`];
-  if (kind === "becameLeader") return [`lead ${fields.term}`, `term ${fields.term}`];
-  const entersTerm = kind === "becameCandidate" || kind === "becameFollower" || kind === "newRaft";
-  return entersTerm ? [`term ${fields.term}`] : [];
 }
 
 /** What a receiver's line says about a message. */
@@ -105,14 +131,24 @@ export function readReceipt({ kind, fields }: ParsedRaftLine): Receipt | null {
 
 /** Returns the key under which the sender's lines index a message, or null if they cannot. */
 function identifyMessage(to: string, { type, term }: Receipt, { kind, fields }: ParsedRaftLine) {
-  // That line lacks the request's term, but shows the candidate's last entry.
+  // A line about a lease lacks the request's term, but shows the candidate's last entry.
   if (kind === "leaseNotExpired")
-    return `request ${type} ${to} ${fields.messageLogTerm}/${fields.messageIndex}`;
+    return messageKeys.requestByLastEntry(
+      fields.type,
+      to,
+      fields.messageLogTerm,
+      fields.messageIndex,
+    );
   if (term === null || kind === "startedElectionForTransfer") return null;
-  if (type === "MsgVote") return `request MsgVote ${to} ${term}`;
-  if (type === "MsgPreVote") return `request MsgPreVote ${to} ${term - 1}`;
-  if (kind.startsWith("receivedVote")) return `response MsgVote ${to} ${term}`;
-  return `${type === null || isLeaderMessageType(type) ? "lead" : "term"} ${term}`;
+
+  if (type === "MsgVote") return messageKeys.request(type, to, term);
+  // A pre-candidate logs its own term, but asks for the next.
+  if (type === "MsgPreVote") return messageKeys.request(type, to, term - 1);
+  if (kind === "receivedVote" || kind === "receivedVoteRejection")
+    return messageKeys.response("MsgVote", to, term);
+
+  const isFromLeader = type === null || isLeaderMessageType(type);
+  return isFromLeader ? messageKeys.anyAsLeader(term) : messageKeys.anyInTerm(term);
 }
 
 /** The kinds of line that only a leader writes: replication progress and leadership transfers. */

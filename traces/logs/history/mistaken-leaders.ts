@@ -7,7 +7,7 @@
  *     raft.node: a1 changed leader from a1 to b2 at term 8
  *
  * In whole logs, the first line exposes the mistake. The functions here look for other signs of it, in
- * case a filter or a cut has removed that line. They only raise a doubt, which withholds a sighting.
+ * case a filter or a cut has removed that line. A doubtful line does not count as naming a leader.
  */
 
 import { memoizeByObject } from "#model/memoize.ts";

@@ -54,6 +54,7 @@ export interface LogObservations extends Lineages {
    */
   readonly electionEvents: readonly LoggedElectionEvent[];
   readonly leaderless: readonly MemberLeaderlessInterval[];
+  /** The lines that name a leader. */
   readonly sightings: readonly LeaderSighting[];
   readonly serverEvents: <Kind extends ServerLogEvent["kind"]>(
     kind: Kind,
@@ -81,15 +82,12 @@ export function collectLogObservations(
   const wonTerms = new Set(
     raftEvents("becameLeader").map(({ member, line }) => `${line.parsed.fields.term} ${member.id}`),
   );
+
   const memberIds = [...history.members, ...history.absent].map(({ id }) => id);
-  const listLoggedVoters = createVoterLookup(history.members, order.all);
-  const areListsDamaged =
-    history.sources.some(hasCutRaftLines) ||
-    omitsLeader(listLoggedVoters, { serverEvents, raftEvents });
-  // Every member that is mentioned then counts as a voter. Fewer than three are probably not all.
-  const listVoters = areListsDamaged
-    ? () => (memberIds.length > 2 ? memberIds : null)
-    : listLoggedVoters;
+  const listVoters = createCheckedVoterLookup(history, order, memberIds, {
+    serverEvents,
+    raftEvents,
+  });
 
   const lastMs = order.all.at(-1)?.timeMs ?? 0;
   const facts = { history, wonTerms, electionMs, lastMs };
@@ -129,13 +127,30 @@ export function collectLogObservations(
   };
 }
 
+type EventIndex = Pick<LogObservations, "serverEvents" | "raftEvents">;
+
+/** Looks up the voters in the logged lists, unless a cut or a filter has damaged those lists. */
+function createCheckedVoterLookup(
+  history: LogHistory,
+  order: CausallyOrderedEvents,
+  memberIds: readonly string[],
+  index: EventIndex,
+): LogObservations["listVoters"] {
+  const listVoters = createVoterLookup(history.members, order.all);
+  const areListsDamaged = history.sources.some(hasCutRaftLines) || omitsLeader(listVoters, index);
+  if (!areListsDamaged) return listVoters;
+
+  // Every member that is mentioned then counts as a voter. Fewer than three are probably not all.
+  return () => (memberIds.length > 2 ? memberIds : null);
+}
+
 /**
  * A leader is a voter. If the lists omit one, and the server's lines that would report a change of
  * membership are missing too, a filter has kept only part of those lists.
  */
 function omitsLeader(
   listVoters: LogObservations["listVoters"],
-  { serverEvents, raftEvents }: Pick<LogObservations, "serverEvents" | "raftEvents">,
+  { serverEvents, raftEvents }: EventIndex,
 ): boolean {
   if (serverEvents("started").length + serverEvents("removed").length > 0) return false;
   return raftEvents("electedLeader").some(

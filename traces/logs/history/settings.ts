@@ -1,6 +1,10 @@
 /**
  * Reads the release and the settings of a process from its lines. A restart can change any of them, so
  * the lines of one process say nothing about another.
+ *
+ * Start-up lines such as `etcd Version: 3.4.23` state them, but rotation often removes those lines. We
+ * then infer what we can from Raft's lines. For example, only 3.1 to 3.3 print `[quorum:2]`, and only a
+ * member with PreVote prints `became pre-candidate`.
  */
 
 import { memoize } from "es-toolkit";
@@ -26,53 +30,68 @@ export function listReleases(version: string | null): string[] {
   });
 }
 
-/** Tests a line, given the two before it. */
-type Wording = (
-  line: ParsedRaftLine,
-  previous?: ParsedRaftLine,
-  earlier?: ParsedRaftLine,
-) => boolean;
+/** A line, and the two before it. */
+interface RecentLines {
+  readonly line: ParsedRaftLine;
+  readonly previous: ParsedRaftLine | undefined;
+  readonly twoBefore: ParsedRaftLine | undefined;
+}
+
+/** Something that only a range of releases prints. */
+interface ReleaseSign {
+  readonly range: string;
+  readonly matches: (lines: RecentLines) => boolean;
+}
 
 const isOwnVote = (line?: ParsedRaftLine): boolean =>
   line?.kind === "receivedVote" && line.fields.from === line.fields.node;
 
-/** The releases that print each wording. Source: raft.go and node.go of each release. */
-const releasesByWording: readonly (readonly [string, Wording])[] = [
-  // The tally has "[quorum:2]".
-  ["3.1-3.3", ({ kind, wordings }) => kind === "tally" && !wordings.includes("3.4")],
-  ["3.4-3.7", ({ kind, wordings }) => kind === "tally" && !wordings.includes("3.1")],
-  ["3.4-3.7", ({ kind }) => kind === "switchedConfiguration"],
-  ["3.6-3.7", ({ kind }) => kind === "forgotLeader"],
-  // A leader that a response deposes takes the sender for its successor, or does not.
-  ["3.1-3.2", (line, _, cause) => namesResponder(line, cause)],
-  [
-    "3.3-3.7",
-    ({ kind, fields }, _, cause) =>
-      kind === "lostLeader" &&
-      cause?.kind === "higherTerm" &&
-      cause.fields.type === "MsgAppResp" &&
-      cause.fields.messageTerm === fields.term,
-  ],
-  // A candidate counts its own vote before it asks for others, or later and with a tally.
-  [
-    "3.1-3.5",
-    ({ kind }, vote, role) =>
-      kind === "sentVoteRequest" && isOwnVote(vote) && role?.kind.endsWith("Candidate") === true,
-  ],
-  [
-    "3.6-3.7",
-    ({ kind, fields }, vote) =>
-      kind === "tally" && fields.granted + fields.rejected === 1 && isOwnVote(vote),
-  ],
-  // The target of a transfer also logs that it starts an election.
-  [
-    "3.5-3.7",
-    ({ kind, fields }, order) =>
-      kind === "startingElection" &&
-      order?.kind === "startedElectionForTransfer" &&
-      order.fields.term === fields.term,
-  ],
+/** Source: raft.go and node.go of each release. */
+const releaseSigns: readonly ReleaseSign[] = [
+  // Until 3.3, a tally has "[quorum:2]". `wordings` lists the releases whose template fits the line.
+  {
+    range: "3.1-3.3",
+    matches: ({ line }) => line.kind === "tally" && !line.wordings.includes("3.4"),
+  },
+  {
+    range: "3.4-3.7",
+    matches: ({ line }) => line.kind === "tally" && !line.wordings.includes("3.1"),
+  },
+  { range: "3.4-3.7", matches: ({ line }) => line.kind === "switchedConfiguration" },
+  { range: "3.6-3.7", matches: ({ line }) => line.kind === "forgotLeader" },
+
+  // Until 3.2, a leader that is deposed by a response takes the sender for its successor.
+  { range: "3.1-3.2", matches: ({ line, twoBefore }) => namesResponder(line, twoBefore) },
+  { range: "3.3-3.7", matches: isDeposedWithoutSuccessor },
+
+  { range: "3.1-3.5", matches: countsOwnVoteBeforeRequests },
+  { range: "3.6-3.7", matches: printsTallyOfOwnVote },
+  { range: "3.5-3.7", matches: announcesTransferElectionTwice },
 ];
+
+function isDeposedWithoutSuccessor({ line, twoBefore }: RecentLines): boolean {
+  if (line.kind !== "lostLeader" || twoBefore?.kind !== "higherTerm") return false;
+  const { type, messageTerm } = twoBefore.fields;
+  return type === "MsgAppResp" && messageTerm === line.fields.term;
+}
+
+function countsOwnVoteBeforeRequests({ line, previous, twoBefore }: RecentLines): boolean {
+  const isNewCampaign =
+    twoBefore?.kind === "becameCandidate" || twoBefore?.kind === "becamePreCandidate";
+  return isNewCampaign && isOwnVote(previous) && line.kind === "sentVoteRequest";
+}
+
+function printsTallyOfOwnVote({ line: { kind, fields }, previous }: RecentLines): boolean {
+  return isOwnVote(previous) && kind === "tally" && fields.granted + fields.rejected === 1;
+}
+
+function announcesTransferElectionTwice({ line, previous }: RecentLines): boolean {
+  return (
+    previous?.kind === "startedElectionForTransfer" &&
+    line.kind === "startingElection" &&
+    previous.fields.term === line.fields.term
+  );
+}
 
 /** Returns the range of releases that print all the lines, or null if all do, or none. */
 function inferReleases(raft: readonly RaftLogLine[]): string | null {
@@ -80,36 +99,44 @@ function inferReleases(raft: readonly RaftLogLine[]): string | null {
   const release = raft.findLast(({ callerRelease }) => callerRelease != null)?.callerRelease;
   if (release != null) return release;
 
-  const ranges = releasesByWording.flatMap(([range, matches]) =>
-    raft.some(({ parsed }, i) => matches(parsed, raft[i - 1]?.parsed, raft[i - 2]?.parsed))
-      ? range
-      : [],
+  const lines = raft.map(({ parsed }) => parsed);
+  const windows = lines.map((line, i) => ({
+    line,
+    previous: lines[i - 1],
+    twoBefore: lines[i - 2],
+  }));
+  const signs = releaseSigns.filter(({ matches }) => windows.some(matches));
+  if (signs.length === 0) return null;
+
+  const possible = modeledReleases.filter((release) =>
+    signs.every(({ range }) => listReleases(range).includes(release)),
   );
-  const [first, ...later] = modeledReleases.filter((release) =>
-    ranges.every((range) => listReleases(range).includes(release)),
-  );
-  if (ranges.length === 0 || first === undefined) return null;
-  return [first, ...later.slice(-1)].join("-");
+  return possible.length > 1 ? `${possible[0]}-${possible.at(-1)}` : (possible[0] ?? null);
 }
 
 /** Returns whether a member's campaigns begin with a pre-vote, or null if its lines show none. */
 function inferPreVote(raft: readonly RaftLogLine[]): boolean | null {
   const lines = raft.map(({ parsed }) => parsed);
-  const isOwnPreVote = ({ kind, fields }: ParsedRaftLine) =>
-    kind === "becamePreCandidate" ||
-    ("type" in fields &&
-      fields.type === (kind === "sentVoteRequest" ? "MsgPreVote" : "MsgPreVoteResp"));
-  if (lines.some(isOwnPreVote)) return true;
-  // The target of a transfer skips the pre-vote. A filter that hides the votes may hide it too.
-  const skipsPreVote = lines.some(
-    (line, i) =>
-      i > 0 &&
-      line.kind === "becameCandidate" &&
-      announcesTerm(lines[i - 1]!, line) &&
-      (isOwnVote(lines[i + 1]) || lines[i + 1]?.kind === "sentVoteRequest") &&
-      lines[i - 2]?.kind !== "startedElectionForTransfer",
-  );
-  return skipsPreVote ? false : null;
+  if (lines.some(isOfOwnPreVote)) return true;
+  return lines.some((_, i) => beginsCampaignWithoutPreVote(lines, i)) ? false : null;
+}
+
+function isOfOwnPreVote({ kind, fields }: ParsedRaftLine): boolean {
+  if (kind === "becamePreCandidate") return true;
+  if (kind === "sentVoteRequest") return fields.type === "MsgPreVote";
+  return "type" in fields && fields.type === "MsgPreVoteResp";
+}
+
+/** Tests for "became candidate" directly after "is starting a new election". */
+function beginsCampaignWithoutPreVote(lines: readonly ParsedRaftLine[], index: number): boolean {
+  const [previous, line, next] = [lines[index - 1], lines[index]!, lines[index + 1]];
+  if (line.kind !== "becameCandidate" || previous === undefined) return false;
+  // The target of a transfer skips the pre-vote even if PreVote is on.
+  if (lines[index - 2]?.kind === "startedElectionForTransfer") return false;
+
+  // A filter that hides the votes may have hidden a pre-vote too.
+  const showsVotes = isOwnVote(next) || next?.kind === "sentVoteRequest";
+  return showsVotes && announcesTerm(previous, line);
 }
 
 /** Returns the latest version and settings that lines state or, failing that, imply. */
@@ -122,6 +149,7 @@ export function detectSettings({
   "version" | "versionFrom" | "settings"
 > {
   const events = [...sharedEvents, ...server.map(({ event }) => event)];
+
   const logged = events.flatMap((event): Partial<LoggedServerSettings> | [] => {
     if (event.kind === "setting") return event.settings;
     return event.kind === "tickAdvance" ? { tickAdvance: !event.skipped } : [];
@@ -136,6 +164,7 @@ export function detectSettings({
     preVote: findLatest("preVote") ?? inferPreVote(raft),
     tickAdvance: findLatest("tickAdvance"),
   };
+
   const stated = events
     .flatMap((event) => (event.kind === "version" && event.version) || [])
     .at(-1);

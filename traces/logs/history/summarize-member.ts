@@ -8,17 +8,14 @@
  * member that is known to have none is leaderless (leaderless.ts).
  */
 
-import {
-  inferStateBeforeLine,
-  type ElectionEvent,
-  type PartialMemberState,
-  type RaftLineInterpretation,
-} from "#traces/format/election-events.ts";
+import type { ElectionEvent, PartialMemberState } from "#traces/format/election-events.ts";
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import { isRaftHistoryEvent, type HistoryEvent, type RaftHistoryEvent } from "./causal-order.ts";
 import type { LogHistory, MemberHistory, ServerLogEvent } from "./history.ts";
 import { sliceByTime } from "./intervals.ts";
 import { LeaderlessTracker } from "./leaderless.ts";
+import type { RaftLineInterpretation } from "./line-events.ts";
+import { inferStateBeforeLine } from "./line-states.ts";
 import { inferInitialState, interpretLoggedLine, isStateChange } from "./member-state.ts";
 import {
   findOnlyLeader,

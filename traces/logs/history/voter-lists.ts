@@ -96,7 +96,7 @@ const endsReplay = (raft: readonly RaftLogLine[], index: number): boolean =>
   !isStartupLine(raft[index + 1]!.parsed) && !replayGoesOn(raft, index);
 
 /** A member handles messages during a replay, so its configurations can be this far apart. */
-const maxReplayGap = { lines: 20, ms: 500 };
+const maxReplayDistance = { lines: 20, ms: 500 };
 
 /** Tests whether another configuration of the same process follows the line `raft[index]` at once. */
 function replayGoesOn(raft: readonly RaftLogLine[], index: number): boolean {
@@ -104,9 +104,10 @@ function replayGoesOn(raft: readonly RaftLogLine[], index: number): boolean {
   if (timestamp === null) return false;
 
   return raft
-    .slice(index + 1, index + 1 + maxReplayGap.lines)
+    .slice(index + 1, index + 1 + maxReplayDistance.lines)
     .filter((later) => "voters" in later.parsed.fields && later.process === process)
     .some(
-      (later) => later.timestamp !== null && later.timestamp.ms - timestamp.ms < maxReplayGap.ms,
+      (later) =>
+        later.timestamp !== null && later.timestamp.ms - timestamp.ms < maxReplayDistance.ms,
     );
 }

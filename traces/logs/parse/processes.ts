@@ -23,8 +23,8 @@ import { findProcessStarts, mayPrecedeStartupStages } from "./process-starts.ts"
 import type { LogRecord, RaftRecord, ServerRecord } from "./record.ts";
 import { closingMessage } from "./server-events.ts";
 
-/** A process only moves forward through these phases. */
-type Phase =
+/** How far a process has come with its start. It only moves forward through these values. */
+type Progress =
   /** It has logged nothing but its name, its settings or its peers. */
   | "preamble"
   /** It has logged other lines of the server, but none of Raft. */
@@ -35,7 +35,7 @@ type Phase =
 interface ProcessState extends ProcessLifetime {
   pid: ProcessLifetime["pid"];
   end: ProcessLifetime["end"];
-  phase: Phase;
+  progress: Progress;
 }
 
 /** Turns a member's records, which must be in order, into lines that know their process. */
@@ -54,7 +54,7 @@ export function splitIntoProcesses(
     const pidReturns = current !== undefined && lastIndexByPid.get(current.pid)! >= index;
     if (current === undefined || beginsNewProcess(record, current, { isStart, pidReturns })) {
       const { pid, location } = record;
-      current = { pid, first: location, begins: isStart, end: null, phase: "preamble" };
+      current = { pid, first: location, begins: isStart, end: null, progress: "preamble" };
       processes.push(current);
     }
 
@@ -95,7 +95,7 @@ function beginsNewProcess(
 
   if (isStart) {
     const continuesPreamble =
-      current.phase === "preamble" && record.pid !== null && record.pid === current.pid;
+      current.progress === "preamble" && record.pid !== null && record.pid === current.pid;
     if (!continuesPreamble) return true;
   }
   return hasOtherPid(record, current) && !isStartingUp(current) && !pidReturns;
@@ -104,17 +104,17 @@ function beginsNewProcess(
 const hasOtherPid = (record: LogRecord, process: ProcessState): boolean =>
   record.pid !== null && process.pid !== null && record.pid !== process.pid;
 
-const isStartingUp = ({ begins, end, phase }: ProcessState): boolean =>
-  begins && end === null && phase !== "raft";
+const isStartingUp = ({ begins, end, progress }: ProcessState): boolean =>
+  begins && end === null && progress !== "raft";
 
-/** Updates the ID and the phase of the process that wrote a record. */
+/** Updates the ID and the progress of the process that wrote a record. */
 function advance(process: ProcessState, record: LogRecord): void {
   // The earlier ID was that of a wrapper.
   if (hasOtherPid(record, process) && isStartingUp(process)) process.pid = record.pid;
 
-  if (record.source === "raft") process.phase = "raft";
-  else if (process.phase === "preamble" && !mayPrecedeStartupStages(record))
-    process.phase = "server";
+  if (record.source === "raft") process.progress = "raft";
+  else if (process.progress === "preamble" && !mayPrecedeStartupStages(record))
+    process.progress = "server";
 }
 
 const endsByEvent: Partial<Record<ServerLogEvent["kind"], ProcessLifetime["end"]>> = {
@@ -131,7 +131,7 @@ const isCloseBeforeFatalError = (record: ServerRecord, next: LogRecord | undefin
 const isOfSecondInstance = ({ event }: ServerLogLine, process: ProcessState): boolean =>
   event.kind === "panic" &&
   event.message.includes("bind: address already in use") &&
-  process.phase === "raft";
+  process.progress === "raft";
 
 // These spell out every field, because objects that are built with spread syntax use more memory.
 

@@ -98,7 +98,7 @@ function dropRepetitions(records: readonly LogRecord[]): LogRecord[] {
       if (isKept) kept.push(record);
       continue;
     }
-    // Without this mark, the gap would later be taken for a silence of the member.
+    // Without this mark, the dropped lines would later be taken for a silence of the member.
     if (isKept) kept.push(hasDroppedRaftLine ? { ...record, followsDroppedLines: true } : record);
     hasDroppedRaftLine = !isKept;
   }
