@@ -28,9 +28,9 @@ export function createFirstExecutions(
   const untimed = mustRewind ? rewindBeforeLatestClientWrites(derived) : derived;
 
   // With all timers at zero, the deadlines show how far each timer must already have run.
-  const probe = createExecution(context, untimed);
-  const specs = untimed.map((spec, member) => fitFollowerTimer(spec, member, probe));
-  return listLeaderTimers(specs, probe).map((each) => createExecution(context, each));
+  const trial = createExecution(context, untimed);
+  const specs = untimed.map((spec, member) => fitFollowerTimer(spec, member, trial));
+  return listLeaderTimers(specs, trial).map((each) => createExecution(context, each));
 }
 
 /** A response to the leader's entries that arrives after its term shows that a write was under way. */
@@ -46,13 +46,13 @@ function showsWriteInFlight(episode: LogEpisode, specs: Specs): boolean {
 function fitFollowerTimer(
   spec: InitialMemberSpec,
   member: MemberIndex,
-  probe: GuidedExecution,
+  trial: GuidedExecution,
 ): InitialMemberSpec {
-  const deadline = probe.findDeadline(member);
+  const deadline = trial.findDeadline(member);
   const isTimerUnknown = spec.role === "follower" && spec.condition !== "restarted";
   if (!isTimerUnknown || deadline === null || deadline.spareTicks >= 1) return spec;
 
-  const { electionTick } = probe.context.cluster.memberRules[member]!;
+  const { electionTick } = trial.context.cluster.memberRules[member]!;
   return { ...spec, electionElapsed: Math.min(1 - deadline.spareTicks, electionTick) };
 }
 
@@ -60,15 +60,15 @@ function fitFollowerTimer(
  * A leader's timer wraps around at each check of its quorum, and no message resets it. If the leader's
  * first line depends on that timer, every value is tried. The first is the one that leaves no tick to spare.
  */
-function listLeaderTimers(specs: Specs, probe: GuidedExecution): Specs[] {
+function listLeaderTimers(specs: Specs, trial: GuidedExecution): Specs[] {
   const leader = specs.findIndex(({ role }) => role === "leader");
-  const firstKind = probe.getNextLine(leader)?.kind;
+  const firstKind = trial.getNextLine(leader)?.kind;
   if (firstKind !== "leaseNotExpired" && firstKind !== "quorumNotActive") return [specs];
 
   // Without timestamps, a member has any number of ticks to spare.
-  const spareTicks = probe.findDeadline(leader)!.spareTicks;
+  const spareTicks = trial.findDeadline(leader)!.spareTicks;
   const tightest = Number.isFinite(spareTicks) ? -spareTicks : 0;
-  const { electionTick } = probe.context.cluster.memberRules[leader]!;
+  const { electionTick } = trial.context.cluster.memberRules[leader]!;
   return Array.from({ length: electionTick }, (_, extra) => {
     const electionElapsed = modulo(tightest + extra, electionTick);
     return specs.with(leader, { ...specs[leader]!, electionElapsed });

@@ -28,8 +28,8 @@ export interface TimingAssumptions {
   /** The election timeout of each member. */
   readonly electionTicks: readonly number[];
   /**
-   * Whether the clocks are taken to agree unless the logs show otherwise, and the phase of a
-   * member's ticks is read from its first timeout. That is usually true, and makes predictions exact.
+   * Whether the clocks are taken to agree unless the logs show otherwise, and the time of a
+   * member's first tick is read from its first timeout. That is usually true, and makes predictions exact.
    */
   readonly isPunctual: boolean;
 }
@@ -97,15 +97,15 @@ export function computeLineTiming(
   return { windows, timeouts };
 }
 
-/** Returns the part of a window that lies `gapMs` before another, or null if there is none. */
+/** Returns the part of a window that lies `intervalMs` before another, or null if there is none. */
 function intersectBefore(
   own: TimeWindow,
   later: TimeWindow | null,
-  gapMs: number,
+  intervalMs: number,
 ): TimeWindow | null {
   if (later === null) return null;
-  const earliestMs = Math.max(own[0], later[0] - gapMs);
-  const latestMs = Math.min(own[1], later[1] - gapMs);
+  const earliestMs = Math.max(own[0], later[0] - intervalMs);
+  const latestMs = Math.min(own[1], later[1] - intervalMs);
   return earliestMs <= latestMs ? [earliestMs, latestMs] : null;
 }
 

@@ -1,16 +1,19 @@
 /**
  * Relates the model's ticks to the timestamps of the logs.
  *
- * A running member ticks periodically, with an unknown *phase*: the time of its first tick, which
- * changes when it restarts or resumes. It writes timestamps from a clock with an unknown offset. Every
+ * A running member ticks periodically, but the time of its *first tick* is unknown, and is so again
+ * after each restart or pause. It writes timestamps from a clock with an unknown offset. Every
  * step bounds the difference between the current time and one of these unknowns. For example, with
  * ticks of 100 ms, a member's fourth tick prints a line that is stamped 10:00:02:
  *
- *     300 <= now - phase <= 300 + tolerance
+ *     300 <= now - firstTick <= 300 + tolerance
  *     10:00:02.000 - tolerance <= now - clockZero <= 10:00:02.999
  *
  * The set of all solutions is called a *zone*, and is kept in a {@link DifferenceBoundMatrix}. A step is
  * possible if the zone stays non-empty. All times are integer milliseconds.
+ *
+ * `zone.constrain(x, y, min, max)` adds `min <= x - y <= max`, and returns false if that empties the zone.
+ * `zone.min(x, y)` and `zone.max(x, y)` return the bounds on `x - y`.
  */
 
 import { DifferenceBoundMatrix } from "./clock-zone.ts";
@@ -25,7 +28,7 @@ import {
   type TimingAssumptions,
 } from "./line-windows.ts";
 
-/** The number of a variable in a zone. Those after the three below are phases. */
+/** The number of a variable in a zone. The kinds below come first. Each start or resumption adds a first tick. */
 type Variable = number;
 
 /** The time at which the execution starts. */
@@ -38,8 +41,8 @@ const clockZero = (member: MemberIndex): Variable => 2 + member;
 /** The timing of an execution so far. The arrays are indexed by member. */
 export interface ExecutionTime {
   readonly zone: DifferenceBoundMatrix;
-  /** The variable for the member's phase, or null if it is down or paused. */
-  readonly phases: readonly (Variable | null)[];
+  /** The variable for the member's first tick, or null if it is down or paused. */
+  readonly firstTicks: readonly (Variable | null)[];
   /** The number of ticks since the member started or resumed. */
   readonly ticks: readonly number[];
   /** The number of lines matched. */
@@ -48,6 +51,7 @@ export interface ExecutionTime {
   readonly notBefore: readonly LowerBound[];
 }
 
+/** States that `now - after >= ms`. */
 type LowerBound = readonly [after: Variable, ms: number];
 
 /** An execution starts `leadTicks` ticks before a member logs `line`. */
@@ -89,8 +93,8 @@ export class EpisodeTimingConstraints {
       zone.constrain(start, clockZero(origin.member), startMs, latestStartMs);
 
     const zeros = this.#members.map(() => 0);
-    const phases = this.#members.map(() => null);
-    let time: ExecutionTime = { zone, phases, ticks: zeros, cursors: zeros, notBefore: [] };
+    const firstTicks = this.#members.map(() => null);
+    let time: ExecutionTime = { zone, firstTicks, ticks: zeros, cursors: zeros, notBefore: [] };
     for (const member of this.#members.keys()) {
       if (isRunning[member]) time = this.startTicking(time, member);
     }
@@ -110,7 +114,7 @@ export class EpisodeTimingConstraints {
     const [cursor, ticksTaken] = [time.cursors[member]!, time.ticks[member]!];
     const windows = this.#lineTimings[member]!.windows.slice(cursor, cursor + printed);
     const notBefore = windows.map(([earliestMs]): LowerBound => [clockZero(member), earliestMs]);
-    if (isTick) notBefore.push([time.phases[member]!, ticksTaken * this.#tickMs]);
+    if (isTick) notBefore.push([time.firstTicks[member]!, ticksTaken * this.#tickMs]);
 
     const zone = this.#advance(time, notBefore);
     if (zone === null) return null;
@@ -120,7 +124,7 @@ export class EpisodeTimingConstraints {
 
     const ticks = isTick ? time.ticks.with(member, ticksTaken + 1) : time.ticks;
     const cursors = time.cursors.with(member, cursor + printed);
-    return { zone, phases: time.phases, ticks, cursors, notBefore };
+    return { zone, firstTicks: time.firstTicks, ticks, cursors, notBefore };
   }
 
   /** Lets time pass until `ticks` ticks before a line. Returns null if another step is due first. */
@@ -131,31 +135,31 @@ export class EpisodeTimingConstraints {
     return zone === null ? null : { ...time, zone, notBefore };
   }
 
-  /** Returns the timing in which a member starts or resumes in the latest step, and so gets a new phase. */
+  /** Returns the timing in which a member starts or resumes in the latest step. */
   startTicking(time: ExecutionTime, member: MemberIndex): ExecutionTime {
     const { isPunctual } = this.#assumptions;
-    const phase = time.zone.size;
+    const firstTick = time.zone.size;
     const zone = time.zone.withVariable();
 
-    // The first tick comes within one interval. A phase that is read from a timestamp may be late by the
+    // The first tick comes within one interval. If it is read from a timestamp, it may be late by the
     // tolerance.
     const maxWaitMs = this.#tickMs + (isPunctual ? this.toleranceMs : 0);
-    zone.constrain(phase, now, 0, maxWaitMs);
+    zone.constrain(firstTick, now, 0, maxWaitMs);
     const loggedTickMs = isPunctual ? this.#findLoggedTickMs(member, time.cursors[member]!) : null;
     if (loggedTickMs !== null)
-      this.#alignPhase(zone, phase, clockZero(member), loggedTickMs, maxWaitMs);
+      this.#alignFirstTick(zone, firstTick, clockZero(member), loggedTickMs, maxWaitMs);
 
     return {
       zone,
-      phases: time.phases.with(member, phase),
+      firstTicks: time.firstTicks.with(member, firstTick),
       ticks: time.ticks.with(member, 0),
       cursors: time.cursors,
-      notBefore: [...time.notBefore, [phase, -maxWaitMs]],
+      notBefore: [...time.notBefore, [firstTick, -maxWaitMs]],
     };
   }
 
   stopTicking(time: ExecutionTime, member: MemberIndex): ExecutionTime {
-    return { ...time, phases: time.phases.with(member, null), notBefore: [] };
+    return { ...time, firstTicks: time.firstTicks.with(member, null), notBefore: [] };
   }
 
   /**
@@ -165,18 +169,18 @@ export class EpisodeTimingConstraints {
    * @param line - A line of any member. By default, it is this member's next.
    */
   countTicksUntil(
-    { zone, phases, ticks, cursors }: ExecutionTime,
+    { zone, firstTicks, ticks, cursors }: ExecutionTime,
     member: MemberIndex,
     line: LineReference = { member, index: cursors[member]! },
   ): { fewest: number; most: number } {
     const [earliestMs, latestMs] = this.#windowOf(line);
     const clock = clockZero(line.member);
-    const phase = phases[member] ?? now;
-    const ticksTaken = phases[member] === null ? 0 : ticks[member]!;
+    const firstTick = firstTicks[member] ?? now;
+    const ticksTaken = firstTicks[member] === null ? 0 : ticks[member]!;
 
     // These are the times from the member's first tick to the line.
-    const shortestMs = earliestMs - this.toleranceMs - zone.max(phase, clock);
-    const longestMs = latestMs - zone.min(phase, clock);
+    const shortestMs = earliestMs - this.toleranceMs - zone.max(firstTick, clock);
+    const longestMs = latestMs - zone.min(firstTick, clock);
     return {
       fewest: Math.ceil(shortestMs / this.#tickMs) - ticksTaken,
       most: Math.floor(longestMs / this.#tickMs) + 1 - ticksTaken,
@@ -196,8 +200,8 @@ export class EpisodeTimingConstraints {
   }
 
   /** Returns the latest time since the start at which a running member's next tick is due. */
-  getNextTickMs({ zone, phases, ticks }: ExecutionTime, member: MemberIndex): number {
-    return zone.max(phases[member]!, start) + ticks[member]! * this.#tickMs;
+  getNextTickMs({ zone, firstTicks, ticks }: ExecutionTime, member: MemberIndex): number {
+    return zone.max(firstTicks[member]!, start) + ticks[member]! * this.#tickMs;
   }
 
   /**
@@ -212,8 +216,8 @@ export class EpisodeTimingConstraints {
   ): { stepTimesMs: number[]; clockStartMs: Record<string, number> } {
     const zone = final.zone.clone();
     const clockStartMs = this.#fixClocks(zone);
-    for (let phase = clockZero(this.#members.length); phase < zone.size; phase += 1)
-      zone.fix(phase, start, findMiddle(zone, phase));
+    for (let firstTick = clockZero(this.#members.length); firstTick < zone.size; firstTick += 1)
+      zone.fix(firstTick, start, findMiddle(zone, firstTick));
 
     // With the unknowns fixed, taking every step as early as possible meets all deadlines.
     let timeMs = 0;
@@ -243,14 +247,15 @@ export class EpisodeTimingConstraints {
 
   /** Lets time pass, but not beyond the deadline of any member's next tick or next line. */
   #advance(
-    { zone: before, phases, ticks, cursors }: ExecutionTime,
+    { zone: before, firstTicks, ticks, cursors }: ExecutionTime,
     notBefore: readonly LowerBound[],
   ): DifferenceBoundMatrix | null {
     const zone = before.clone();
     zone.advance(now);
-    for (const [member, phase] of phases.entries()) {
+    for (const [member, firstTick] of firstTicks.entries()) {
       const tickDeadlineMs = ticks[member]! * this.#tickMs + this.toleranceMs;
-      if (phase !== null && !zone.constrain(now, phase, -Infinity, tickDeadlineMs)) return null;
+      if (firstTick !== null && !zone.constrain(now, firstTick, -Infinity, tickDeadlineMs))
+        return null;
 
       const nextLine = this.#lineTimings[member]!.windows[cursors[member]!];
       if (nextLine && !zone.constrain(now, clockZero(member), -Infinity, nextLine[1])) return null;
@@ -285,18 +290,18 @@ export class EpisodeTimingConstraints {
   }
 
   /**
-   * Puts a phase a whole number of intervals before a later tick whose time is logged. With ticks of
+   * Puts a first tick a whole number of intervals before a later tick whose time is logged. With ticks of
    * 100 ms, a timeout at 10:00:03.742 and a start at about 10:00:00, the first tick was at 10:00:00.042.
    */
-  #alignPhase(
+  #alignFirstTick(
     zone: DifferenceBoundMatrix,
-    phase: Variable,
+    firstTick: Variable,
     clock: Variable,
     loggedTickMs: number,
     maxWaitMs: number,
   ): void {
     // If the start is known only vaguely, several ticks of that series could be the first.
-    const [earliestMs, latestMs] = [zone.min(phase, clock), zone.max(phase, clock)];
+    const [earliestMs, latestMs] = [zone.min(firstTick, clock), zone.max(firstTick, clock)];
     const isStartPrecise = latestMs - earliestMs < 2 * maxWaitMs;
     if (!isStartPrecise) return;
 
@@ -305,7 +310,7 @@ export class EpisodeTimingConstraints {
       (loggedTickMs - earliestMs - this.toleranceMs / 2) / this.#tickMs,
     );
     const firstTickMs = loggedTickMs - ticksBefore * this.#tickMs;
-    zone.constrain(phase, clock, firstTickMs - this.toleranceMs, firstTickMs);
+    zone.constrain(firstTick, clock, firstTickMs - this.toleranceMs, firstTickMs);
   }
 
   /** Returns the time of a later tick of a member's current process, if a line shows it exactly. */
