@@ -83,12 +83,14 @@ function selectBounds({ task, role, verdict }: SearchedResult): readonly string[
 function listImpliedBounds(task: TaskSummary, citations: readonly Citation[]): string[] {
   if (task.kind !== "anyNetwork" || task.assumptions.clocks !== anyTimers) return [];
 
-  const timeout = summarizeTimeout(task.scenarioSettings);
   const others = citations
     .map(({ result }) => result.task)
     .filter(({ kind }) => kind !== "anyNetwork");
-  const isShared =
-    others.length > 0 && others.every(({ assumptions }) => assumptions.brief.includes(timeout));
+  const [first] = others;
+  if (first === undefined) return [];
+
+  const timeout = summarizeTimeout(first.scenarioSettings);
+  const isShared = others.every(({ assumptions }) => assumptions.brief.includes(timeout));
   return isShared ? [timeout] : [];
 }
 

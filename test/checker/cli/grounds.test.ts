@@ -82,9 +82,9 @@ test("a counterexample from an added scenario keeps its network, and loses its l
 });
 
 test("the timeout is stated for all tasks only if the proof of safety covers every timeout", () => {
-  const search = cite("a", "Safety", { assumptions: { brief: [timeout] } });
+  const search = cite("a", "Safety", { scenarioSettings, assumptions: { brief: [timeout] } });
   const describe = (clocks: string) => {
-    const proof = { kind: "anyNetwork", scenarioSettings, assumptions: { brief: [], clocks } };
+    const proof = { kind: "anyNetwork", assumptions: { brief: [], clocks } };
     return describeAssumed([search, cite("a", "Safety", proof)], ["a"]);
   };
   expect(describe(anyTimers)).toStrictEqual(["The election timeout is 1.5 s (5 ticks)."]);
