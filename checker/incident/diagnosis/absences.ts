@@ -6,9 +6,10 @@
 
 import { quorumSize } from "#model/raft/quorum.ts";
 import type { LogAnalysis } from "./analysis.ts";
+import type { BrokenLink } from "./broken-links.ts";
 import { hasInfoLines, isBroken, isLostLogExit } from "./failures.ts";
 import type { LastState } from "./member-states.ts";
-import { findLastBrokenLinks, type BrokenLink } from "./unreachable.ts";
+import { findLastBrokenLinks } from "./unreachable.ts";
 
 export type Absence =
   /** It cannot start, or has lost its log. A plain start would not bring it back. */

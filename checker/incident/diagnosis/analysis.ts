@@ -4,7 +4,7 @@
  *     LogObservations    what the lines state (traces/logs)
  *     TimedObservations  + the durations by which to read them (thresholds.ts)
  *     LogEvidence        + when each member was down (downtimes.ts)
- *     Timeline           + the tenures of leaders, and the outages (groups.ts, leaders/)
+ *     Timeline           + the tenures of leaders, and the outages (main-cluster.ts, leaders/)
  *     LogAnalysis        + names, and the choice between several timelines
  *
  * There can be several timelines, because the same lines mean different things with different timers.
@@ -35,7 +35,6 @@ import {
 import { formatLocalDate, formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
 import { formatList } from "#traces/util/format.ts";
 import { findMemberDowntimes } from "./downtimes.ts";
-import { followMainCluster, type FinalGroups } from "./groups.ts";
 import { findOutagesBetweenTenures, splitAtQuorumLoss } from "./leaders/cluster-outages.ts";
 import { findFinalLeader } from "./leaders/final-leader.ts";
 import { addMemberOutages } from "./leaders/member-outages.ts";
@@ -43,11 +42,12 @@ import { confineToProvedStart, splitAtBlindSpots } from "./leaders/proved-outage
 import { findLeaderTenures } from "./leaders/tenures.ts";
 import type { FinalLeaderStatus, LeaderOutage, LeaderTenure } from "./leadership.ts";
 import type { LogEvidence } from "./lifecycle.ts";
+import { followMainCluster, type MainClusterEvidence } from "./main-cluster.ts";
 import { findElectionMs, listProcesses } from "./settings.ts";
 import { deriveThresholds } from "./thresholds.ts";
 
 /** What the logs show if they are read with one election timeout. */
-interface Timeline extends LogEvidence, FinalGroups {
+interface Timeline extends MainClusterEvidence {
   readonly tenures: readonly LeaderTenure[];
   readonly outages: readonly LeaderOutage[];
   readonly leader: FinalLeaderStatus;

@@ -9,11 +9,12 @@
 
 import type { ConnectionError } from "#traces/logs/history/known-errors.ts";
 import type { LogAnalysis } from "./analysis.ts";
+import type { BrokenLink } from "./broken-links.ts";
 import { findFatalExit, isBroken } from "./failures.ts";
 import { listMembers } from "./lifecycle.ts";
 import type { LastState } from "./member-states.ts";
 import { findQuorumProblem, isGone, type QuorumProblem } from "./quorum-problem.ts";
-import { findLastBrokenLinks, findRepeatedRejection, type BrokenLink } from "./unreachable.ts";
+import { findLastBrokenLinks, findRepeatedRejection } from "./unreachable.ts";
 
 export type Blocker =
   | QuorumProblem
@@ -70,7 +71,7 @@ function findDivergedHistories(logs: LogAnalysis): DivergedHistories | null {
     kind: "diverged",
     oldMembers: oldest.members,
     newMembers: newer.flatMap(({ members }) => members),
-    hasOldLeader: oldest.isLed,
+    hasOldLeader: oldest.hasLeader,
   };
 }
 

@@ -1,206 +1,124 @@
 /**
- * Finds out whether the members end as one cluster or as several, and follows the main one.
+ * Divides the members into *groups*: the separate clusters that they form at the end of the logs.
  *
- * A *lineage* is one history of Raft. A restored snapshot, a new bootstrap or --force-new-cluster
- * begins another (see traces/logs/history/lineages.ts). If that is done to only one of three members,
- * the logs show two leaders at once:
+ * Normally there is one group. An operator can split a cluster of a, b and c in two ways:
  *
- *     10:00:00  a: became leader at term 7
- *     10:05:00  c: forcing restart member
- *     10:05:01  c: became leader at term 8
+ * - By rebuilding only c: from a snapshot, with a new bootstrap, or with --force-new-cluster. That
+ *   begins a new history of Raft, which we call a *lineage*. The logs begin in lineage 0, so the groups
+ *   are then a and b in lineage 0, and c in lineage 1.
+ * - By removing c and then starting it again, if c goes on to elect itself.
  *
- * Read as one cluster, c replaced a. In fact a still leads b. The members that end in the same cluster
- * are a *group*. Tenures and outages are those of the main cluster, so the elections of the others are
- * set aside. A removed member that restarts and elects itself forms a group too.
+ * Members are identified by ID, and only those with a log belong to a group.
  */
 
-import { difference, maxBy, sortBy } from "es-toolkit";
+import { difference, sortBy } from "es-toolkit";
 
-import { quorumSize } from "#model/raft/quorum.ts";
-import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
-import type { LeaderSighting, MemberLogSummary } from "#traces/logs/history/member-summary.ts";
+import type { DataPeriod } from "#traces/logs/history/lineages.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import { findRemoval, findSuccessor, listMembersAtEnd, type LogEvidence } from "./lifecycle.ts";
-import { findLogEndMs } from "./log-extent.ts";
-import { createRemovalTest, selectEvidence, type RemovalTest } from "./voters.ts";
+import { findGroupLeader, type GroupLeader } from "./group-leader.ts";
+import { findRemoval, findSuccessor, type LogEvidence } from "./lifecycle.ts";
+import type { RemovalTest } from "./voters.ts";
 
-/** The members that end in one cluster. */
-interface FinalGroup {
+export interface Group extends GroupLeader {
   readonly lineage: number;
   readonly members: readonly string[];
-  /** Whether they still have a leader. */
-  readonly isLed: boolean;
-  /** The last line that names that leader. There is none if it was elected before the logs begin. */
-  readonly sighting: LeaderSighting | undefined;
-  /** Whether a log lacks the lines about connections, which show that a peer has exited. */
-  readonly isFiltered: boolean;
 }
 
-export interface FinalGroups {
-  /** The oldest comes first. It is empty unless the members end in different clusters. */
-  readonly groups: readonly FinalGroup[];
-  /** The oldest lineage that still has a leader, or else that of the last line. */
-  readonly mainLineage: number;
-  readonly isAfterRemoval: RemovalTest;
-}
-
-/** Returns the evidence about the main cluster alone, together with the groups at the end. */
-export function followMainCluster(logs: LogEvidence): LogEvidence & FinalGroups {
-  const byLineage = divideByLineage(logs);
-  const mainLineage = chooseMainLineage(byLineage, logs);
-  const isOfMainLineage = createLineageTest(byLineage, mainLineage, logs);
-  const isAfterRemoval = createRemovalTest(logs);
-
-  const main = selectEvidence(logs, (line) => isOfMainLineage(line) && !isAfterRemoval(line));
-  const groups =
-    byLineage.length > 1 ? byLineage : divideByRemoval(mainLineage, isAfterRemoval, logs);
-  return { ...main, groups, mainLineage, isAfterRemoval };
-}
-
-/** Groups the members by the lineage in which they end, the oldest first. */
-function divideByLineage(logs: LogEvidence): FinalGroup[] {
-  const ids = [...logs.summaries.keys()].filter(
-    (id) =>
-      !findSuccessor(id, logs) && !endsBeforeRebuild(id, logs) && !beginsAfterRebuild(id, logs),
+/** Returns a group for each lineage in which some member ends, the oldest lineage first. */
+export function groupByLineage(logs: LogEvidence): Group[] {
+  const ids = [...logs.summaries.keys()].filter((id) => isFinalLineageKnown(id, logs));
+  const membersByLineage = groupToMap(ids, (id) => logs.lineageOf(id));
+  const lineages = sortBy(
+    [...membersByLineage].map(([lineage, members]) => ({
+      lineage,
+      members,
+      rebuild: findFirstPeriod(lineage, logs),
+    })),
+    [({ rebuild }) => rebuild?.first.timeMs ?? -Infinity],
   );
-  const byLineage = sortBy(
-    [...groupToMap(ids, (id) => logs.lineageOf(id))],
-    [([lineage]) => findFounder(lineage, logs)?.first.timeMs ?? -Infinity],
-  );
-  const [latest = 0] = byLineage.at(-1) ?? [];
-  const divergedMs = findFounder(latest, logs)?.sign.timeMs ?? -Infinity;
-  return byLineage.map(([lineage, members]) => describeGroup(lineage, members, divergedMs, logs));
-}
 
-/** Returns the start that began a lineage. Lineage 0 has none, since the logs begin in it. */
-const findFounder = (lineage: number, { periods }: LogEvidence) =>
-  lineage === 0 ? undefined : periods.find((period) => period.lineage === lineage);
-
-/**
- * Tests whether a rebuilt cluster hears from a member whose log ends before the rebuild. That member
- * may have been rebuilt too, so it must not count as a remnant of the old cluster.
- */
-function endsBeforeRebuild(id: string, { periods, summaries, lineageOf }: LogEvidence): boolean {
-  return periods.some(
-    ({ data, lineage, first: { member, timeMs } }) =>
-      (data === "restored" || data === "empty") &&
-      lineage > lineageOf(id) &&
-      summaries.get(id)!.lastMs < timeMs &&
-      summaries.get(member.id)!.listContacts(id, timeMs).length > 0,
-  );
+  // The split dates from the line that shows the newest rebuild, such as `forcing restart member`.
+  const splitMs = lineages.at(-1)?.rebuild?.sign.timeMs ?? -Infinity;
+  return lineages.map(({ lineage, members }) => createGroup(lineage, members, splitMs, logs));
 }
 
 /**
- * Tests whether a member's log begins after a new lineage did, and shows neither its data nor its
- * leader. It may then belong to either cluster.
+ * Returns the group of the remaining members, followed by a group for each removed member that has
+ * elected itself. Returns no groups unless such a member still leads at the end of the logs.
+ *
+ * @param lineage - The lineage that all members share.
  */
-function beginsAfterRebuild(id: string, { periods }: LogEvidence): boolean {
-  const rebuild = periods.find(({ lineage }) => lineage !== 0)?.first;
-  if (rebuild === undefined) return false;
-  return periods
-    .filter(({ first }) => first.member.id === id)
-    .every(({ first, data, contact }) => first.timeMs > rebuild.timeMs && !data && !contact);
-}
-
-function chooseMainLineage(groups: readonly FinalGroup[], logs: LogEvidence): number {
-  if (groups.length < 2) return groups[0]?.lineage ?? 0;
-  const oldestLed = groups.find(({ isLed }) => isLed);
-  return oldestLed?.lineage ?? logs.lineageOf(logs.order.all.at(-1)!.member.id);
-}
-
-/** Returns a test for the lines of the main lineage, and for all those from before it began. */
-function createLineageTest(
-  groups: readonly FinalGroup[],
-  mainLineage: number,
-  logs: LogEvidence,
-): (line: HistoryEvent) => boolean {
-  // With the same IDs, the members of two lineages can elect a common leader. They are then one cluster.
-  const leader = groups.find(({ isLed }) => isLed)?.sighting?.leader;
-  const outsiders = groups.flatMap(({ lineage, members }) =>
-    lineage === mainLineage ? [] : members,
-  );
-  const haveCommonLeader =
-    leader !== undefined &&
-    outsiders.some((id) => logs.summaries.get(id)!.sightings.at(-1)?.leader === leader);
-  if (groups.length < 2 || haveCommonLeader) return () => true;
-
-  const startMs = findFounder(mainLineage, logs)?.first.timeMs ?? -Infinity;
-  return ({ member, position, timeMs }) =>
-    timeMs < startMs || logs.lineageOf(member.id, position) === mainLineage;
-}
-
-/** Returns the cluster and each removed member that leads itself, or nothing if there is no such one. */
-function divideByRemoval(
+export function groupByRemoval(
   lineage: number,
   isAfterRemoval: RemovalTest,
   logs: LogEvidence,
-): FinalGroup[] {
-  const loners: FinalGroup[] = [];
-  const others: string[] = [];
+): Group[] {
+  const selfElected: Group[] = [];
   for (const [id, { sightings }] of logs.summaries) {
     const last = sightings.at(-1);
     if (last?.leader === id && isAfterRemoval(last.event))
-      loners.push(describeGroup(lineage, [id], last.event.timeMs, logs));
-    else others.push(id);
+      selfElected.push(createGroup(lineage, [id], last.event.timeMs, logs));
   }
-  if (others.length === 0 || !loners.some(({ isLed }) => isLed)) return [];
-  const removal = findRemoval(loners[0]!.members[0]!, logs)!;
-  return [describeGroup(lineage, others, removal.timeMs, logs), ...loners];
+  if (!selfElected.some(({ hasLeader }) => hasLeader)) return [];
+
+  const removed = selfElected.flatMap(({ members }) => members);
+  const remaining = difference([...logs.summaries.keys()], removed);
+  if (remaining.length === 0) return [];
+
+  const removal = findRemoval(removed[0]!, logs)!;
+  return [createGroup(lineage, remaining, removal.timeMs, logs), ...selfElected];
+}
+
+function createGroup(
+  lineage: number,
+  members: readonly string[],
+  splitMs: number,
+  logs: LogEvidence,
+): Group {
+  const possibleMembers = [...logs.summaries.keys()].filter((id) => beginsAfterRebuild(id, logs));
+  return { lineage, members, ...findGroupLeader({ members, possibleMembers, splitMs }, logs) };
 }
 
 /**
- * Decides whether a group still has a leader. A server that is killed logs nothing, so the old cluster
- * looks the same whether it runs on or was shut down for a restore. What differs is that a running
- * member keeps logging, since it reports the peer that has left.
- *
- * @param divergedMs - When the clusters parted.
+ * Returns the data period with which a rebuilt member began a lineage. A data period is a part of one
+ * member's log in which its data is not replaced. Lineage 0 began before the logs, so it has none.
  */
-function describeGroup(
-  lineage: number,
-  members: readonly string[],
-  divergedMs: number,
-  logs: LogEvidence,
-): FinalGroup {
-  const unavailable = listMembersAtEnd([...logs.leaderless, ...logs.downtimes]);
-  const served = difference(members, unavailable).map((id) => logs.summaries.get(id)!);
-  const sighting = maxBy(
-    served.flatMap(({ sightings }) => sightings.slice(-1)),
-    ({ event }) => event.position,
-  );
-  const mayServeGroup = (id: string): boolean => {
-    if (!logs.summaries.has(id)) return true;
-    return !unavailable.includes(id) && (members.includes(id) || beginsAfterRebuild(id, logs));
-  };
-
-  const isLogging = served.some(
-    ({ member, lastMs }) =>
-      lastMs >= divergedMs || findLogEndMs(member.id, logs, { countsWarnings: true }) >= divergedMs,
-  );
-  // If a filter has removed those reports, silence means nothing. A leader then counts until it is missed.
-  const isFiltered = served.some(lacksConnectionLines);
-  const mayBeHidden =
-    isFiltered && sighting !== undefined && isUnchallenged(sighting, members, mayServeGroup, logs);
-
-  const isLed =
-    (isLogging || mayBeHidden) && (sighting === undefined || mayServeGroup(sighting.leader));
-  return { lineage, members, isLed, isFiltered, sighting: isLed ? sighting : undefined };
+export function findFirstPeriod(lineage: number, { periods }: LogEvidence): DataPeriod | undefined {
+  return lineage === 0 ? undefined : periods.find((period) => period.lineage === lineage);
 }
 
-/** Every start is followed by connections to the peers, so a log without any has been filtered. */
-const lacksConnectionLines = ({ member }: MemberLogSummary): boolean =>
-  member.processes.at(-1)!.begins && !member.server.some(({ event }) => "peer" in event);
+/**
+ * Tests whether a member's log shows in which cluster the member ends. If the log misses a rebuild,
+ * the member seems to have stayed in the old lineage, and we would report a split that never happened.
+ */
+function isFinalLineageKnown(id: string, logs: LogEvidence): boolean {
+  const hasNewId = findSuccessor(id, logs) !== undefined;
+  return !hasNewId && !endsBeforeRebuild(id, logs) && !beginsAfterRebuild(id, logs);
+}
 
-/** Tests whether a leader may still have a quorum, and no member has lost it since the sighting. */
-function isUnchallenged(
-  { leader, event }: LeaderSighting,
-  members: readonly string[],
-  mayServeGroup: (id: string) => boolean,
-  logs: LogEvidence,
-): boolean {
-  const voters = logs.listVoters(event.timeMs) ?? members;
-  const wasLost = logs.leaderless.some(
-    ({ lostLeader, startMs, isStart }) =>
-      !isStart && lostLeader === leader && startMs > event.timeMs,
+/**
+ * Tests whether a member's log ends before a peer is rebuilt, although that peer hears from the member
+ * afterwards. The member may then have been rebuilt too.
+ */
+function endsBeforeRebuild(id: string, { periods, summaries, lineageOf }: LogEvidence): boolean {
+  const logEndMs = summaries.get(id)!.lastMs;
+  const rebuilds = periods.filter(
+    ({ data, lineage }) => (data === "restored" || data === "empty") && lineage > lineageOf(id),
   );
-  return !wasLost && voters.filter(mayServeGroup).length >= quorumSize(voters.length);
+  return rebuilds.some(({ first: { member: peer, timeMs: rebuildMs } }) => {
+    const contactsSince = summaries.get(peer.id)!.listContacts(id, rebuildMs);
+    return logEndMs < rebuildMs && contactsSince.length > 0;
+  });
+}
+
+/**
+ * Tests whether a member's log begins after the first rebuild, and shows neither that its data was
+ * replaced nor a contact with a leader. The member may then belong to either cluster.
+ */
+function beginsAfterRebuild(id: string, { periods }: LogEvidence): boolean {
+  const rebuildMs = periods.find(({ lineage }) => lineage !== 0)?.first.timeMs;
+  if (rebuildMs === undefined) return false;
+  return periods
+    .filter(({ first }) => first.member.id === id)
+    .every(({ first, data, contact }) => first.timeMs > rebuildMs && !data && !contact);
 }

@@ -17,11 +17,12 @@ import { isIntervalOngoing, sliceByTime } from "#traces/logs/history/intervals.t
 import type { MemberLeaderlessInterval } from "#traces/logs/history/member-summary.ts";
 import { listPossibleLogs } from "#traces/logs/history/membership.ts";
 import type { LogAnalysis } from "./analysis.ts";
+import type { BrokenLink } from "./broken-links.ts";
 import { findClosedConnection, findLastContactMs } from "./connections.ts";
 import { findRemoval, findSuccessor, listMembers, type MemberDowntime } from "./lifecycle.ts";
 import { placeWarnings } from "./placed-warnings.ts";
 import { findUnloggedRestart } from "./unlogged-restart.ts";
-import { findLastBrokenLinks, type BrokenLink } from "./unreachable.ts";
+import { findLastBrokenLinks } from "./unreachable.ts";
 
 /** A member's last known state, and the `sign` of it. `line` shows that sign, where one line does. */
 export type LastState = Readonly<

@@ -32,8 +32,8 @@ export interface Row extends Remedy {
   readonly progress: OutageCheck;
   /** The simulation. It is null for a row that starts before the fault, which may have no outage. */
   readonly recovery: OutageCheck | null;
-  /** The checks under the harder conditions. There are none unless the remedy may be a fix. */
-  readonly harder: readonly OutageCheck[];
+  /** The checks under the harder conditions. They are added once the remedy may be a fix. */
+  harder: readonly OutageCheck[];
 }
 
 export interface Experiment {

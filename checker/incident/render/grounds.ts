@@ -22,7 +22,7 @@ import {
   recovers,
   type OutageCheck,
 } from "#checker/incident/diagnosis/checks.ts";
-import { listChecks } from "#checker/incident/diagnosis/improvement.ts";
+import { listChecks } from "#checker/incident/diagnosis/remedy-comparison.ts";
 import type { ModelResults } from "#checker/incident/diagnosis/incident.ts";
 import { listRestarted } from "#checker/incident/diagnosis/remedies.ts";
 import {

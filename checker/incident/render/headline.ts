@@ -55,7 +55,9 @@ function composeHeadline(findings: LogFindings, { outages, analyzed, logs }: Dia
 function describeSplit(logs: LogAnalysis): string {
   const split = "the members form separate clusters, each with a leader";
   // Only the lines about connections would show that the members of an older history were killed.
-  const doubtful = logs.groups.slice(0, -1).find(({ isLed, isFiltered }) => isLed && isFiltered);
+  const doubtful = logs.groups
+    .slice(0, -1)
+    .find(({ hasLeader, isFiltered }) => hasLeader && isFiltered);
   if (doubtful === undefined) return split;
   return `${split}, unless a filter hid that ${logs.formatNames(doubtful.members)} stopped`;
 }

@@ -10,7 +10,7 @@
 
 import type { FailedStart } from "#checker/incident/diagnosis/failures.ts";
 import type { ProcessExitKind } from "#checker/incident/diagnosis/lifecycle.ts";
-import type { BrokenLink } from "#checker/incident/diagnosis/unreachable.ts";
+import type { BrokenLink } from "#checker/incident/diagnosis/broken-links.ts";
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
 import type { CitedDifference } from "./settings-differences.ts";
 

@@ -18,11 +18,7 @@ import { difference } from "es-toolkit";
 import { findLogEventAtOrAfter } from "#checker/incident/diagnosis/analysis.ts";
 import { leavesNoQuorum } from "#checker/incident/diagnosis/contact.ts";
 import { listFailedStarts } from "#checker/incident/diagnosis/failures.ts";
-import {
-  findDecisiveLinks,
-  findLeaderLinks,
-  type BrokenLink,
-} from "#checker/incident/diagnosis/unreachable.ts";
+import type { BrokenLink } from "#checker/incident/diagnosis/broken-links.ts";
 import { listBlindSpots } from "#checker/incident/diagnosis/visibility.ts";
 import { containsTime, isIntervalOngoing, sliceByTime } from "#traces/logs/history/intervals.ts";
 import type { Cause } from "./cause.ts";
@@ -35,6 +31,7 @@ import {
   findLeaderLostQuorum,
   findLeaderStalled,
 } from "./lost-leader.ts";
+import { findDecisiveLinks, findLeaderLinks } from "./outage-links.ts";
 import { findQuorumCause } from "./quorum.ts";
 import { findSettingsDifferences } from "./settings-differences.ts";
 import { findTransfer } from "./transfer.ts";

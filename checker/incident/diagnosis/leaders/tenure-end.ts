@@ -1,357 +1,183 @@
 /**
- * Finds when a leader ceased to serve. Hardly any line says so, since the members notice it late:
+ * Finds when a leader ceased to serve, which ends its *tenure*. The members notice that late:
  *
  *     10:07:13  (the network to the leader, a, fails)
  *     10:07:14  b is starting a new election at term 2                     one to two timeouts later
  *     10:07:15  a stepped down to follower since quorum is not active      likewise
+ *     10:07:16  b became leader at term 4
  *
- * We begin with the latest possible end, and move it back as far as the evidence allows. The estimate
- * is in one of four states, which decides what may still move it:
- *
- *     state      what is known                                       what can move it
- *     deposed    a message made the leader step down                 nothing
- *     dated      a step-down, an exit or a stall gives the time      a follower's timeout
- *     bounded    only that the leader was gone by this time          that, or else indirect signs
- *     ongoing    nothing shows an end                                a follower's timeout
+ * Each of these lines shows that the tenure was over by some time. We subtract the delay with which
+ * such a line is written, and take the earliest result. Here b's campaign gives 10:07:13.
  */
 
 import { findClosedConnection } from "#checker/incident/diagnosis/connections.ts";
 import { leavesNoQuorum } from "#checker/incident/diagnosis/contact.ts";
-import {
-  beginsInOwnLog,
-  beginsWithTimeout,
-  type LeaderTenure,
-} from "#checker/incident/diagnosis/leadership.ts";
+import { beginsWithTimeout, type LeaderTenure } from "#checker/incident/diagnosis/leadership.ts";
 import {
   findRemoval,
-  findStall,
   isFailedAttempt,
-  listMembers,
   type LogEvidence,
 } from "#checker/incident/diagnosis/lifecycle.ts";
-import { findLogEndMs } from "#checker/incident/diagnosis/log-extent.ts";
 import {
   containsTime,
   findLastUpToTime,
   isIntervalOngoing,
   sliceByTime,
 } from "#traces/logs/history/intervals.ts";
-import type { MemberLeaderlessInterval } from "#traces/logs/history/member-summary.ts";
-import { isTransferEvent } from "#traces/logs/history/observations.ts";
+import { findSilenceMs } from "./leader-silence.ts";
+import { findFirstSuspiciousLoss, overridesKnownEnd } from "./missed-leader.ts";
+import {
+  collectTenureEvidence,
+  listRestartsWithoutLeader,
+  type Loss,
+  type TenureEvidence,
+} from "./tenure-evidence.ts";
 
-interface EndEstimate {
-  readonly state: "deposed" | "dated" | "bounded" | "ongoing";
-  readonly endMs: number;
-}
-
-/** How a tenure ends in the leader's own log. Without such a line, `timeMs` is the next election. */
-interface LoggedEnd {
-  readonly kind: "deposed" | "lostQuorum" | "restarted" | "notLogged";
+interface End {
+  /** Infinity if nothing shows an end. */
   readonly timeMs: number;
+  /** True if we know only that the leader was gone by then. It may have failed much earlier. */
+  readonly isUpperBound: boolean;
 }
 
-/** A tenure that lasts until the next election, with the evidence about its real end. */
-interface TenureEvidence {
-  readonly tenure: LeaderTenure;
-  /** The periods without a leader that began during the tenure, at any member. */
-  readonly losses: readonly MemberLeaderlessInterval[];
-  readonly loggedEnd: LoggedEnd;
-  readonly logs: LogEvidence;
-}
+const noEnd: End = { timeMs: Infinity, isUpperBound: false };
 
 /**
  * Returns when a tenure ended, or Infinity if it lasts to the end of the logs.
  *
- * @param tenure - Its `endMs` is the start of the next tenure, or Infinity if there is none.
+ * @param tenure - Its `endMs` is the next election, or Infinity if there is none.
  */
 export function findTenureEnd(tenure: LeaderTenure, logs: LogEvidence): number {
-  const losses = listLosses(tenure, logs);
-  const evidence = { tenure, losses, loggedEnd: findLoggedEnd(tenure, losses, logs), logs };
-  const endMs = refineEstimate(estimateEnd(evidence), evidence);
-
-  const otherLimits = [findQuorumExitMs(tenure, logs), findGapEndMs(tenure, logs)];
-  return Math.min(endMs, ...otherLimits.filter((limitMs) => limitMs !== undefined));
-}
-
-function listLosses(tenure: LeaderTenure, logs: LogEvidence): MemberLeaderlessInterval[] {
-  return logs.leaderless.filter(
-    (loss) =>
-      loss.startMs > tenure.startMs &&
-      loss.startMs <= tenure.endMs &&
-      !mayPredateTenure(loss, tenure.leader, logs),
+  const evidence = collectTenureEvidence(tenure, logs);
+  const knownEnd = findKnownEnd(evidence);
+  return Math.min(
+    backdateByFollowers(knownEnd, evidence),
+    // These two stand in for a step-down that is missing from the logs.
+    findQuorumExitMs(tenure, logs),
+    findBlindSpotEndMs(tenure, logs),
   );
 }
 
-/**
- * A follower's log that begins amid campaigns does not show when it last heard a leader. That loss
- * says nothing about a leader which, by its own log, went on to lead until later.
- */
-function mayPredateTenure(
-  loss: MemberLeaderlessInterval,
-  leader: string,
-  { summaries }: LogEvidence,
-): boolean {
-  if (loss.member === leader || loss.lostLeader !== null) return false;
-  if (loss !== summaries.get(loss.member)!.leaderless[0]) return false;
-  const ofLeader = summaries.get(leader)?.leaderless ?? [];
-  return ofLeader.some(
-    ({ lostLeader, startMs }) => lostLeader === leader && startMs > loss.startMs,
-  );
-}
-
-function findLoggedEnd(
-  tenure: LeaderTenure,
-  losses: readonly MemberLeaderlessInterval[],
-  logs: LogEvidence,
-): LoggedEnd {
-  // If the votes that order the logs are missing, a follower's line may begin the tenure before the
-  // leader's own campaign for it. That campaign is not the end of the tenure.
-  const leadsToThisTenure = ({ next }: MemberLeaderlessInterval) =>
-    !beginsInOwnLog(tenure) && next?.leader === tenure.leader && next.term === tenure.term;
-  const ownLoss = losses.find((loss) => loss.member === tenure.leader && !leadsToThisTenure(loss));
-
-  const timeMs = ownLoss?.startMs ?? tenure.endMs;
-  const events = sliceByTime(logs.electionEvents, timeMs, timeMs);
-  if (events.some(({ kind }) => kind === "lostQuorum")) return { kind: "lostQuorum", timeMs };
-  if (ownLoss === undefined) return { kind: "notLogged", timeMs };
-  return { kind: ownLoss.isStart ? "restarted" : "deposed", timeMs };
-}
-
-/** Takes the earliest of the leader's step-down, its exit, and the beginning of its silence. */
-function estimateEnd(evidence: TenureEvidence): EndEstimate {
+/** Returns the earliest of the leader's step-down, its exit, its silence, and the next election. */
+function findKnownEnd(evidence: TenureEvidence): End {
   const { tenure, loggedEnd, logs } = evidence;
-  const delayMs = loggedEnd.kind === "lostQuorum" ? logs.meanStepDownMs : 0;
-  let endMs = loggedEnd.timeMs - delayMs;
-
+  const checkQuorumDelayMs = loggedEnd.kind === "lostQuorum" ? logs.meanStepDownMs : 0;
   const exit = findExit(tenure, logs);
-  if (exit !== undefined) endMs = Math.min(endMs, exit.timeMs);
+  let timeMs = Math.min(loggedEnd.timeMs - checkQuorumDelayMs, exit.timeMs);
 
-  // A silence is only estimated, so it gives way to an exit at about the same time.
+  // The start of a silence is only an estimate, so an exit at about the same time is more accurate.
   const silenceMs = findSilenceMs(evidence);
-  if (silenceMs !== undefined && (exit === undefined || silenceMs < exit.timeMs - logs.reactionMs))
-    endMs = Math.min(endMs, silenceMs);
+  if (silenceMs !== undefined && silenceMs < exit.timeMs - logs.reactionMs)
+    timeMs = Math.min(timeMs, silenceMs);
 
-  if (loggedEnd.kind === "deposed") return { state: "deposed", endMs };
-  if (endMs === Infinity) return { state: "ongoing", endMs };
-  const isOnlyBound = endMs === tenure.endMs || (endMs === exit?.timeMs && !exit.isExact);
-  return { state: isOnlyBound ? "bounded" : "dated", endMs };
+  if (timeMs === Infinity) return noEnd;
+  // The next election does not show how long the cluster had been without a leader.
+  if (timeMs === tenure.endMs) return { timeMs, isUpperBound: true };
+  return timeMs === exit.timeMs ? exit : { timeMs, isUpperBound: false };
 }
 
-/** Moves an estimate back as its state allows, and returns the final time. */
-function refineEstimate(estimate: EndEstimate, evidence: TenureEvidence): number {
-  // A leader that a message deposed was still reachable, so one follower's timeout proves nothing.
-  if (estimate.state === "deposed") return estimate.endMs;
-
-  const lastLineMs = findLastLineMs(estimate, evidence);
-  const timeout = findTimeoutAfterFailure(lastLineMs, evidence);
-  if (timeout === undefined)
-    return estimate.state === "bounded"
-      ? tightenBound(estimate, lastLineMs, evidence)
-      : estimate.endMs;
-
-  if (outweighsTimeout(estimate, timeout, evidence)) return estimate.endMs;
-  return Math.min(estimate.endMs, dateFailureByTimeout(timeout, evidence));
-}
-
-/** Finds when the leader's process ended, or else when it was removed from the cluster. */
-function findExit(
-  { leader, startMs }: LeaderTenure,
-  logs: LogEvidence,
-): { readonly timeMs: number; readonly isExact: boolean } | undefined {
-  const downtime = logs.downtimes.find((own) => own.member === leader && own.startMs >= startMs);
-  // A leader keeps serving during its shutdown, while it tries to transfer its leadership.
-  if (downtime) return { timeMs: downtime.exitMs, isExact: !isFailedAttempt(downtime.exitLine) };
+/** Finds when the leader's process ended, or else when the leader was removed from the cluster. */
+function findExit({ leader, startMs }: LeaderTenure, logs: LogEvidence): End {
+  const downtime = logs.downtimes.find((down) => down.member === leader && down.startMs >= startMs);
+  if (downtime !== undefined) {
+    // A leader serves until the end of its shutdown, while it tries to transfer its leadership.
+    // A peer's failed attempt to connect shows that the process was gone, but not since when.
+    return { timeMs: downtime.exitMs, isUpperBound: isFailedAttempt(downtime.exitLine) };
+  }
   const removal = findRemoval(leader, logs);
-  return removal && { timeMs: removal.timeMs, isExact: true };
+  return removal ? { timeMs: removal.timeMs, isUpperBound: false } : noEnd;
 }
 
-/**
- * Returns when a leader fell silent, if its own warning of a stall shows that, or the loss of so many
- * followers that it had no quorum.
- */
-function findSilenceMs(evidence: TenureEvidence): number | undefined {
-  const { tenure, losses, loggedEnd, logs } = evidence;
-  const lasting = losses.filter((loss) => isLastingLoss(loss, evidence));
+/** Returns the time of the known end, or an earlier time if the followers' logs show one. */
+function backdateByFollowers(knownEnd: End, evidence: TenureEvidence): number {
+  const { tenure, loggedEnd, logs } = evidence;
+  const endMs = knownEnd.timeMs;
+  // A leader that a message deposed was still reachable, even if one follower had lost it.
+  if (loggedEnd.kind === "deposed") return endMs;
 
-  for (const { startMs } of lasting) {
-    const stall = findStall(tenure.leader, startMs - logs.electionMs, logs);
-    const isRecent = stall !== undefined && stall.timeMs > loggedEnd.timeMs - logs.failoverMs;
-    if (isRecent) return stall.timeMs - stall.line.event.durationMs;
+  // The best evidence is a follower that logs the loss of its leader.
+  const lastLineMs = findLastLineMs(endMs, evidence);
+  const loss = findFirstSuspiciousLoss(lastLineMs, evidence);
+  if (loss !== undefined) {
+    if (!overridesKnownEnd(loss, endMs, evidence)) return endMs;
+    return Math.min(endMs, findLastHeardMs(loss, evidence));
   }
 
-  const ofFollowers = lasting.filter(({ member }) => member !== tenure.leader);
-  if (!ofFollowers.some((loss) => beginsWithTimeout(loss) && loss.first.ms !== null))
-    return undefined;
-  const lostFollowers: string[] = [];
-  for (const { member, startMs } of ofFollowers) {
-    lostFollowers.push(member);
-    const unavailable = [...listMembers(logs.downtimes, startMs), ...lostFollowers];
-    // A follower neither campaigns nor votes until it has missed its leader for an election timeout.
-    if (leavesNoQuorum(unavailable, logs, startMs)) return startMs - logs.electionMs;
-  }
-  return undefined;
+  // The remaining evidence is indirect, so it replaces only an upper bound.
+  if (!knownEnd.isUpperBound) return endMs;
+  // After a power cut, the leader was gone by the time that all followers had restarted without it.
+  const restarts = listRestartsWithoutLeader({ ...tenure, endMs }, logs);
+  if (restarts.length > 0) return Math.max(lastLineMs, ...restarts.map(({ startMs }) => startMs));
+  return findDisconnectionBefore(endMs, evidence) ?? endMs;
 }
 
-/** Tests whether a running member lost this leader for good, other than by a transfer. */
-function isLastingLoss(
-  loss: MemberLeaderlessInterval,
-  { tenure: { leader }, loggedEnd, logs }: TenureEvidence,
-): boolean {
-  if (loss.isStart || loss.startMs > loggedEnd.timeMs || !mayHaveLost(leader, loss)) return false;
-  const foundOtherLeader = loss.next !== null && loss.next.leader !== leader;
-  if (loss.endMs < loggedEnd.timeMs && !foundOtherLeader) return false;
-
-  const fromMs = loss.startMs - logs.electionMs;
-  const around = sliceByTime(logs.electionEvents, fromMs, loss.startMs + logs.roundTripMs);
-  return !around.some(isTransferEvent);
-}
-
-/** A member that is cut off, such as the previous leader, may never have followed this one. */
-const mayHaveLost = (leader: string, { lostLeader }: MemberLeaderlessInterval): boolean =>
-  lostLeader === null || lostLeader === leader;
-
-/** Returns the time of the leader's last line up to the estimated end, or -Infinity if it has none. */
-function findLastLineMs({ endMs }: EndEstimate, { tenure, loggedEnd, logs }: TenureEvidence) {
-  // The lines of a restart are those of a new process, so stop a millisecond short of them.
+/** Returns the time of the leader's last line up to `endMs`, or -Infinity if it has none. */
+function findLastLineMs(endMs: number, { tenure, loggedEnd, logs }: TenureEvidence): number {
+  // The lines of a restart belong to a new process, so stop a millisecond short of them.
   const untilMs = loggedEnd.kind === "restarted" ? endMs - 1 : endMs;
   const lines = logs.summaries.get(tenure.leader)?.events ?? [];
   return findLastUpToTime(lines, untilMs)?.timeMs ?? -Infinity;
 }
 
-/** Returns the first loss of a follower that only a failure of the leader explains. */
-function findTimeoutAfterFailure(
-  lastLineMs: number,
-  evidence: TenureEvidence,
-): MemberLeaderlessInterval | undefined {
-  const { tenure, losses, logs } = evidence;
-  const { leader } = tenure;
-  return losses.find((loss) => {
-    if (loss.member === leader || loss.isStart || !mayHaveLost(leader, loss)) return false;
-    // The leader was still logging long afterwards.
-    if (loss.startMs < lastLineMs - logs.maxTimeoutMs) return false;
-    // With skewed clocks, the loss of the previous leader may seem to follow this one's election.
-    if (loss.lostLeader === null && loss.startMs < tenure.startMs + logs.reactionMs) return false;
-    // The follower went straight to a successor, without waiting.
-    if (loss.endMs === loss.startMs && loss.next !== null) return false;
-    return !wasFollowerCutOff(loss, evidence);
-  });
-}
-
-/**
- * A follower was cut off itself if it returns to the same leader, or if another follower keeps that
- * leader for longer than any election timeout.
- */
-function wasFollowerCutOff(
-  loss: MemberLeaderlessInterval,
-  { tenure, losses, logs }: TenureEvidence,
-): boolean {
-  if (loss.next?.leader === tenure.leader && loss.endMs < tenure.endMs) return true;
-  return losses.some(
-    (other) =>
-      other.member !== loss.member &&
-      other.member !== tenure.leader &&
-      !other.isStart &&
-      other.lostLeader === tenure.leader &&
-      other.startMs > loss.startMs + logs.failoverMs,
-  );
-}
-
-/** Tests whether an estimate stands, although a follower timed out. */
-function outweighsTimeout(
-  { state, endMs }: EndEstimate,
-  timeout: MemberLeaderlessInterval,
-  { tenure, logs }: TenureEvidence,
-): boolean {
-  // By then, a leader without a quorum would have stepped down.
-  const stepDownDueMs = timeout.startMs + logs.failoverMs;
-  if (state === "ongoing") return findLogEndMs(tenure.leader, logs) > stepDownDueMs;
-
-  // The timeout is merely the result of the end that we know.
-  if (timeout.startMs > endMs + logs.reactionMs) return true;
-  // The follower may have been cut off, and a filter may hide that the leader went on.
-  return (
-    logs.coverage.isFiltered(timeout.member) && logs.hasAllLogs(endMs) && endMs > stepDownDueMs
-  );
-}
-
-/** Returns when a leader failed, given the loss in which a follower first missed it. */
-function dateFailureByTimeout(loss: MemberLeaderlessInterval, evidence: TenureEvidence): number {
+/** Returns the latest time at which a follower can have heard from the leader that it then lost. */
+function findLastHeardMs(loss: Loss, evidence: TenureEvidence): number {
   const { electionMs, raftEvents } = evidence.logs;
-  const lastHeardMs = loss.startMs - electionMs;
-  // The target of a transfer campaigns at once.
+  // A follower campaigns after an election timeout of silence. Only a transfer's target does so at once.
+  const timerStartMs = loss.startMs - electionMs;
   const transfers = sliceByTime(
     raftEvents("startedElectionForTransfer"),
-    lastHeardMs,
+    timerStartMs,
     loss.startMs,
   );
-  if (beginsWithTimeout(loss) && transfers.length === 0) return lastHeardMs;
-  return moveToDisconnection(loss.startMs, evidence);
-}
+  if (beginsWithTimeout(loss) && transfers.length === 0) return timerStartMs;
 
-/** Moves an upper bound back to the last time at which the leader can have been heard. */
-function tightenBound(
-  { endMs }: EndEstimate,
-  lastLineMs: number,
-  evidence: TenureEvidence,
-): number {
-  const restarts = listRestartsWithoutLeader({ ...evidence.tenure, endMs }, evidence.logs);
-  if (restarts.length === 0) return moveToDisconnection(endMs, evidence);
-  return Math.max(lastLineMs, ...restarts.map(({ startMs }) => startMs));
-}
-
-/** A leader whose log is missing was last heard when its connection closed, if it did. */
-function moveToDisconnection(noticedMs: number, { tenure, logs }: TenureEvidence): number {
-  if (logs.summaries.has(tenure.leader)) return noticedMs;
-  const before = {
-    startMs: Math.max(tenure.startMs, noticedMs - logs.failoverMs),
-    endMs: noticedMs,
-  };
-  return findClosedConnection(tenure.leader, before, logs)?.timeMs ?? noticedMs;
+  return findDisconnectionBefore(loss.startMs, evidence) ?? loss.startMs;
 }
 
 /**
- * After a power cut, every follower restarts and never hears the old leader again, so none of them
- * logs its loss. Returns the periods without a leader that begin with those restarts, or none if any
- * follower with a log could have seen the end of the tenure.
+ * Returns when the connection to a leader without a log closed, if it did shortly before `endMs`. For
+ * a leader with a log, {@link findExit} already knows of such an exit.
  */
-export function listRestartsWithoutLeader(
-  { leader, startMs, endMs }: LeaderTenure,
-  { summaries, reactionMs }: LogEvidence,
-): MemberLeaderlessInterval[] {
-  const restarts: MemberLeaderlessInterval[] = [];
-  for (const [member, { leaderless }] of summaries) {
-    if (member === leader) continue;
-    const last = leaderless.findLast((loss) => loss.startMs <= endMs);
-    const hasRestarted = last !== undefined && last.isStart && last.startMs > startMs;
-    if (!hasRestarted || last.next?.leader === leader || last.endMs < endMs - reactionMs) return [];
-    restarts.push(last);
-  }
-  return restarts;
+function findDisconnectionBefore(
+  endMs: number,
+  { tenure, logs }: TenureEvidence,
+): number | undefined {
+  if (logs.summaries.has(tenure.leader)) return undefined;
+  const startMs = Math.max(tenure.startMs, endMs - logs.failoverMs);
+  return findClosedConnection(tenure.leader, { startMs, endMs }, logs)?.timeMs;
 }
 
 /**
- * A leader whose log is missing cannot show us that it stepped down for lack of a quorum. Returns
- * when its followers' exits took the quorum, if they lasted until CheckQuorum must have deposed it.
+ * Returns when the exits of its followers cost a leader without a log its quorum, or else Infinity.
+ * They must have stayed down for so long that CheckQuorum made the leader step down.
  */
-function findQuorumExitMs(tenure: LeaderTenure, logs: LogEvidence): number | undefined {
-  if (logs.summaries.has(tenure.leader) || isIntervalOngoing(tenure)) return undefined;
-  const exitTimes = logs.downtimes.map(({ exitMs }) => exitMs).sort((a, b) => a - b);
-  return exitTimes.find((timeMs) => {
-    if (!containsTime(tenure, timeMs)) return false;
-    const down = logs.downtimes
+function findQuorumExitMs(tenure: LeaderTenure, logs: LogEvidence): number {
+  if (logs.summaries.has(tenure.leader) || isIntervalOngoing(tenure)) return Infinity;
+
+  const exitTimes = logs.downtimes
+    .map(({ exitMs }) => exitMs)
+    .filter((ms) => containsTime(tenure, ms));
+  for (const timeMs of exitTimes.sort((a, b) => a - b)) {
+    const stayingDown = logs.downtimes
       .filter(({ exitMs, endMs }) => exitMs <= timeMs && endMs > timeMs + logs.maxTimeoutMs)
       .map(({ member }) => member);
-    return leavesNoQuorum(down, logs, timeMs);
-  });
+    if (leavesNoQuorum(stayingDown, logs, timeMs)) return timeMs;
+  }
+  return Infinity;
 }
 
-/** After a blind spot in its own log, a leader is in a later term. Returns the end of the first such blind spot. */
-function findGapEndMs({ leader, term, startMs }: LeaderTenure, logs: LogEvidence) {
+/**
+ * Returns when the leader's log first resumes after missing lines (a *blind spot*), or else Infinity.
+ * The member is in a later term by then, so its step-down is among those lines.
+ */
+function findBlindSpotEndMs({ leader, term, startMs }: LeaderTenure, logs: LogEvidence): number {
   const leaderLog = logs.summaries.get(leader);
-  if (leaderLog === undefined) return undefined;
-  const won = leaderLog.sightings.find(
-    (sighting) => sighting.kind === "elected" && sighting.term === term,
+  if (leaderLog === undefined) return Infinity;
+
+  // A follower's line may have begun the tenure before the leader's own line about its election.
+  const election = leaderLog.sightings.find(
+    (line) => line.kind === "elected" && line.term === term,
   );
-  const sinceMs = Math.max(startMs, won?.event.timeMs ?? startMs);
-  return leaderLog.blindSpots.find((blindSpot) => blindSpot.startMs > sinceMs)?.endMs;
+  const electedMs = Math.max(startMs, election?.event.timeMs ?? startMs);
+  return leaderLog.blindSpots.find((blindSpot) => blindSpot.startMs > electedMs)?.endMs ?? Infinity;
 }
