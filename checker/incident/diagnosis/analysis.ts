@@ -14,7 +14,7 @@
 
 import { memoize, uniq } from "es-toolkit";
 
-import { mayMixGroups } from "#checker/incident/invariants/log-invariants.ts";
+import { mayMixGroups } from "#checker/incident/invariants/excuses.ts";
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
 import {

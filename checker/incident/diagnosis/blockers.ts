@@ -4,7 +4,7 @@
  * stopped for maintenance, and meanwhile the peer certificates expire. The stop is the cause, but
  * only new certificates bring the cluster back.
  *
- * Members are identified by ID. render/fixes.ts turns each blocker into advice.
+ * Members are identified by ID. render/blocker-advice.ts turns each blocker into advice.
  */
 
 import type { ConnectionError } from "#traces/logs/history/known-errors.ts";

@@ -88,8 +88,8 @@ function beginsWithRestart(
 }
 
 /**
- * In a filtered log, the first lines of a start can look like a process of their own. They are not
- * one if they never ran Raft, log no exit, and left no data for the next process.
+ * In a filtered log, the first lines of a start can look like a process of their own. They are only
+ * a fragment of the next process if they never ran Raft, log no exit, and left no data behind.
  */
 function beginsWithFragment([first, second]: readonly Process[]): boolean {
   if (first === undefined || second === undefined) return false;

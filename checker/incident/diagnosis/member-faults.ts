@@ -21,18 +21,14 @@ import type { LogAnalysis } from "./analysis.ts";
 import { findRemoval, type MemberDowntime } from "./lifecycle.ts";
 
 /** What is wrong with a member at the end of the logs. `member` is its ID. */
-export type MemberFault = { readonly member: string } & (
-  | /** It was removed from the cluster, but something still starts it with its old data. */
-    {
-      readonly kind: "startedAfterRemoval";
-      readonly removal: HistoryEvent;
-      readonly start: HistoryEvent;
-    }
-    /** Its last process ended because Raft found that it had lost acknowledged entries. */
-  | { readonly kind: "lostLog"; readonly line: HistoryEvent }
+export type MemberFault = Readonly<
+  /** The member was removed from the cluster, but something still starts it with its old data. */
+  | { kind: "startedAfterRemoval"; member: string; removal: HistoryEvent; start: HistoryEvent }
+  /** Its last process ended because Raft found that it had lost acknowledged entries. */
+  | { kind: "lostLog"; member: string; line: HistoryEvent }
   /** It keeps exiting, although nobody stops it. `exits` is in chronological order. */
-  | { readonly kind: "crashLoop"; readonly exits: readonly MemberDowntime[] }
-);
+  | { kind: "crashLoop"; member: string; exits: readonly MemberDowntime[] }
+>;
 
 /** Two exits may be one fault and one botched restart. Three are a pattern. */
 const minExitsInLoop = 3;

@@ -24,28 +24,34 @@ import { placeWarnings } from "./placed-warnings.ts";
 import { findUnloggedRestart } from "./unlogged-restart.ts";
 import { findLastBrokenLinks } from "./unreachable.ts";
 
-/** A member's last known state, and the `sign` of it. `line` shows that sign, where one line does. */
-export type LastState = Readonly<
-  Pick<LastMemberState, "state"> & { line?: HistoryEvent } &
-    /** It has no log, or its log never names a leader. */
-    (
-      | { sign: "noLog" | "namesNoLeader" }
-      /** A peer saw its connection close, found it inactive, or still owes it a snapshot. */
-      | { sign: "closed" | "inactive" | "snapshot" }
-      /** It follows the current leader or, with "namesOldLeader", has logged nothing since an earlier one. */
-      | { sign: "namesLeader" | "namesOldLeader"; leader: string }
-      /** It had no leader, and has stopped logging campaigns. */
-      | { sign: "oldLoss" }
-      /** It runs again, but the lines of its start are missing (see unlogged-restart.ts). */
-      | { sign: "unloggedRestart" }
-      | { sign: "brokenLink"; link: BrokenLink }
-      | { sign: "exit"; downtime: MemberDowntime }
-      /** A peer refused it a vote. `lag` is the number of entries that its request lacked. */
-      | { sign: "request"; lag: number }
-      /** Its own log shows that it has no leader. */
-      | { sign: "loss"; lag: number; loss: MemberLeaderlessInterval; usesPreVote: boolean }
-    )
->;
+/** A member's last known state, and the `sign` from which we conclude that state. */
+export type LastState = Readonly<OwnSign | PeerSign> & {
+  readonly state: LastMemberState["state"];
+  /** The line that shows the sign, if a single line does. */
+  readonly line?: HistoryEvent;
+};
+
+/** What a member's own log shows. */
+type OwnSign =
+  | { sign: "noLog" | "namesNoLeader" }
+  | { sign: "namesLeader" | "namesOldLeader"; leader: string }
+  /** The member has no leader. `lag` is the number of entries that its last refused request lacked. */
+  | { sign: "loss"; lag: number; loss: MemberLeaderlessInterval; usesPreVote: boolean }
+  /** The member had no leader, and has stopped logging campaigns. */
+  | { sign: "oldLoss" }
+  | { sign: "exit"; downtime: MemberDowntime }
+  /** The member runs again, but the lines of its start are missing (see unlogged-restart.ts). */
+  | { sign: "unloggedRestart" };
+
+/** What the logs of a member's peers show. */
+type PeerSign =
+  /** A peer saw the connection close, or logged that the member "became inactive". */
+  | { sign: "closed" | "inactive" }
+  | { sign: "brokenLink"; link: BrokenLink }
+  /** The leader began to send the member a snapshot, which has not arrived. */
+  | { sign: "snapshot" }
+  /** A peer refused the member's request for a vote, which lacked `lag` entries. */
+  | { sign: "request"; lag: number };
 
 /** Returns the state of each member by ID, except for those that have left the cluster. */
 export function findLastStates(logs: LogAnalysis): Map<string, LastState> {
@@ -87,7 +93,7 @@ function dropDuplicates(
   logs: LogAnalysis,
 ): Map<string, LastState> {
   const kept = new Map(states);
-  const isTelling = (id: string) => states.get(id)!.state !== "unknown";
+  const hasKnownState = (id: string) => states.get(id)!.state !== "unknown";
   for (const [id, { state }] of states) {
     // An ID may also have a few old lines without a name, from before its log was rotated.
     const lacksCurrentLog =
@@ -98,7 +104,7 @@ function dropDuplicates(
       .map((member) => member.id)
       .filter((name) => kept.has(name));
     if (possibleLogs.length === 0) continue;
-    const dropped = isTelling(id) && !possibleLogs.some(isTelling) ? possibleLogs : [id];
+    const dropped = hasKnownState(id) && !possibleLogs.some(hasKnownState) ? possibleLogs : [id];
     for (const duplicate of dropped) kept.delete(duplicate);
   }
   return kept;

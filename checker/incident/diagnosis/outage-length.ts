@@ -78,11 +78,12 @@ function beginsWithOwnExit(outage: LeaderOutage, { downtimes }: LogAnalysis): bo
 /** These causes can strike one leader after another within one outage. */
 const recurringCauses: readonly CauseKind[] = ["higherTerm", "leaderStalled", "leaderSilent"];
 
+/** Tests whether the logs rule out that an outage began before its `earliestStartMs`. */
 function showsStart(outage: LeaderOutage, cause: CauseKind, logs: LogAnalysis): boolean {
   const { previous, startMs, earliestStartMs } = outage;
   if (previous === null) return false;
   if (beginsWithOwnExit(outage, logs)) return true;
-  // With these, no line marks the fault itself.
+  // With these causes, no line marks the fault itself.
   if (cause === "unknown" || cause === "peersUnreachable") return false;
   // The leader may have failed before its followers exited, unless `earliestStartMs` allows for that.
   if (cause === "quorumDown" && earliestStartMs === startMs)
@@ -93,6 +94,7 @@ function showsStart(outage: LeaderOutage, cause: CauseKind, logs: LogAnalysis): 
   return previous.startMs > -Infinity && showsAllVoters(previous, logs);
 }
 
+/** Tests whether the logs rule out that the same outage went on after the next leader was elected. */
 function showsEnd(outage: LeaderOutage, cause: CauseKind, logs: LogAnalysis): boolean {
   const { previous, startMs, endMs } = outage;
   if (outage.next === null) return outage.isEndUnseen !== true;

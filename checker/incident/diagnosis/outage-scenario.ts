@@ -7,13 +7,10 @@
  *     sn-2  follower  term 2  log up to 20
  *
  * A scenario cannot hold everything that a trace's state does. Messages in flight are dropped,
- * election timers start anew, and a candidate becomes a follower that has voted for itself. A member
- * that is paused or cut off is down, because the others cannot tell the difference.
+ * election timers start anew, and a candidate becomes a follower that has voted for itself.
  *
  * Traces and scenarios identify members by name, and the logs by ID.
  */
-
-import { difference } from "es-toolkit";
 
 import { dropEpisodeStart, type LogEpisode } from "#checker/incident/reproduction/episodes.ts";
 import { listLoggedLastEntries } from "#checker/incident/reproduction/initial-logs.ts";
@@ -26,14 +23,12 @@ import type { SourceLocation } from "#traces/logs/findings.ts";
 import { sliceByTime } from "#traces/logs/history/intervals.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
 import { findLogEventAtOrAfter, formatLogTimeOfDay, type LogAnalysis } from "./analysis.ts";
-import { findDisconnectedMembers } from "./connections.ts";
-import { findMinority, leavesNoQuorum } from "./contact.ts";
 import type { Outage } from "./outages.ts";
 import { findAdvancedCampaign } from "./rejoin.ts";
+import { listNamesDown, type StatesByName } from "./scenario-absences.ts";
 
 type NamedScenario = Trace["scenarioSettings"];
 type NamedMember = NonNullable<NamedScenario["cluster"]>[number];
-type StatesByName = ReadonlyMap<string, TraceMemberState>;
 
 /** Returns the state that a trace has reached when an outage begins. */
 export function createOutageScenario(
@@ -137,61 +132,6 @@ function advanceMember(
 function endLogAt(log: NamedMember["log"], { logTerm, index }: TraceMemberState) {
   const runs = log.filter(({ term, last }) => term < logTerm && last < index);
   return index === 0 ? [] : [...runs, { term: logTerm, last: index }];
-}
-
-/**
- * Returns the names of the members that take no part at the start of the outage. A trace only has to
- * print the right lines, so it may place a fault later than it happened, or assume another one. The
- * logs and the cause therefore come first.
- */
-function listNamesDown(
-  states: StatesByName,
-  outage: Outage,
-  logs: LogAnalysis,
-): ReadonlySet<string> {
-  const { cause, startMs } = outage;
-  const exited = listExitedMembers(outage, logs);
-  const crashed = [...states].filter(([, { up }]) => !up).map(([name]) => name);
-  // If exits explain why there was no quorum, the trace's partitions and pauses are not needed.
-  const doExitsExplain = cause.kind === "quorumDown" || leavesNoQuorum(exited, logs, startMs);
-  const unheard = doExitsExplain ? [] : listNamesOutOfContact(states, outage, logs);
-  const down = [...exited.map(logs.nameOf), ...crashed, ...unheard];
-
-  const ofCause = cause.members.map(logs.nameOf);
-  // A leader that hands over, or a member that rejoins, is what the scenario is about, so it must run.
-  if (cause.kind === "transfer" || cause.kind === "higherTerm")
-    return new Set(difference(down, ofCause));
-  // A leader whose followers have exited was not cut off itself.
-  if (cause.kind === "leaderLostQuorum" && doExitsExplain) return new Set(down);
-  return new Set([...down, ...ofCause]);
-}
-
-/** Returns the IDs of the members that the logs show as down at the start of an outage. */
-function listExitedMembers({ startMs, endMs }: Outage, logs: LogAnalysis): string[] {
-  // Members that fail together are not noticed at the same instant. One that fails before the first
-  // election can be held takes no part in it.
-  const onsetMs = endMs > startMs + logs.maxTimeoutMs ? startMs + logs.electionMs : startMs;
-  const withLog = logs.downtimes
-    .filter((down) => [startMs, onsetMs].some((ms) => down.exitMs <= ms && ms < down.endMs))
-    .map(({ member }) => member);
-  return [...withLog, ...findDisconnectedMembers(onsetMs, logs).keys()];
-}
-
-/** Returns the members that the trace cuts off or pauses, unless they took part in the first elections. */
-function listNamesOutOfContact(
-  states: StatesByName,
-  { startMs, endMs }: Outage,
-  logs: LogAnalysis,
-): string[] {
-  const firstElections = { startMs, endMs: Math.min(endMs, startMs + logs.failoverMs) };
-  const inContact = logs.memberIds.filter(
-    (id) => findMinority(id, firstElections, logs).length === 0,
-  );
-  const assumed = [...states].filter(([, { isolated, paused }]) => isolated || paused != null);
-  return difference(
-    assumed.map(([name]) => name),
-    inContact.map(logs.nameOf),
-  );
 }
 
 function buildScenarioFile(

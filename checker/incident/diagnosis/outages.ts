@@ -2,17 +2,12 @@
  * Selects the outages that are worth reporting, adds the length, cause and phases of each, and chooses
  * the one that the report is about.
  *
- * Not every time without a leader is news. A cluster that has just been started has none either:
- *
- *     10:00:00  a: restarting local member
- *     10:00:01  a: is starting a new election at term 2      b and c have not started yet
- *     10:00:03  a: became leader at term 3
+ * Not every time without a leader is news. Take logs with a cluster's first election, a handover of
+ * 20 ms, and a crash of the leader. The report omits the first, lists the second, and analyzes the third.
  */
 
 import { maxBy } from "es-toolkit";
 
-import { containsTime } from "#traces/logs/history/intervals.ts";
-import type { MemberLeaderlessInterval } from "#traces/logs/history/member-summary.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import type { Cause } from "./causes/cause.ts";
 import { createOutageContext, listCampaigns, type OutageContext } from "./causes/context.ts";
@@ -21,14 +16,16 @@ import { findDisconnectedMembers } from "./connections.ts";
 import { leavesNoQuorum } from "./contact.ts";
 import { findFatalExit } from "./failures.ts";
 import type { LeaderOutage } from "./leadership.ts";
-import { listMembersAtEnd, type MemberDowntime } from "./lifecycle.ts";
+import { listMembersAtEnd } from "./lifecycle.ts";
+import { isNormalStart } from "./normal-starts.ts";
 import {
   areTimersGuessed,
   findProvedEndMs,
   measureOutage,
   type OutageLength,
 } from "./outage-length.ts";
-import { listPhases, type Phase } from "./phases.ts";
+import { listPhases } from "./phases/list-phases.ts";
+import type { Phase } from "./phases/phase.ts";
 
 export interface Outage extends LeaderOutage, OutageLength, Pick<OutageContext, "events"> {
   readonly cause: Cause;
@@ -72,69 +69,6 @@ function isOnlyFailedStart(
   if (isClusterWide || cause.sign !== "noKnownLeader") return false;
   if (listCampaigns(events).length > 0) return false;
   return observers.every((id) => findFatalExit(id, logs) !== undefined);
-}
-
-/** Tests whether members had no leader only because they, or their logs, had just begun. */
-function isNormalStart(outage: LeaderOutage, logs: LogAnalysis): boolean {
-  const losses = logs.leaderless.filter((loss) => containsTime(outage, loss.startMs));
-  if (losses.length === 0) return false;
-  // An exit from before a log begins is not part of what the logs show.
-  const exits = logs.downtimes.filter(
-    ({ earliestStartMs, startMs }) => earliestStartMs > -Infinity && containsTime(outage, startMs),
-  );
-  const areAllStarts = losses.every(({ isStart }) => isStart);
-
-  if (outage.previous !== null)
-    return areAllStarts && isRoutineRestart(outage, losses, exits, logs);
-  if (exits.length > 0) return false;
-  return areAllStarts ? isPromptStart(outage, losses, logs) : isFirstElection(outage, losses, logs);
-}
-
-type Losses = readonly MemberLeaderlessInterval[];
-
-/** Returns how long an outage lasted after its first campaign, or 0 if it has none. */
-function measureCampaigningMs(outage: LeaderOutage, losses: Losses, logs: LogAnalysis): number {
-  const endMs = Math.min(outage.endMs, logs.lastMs);
-  return endMs - Math.min(...losses.map(({ campaigns }) => campaigns[0]?.timeMs ?? endMs));
-}
-
-/** Tests whether members were stopped on purpose, and soon found the same leader again. */
-function isRoutineRestart(
-  outage: LeaderOutage,
-  losses: Losses,
-  exits: readonly MemberDowntime[],
-  logs: LogAnalysis,
-): boolean {
-  const hasKeptLeader = !outage.isClusterWide && outage.next?.term === outage.previous?.term;
-  return (
-    hasKeptLeader &&
-    exits.every(({ exit }) => exit === "stopped") &&
-    measureCampaigningMs(outage, losses, logs) < logs.failoverMs
-  );
-}
-
-/**
- * The members of a cluster do not start at the same instant, so the first campaigns may fail. But if
- * the logs end without a leader, only one campaign that is still under way is normal.
- */
-function isPromptStart(outage: LeaderOutage, losses: Losses, logs: LogAnalysis): boolean {
-  const allowedMs = outage.next === null ? logs.electionMs : logs.staleLogMs;
-  return measureCampaigningMs(outage, losses, logs) < allowedMs;
-}
-
-/** Tests whether logs that lack the members' starts begin with a quick election, and no lost leader. */
-function isFirstElection(outage: LeaderOutage, losses: Losses, logs: LogAnalysis): boolean {
-  if (outage.next === null || losses.some(({ lostLeader }) => lostLeader !== null)) return false;
-  const endMs = Math.min(outage.endMs, logs.lastMs);
-  if (endMs - outage.startMs >= logs.failoverMs) return false;
-
-  // Whoever cuts an excerpt from the middle of one election, and little else, asks about that election.
-  const { line } = losses[0]!.first;
-  const beginsMidway = line.source === "raft" && line.parsed.kind !== "startingElection";
-  const hasLittleElse =
-    logs.history.sources.every(({ raft, noise }) => noise < raft) &&
-    logs.lastMs < endMs + logs.failoverMs;
-  return !(beginsMidway && hasLittleElse && logs.memberIds.length > 1);
 }
 
 /** Some log formats have timestamps in whole seconds, so smaller differences mean nothing. */

@@ -4,7 +4,7 @@
  *     These logs are filtered: they have elections, but no counts of votes.
  *
  * The bar depends on the answer. Without an outage, any shortfall matters, since the report would
- * otherwise give an all-clear. With one, only those matter that could change its story.
+ * otherwise give an all-clear. With an outage, a shortfall matters only if it could change the story.
  */
 
 import { difference, intersection, sumBy } from "es-toolkit";
@@ -52,7 +52,7 @@ export function findShortfall(logs: LogAnalysis, outage: Outage | undefined): Sh
 }
 
 const findDoubtAboutOutage = (outage: Outage, logs: LogAnalysis): Shortfall | null =>
-  // A copy of a running server's log may end within a line, so each file is allowed one.
+  // A copy of a running server's log may end within a line, so each file may have one cut line.
   findCutLines(logs, logs.history.sources.length) ??
   (hasUnreadLineWithin(logs) ? findUnreadLines(logs) : null) ??
   findFilter(logs) ??

@@ -1,7 +1,7 @@
 /**
- * Words the grounds of the model's results: what was checked, what was assumed, and what is undecided.
+ * Words the grounds of the model's results: what was checked, and what was assumed.
  *
- * The first two come in two lengths. The screen's *summary* covers the table alone:
+ * Both come in two lengths. The screen's *summary* covers the table alone:
  *
  *     Checked  Every interleaving of etcd 3.1.4 after mn-1 restarted (30,261 states). Safety holds. …
  *     Assumed  Messages are instant, and there are no new faults or writes. …
@@ -10,9 +10,8 @@
  * always appear together.
  */
 
-import { compact, uniq, upperFirst } from "es-toolkit";
+import { compact, upperFirst } from "es-toolkit";
 
-import { stopDescriptions } from "#checker/core/findings/reasons.ts";
 import { safetyProperties } from "#checker/core/properties/properties.ts";
 import {
   countAllStates,
@@ -22,7 +21,6 @@ import {
   recovers,
   type OutageCheck,
 } from "#checker/incident/diagnosis/checks.ts";
-import { listChecks } from "#checker/incident/diagnosis/remedy-comparison.ts";
 import type { ModelResults } from "#checker/incident/diagnosis/incident.ts";
 import { listRestarted } from "#checker/incident/diagnosis/remedies.ts";
 import {
@@ -36,6 +34,7 @@ import { defaultLatencyMs } from "#checker/plan/suites/simulations.ts";
 import type { IncidentImprovement } from "#checker/reports/incident.ts";
 import type { ResolvedTimers } from "#traces/logs/history/timers.ts";
 import { formatCountWithNoun, formatDuration, formatList } from "#traces/util/format.ts";
+import { isUndecided } from "./open-results.ts";
 import { describePrevention, formatCheckCommand, nameRemedy } from "./remedy-table.ts";
 
 type Grounds = Pick<IncidentImprovement, "checked" | "assumed" | "summary" | "command">;
@@ -188,47 +187,3 @@ const timerSources: Readonly<Record<ResolvedTimers["source"], string>> = {
 
 export const describeTimerSource = ({ source, isPartlyStated }: ResolvedTimers): string =>
   (isPartlyStated ? "partly " : "") + timerSources[source];
-
-type OpenResults = Pick<IncidentImprovement, "undecided" | "wasStopped" | "needsMemory">;
-
-/** Names the unknown results, and says why. The reasons of `check` would name options that `incident` lacks. */
-export function describeOpenResults(model: ModelResults): OpenResults {
-  const checks = compact([
-    ...listChecks(model),
-    model.prevention,
-    ...(model.prevote?.harder ?? []),
-  ]);
-  const open = checks.filter(isUndecided);
-  if (open.length === 0) return {};
-
-  const isSafety = (name: string) => safetyProperties.some((property) => property.name === name);
-  const properties = uniq(
-    open.flatMap(listUnknown).map((name) => (isSafety(name) ? "safety" : name)),
-  );
-  const variants = uniq(open.map(({ variant }) => variant));
-  const scope = variants.length > 2 ? `${variants.length} variants` : formatList(variants);
-  const reasons = uniq(open.map(explainUndecided));
-  const undecided = `Unknown for ${scope}: ${formatList(properties)} (${reasons.join("; ")}).`;
-
-  if (open.some((check) => findStopReason(check) === "memory"))
-    return { undecided, wasStopped: true, needsMemory: true };
-  const wasStopped = open.some((check) => findStopReason(check) !== null || !hasStarted(check));
-  return wasStopped ? { undecided, wasStopped } : { undecided };
-}
-
-function explainUndecided(check: OutageCheck): string {
-  const stopReason = findStopReason(check);
-  if (stopReason !== null) return `a search ${stopDescriptions[stopReason]}`;
-  return hasStarted(check) ? "the search ended without a verdict" : "a check did not finish";
-}
-
-const listUnknown = ({ result }: OutageCheck): string[] =>
-  result.results.filter(({ verdict }) => verdict === "unknown").map(({ property }) => property);
-
-const isUndecided = (check: OutageCheck): boolean => listUnknown(check).length > 0;
-
-const hasStarted = ({ result }: OutageCheck): boolean => result.explorations.length > 0;
-
-/** Returns the limit that last stopped a search of a check, or null if none did. */
-const findStopReason = ({ result }: OutageCheck) =>
-  result.explorations.findLast(({ stopReason }) => stopReason !== null)?.stopReason ?? null;

@@ -322,3 +322,9 @@ function describeProcedure(id: ProcedureId): Procedure {
   const used = variables.filter(({ name }) => script.includes(`$${name}`));
   return { id, title, variables: used, steps, mayLose, documentation };
 }
+
+/** One or more sentences, and the procedure by which to act on them if that could harm data. */
+export interface Advice {
+  readonly text: string;
+  readonly procedure?: ProcedureId;
+}

@@ -1,5 +1,5 @@
 /**
- * Tells the story of an outage, with one event for each of its phases (see diagnosis/phases.ts):
+ * Tells the story of an outage, with one event for each of its phases (see diagnosis/phases/):
  *
  *     05:50:52     While cut off, mn-1 raised its term, then restarted.
  *     05:51:15-20  Loop 2: mn-1 lost 3 elections because of its stale log. Each reset the election …
@@ -14,7 +14,7 @@ import {
   type LogAnalysis,
 } from "#checker/incident/diagnosis/analysis.ts";
 import { isFailedAttempt, type MemberDowntime } from "#checker/incident/diagnosis/lifecycle.ts";
-import { isLoop, type Phase, type Vote } from "#checker/incident/diagnosis/phases.ts";
+import { isLoop, type Phase, type Vote } from "#checker/incident/diagnosis/phases/phase.ts";
 import type { OutageEvent } from "#traces/logs/findings.ts";
 import { formatCountWithNoun, formatTimesOccurred } from "#traces/util/format.ts";
 import { describeDowntime } from "./exits.ts";

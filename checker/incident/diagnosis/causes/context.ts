@@ -7,7 +7,7 @@ import { listDowntimeLines, type MemberDowntime } from "#checker/incident/diagno
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
 import { intervalsOverlap, sliceByTime } from "#traces/logs/history/intervals.ts";
 import type { LoggedElectionEvent } from "#traces/logs/history/member-summary.ts";
-import { isTransferEvent } from "#traces/logs/history/observations.ts";
+import { filterElectionEventsByKind, isTransferEvent } from "#traces/logs/history/observations.ts";
 
 /** An outage with the events that belong to it. */
 export interface OutageContext {
@@ -59,3 +59,14 @@ export const listCampaigns = (events: readonly LoggedElectionEvent[]): LoggedCam
   events.filter(
     (event): event is LoggedCampaign => event.kind === "campaign" || event.kind === "preCampaign",
   );
+
+/** Returns a test for whether a member was elected, or was deposed, in a term. */
+export function createTermTest(
+  kind: "elected" | "deposed",
+  events: readonly LoggedElectionEvent[],
+) {
+  const keys = new Set(
+    filterElectionEventsByKind(kind, events).map(({ member, term }) => `${member} ${term}`),
+  );
+  return (member: string, term: number | null | undefined) => keys.has(`${member} ${term}`);
+}

@@ -4,8 +4,8 @@
  *     c: c became candidate at term 9                 while it was cut off
  *     a: a [term: 2] received a MsgAppResp message with higher term from c [term: 9]
  *
- * This is the cause that PreVote prevents, so a false one gives false advice. The second line alone
- * does not prove it. A leader that had failed, and has been replaced, logs the same when it returns.
+ * This is the cause that PreVote prevents, so reporting it wrongly leads to wrong advice. The second
+ * line alone is no proof: a leader that had failed, and has been replaced, logs it too when it returns.
  */
 
 import { compact, difference } from "es-toolkit";
@@ -21,10 +21,10 @@ import type { Cause } from "./cause.ts";
 import { linesOf, type OutageContext } from "./context.ts";
 
 /** A leader's step-down because it learned of a higher term. */
-type Deposition = LoggedElectionEvent & { readonly kind: "deposed" };
+type StepDown = LoggedElectionEvent & { readonly kind: "deposed" };
 
 /** The message from which the leader learned of that term. */
-type DeposingMessage = NonNullable<Deposition["by"]>;
+type DeposingMessage = NonNullable<StepDown["by"]>;
 
 export function findHigherTerm(leader: string, context: OutageContext): Cause | null {
   const deposed = filterElectionEventsByKind("deposed", context.events).find(
@@ -44,14 +44,15 @@ export function findHigherTerm(leader: string, context: OutageContext): Cause | 
 }
 
 /** Tests whether the leader's log is complete for the election timeout before the outage. */
-function showsRunUp(leader: string, { outage, logs }: OutageContext): boolean {
+function showsTimeBeforeOutage(leader: string, { outage, logs }: OutageContext): boolean {
   const firstLine = logs.summaries.get(leader)!.events[0]!;
   return firstLine.timeMs < outage.startMs - logs.electionMs && !logs.coverage.isFiltered(leader);
 }
 
 /**
- * etcd's lease makes a leader ignore every vote request but that of a transfer's target. So if one
- * deposes it, and the sender had a leader until then, the lines of a transfer are probably missing.
+ * etcd's lease makes a leader ignore every vote request but that of a transfer's target. So if a
+ * request deposes the leader, and its sender had a leader until then, the lines of a transfer are
+ * probably missing.
  */
 function mayHideTransfer(
   leader: string,
@@ -66,14 +67,14 @@ function mayHideTransfer(
   const { events, blindSpots } = logs.summaries.get(leader)!;
   const isEtcd = events.some((event) => event.timeMs < outage.endMs && !isRaftHistoryEvent(event));
   const lacksLines = blindSpots.some((blindSpot) => blindSpot.startMs < outage.endMs);
-  return isEtcd || lacksLines || !showsRunUp(leader, context);
+  return isEtcd || lacksLines || !showsTimeBeforeOutage(leader, context);
 }
 
 /** Tests whether the leader may have failed, or lost its quorum, in lines that are missing. */
 function mayHideFailure(leader: string, message: DeposingMessage, context: OutageContext): boolean {
   const { outage, logs } = context;
   const { startMs, endMs } = outage;
-  if (showsRunUp(leader, context) && !logs.coverage.lacksServerLines) return false;
+  if (showsTimeBeforeOutage(leader, context) && !logs.coverage.lacksServerLines) return false;
 
   // The voters of a sender that wins at once had already missed the leader.
   if (outage.next?.leader === message.from && endMs < startMs + logs.reactionMs) return true;
@@ -93,7 +94,7 @@ function mayHideFailure(leader: string, message: DeposingMessage, context: Outag
  */
 function blameSender(
   { from: sender, type }: DeposingMessage,
-  deposed: Deposition,
+  deposed: StepDown,
   { events, outage, logs, downtimes }: OutageContext,
 ): Cause | null {
   const { term, newTerm, timeMs } = deposed;

@@ -127,8 +127,8 @@ function mayHaveBeenDeposed(leader: string, { outage, logs }: OutageContext): bo
 
   // 1. The fate of the leader is known: it exited, or it logged on without stepping down.
   if (hasLeaderExited({ ...outage.previous!, endMs: startMs }, logs)) return false;
-  const isShown = showsLeaderAt(leader, startMs, logs);
-  if (isShown && logs.summaries.get(leader)!.lastMs > startMs) return false;
+  const hasLeaderLog = showsLeaderAt(leader, startMs, logs);
+  if (hasLeaderLog && logs.summaries.get(leader)!.lastMs > startMs) return false;
 
   // 2. Its peers show it. A deposed leader goes on to vote, and keeps its connections.
   const fromMs = startMs + causalOrderTimeIncrementMs;
@@ -138,13 +138,13 @@ function mayHaveBeenDeposed(leader: string, { outage, logs }: OutageContext): bo
   const lost = sliceByTime(logs.serverEvents("peerInactive"), startMs, startMs + logs.staleLogMs);
   if (lost.some(({ line }) => line.event.peer === leader)) return false;
 
-  // 3. Nothing shows it, so ask whether a third member could have had a higher term. That takes one
-  // which had no leader, or whose log of that time is missing.
+  // 3. Nothing shows it, so ask whether a third member could have had a higher term. That takes a
+  // member without a leader, or a member whose log of that time is missing.
   const others = listKnownVoters(startMs, logs).filter((id) => id !== leader);
-  if (others.length < 2) return !isShown;
+  if (others.length < 2) return !hasLeaderLog;
   const leaderless = listMembers(logs.leaderless, startMs - logs.electionMs, startMs);
   if (others.some((id) => leaderless.includes(id))) return true;
-  return !isShown && others.some((id) => !showsMemberAt(id, startMs, logs));
+  return !hasLeaderLog && others.some((id) => !showsMemberAt(id, startMs, logs));
 }
 
 /** Detects that a peer saw the connection close to a leader whose own log is missing. */

@@ -5,11 +5,13 @@
  *     10:00:09  raft.node: b elected leader a at term 2
  *
  * Here a leads before and after, in the same term. If the other followers kept their leader, b was
- * just cut off, which is no outage. But the period is one in each of these cases:
+ * just cut off, which is no outage. But the period is an outage in each of these cases:
  *
  * - Too many members had no leader to leave a quorum. A leader that is paused does not notice that.
- * - Some logs are missing, and all members that have one had no leader.
+ * - Some logs are missing, and all members with a log had no leader.
  * - The other logs begin only later, with restarts, so those members may have been down.
+ *
+ * A *loss* is a period in which one member logged that it had no leader, as b does above.
  */
 
 import { difference } from "es-toolkit";
@@ -70,10 +72,12 @@ function findUnservedPeriod(
   const downtime = logs.downtimes.find(({ restartLine }) => restartLine === loss.first);
   if (downtime === undefined) {
     if (isStart || campaigns.length === 0) return null;
+    // A member that times out last heard from its leader an election timeout earlier.
     const startMs = loss.startMs - (beginsWithTimeout(loss) ? logs.electionMs : 0);
     return { member, startMs, earliestStartMs: startMs, endMs, loss };
   }
 
+  // The loss began with a restart, so the member was last served before its exit.
   if (campaigns.length === 0 && (!isStart || hasHandedOver(downtime, loss, tenures))) return null;
   const { startMs, earliestStartMs } = downtime;
   return { member, startMs, earliestStartMs, endMs, loss };
@@ -105,14 +109,15 @@ function findScope(
 ): "cluster" | "member" | "noOutage" {
   const { startMs, endMs, loss } = period;
   const hasAllLogs = logs.hasAllLogs(startMs);
-  const isSoleObserver = isOnlyObserver(period, logs);
-  if (!isSoleObserver) {
+  const othersMayBeDown = doOtherLogsBeginLate(period, logs);
+  if (!othersMayBeDown) {
     // Whole logs would show it if one member's restart had cost the cluster its leader.
     if (loss.isStart && hasAllLogs) return "noOutage";
     if (overlapping.some(({ isClusterWide }) => isClusterWide)) return "noOutage";
   }
   if (overlapping.some((outage) => roughlyCovers(outage, period, logs))) return "noOutage";
 
+  // Count the members that were unserved for about the same period.
   const onsetMs = Math.min(endMs, startMs + logs.reactionMs);
   const unavailable = [...allPeriods, ...logs.downtimes]
     .filter((other) => containsTime(other, onsetMs) && roughlyCovers(other, period, logs))
@@ -120,7 +125,7 @@ function findScope(
   if (!loss.isStart && leavesNoQuorum(unavailable, logs, startMs)) return "cluster";
 
   const isInEveryLog = [...logs.summaries.keys()].every((id) => unavailable.includes(id));
-  return isSoleObserver || (!hasAllLogs && isInEveryLog) ? "member" : "noOutage";
+  return othersMayBeDown || (!hasAllLogs && isInEveryLog) ? "member" : "noOutage";
 }
 
 /** Members notice the same fault at different times, so either end may be off by a failover. */
@@ -131,7 +136,10 @@ const roughlyCovers = (outer: TimeInterval, inner: TimeInterval, logs: LogEviden
  * Tests whether all other logs begin with a restart well into a period, and show no leader until the
  * period is nearly over. That is what `kubectl logs` gives for containers that have restarted.
  */
-function isOnlyObserver({ member, startMs, endMs }: MemberInterval, logs: LogEvidence): boolean {
+function doOtherLogsBeginLate(
+  { member, startMs, endMs }: MemberInterval,
+  logs: LogEvidence,
+): boolean {
   const others = [...logs.summaries.values()].filter((summary) => summary.member.id !== member);
   if (others.length === 0 || endMs - startMs <= logs.failoverMs) return false;
   return others.every(({ leaderless: [firstLoss], events: [firstLine] }) => {

@@ -7,7 +7,7 @@
  *     10:05:00  b is starting a new election at term 7
  *
  * The cluster may have had a leader for most of those five minutes. So these are two short outages,
- * and not one long one.
+ * and not one long one. Below, a *loss* is a period in which one member logged that it had no leader.
  */
 
 import { difference, intersection } from "es-toolkit";
@@ -46,11 +46,13 @@ export function splitAtBlindSpots(outage: LeaderOutage, logs: LogEvidence): Lead
     const unseenMs = Math.max(blindSpot.startMs, rest.startMs);
     if (unseenMs > blindSpot.endMs || isProved(unseenMs)) continue;
 
+    // The outage is proved again from the first loss that leaves too few members with a leader.
     const resumption = losses.find(({ startMs }) => startMs > unseenMs && isProved(startMs));
     // No leader can have become stable in a shorter time.
     if ((resumption?.startMs ?? rest.endMs) - unseenMs < logs.maxTimeoutMs) continue;
 
     parts.push(cutOffAt(unseenMs, rest, losses));
+    // The missing lines hide how the next part began, and which leader it followed.
     rest = { ...rest, earliestStartMs: -Infinity, previous: null, isBootstrap: false };
     if (resumption === undefined) return [...parts, ...findLoneRemainder(unseenMs, rest, losses)];
     rest = { ...rest, startMs: resumption.startMs };
@@ -58,7 +60,10 @@ export function splitAtBlindSpots(outage: LeaderOutage, logs: LogEvidence): Lead
   return [...parts, rest];
 }
 
-/** An outage of the cluster needs too many absent voters for a quorum. That of members needs one. */
+/**
+ * Tests whether the logs show that an outage was under way at a time. For the whole cluster, the
+ * available voters must be fewer than a quorum. Otherwise, one member without a leader is enough.
+ */
 function provesOutageAt(
   timeMs: number,
   { isClusterWide }: LeaderOutage,

@@ -1,0 +1,81 @@
+/**
+ * Finds an *excuse* for lines that seem to violate an invariant. Here a member's term seems to decrease:
+ *
+ *     1 became follower at term 7
+ *     1 is starting a new election at term 3
+ *
+ * That is no bug if the lines belong to different Raft groups, if they are out of order, or if an
+ * operator restored the member between them. If the logs allow any of these, the invariant is undecided.
+ */
+
+import { memoizeByObject } from "#model/memoize.ts";
+import type { LogHistory, RaftLogLine } from "#traces/logs/history/history.ts";
+import { announcesTerm } from "#traces/logs/history/missing-lines.ts";
+import { collectLogObservations } from "#traces/logs/history/observations.ts";
+import { mayHideRepair } from "#traces/logs/history/repairs.ts";
+import { defaultTickMs } from "#traces/logs/history/timers.ts";
+import { findTermDecreases, type Decrease } from "./member-log.ts";
+import type { LogViolation } from "./violations.ts";
+
+/** Returns a function that words the excuse for a conflict, or returns null if there is none. */
+export function createExcuseFinder(conflicts: readonly LogViolation[], history: LogHistory) {
+  const logs = collectLogObservations(history);
+  const eventByLine = new Map(logs.order.all.map((event) => [event.line, event]));
+  const unorderedLogs = conflicts
+    .filter(({ check }) => check === "TermMonotonic")
+    .flatMap(({ lines: [first, second] }) =>
+      areOutOfOrder(first!.line, second!.line) ? first!.member : [],
+    );
+
+  return ({ lines }: LogViolation): string | null => {
+    // Every excuse is about what lies between two lines.
+    if (lines.length === 1) return null;
+    if (mayMixGroups(history))
+      return "they may belong to different Raft groups. Give the lines of one group, in order";
+    if (unorderedLogs.some((unordered) => lines.every(({ member }) => member === unordered)))
+      return "the lines of that log are out of order. Give them in the order in which they were written";
+
+    const ids = lines.flatMap(({ member, subject = member.id }) => [member.id, subject]);
+    const events = lines.map(({ line }) => eventByLine.get(line)!);
+    if (mayHideRepair(events, ids, logs))
+      return "a repair that the logs do not show would explain that. Give the whole log of every member";
+    return null;
+  };
+}
+
+/** Returns how much later the second line's timestamp is, or null if either has none. */
+function measureDelayMs(first: RaftLogLine, second: RaftLogLine): number | null {
+  if (first.timestamp === null || second.timestamp === null) return null;
+  return second.timestamp.ms - first.timestamp.ms;
+}
+
+/** Tests whether the second line was written first, by its timestamp or as the cause of the other. */
+function areOutOfOrder(first: RaftLogLine, second: RaftLogLine): boolean {
+  const delayMs = measureDelayMs(first, second);
+  if (delayMs !== null && delayMs !== 0) return delayMs < 0;
+  return announcesTerm(second.parsed, first.parsed);
+}
+
+/** etcd's member IDs are hashes of 64 bits. Other users of its library count theirs from 1. */
+const minHashedIdLength = 12;
+
+/**
+ * Tests whether the lines of one member ID may come from several Raft groups. etcd runs only one
+ * group, but other programs run many in one process, with the same small IDs in each.
+ */
+export const mayMixGroups = memoizeByObject(({ members }: LogHistory): boolean =>
+  members.some(
+    ({ id, raft }) => id.length < minHashedIdLength && findTermDecreases(raft).some(maySwitchGroup),
+  ),
+);
+
+/** The lines with which Raft begins to handle a timeout or a message. */
+const firstLinesOfStep = ["startingElection", "higherTerm", "lowerTerm", "leaseNotExpired"];
+
+/** Groups either take turns between steps, or log at the same time. */
+function maySwitchGroup({ first, second }: Decrease): boolean {
+  if (firstLinesOfStep.includes(second.parsed.kind) && first.process === second.process)
+    return true;
+  const delayMs = measureDelayMs(first, second);
+  return delayMs !== null && delayMs < defaultTickMs;
+}
