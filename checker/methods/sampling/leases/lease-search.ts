@@ -3,7 +3,7 @@
  *
  * A stale read needs a member that still answers from its lease after the others have elected a leader and
  * committed an entry. That member is the *reader*. After every action, the search asks what it would answer
- * (lease-probe.ts), and gives it a real read if that misses a commit.
+ * (lease-detector.ts), and gives it a real read if that misses a commit.
  *
  * One attack (lease-attack.ts) seldom gets that far. So the search saves a state whenever its *situation*
  * changes, as from "the reader has a lease" to "it has a lease, and a rival is in a later term". Most
@@ -22,8 +22,9 @@ import type { NodeId } from "#model/raft/ids.ts";
 import { membershipOf } from "#model/raft/membership.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
-import { LeaseAttack } from "./lease-attack.ts";
-import { LeaseProbe, type Lease } from "./lease-probe.ts";
+import { attackLease } from "./lease-attack.ts";
+import { LeaseDetector, type Lease } from "./lease-detector.ts";
+import { LeaseReader } from "./lease-reader.ts";
 
 /** The most actions before a saved state. Longer executions are slow to shrink. */
 const maxActions = 250;
@@ -44,14 +45,14 @@ interface SavedSituation {
 }
 
 export class LeaseSearch {
-  readonly #probe: LeaseProbe;
+  readonly #detector: LeaseDetector;
   readonly #saved = new Map<string, SavedSituation>();
   /** The situation after the previous action, or null if that state was not worth saving. */
   #lastSituation: string | null = null;
   #executions = 0;
 
   /**
-   * @param step - The step function for the probes. Their steps do not count as part of the search.
+   * @param step - The step function for the trial reads. Their steps do not count as part of the search.
    * @param afterAction - Is called after every action.
    */
   constructor(
@@ -60,7 +61,7 @@ export class LeaseSearch {
     step: ConcreteTimeoutStepFunction,
     readonly afterAction: Observer,
   ) {
-    this.#probe = new LeaseProbe(step);
+    this.#detector = new LeaseDetector(step);
   }
 
   runExecution(): Nemesis {
@@ -84,12 +85,12 @@ export class LeaseSearch {
     const situation = minBy([dice.pick(all), dice.pick(all)], ({ cost }) => cost);
     const start = dice.pick(situation.states);
     const nemesis = start.fork(this.#readOrSave);
-    const reader = this.#probe.findReader(nemesis)!;
-    const weight = this.#probe.findLease(nemesis, reader.id) === null ? weightWithoutLease : 1;
+    const reader = this.#detector.findReader(nemesis)!;
+    const weight = this.#detector.findLease(nemesis, reader.id) === null ? weightWithoutLease : 1;
 
     this.#lastSituation = situation.name;
     if (dice.happens(rarely)) takeMove(nemesis);
-    else new LeaseAttack(nemesis, this.#probe, reader).run();
+    else attackLease(nemesis, new LeaseReader(nemesis, this.#detector, reader));
 
     situation.cost += weight * (1 + nemesis.execution.length - start.execution.length);
     return nemesis;
@@ -99,15 +100,15 @@ export class LeaseSearch {
   readonly #readOrSave: Observer = (nemesis) => {
     this.afterAction(nemesis);
     const { reads, violated } = nemesis.execution;
-    const reader = this.#probe.findReader(nemesis);
+    const reader = this.#detector.findReader(nemesis);
     const previous = this.#lastSituation;
     this.#lastSituation = null;
     if (violated !== null || reader === undefined) return;
 
-    const lease = this.#probe.findLease(nemesis, reader.id);
+    const lease = this.#detector.findLease(nemesis, reader.id);
     if (lease !== null && reads !== null && lease.index < reads.clients.committed) {
       // The actions of this read must not start another one.
-      nemesis.withObserver(this.afterAction, () => read(nemesis, lease.entry, reader.id));
+      nemesis.withObserver(this.afterAction, () => read(nemesis, lease.contact, reader.id));
       return;
     }
 
@@ -131,11 +132,11 @@ export class LeaseSearch {
 }
 
 /** Reads twice. A read that is pending may have begun before the commit, so it has to end first. */
-function read(nemesis: Nemesis, entry: NodeId, reader: NodeId): void {
+function read(nemesis: Nemesis, contact: NodeId, reader: NodeId): void {
   nemesis.network.delayPending();
   for (let left = 2; left > 0 && !nemesis.execution.violated; left -= 1) {
-    nemesis.act("read", entry);
-    nemesis.flush(({ to }) => to === entry || to === reader);
+    nemesis.act("read", contact);
+    nemesis.flush(({ to }) => to === contact || to === reader);
   }
 }
 
@@ -143,7 +144,7 @@ function read(nemesis: Nemesis, entry: NodeId, reader: NodeId): void {
 function describeSituation(nemesis: Nemesis, reader: NodeState, lease: Lease | null): string {
   const { rules, execution } = nemesis;
   const hasLease = lease !== null;
-  const others = execution.nodes.filter(({ id }) => id !== reader.id && id !== lease?.entry);
+  const others = execution.nodes.filter(({ id }) => id !== reader.id && id !== lease?.contact);
   const rivals = others.filter((node) => listSupporters(nemesis, node, others));
   if (rivals.length === 0) return `${hasLease}, no rival`;
 

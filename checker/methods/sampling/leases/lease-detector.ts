@@ -1,9 +1,9 @@
 /**
  * Finds out who has a lease, without knowing how the design stores one.
  *
- * A member *has a lease* if it would answer a read at once, without asking a quorum. So the probe gives it a
+ * A member *has a lease* if it would answer a read at once, without asking a quorum. So the detector gives it a
  * read, looks at the result, and discards that step. A leader is also asked through a follower, because a
- * design may treat forwarded reads differently. The member that the client asks is called the *entry*.
+ * design may treat forwarded reads differently. The member that the client asks is called the *contact*.
  */
 
 import { minBy } from "es-toolkit";
@@ -20,13 +20,13 @@ import type { RaftRules } from "#model/raft/rules.ts";
 /** How a client gets an answer at once. */
 export interface Lease {
   /** The member to ask: the one with the lease, or a follower that forwards the read to it. */
-  readonly entry: NodeId;
+  readonly contact: NodeId;
   /** The index of the answer. The read is stale if a later entry has been committed. */
   readonly index: number;
 }
 
-export class LeaseProbe {
-  /** The result of each probe, by the node that answers and then by the entry. Most actions change neither. */
+export class LeaseDetector {
+  /** The result of each trial read, by the node that answers and then by the contact. Most actions change neither. */
   readonly #cache = memoizeByObject<NodeState, WeakMap<NodeState, Lease | null>>(
     () => new WeakMap(),
   );
@@ -40,9 +40,9 @@ export class LeaseProbe {
     const direct = this.#askThrough(holder, holder, rules);
     if (direct !== null || holder.role !== "leader") return direct;
 
-    for (const entry of nodes) {
-      if (entry.lead !== id || entry.term !== holder.term) continue;
-      const forwarded = this.#askThrough(entry, holder, rules);
+    for (const contact of nodes) {
+      if (contact.lead !== id || contact.term !== holder.term) continue;
+      const forwarded = this.#askThrough(contact, holder, rules);
       if (forwarded !== null) return forwarded;
     }
     return null;
@@ -61,23 +61,23 @@ export class LeaseProbe {
     return minBy(leaders, ({ term }) => term);
   }
 
-  #askThrough(entry: NodeState, holder: NodeState, rules: RaftRules): Lease | null {
+  #askThrough(contact: NodeState, holder: NodeState, rules: RaftRules): Lease | null {
     const known = this.#cache(holder);
-    let lease = known.get(entry);
+    let lease = known.get(contact);
     if (lease === undefined) {
-      lease = this.#probe(entry, holder, rules);
-      known.set(entry, lease);
+      lease = this.#tryRead(contact, holder, rules);
+      known.set(contact, lease);
     }
     return lease;
   }
 
-  /** Gives `entry` a read. If that is a follower, it may exchange one pair of messages with `holder`. */
-  #probe(entry: NodeState, holder: NodeState, rules: RaftRules): Lease | null {
-    const context = `${entry.id}.0`;
+  /** Gives `contact` a read. If that is a follower, it may exchange one pair of messages with `holder`. */
+  #tryRead(contact: NodeState, holder: NodeState, rules: RaftRules): Lease | null {
+    const context = `${contact.id}.0`;
     const draws = drawTimeouts(0, rules);
-    let result = this.step(entry, withTimeoutDraws({ kind: "readIndex", context }, draws), rules);
+    let result = this.step(contact, withTimeoutDraws({ kind: "readIndex", context }, draws), rules);
 
-    const receivers = entry === holder ? [] : [holder, result.node];
+    const receivers = contact === holder ? [] : [holder, result.node];
     for (const receiver of receivers) {
       // A heartbeat asks for a confirmation, so it is not the answer.
       const message = result.sent.find(
@@ -90,6 +90,6 @@ export class LeaseProbe {
     // Of several answers, the one with the lowest index is judged (see model/cluster/reads.ts).
     const answers = result.readStates?.filter((each) => each.context === context) ?? [];
     const answer = minBy(answers, ({ index }) => index);
-    return answer === undefined ? null : { entry: entry.id, index: answer.index };
+    return answer === undefined ? null : { contact: contact.id, index: answer.index };
   }
 }

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { ConcreteTimeoutStepFunction } from "#checker/core/variant-steps/step-call.ts";
 import { Dice } from "#checker/methods/dice.ts";
-import { LeaseProbe } from "#checker/methods/sampling/leases/lease-probe.ts";
+import { LeaseDetector } from "#checker/methods/sampling/leases/lease-detector.ts";
 import { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { buildModel } from "#checker/plan/options/setup.ts";
@@ -22,13 +22,13 @@ function findLease(indexes: readonly number[]) {
   };
   const setup = buildModel("etcd-3.6", { scenario: "reads" });
   const nemesis = new Nemesis(new ScheduleRunner({ setup, draw: 0 }, step, []), new Dice(1));
-  return new LeaseProbe(step).findLease(nemesis, nemesis.rules.members[0]!);
+  return new LeaseDetector(step).findLease(nemesis, nemesis.rules.members[0]!);
 }
 
 test("a member that does not answer at once has no lease", () => {
   expect(findLease([])).toBeNull();
 });
 
-test("of several answers, the probe reports the one that is judged", () => {
-  expect(findLease([3, 7])).toEqual({ entry: 1, index: 3 });
+test("of several answers, the detector reports the one that is judged", () => {
+  expect(findLease([3, 7])).toEqual({ contact: 1, index: 3 });
 });
