@@ -1,5 +1,5 @@
 /**
- * Picks the states of a random execution from which trap-search.ts attempts to recover.
+ * Picks the states of a random execution from which suspect-finder.ts attempts to recover.
  *
  * An attempt costs far more than a step, and most states are alike: a leader and some followers that are
  * up to date. So states are classified by their *shape*, which is the kinds of member that are running.

@@ -33,7 +33,7 @@ interface Violation extends Failure {
   readonly invariant: ClusterInvariant;
 }
 
-interface RecordedViolation {
+export interface RecordedViolation {
   /** The invariants that the shrunk execution violates in the exact model. */
   readonly counterexamples: Map<ClusterInvariant, Trace>;
   /** A user's invariant that it violates only as the search sees its states (see user-invariants.ts). */
@@ -108,11 +108,13 @@ export class FailureCollector {
   }
 
   /**
-   * Shrinks and records the smallest of the most harmful violations. There must be one.
+   * Shrinks and records the smallest of the most harmful violations, if there is any.
    *
    * @throws VariantModuleContractError if every violation has a step that breaks the module's contract.
    */
   async recordBest(steps: VariantSteps, limits: Limits): Promise<RecordedViolation> {
+    if (!this.hasViolation) return { counterexamples: new Map(), unconfirmed: null };
+
     const ranked = sortBy(this.#violations, [
       ({ invariant }) => rankByHarm(invariant),
       ({ execution }) => execution.nodes.length ** 2 * execution.length,
