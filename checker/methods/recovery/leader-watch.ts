@@ -22,6 +22,7 @@ import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { loadStartSearch, minStableElectionTick } from "./livelocks.ts";
 import { RandomRun } from "./random-run.ts";
 import type { JointEffect, SmallStart, StartMember } from "./small-starts.ts";
+import { StartChecker } from "./start-checker.ts";
 
 /**
  * The periods for which a cluster is watched, in election timeouts. A correct change may lose a leader
@@ -86,12 +87,12 @@ export class LeaderWatch {
     const shortest = Math.min(
       ...this.electionTicks.filter((ticks) => ticks >= minStableElectionTick),
     );
-    const StartSearch = await loadStartSearch();
+    const { searchAroundStart } = await loadStartSearch();
     for (const electionTick of new Set([shortest, scenario.electionTick])) {
       const excluded = origin.excluded ?? [];
       const setup = { variant, scenario: { ...scenario, electionTick }, excluded };
-      const search = new StartSearch(setup, [eventuallyStableLeader], this.limits);
-      const livelock = await search.searchAround(start);
+      const checker = new StartChecker(setup, [eventuallyStableLeader], this.limits);
+      const livelock = await searchAroundStart(checker, start);
       if (livelock === null) continue;
       this.finding = livelock;
       return;
@@ -129,10 +130,10 @@ function toSmallStart(run: RandomRun): SmallStart {
   const outsiders = runner.rules.members.filter((id) => id !== leader.id);
   const padding = ids.length > 1 ? [] : outsiders.slice(0, 1);
   const members = [...ids, ...padding].map((id): StartMember => ({
-    isLearner: !oldVoters.includes(id),
+    wasNonVoter: !oldVoters.includes(id),
     condition: down.includes(id) || !ids.includes(id) ? "down" : "up",
-    log: execution.nodes[id - 1]!.commit < leader.commit ? "old" : "applied",
-    isAhead: false,
+    log: execution.nodes[id - 1]!.commit < leader.commit ? "upToEntry1" : "applied",
+    hasHigherTerm: false,
     jointEffect: findJointEffect(id),
   }));
 

@@ -2,11 +2,8 @@
 
 import { expect, test } from "vitest";
 
-import {
-  isReachable,
-  type SmallStart,
-  type StartMember,
-} from "#checker/methods/recovery/small-starts.ts";
+import type { SmallStart, StartMember } from "#checker/methods/recovery/small-starts.ts";
+import { isReachable } from "#checker/methods/recovery/start-reachability.ts";
 import { rankStarts, selectWithinBudget } from "#checker/methods/recovery/start-trials.ts";
 import { specify } from "#test/support/specify.ts";
 
@@ -15,10 +12,10 @@ type Case = [members: Partial<StartMember>[], fields?: Partial<SmallStart>];
 /** By default, each member is a running voter that has applied a committed write. */
 const buildStart = ([members, fields]: Case): SmallStart => ({
   members: members.map((member) => ({
-    isLearner: false,
+    wasNonVoter: false,
     condition: "up",
     log: "applied",
-    isAhead: false,
+    hasHigherTerm: false,
     jointEffect: null,
     ...member,
   })),
@@ -34,8 +31,8 @@ const buildStart = ([members, fields]: Case): SmallStart => ({
   ...fields,
 });
 
-const [down, learner] = [{ condition: "down" }, { isLearner: true }] as const;
-const [short, old] = [{ log: "short" }, { log: "old" }] as const;
+const [down, learner] = [{ condition: "down" }, { wasNonVoter: true }] as const;
+const [short, old] = [{ log: "upToEntry2" }, { log: "upToEntry1" }] as const;
 const pending = { isPending: true };
 const removed = { jointEffect: "remove" } as const;
 const joining = { ...learner, jointEffect: "joinAsVoter" } as const;
@@ -46,7 +43,7 @@ specify("a start is", (given: Case) => (isReachable(buildStart(given)) ? "reacha
     "a minority has missed the term": [[{}, {}, old]],
     "only the winner has a pending entry": [[{}, short, short], pending],
     "a sole voter has a learner": [[{}, learner]],
-    "a learner is promoted": [[{}, {}, learner], { change: "addVoter" }],
+    "a learner is promoted": [[{}, {}, learner], { change: "promote" }],
     "a removed member has not heard of it": [[{}, {}, short], { change: "remove" }],
     "a committed change is applied late": [[{}, { log: "committed" }, down], { change: "remove" }],
     "a joint change has added a member": [[{}, {}, joining], { change: "enterJoint" }],
@@ -59,10 +56,10 @@ specify("a start is", (given: Case) => (isReachable(buildStart(given)) ? "reacha
     "a majority has missed the term": [[{}, old, old], pending],
     "a majority lacks a committed entry": [[{}, short, short]],
     "a sole voter has a pending entry": [[{}, learner], pending],
-    "a sole voter has campaigned in vain": [[{ isAhead: true }, learner]],
-    "a learner has campaigned": [[{}, {}, { ...learner, isAhead: true }]],
+    "a sole voter has campaigned in vain": [[{ hasHigherTerm: true }, learner]],
+    "a learner has campaigned": [[{}, {}, { ...learner, hasHigherTerm: true }]],
     "a write is applied late": [[{}, {}, { log: "committed" }]],
-    "a voter is promoted": [[{}, {}, {}], { change: "addVoter" }],
+    "a voter is promoted": [[{}, {}, {}], { change: "promote" }],
     "a newcomer's addition is pending": [[{}, {}, learner], { change: "join", ...pending }],
     "a member runs on after its removal": [[{}, {}, {}], { change: "remove" }],
     "a joint change has no effect": [[{}, {}, {}], { change: "enterJoint" }],

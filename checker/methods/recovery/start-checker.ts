@@ -1,0 +1,187 @@
+/**
+ * Checks a variant exhaustively from one small start (small-starts.ts) at a time, on a synchronous network.
+ *
+ *     const checker = new StartChecker(request, [eventuallyStableLeader], limits);
+ *     await checker.check(start); // for example, { outcome: "violated", violation }
+ *
+ * start-search.ts chooses the starts. It meets many of them again while it shrinks, so results are cached.
+ */
+
+import { sumBy } from "es-toolkit";
+
+import { defaultSearchConfig, overrideSearchConfig } from "#model/cluster/config.ts";
+import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
+import { createInitialState } from "#model/cluster/initial-state.ts";
+import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
+import { pickDefined } from "#traces/util/pick-defined.ts";
+import type { Limits } from "#checker/core/explore/limits.ts";
+import { silentProgressReporter } from "#checker/core/explore/progress-reporter.ts";
+import { isViolated, type Finding, type Violated } from "#checker/core/findings/finding.ts";
+import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
+import type { Property } from "#checker/core/properties/properties.ts";
+import { mustRecover } from "#checker/core/properties/recovery-premise.ts";
+import { canHost, isStartAllowed } from "#checker/variants/design.ts";
+import {
+  invariantSearch,
+  reducedInvariantSearch,
+} from "#checker/core/exhaustive/invariants/invariant-search.ts";
+import { faultFreeLassoSearch } from "#checker/methods/sampling/lasso-search.ts";
+import { progressSearch } from "#checker/core/exhaustive/progress/progress-search.ts";
+import { pickPanic, type Method, type Task } from "#checker/core/findings/method.ts";
+import { noteAskedSettings } from "#checker/core/exhaustive/traces/asked-settings.ts";
+import type { Sampling } from "#checker/methods/scopes.ts";
+import { hasUninformedVoter, listNeededBudgets, type SmallStart } from "./small-starts.ts";
+import { toScenario } from "./start-scenario.ts";
+import { isLarge } from "./start-trials.ts";
+
+/** The state limit of a search, per square of the election timeout. Two running members need half of it. */
+const maxStatesPerTickSquared = 160;
+
+const searchConfig = overrideSearchConfig(defaultSearchConfig, { delay: "sync" });
+
+/** What all starts have in common. */
+interface StartRequest extends Pick<Task, "writeInvariants"> {
+  /** The variant must have a base. */
+  readonly variant: ModelSetup["variant"];
+  /** Supplies only the length of a tick and of the election timeout. */
+  readonly scenario: ModelSetup["scenario"];
+  /** The budgets that the user has set to 0. */
+  readonly excluded?: Sampling["excluded"];
+}
+
+type StartResult =
+  | { readonly outcome: "holds" }
+  | { readonly outcome: "violated"; readonly violation: Violated }
+  | { readonly outcome: "undecided"; readonly findings: readonly Finding[] }
+  /** The user or the module has ruled the start out, or no cluster has to recover from it. */
+  | { readonly outcome: "outOfScope" }
+  /** A limit of the whole check was reached before the search could begin. */
+  | { readonly outcome: "notSearched" };
+
+export class StartChecker {
+  /** The number of states in all searches so far. */
+  states = 0;
+  /** The first panic of a member that any search has seen. */
+  firstPanic: ReturnType<typeof pickPanic> = {};
+
+  readonly #resultsByStart = new Map<string, StartResult>();
+
+  constructor(
+    readonly request: StartRequest,
+    readonly properties: readonly Property[],
+    readonly limits: Limits,
+  ) {}
+
+  /**
+   * Searches from a start, unless its result is known.
+   *
+   * @param properties - Narrows a new search, for shrinking. The cache has one result per start, so a known
+   *   result may be about other properties, and no wider check may follow a narrow one.
+   */
+  async check(start: SmallStart, properties = this.properties): Promise<StartResult> {
+    const key = this.toKey(start);
+    const known = this.#resultsByStart.get(key);
+    if (known !== undefined) return known;
+    if (this.limits.isReached()) return { outcome: "notSearched" };
+
+    const result = await this.#decide(start, properties);
+    this.#resultsByStart.set(key, result);
+    return result;
+  }
+
+  /** Returns the violations of progress that a breadth-first search finds. Their traces are short. */
+  async findShortestViolations(
+    start: SmallStart,
+    properties: readonly Property[],
+  ): Promise<Violated[]> {
+    const findings = await this.#search(progressSearch, this.toSetup(start), properties);
+    return findings.filter(isViolated);
+  }
+
+  /** Returns the number of starts so far with this outcome. */
+  count(outcome: StartResult["outcome"]): number {
+    return [...this.#resultsByStart.values()].filter((result) => result.outcome === outcome).length;
+  }
+
+  /** Tests that a start needs no event that the user has excluded, and that it must recover. */
+  isInScope(start: SmallStart): boolean {
+    if (listNeededBudgets(start).some((name) => this.request.excluded?.includes(name)))
+      return false;
+    return mustRecoverFrom(start, this.toSetup(start));
+  }
+
+  toSetup(start: SmallStart): ModelSetup {
+    const { variant, scenario } = this.request;
+    return { variant, scenario: toScenario(start, scenario), searchConfig };
+  }
+
+  /** Two starts have the same key if they describe the same cluster. */
+  toKey(start: SmallStart): string {
+    return JSON.stringify(this.toSetup(start).scenario);
+  }
+
+  /** Searches from one start, first for a violation of an invariant and then for a livelock. */
+  async #decide(start: SmallStart, properties: readonly Property[]): Promise<StartResult> {
+    const setup = this.toSetup(start);
+    if (!this.isInScope(start) || !isStartAllowed(setup) || !canHost(setup))
+      return { outcome: "outOfScope" };
+
+    const safetySearch = isLarge(start) ? reducedInvariantSearch : invariantSearch;
+    const unsafe = (await this.#search(safetySearch, setup, properties)).find(isViolated);
+    if (unsafe !== undefined) return { outcome: "violated", violation: unsafe };
+
+    // With three running members, a breadth-first search may hit its limit before it closes a cycle.
+    // Following single executions gets deep enough.
+    if (isLarge(start) && properties.some(({ kind }) => kind === "progress")) {
+      const lassos = await this.#search(faultFreeLassoSearch, setup, [eventuallyStableLeader]);
+      if (lassos.length > 0) return toStartResult(lassos);
+    }
+    return toStartResult(await this.#search(progressSearch, setup, properties));
+  }
+
+  /** Runs a method on those of the properties that it can decide, and updates the statistics. */
+  async #search(method: Method, setup: ModelSetup, asked: readonly Property[]) {
+    const scope = { kind: "scenario", isLarge: method === reducedInvariantSearch } as const;
+    const properties = method.plan({ scope, setup, properties: asked }).flat();
+    if (properties.length === 0) return [];
+
+    const maxStates = maxStatesPerTickSquared * setup.scenario.electionTick ** 2;
+    const limits = this.limits.withinStates(maxStates).with({ progress: silentProgressReporter });
+    const task = { scope, setup, properties, ...pickDefined(this.request, ["writeInvariants"]) };
+    const { findings, searches } = await method.run(task, limits);
+
+    this.firstPanic = pickPanic([this.firstPanic, ...searches]);
+    this.states += sumBy(searches, ({ states }) => states);
+    return findings.map((finding) => noteAskedSettings(finding, setup));
+  }
+}
+
+function toStartResult(findings: readonly Finding[]): StartResult {
+  const violation = findings.find(isViolated);
+  if (violation !== undefined) return { outcome: "violated", violation };
+  if (findings.every(({ verdict }) => verdict === "holds")) return { outcome: "holds" };
+  return { outcome: "undecided", findings };
+}
+
+/**
+ * Tests whether recovery can be demanded from a start: a quorum runs, and the cluster is in no dead
+ * end that etcd has too. That must remain so after the event that the start still allows.
+ */
+function mustRecoverFrom(start: SmallStart, setup: ModelSetup): boolean {
+  const { event, change } = start;
+  // Two changes of membership may each leave a majority running, and yet lose it together.
+  if (event === "reconfigurations" && change !== null) return false;
+
+  // A voter that does not know that a change is committed may lack a quorum in its own view. Only
+  // PreVote keeps it from raising its term forever.
+  const { module, ...rules } = resolveSetupRules(setup);
+  if (!rules.preVote && hasUninformedVoter(start)) return false;
+
+  const members = createInitialState(rules, setup.scenario, searchConfig).localStates;
+  const quorum = findDeclaredQuorum(setup.variant.rules);
+  if (!mustRecover(members, quorum)) return false;
+  if (event !== "restarts" && event !== "reconfigurations") return true;
+
+  // These events may cost any member: one that crashes need not restart, and a removed one stops.
+  return members.every((lost, i) => mustRecover(members.with(i, { ...lost, up: false }), quorum));
+}
