@@ -1,7 +1,11 @@
 /**
- * Keeps a schedule within a network's bounds on skew and delay. A message that is overdue is lost, and
- * a tick comes after the steps that the model requires first. Every counterexample is repeated in the
- * model with those bounds (trace.ts), so a mistake here cannot cause a false alarm.
+ * Keeps a schedule within a network's bounds on skew and delay.
+ *
+ * With a skew of 2, a member that is two ticks ahead of the slowest may tick again only after the slowest
+ * has ticked. With a delay of 1, a message is *overdue*, and so is lost, once its receiver has ticked twice.
+ *
+ * Every counterexample is repeated in the model with those bounds (trace.ts), so a mistake here cannot cause
+ * a false alarm.
  */
 
 import type { ClusterActionKind } from "#model/cluster/actions.ts";
@@ -57,7 +61,8 @@ export class Clocks {
   /** Lists one member's tick, after the steps that the model requires of it first. */
   #listOwnSteps({ id: member, progress }: NodeState, draw: number, rules: RaftRules): TimedStep[] {
     const steps: TimedStep[] = [];
-    // The ticks that etcd adds after a restart come late, so that they also shorten a new promise.
+    // The ticks that etcd adds after a restart come as late as possible. They then also shorten a promise
+    // not to vote that the member has given since the restart.
     const advances = this.restarted.includes(member) ? countDeferredRestartTicks(rules) : 0;
     for (let i = 0; i < advances; i += 1) steps.push({ kind: "advance", member, draw });
 
@@ -93,14 +98,18 @@ export class Clocks {
     }
     if (delay !== null) inFlight = inFlight.concat(sent.map((message) => ({ message, age: 0 })));
 
-    const awaitsOldSnapshot =
-      node.progress.some(({ state }) => state === "snapshot") &&
-      !sent.some(({ type }) => type === "MsgSnap");
-    const waited = awaitsOldSnapshot
-      ? this.snapshotTicks[member - 1]! + Number(kind === "tick")
-      : 0;
-    const snapshotTicks = this.snapshotTicks.with(member - 1, waited);
+    const snapshotTicks = this.snapshotTicks.with(
+      member - 1,
+      this.#countSnapshotTicks(node, sent, kind === "tick"),
+    );
     return new Clocks(this.searchConfig, ahead, snapshotTicks, restarted, inFlight);
+  }
+
+  /** Returns how long a member has waited for the answer to its latest snapshot, or 0 if it awaits none. */
+  #countSnapshotTicks(node: NodeState, sent: readonly Message[], hasTicked: boolean): number {
+    const isWaiting = node.progress.some(({ state }) => state === "snapshot");
+    if (!isWaiting || sent.some(({ type }) => type === "MsgSnap")) return 0;
+    return this.snapshotTicks[node.id - 1]! + (hasTicked ? 1 : 0);
   }
 
   /** The move is always allowed, because `listStepsToTick` lets the slowest members tick first. */

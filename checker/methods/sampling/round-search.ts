@@ -1,10 +1,13 @@
 /**
  * Looks for an execution that exceeds a limit on election rounds, if messages take time.
  *
- * A timeout can then expire during another member's election and split the vote, round after round. But four
+ * A timeout can then *collide* with another member's election and split the vote, round after round. But four
  * such rounds take too many steps for a breadth-first search. So this search takes random walks, which favor
- * those timeouts. It keeps *checkpoints*: for each shape of a state, the path with the most rounds. Each walk
- * resumes a checkpoint that has many rounds and has been little tried.
+ * collisions.
+ *
+ * States are grouped by their *shape*, such as "a candidate, and a follower that is behind in term". For each
+ * shape, the path with the most rounds is kept as a *checkpoint*. Each walk resumes a checkpoint that has many
+ * rounds and has been little tried.
  */
 
 import { maxBy, memoize, uniq } from "es-toolkit";
@@ -36,12 +39,14 @@ export const roundSearch: Method<ClusterInvariant> = {
   kind: "sample",
   scopes: ["scenario"],
 
-  plan: (task) =>
-    typeof task.setup.searchConfig.network.delay === "number"
-      ? selectProperties(task, "counter").map((each) =>
-          each.bound!.counter === "campaigns" ? [each] : [],
-        )
-      : [],
+  plan(task) {
+    const hasBoundedDelay = typeof task.setup.searchConfig.network.delay === "number";
+    if (!hasBoundedDelay) return [];
+    // Each limit on rounds gets a search of its own.
+    return selectProperties(task, "counter").map((property) =>
+      property.bound!.counter === "campaigns" ? [property] : [],
+    );
+  },
 
   async run({ setup: asked, properties }, limits) {
     const property = properties[0]!;
@@ -50,22 +55,28 @@ export const roundSearch: Method<ClusterInvariant> = {
     );
     const setup = { ...asked, searchConfig };
     const cluster = createCluster(setup);
+
     const walker = new RoundWalker(cluster, property.bound!.max + 1);
     const path = await walker.search(limits);
     if (path === null) return { findings: [], searches: [] };
+
     const { claim, reason } = findViolations(cluster, path, properties)[0]!;
-    const finding = claimViolation(
-      property,
-      recordSteps({ ...setup, claim, reason }, cluster, path.steps),
-    );
-    const collisions = path.steps.filter((step) => isCollision(step, cluster)).length;
-    const cause = `, because split votes can repeat if messages take time (${formatCountWithNoun(collisions, "timeout")} expired during an election)`;
+    const trace = recordSteps({ ...setup, claim, reason }, cluster, path.steps);
+    const violation = explainRounds(reason, path, cluster);
     return {
-      findings: [{ ...finding, violation: reason + (collisions > 1 ? cause : "") }],
+      findings: [{ ...claimViolation(property, trace), violation }],
       searches: [{ states: walker.steps, stopReason: null }],
     };
   },
 };
+
+/** Adds the cause to the description of a violation, if several timeouts have collided with elections. */
+function explainRounds(reason: string, path: Path, cluster: ClusterTransitionSystem): string {
+  const collisions = path.steps.filter((step) => isCollision(step, cluster)).length;
+  if (collisions <= 1) return reason;
+  const timeouts = formatCountWithNoun(collisions, "timeout");
+  return `${reason}, because split votes can repeat if messages take time (${timeouts} expired during an election)`;
+}
 
 interface Checkpoint {
   path: Path;
@@ -86,7 +97,7 @@ class RoundWalker {
   /** The checkpoint of each shape. */
   readonly #checkpoints = new Map<string, Checkpoint>();
   /** The most rounds so far, and the step at which they were reached. */
-  #record = { rounds: 0, step: 0 };
+  #best = { rounds: 0, step: 0 };
   /** A walk ends if it takes this many steps without a further round. */
   readonly #stepsPerRound: number;
 
@@ -104,7 +115,7 @@ class RoundWalker {
   async search(limits: Limits): Promise<Path | null> {
     // Doubling the tries of a checkpoint makes it as promising as one with a round less.
     const rate = ({ rounds, tries }: Checkpoint) => rounds - Math.log2(1 + tries);
-    while (this.steps - this.#record.step < maxFruitlessSteps) {
+    while (this.steps - this.#best.step < maxFruitlessSteps) {
       if ((await limits.poll(this.steps)) !== null) break;
       const from = maxBy([...this.#checkpoints.values()], rate)!;
       from.tries += 1;
@@ -114,6 +125,7 @@ class RoundWalker {
     return null;
   }
 
+  /** Takes random steps for as long as new rounds keep coming. Returns the path if it gets enough of them. */
   #walk(from: Checkpoint): Path | null {
     const dice = this.#dice;
     const weigh = memoize((name: string) =>
@@ -135,13 +147,13 @@ class RoundWalker {
       const beginsRound = rounds > step.before.shared.campaigns;
       // The step that begins a round counts as its first.
       if (beginsRound) lastStep = this.steps + this.#stepsPerRound - 1;
-      if (rounds > this.#record.rounds) this.#record = { rounds, step: this.steps };
+      if (rounds > this.#best.rounds) this.#best = { rounds, step: this.steps };
       this.#offer(path, step.after, from);
     }
     return null;
   }
 
-  /** Makes a path the checkpoint of the shape in which it ends, unless that has more rounds. */
+  /** Makes a path the checkpoint of the shape in which it ends, unless the old checkpoint has more rounds. */
   #offer(path: Path, state: ClusterState, from: Checkpoint): void {
     const rounds = state.shared.campaigns;
     const shape = describeShape(state);
@@ -149,7 +161,7 @@ class RoundWalker {
     if (known === undefined || rounds > known.rounds) {
       this.#checkpoints.set(shape, { path: path.copy(), rounds, tries: 0 });
     } else if (rounds === known.rounds && known !== from) {
-      // The timers of the known state may allow no further round.
+      // The timers of the known state may allow no further round, so a tie goes to the new path.
       known.path = path.copy();
     }
   }

@@ -6,7 +6,7 @@
  * misses the first election after its leader's death. A cluster that merely begins with a dead leader
  * has never had a heartbeat, and shows no difference.
  *
- * Each stage begins at time 0 and has its own luck. If one variant takes longer to boot, both thus still
+ * Each stage begins at time 0 and has its own seed. If one variant takes longer to boot, both thus still
  * get the same random numbers in the later stages.
  */
 
@@ -48,7 +48,7 @@ const stages = { boot: 1, settle: 2, absence: 3, recovery: 4 };
 
 /**
  * The ranges of the random waits, in election timeouts. A fixed wait would always meet a periodic timer in
- * the same phase.
+ * the same part of its period.
  */
 const waits = {
   /** How long the leader has led when the event occurs. */
@@ -70,10 +70,10 @@ export function simulateEvent(
   // The members take turns, because a change may treat them differently.
   const chosenId = 1 + (number % simulator.cluster.members.length);
 
-  simulator.setLuck(seed, number, stages.boot);
+  simulator.reseed(seed, number, stages.boot);
   const { run, late } = bootAllBut(simulator, chosenId);
 
-  simulator.setLuck(seed, number, stages.settle);
+  simulator.reseed(seed, number, stages.settle);
   simulator.restart(run, late);
   if (!settle(simulator, run)) {
     // A boot is a cold start too. It says nothing about the other events, which never occur.
@@ -81,11 +81,11 @@ export function simulateEvent(
     return { kind: "skipped", reason: "the cluster did not settle before the event" };
   }
 
-  simulator.setLuck(seed, number, stages.absence);
+  simulator.reseed(seed, number, stages.absence);
   const stopped = applyEvent(simulator, run, event, chosenId);
   if (stopped === null) return { kind: "skipped", reason: "no quorum is left" };
 
-  simulator.setLuck(seed, number, stages.recovery);
+  simulator.reseed(seed, number, stages.recovery);
   simulator.restart(run, stopped);
   return awaitRecovery(simulator, run);
 }

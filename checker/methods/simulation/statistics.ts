@@ -1,6 +1,9 @@
 /**
  * Estimates statistics of the recovery time, with 95 % confidence intervals.
  *
+ * A simulation gives several batches of runs. To see more of the slow runs, it *splits* them into copies of
+ * lower weight (recovery-time.ts).
+ *
  * The copies of a split run are correlated, but batches are independent, so every interval comes
  * from the spread between batches (the method of batch means). Such intervals are approximate: they
  * cannot allow for a way to begin a recovery that is too rare to be in any batch.
@@ -28,6 +31,7 @@ type Batches = readonly (readonly Sample[])[];
 /** Fewer batches say too little about their spread. */
 export const minBatches = 5;
 
+/** @param durationsMs - The times for which to estimate the chance that a recovery takes at least so long. */
 export function summarizeBatches(
   batches: Batches,
   tickMs: number,
@@ -37,17 +41,13 @@ export function summarizeBatches(
   const unrecovered = estimateChance(batches, Infinity);
   const estimateIfRecovered = (field: "ms" | "campaigns" | "stepDowns"): Estimate | null =>
     unrecovered.value > 0 ? null : estimateMean(batches, (sample) => sample[field]);
-  const byTick = new Map<number, number>();
-  for (const { ms, weight } of sorted) {
-    const ticks = Math.ceil(ms / tickMs);
-    if (ms < Infinity) byTick.set(ticks, (byTick.get(ticks) ?? 0) + weight / batches.length);
-  }
-  // Fewer than `tailEndRuns` runs reach the times that are dropped here.
+
+  // The tail ends at the longest time that at least `tailEndRuns` runs have reached.
   const oftenReached = sorted.slice(0, -(tailEndRuns - 1));
   const endMs = oftenReached.findLast(({ ms }) => ms < Infinity)?.ms;
   return {
     tickMs,
-    distribution: [...byTick].map(([ticks, probability]) => [ticks, Math.min(1, probability)]),
+    distribution: computeDistribution(sorted, batches.length, tickMs),
     ...(endMs && { tailEnd: { ms: endMs, chance: estimateChance(batches, endMs).value } }),
     meanMs: estimateIfRecovered("ms"),
     medianMs: estimateQuantile(batches, sorted, 0.5),
@@ -59,6 +59,22 @@ export function summarizeBatches(
     atLeast: durationsMs.map((ms) => ({ ms, chance: estimateChance(batches, ms) })),
     unrecovered,
   };
+}
+
+/** Returns the probability of each recovery time, which is rounded up to whole ticks. */
+function computeDistribution(
+  sorted: readonly Sample[],
+  batchCount: number,
+  tickMs: number,
+): [ticks: number, probability: number][] {
+  const byTicks = new Map<number, number>();
+  for (const { ms, weight } of sorted) {
+    if (ms === Infinity) continue;
+    const ticks = Math.ceil(ms / tickMs);
+    byTicks.set(ticks, (byTicks.get(ticks) ?? 0) + weight / batchCount);
+  }
+  // Rounding errors can take a sum slightly above 1.
+  return [...byTicks].map(([ticks, probability]) => [ticks, Math.min(1, probability)]);
 }
 
 function estimateMean(batches: Batches, measure: (sample: Sample) => number): Estimate {
@@ -113,12 +129,16 @@ function estimateQuantile(
 ): Estimate | null {
   const findTime = (share: number): number => {
     let rest = share * batches.length;
-    return (sorted.find(({ weight }) => (rest -= weight) <= 0) ?? sorted.at(-1)!).ms;
+    for (const { ms, weight } of sorted) {
+      rest -= weight;
+      if (rest <= 0) return ms;
+    }
+    return sorted.at(-1)!.ms;
   };
   const value = findTime(level);
   if (value === Infinity) return null;
-  // Many runs can take exactly 0 ms, and they do not exceed it.
-  const longer = estimateChance(batches, value || Number.MIN_VALUE);
+  // Many runs can take exactly 0 ms, and must not count as exceeding a quantile of 0.
+  const longer = estimateChance(batches, Math.max(value, Number.MIN_VALUE));
   const margin = longer.high - longer.value;
   const high = findTime(level + margin);
   return high === Infinity ? null : { value, low: findTime(level - margin), high };

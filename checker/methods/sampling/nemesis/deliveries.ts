@@ -27,7 +27,7 @@ export function spread(nemesis: Nemesis, group: readonly NodeId[]): void {
   const { dice, profile, network } = nemesis;
   let deliveriesLeft = maxDeliveries;
   let blockedType: MessageType | null = null;
-  if (dice.happens(profile.cut)) {
+  if (dice.happens(profile.incompleteMove)) {
     if (dice.happens(sometimes)) blockedType = dice.pick(blockableTypes);
     else deliveriesLeft = dice.roll(shortMove);
   }
@@ -35,7 +35,7 @@ export function spread(nemesis: Nemesis, group: readonly NodeId[]): void {
   while (deliveriesLeft > 0 && network.pending.length > 0) {
     const message = dice.happens(profile.reorder) ? network.takeRandom(dice) : network.takeOldest();
     const isBlocked = message.type === blockedType || !isWithin(group, message);
-    if (isBlocked || (isRare(message) && dice.happens(profile.ambush))) {
+    if (isBlocked || (isRare(message) && dice.happens(profile.rareMessageDelay))) {
       network.delay(message);
     } else {
       deliverWithFaults(nemesis, message);
@@ -61,12 +61,12 @@ export function deliverWithFaults(nemesis: Nemesis, message: Message): void {
   const hasCommitted = nemesis.node(receiver).commit > commitBefore;
   if (hasCommitted && dice.happens(profile.compaction)) nemesis.act("compact", receiver);
   if (dice.happens(profile.duplicate)) nemesis.deliver(message);
-  if (dice.happens(profile.echo)) deliverEcho(nemesis, message);
+  if (dice.happens(profile.staleMessage)) deliverStaleMessage(nemesis, message);
   if (dice.happens(profile.interruption)) interrupt(nemesis, receiver);
 }
 
 /** Delivers a message that was sent on the same link in an earlier term, if there is one. */
-function deliverEcho(nemesis: Nemesis, { from, to, term }: Message): void {
+function deliverStaleMessage(nemesis: Nemesis, { from, to, term }: Message): void {
   const { dice, network } = nemesis;
   const earlier = dice
     .pick([network.delayed, network.delivered])

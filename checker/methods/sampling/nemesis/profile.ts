@@ -29,7 +29,7 @@ export interface Profile {
   /** Each move appears as often as its weight says. */
   readonly moves: readonly Move[];
   /** A message of an earlier term on the same link, right after a delivery. */
-  readonly echo: number;
+  readonly staleMessage: number;
   /** The next delivery is that of a random pending message, instead of the oldest. */
   readonly reorder: number;
   /** A message arrives twice in a row. */
@@ -39,9 +39,9 @@ export interface Profile {
   /** A request to a member that has just received a message. */
   readonly interruption: number;
   /** The delay of a rare message, although its receiver is within reach. */
-  readonly ambush: number;
+  readonly rareMessageDelay: number;
   /** A move that ends early, or in which one type of message is delayed. */
-  readonly cut: number;
+  readonly incompleteMove: number;
   /** A move that reaches every member. */
   readonly connected: number;
   /** A compaction right after a commit. */
@@ -80,13 +80,13 @@ export function drawProfile(setup: ModelSetup, dice: Dice): Profile {
   }
   return {
     moves,
-    echo: dice.pick([0, rarely, sometimes]),
+    staleMessage: dice.pick([0, rarely, sometimes]),
     reorder: dice.pick([0, 0, rarely, usually]),
     duplicate: dice.pick([0, 0, rarely]),
     tick: dice.pick([0, 0, 0, rarely]),
     interruption: dice.pick([0, 0, 0, rarely]),
-    ambush: dice.pick([0, rarely, sometimes]),
-    cut: dice.pick([rarely, sometimes, usually]),
+    rareMessageDelay: dice.pick([0, rarely, sometimes]),
+    incompleteMove: dice.pick([rarely, sometimes, usually]),
     connected: dice.pick([0, rarely, usually]),
     compaction: moves.includes("compact") ? dice.pick([0, sometimes]) : 0,
     powerLoss: moves.includes("stallDisk") ? dice.pick([0, rarely]) : 0,
