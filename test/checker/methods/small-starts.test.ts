@@ -2,9 +2,12 @@
 
 import { expect, test } from "vitest";
 
+import { Limits } from "#checker/core/explore/limits.ts";
 import type { SmallStart, StartMember } from "#checker/methods/recovery/small-starts.ts";
+import { StartChecker } from "#checker/methods/recovery/start-checker.ts";
 import { isReachable } from "#checker/methods/recovery/start-reachability.ts";
 import { rankStarts, selectWithinBudget } from "#checker/methods/recovery/start-trials.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
 import { specify } from "#test/support/specify.ts";
 
 type Case = [members: Partial<StartMember>[], fields?: Partial<SmallStart>];
@@ -66,6 +69,32 @@ specify("a start is", (given: Case) => (isReachable(buildStart(given)) ? "reacha
     "a joint addition is pending": [[{}, {}, joining], { change: "enterJoint", ...pending }],
     "a removed voter runs after joint consensus": [[{}, {}, removed], { change: "leaveJoint" }],
   },
+});
+
+const isInScope = (variant: string, given: Case): boolean =>
+  new StartChecker(buildModel(variant), [], new Limits()).isInScope(buildStart(given));
+
+specify("recovery is", (given: Case) => (isInScope("etcd-3.6", given) ? "demanded" : "excused"), {
+  demanded: {
+    "a bare majority gets a write": [[{}, {}, down], { event: "proposals" }],
+    "one of three may crash": [[{}, {}, {}], { event: "restarts" }],
+    "one of three may be removed": [[{}, {}, {}], { event: "reconfigurations" }],
+  },
+  excused: {
+    "one of a bare majority may crash": [[{}, {}, down], { event: "restarts" }],
+    "one of a bare majority may be removed": [[{}, {}, down], { event: "reconfigurations" }],
+    "a second change may follow": [
+      [{}, {}, {}, learner],
+      { change: "promote", event: "reconfigurations" },
+    ],
+  },
+});
+
+test("only with PreVote must a cluster recover if a voter has missed the commit of a change", () => {
+  const given: Case = [[{}, { log: "appended" }, learner], { change: "promote" }];
+
+  expect(isInScope("etcd-3.6", given)).toBe(true);
+  expect(isInScope("etcd-3.4", given)).toBe(false);
 });
 
 const buildSmall = (): SmallStart => buildStart([[{}, {}, down]]);

@@ -1,0 +1,60 @@
+/** Specifies how the runner turns the actions of a schedule into steps. */
+
+import { expect, test } from "vitest";
+
+import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
+import type { ScheduleStart } from "#checker/methods/sampling/schedule.ts";
+import { buildModel } from "#checker/plan/options/setup.ts";
+import { asNodeId } from "#model/raft/ids.ts";
+import { stepNodeUnfrozen } from "#model/raft/step.ts";
+
+const setup = buildModel("etcd-3.6", {
+  scenario: "bootstrap",
+  electionTick: 10,
+  skew: 2,
+  delay: 1,
+});
+const createRunner = (start: Partial<ScheduleStart> = {}) =>
+  new ScheduleRunner({ setup, draw: 0, ...start }, stepNodeUnfrozen, []);
+const act = (kind: "tick" | "timeout" | "restart", id: number) => ({
+  kind,
+  member: asNodeId(id),
+  draw: 0,
+});
+
+test.for([false, true])(
+  "a timeout is one action, which ends in a campaign (timed: %s)",
+  (isTimed) => {
+    const state = createRunner({ isTimed }).run([act("timeout", 1)]);
+
+    expect([state.length, state.schedule]).toEqual([1, [act("timeout", 1)]]);
+    expect(state.lastSent.map(({ type }) => type)).toEqual(["MsgPreVote", "MsgPreVote"]);
+  },
+);
+
+test("only a timed schedule makes the other members keep up", () => {
+  function listTimers(isTimed: boolean): number[] {
+    const runner = createRunner({ isTimed });
+    const { nodes } = runner.run([act("tick", 1), act("tick", 1), act("tick", 1)]);
+    return nodes.map((node, i) => node.electionElapsed - runner.initial.nodes[i]!.electionElapsed);
+  }
+
+  expect(listTimers(false)).toEqual([3, 0, 0]);
+  expect(listTimers(true)).toEqual([3, 1, 1]);
+});
+
+test("a timed schedule cannot deliver an overdue message", () => {
+  const runner = createRunner({ isTimed: true });
+  const sent = runner.run([act("timeout", 1)]);
+  const message = sent.lastSent[0]!;
+  const delivery = { kind: "deliver", member: message.to, message, draw: 0 } as const;
+  const tick = act("tick", message.to);
+
+  expect(runner.extend(runner.run([tick], sent), delivery)).not.toBeNull();
+  expect(runner.extend(runner.run([tick, tick], sent), delivery)).toBeNull();
+});
+
+test.for(["crashes", "restarts"] as const)("a budget of 0 for %s rules out a restart", (name) => {
+  expect(createRunner().run([act("restart", 1)]).length).toBe(1);
+  expect(createRunner({ excluded: [name] }).run([act("restart", 1)]).length).toBe(0);
+});
