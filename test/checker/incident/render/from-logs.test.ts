@@ -52,6 +52,13 @@ test("marks the same elections, campaigns and step-downs as the analysis", async
   }
 });
 
+test("draws no line before one that precedes it in the causal order", async () => {
+  const { steps } = buildLogTimeline(await analyze(incident));
+  const times = steps.flatMap(({ timeMs }) => timeMs ?? []);
+  expect(times.length).toBeGreaterThan(100);
+  expect(times).toEqual(times.toSorted((a, b) => a - b));
+});
+
 test("ends with the incident's last leader", async () => {
   const { steps } = buildLogTimeline(await analyze(incident));
   const { after } = steps.findLast(({ message }) => message.includes("became leader"))!;
