@@ -29,7 +29,7 @@ import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "#model/raft/inp
 import type { NodeState } from "#model/raft/node.ts";
 import { createNode, type PersistentState } from "#model/raft/restart.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
-import { runWithoutCoverage } from "./coverage.ts";
+import { runUnrecorded } from "./coverage.ts";
 
 /** The nodes of all members, in the order of their IDs. */
 type Nodes = readonly NodeState[];
@@ -74,7 +74,7 @@ export function assertHasInitIfNeeded(setup: ModelSetup): void {
     const trial = () => needsInit(steps.unchecked, start, rules);
     answersByRules.set(
       key,
-      runWithoutCoverage(() => runWithoutClocksOrRandomness(trial)),
+      runUnrecorded(() => runWithoutClocksOrRandomness(trial)),
     );
   }
   if (answersByRules.get(key)) throw new UnsupportedModuleError("needsInit");
