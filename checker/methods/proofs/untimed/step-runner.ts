@@ -56,7 +56,9 @@ export class StepRunner {
 
     const steps: UntimedStep[] = [];
     for (const electionElapsed of listTimerValues(node, trigger, rules, this.auditor.isModule)) {
-      const call = { before: copyNode(node.state, { electionElapsed }), input, rules };
+      const before = copyNode(node.state);
+      before.electionElapsed = electionElapsed;
+      const call = { before, input, rules };
       const step = this.#runOnce(call);
       if (isExpiry(trigger) && !step.resetsTimer)
         throw new ProofFailure(
