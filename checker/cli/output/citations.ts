@@ -8,7 +8,7 @@
 
 import type { Topic } from "#checker/plan/summary.ts";
 import { wasSearched, type SearchedResult, type TaskResult } from "#checker/plan/task-result.ts";
-import { survivesFaults } from "./everyday-faults-text.ts";
+import { describeSurvivedFaults, survivesFaults } from "./everyday-faults-text.ts";
 import { describeResult } from "./result-text.ts";
 
 /** A result, and the cell of the table that rests on it. The cell's row is `result.variant`. */
@@ -31,8 +31,12 @@ export const selectShown = (topic: Topic): readonly SearchedResult[] =>
   survivesFaults(topic) ? [] : topic.evidence;
 
 /** Returns all results on which the verdict of a topic rests. */
-export const selectShownOrCounted = (topic: Topic): readonly TaskResult[] =>
-  survivesFaults(topic) ? topic.results : topic.evidence;
+export function selectShownOrCounted(topic: Topic): readonly TaskResult[] {
+  if (!survivesFaults(topic)) return topic.evidence;
+
+  // "none found" claims nothing, so it has no star that a footnote could explain.
+  return describeSurvivedFaults(topic).verdict === "holds" ? topic.results : [];
+}
 
 /**
  * Chooses a single result to stand for a topic that has evidence. That is usually the best result.
