@@ -5,7 +5,7 @@
  *     describe…   for --verbose          "synchronous (messages arrive before any member's next tick), FIFO"
  */
 
-import { uniq } from "es-toolkit";
+import { uniq, isEqual } from "es-toolkit";
 
 import type { Sampling } from "#checker/methods/scopes.ts";
 import type { CheckAssumptions } from "#checker/reports/check-schema.ts";
@@ -13,7 +13,7 @@ import { guaranteesOf } from "#model/cluster/guarantees.ts";
 import { listScenarioMembers, type Scenario } from "#model/cluster/scenarios.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { nameMembers } from "#traces/format/member-names.ts";
-import { listOverrides } from "#traces/render/configuration.ts";
+import { listOverrides, listSettings } from "#traces/render/configuration.ts";
 import { formatCountWithNoun, formatDuration, formatList } from "#traces/util/format.ts";
 
 /** The assumptions that depend on the kind of a task's scope. */
@@ -38,8 +38,18 @@ export const summarizeSize = (members: number | string): string =>
 
 export const summarizeMembers = (scenario: Scenario): string[] => [
   summarizeSize(scenario.members),
-  ...listOverrides(withNames(scenario)),
+  ...summarizeOverrides(scenario),
 ];
+
+/** `--set checkQuorum=false` gives each member the same override, which needs saying only once. */
+function summarizeOverrides(scenario: Scenario): string[] {
+  const named = withNames(scenario);
+  const overrides = Object.values(named.memberOverrides ?? {});
+  const [first = {}] = overrides;
+  const isUniform =
+    overrides.length === scenario.members && overrides.every((each) => isEqual(each, first));
+  return isUniform ? [`every member has ${listSettings(first).join(", ")}`] : listOverrides(named);
+}
 
 const retryDescriptions = {
   newId: "a retried read gets a new ID, as in etcd 3.4.42, 3.5.28, 3.6.9 and later",

@@ -6,7 +6,7 @@ import { describeAssumed } from "#checker/cli/output/assumed.ts";
 import { describeChecked } from "#checker/cli/output/checked.ts";
 import type { Citation } from "#checker/cli/output/citations.ts";
 import { listScenarios } from "#checker/cli/output/introductions.ts";
-import { anyTimers } from "#checker/plan/assumptions/model.ts";
+import { anyTimers, summarizeMembers } from "#checker/plan/assumptions/model.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { resolveProperties } from "#checker/plan/options/property-files.ts";
 import { findKnownBug } from "#checker/replay/fixed-release.ts";
@@ -98,6 +98,17 @@ test("a scenario is outlined only if no row has changed its initial state", () =
   }).result;
   expect(listScenarios([usual, usual])).toMatchObject([{ name: "rejoin" }]);
   expect(listScenarios([usual, changed])).toStrictEqual([]);
+});
+
+test("an override is stated for every member only if all have the same one", () => {
+  const { scenario } = resolvePlan("etcd-3.6", { scenario: "rejoin" })[0]!.setup;
+  const [on, off] = [{ preVote: true }, { preVote: false }];
+  const summarize = (memberOverrides: Record<number, typeof on>) =>
+    summarizeMembers({ ...scenario, memberOverrides });
+
+  expect(summarize({ 1: off, 2: off, 3: off })).toEqual([size, "every member has preVote=false"]);
+  expect(summarize({ 1: off, 2: on, 3: off })).toContain("mn-1 has preVote=true");
+  expect(summarize({ 2: off })).toEqual([size, "mn-1 has preVote=false"]);
 });
 
 test("the proof of safety notes the bug of transfers, in a release that has it", () => {
