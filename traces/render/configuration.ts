@@ -77,6 +77,23 @@ function describeStart({ scenarioSettings }: Trace): string {
   return parts.join(", ");
 }
 
+type Settings = Required<Trace["scenarioSettings"]>;
+
+/** The name of a setting that is either on or off. */
+type ScenarioSwitch = {
+  [Name in keyof Settings]: Settings[Name] extends boolean ? Name : never;
+}[keyof Settings];
+
+const switchDescriptions: Record<ScenarioSwitch, string> = {
+  oneEntryPerAppend: "one entry per append",
+  unlimitedFaults: "any number of partitions and heals",
+  openEndedPauses: "pauses of any length",
+  sparesLeaders: "no fault strikes a connected leader or candidate",
+  queuesWhileDown: "messages wait for a member that is down",
+  messagesOutliveCrashes: "messages in flight survive a crash",
+  appliesLate: "members may apply entries late",
+};
+
 function describeBounds({ scenarioSettings, network, bounds, claim }: Trace): string {
   const { budgets, steps, pauseTicks, maxInflight, removedMembers } = scenarioSettings;
   const counts = budgetDefinitions.flatMap(({ name, nouns }) => {
@@ -90,7 +107,9 @@ function describeBounds({ scenarioSettings, network, bounds, claim }: Trace): st
   if (bounds.maxCampaigns !== null)
     counts.push(formatCountWithNoun(bounds.maxCampaigns, "election round"));
   counts.push(`${formatCountWithNoun(bounds.capacity, "message")} per channel`);
-  const switches = Object.keys(pickBy(scenarioSettings, (value) => value === true));
+  const switches = Object.entries(switchDescriptions)
+    .filter(([name]) => scenarioSettings[name as ScenarioSwitch])
+    .map(([, description]) => description);
   const settings = listSettings(pickBy({ pauseTicks, maxInflight, removedMembers }, Boolean));
   // A page sets its budgets out of reach. They bear neither on a walk nor on a violation of safety.
   const isPlayed = scenarioSettings.name === "what-if" && /walk|counterexample/.test(claim.kind);
