@@ -77,6 +77,10 @@ export class CachedSystem<LocalState, Shared> {
     return this.system.findAmpleProcess?.(this.components.decode(state)) ?? -1;
   }
 
+  isTerminal(state: Int32Array): boolean {
+    return this.system.isTerminal?.(this.components.decode(state)) ?? false;
+  }
+
   findExcludedLabels(state: Int32Array): number {
     return this.system.findExcludedLabels?.(this.components.decode(state)) ?? 0;
   }

@@ -54,6 +54,13 @@ export class SuccessorBatch<LocalState, Shared> {
     if (this.#takeAmpleTransition()) return;
     const ample = this.system.findAmpleProcess(this.#state);
     if (ample !== -1 && this.#takeAll(ample, 0) > 0) return;
+    if (this.system.isTerminal(this.#state)) {
+      // The bounds that refuse a step are reported for a terminal state, too.
+      for (let processIndex = 0; processIndex < this.processCount; processIndex += 1)
+        for (const bound of this.system.transitions(this.#state[processIndex]!).refused)
+          bound.count += 1;
+      return;
+    }
     const excludedLabels = this.system.findExcludedLabels(this.#state);
     for (let processIndex = 0; processIndex < this.processCount; processIndex += 1)
       this.#takeAll(processIndex, excludedLabels);

@@ -1,9 +1,6 @@
 /** Specifies each shortcut of the proof with relaxed timers, at a timeout of 7 ticks and a delay and skew of 1. */
 
-import {
-  anyStep,
-  createRelaxedCluster,
-} from "#checker/methods/proofs/round-bound/relaxed-cluster.ts";
+import { createRelaxedCluster } from "#checker/methods/proofs/round-bound/relaxed-cluster.ts";
 import type { RemainingBudget } from "#model/cluster/environment.ts";
 import type { Message } from "#model/raft/message.ts";
 import {
@@ -45,7 +42,7 @@ function isSettled({
 }) {
   const cluster = createCluster(budget);
   const localStates = buildMembers([{ ...buildLeader(), ...first }, { ...second }, {}]);
-  return cluster.findExcludedLabels({ ...cluster.initial[0], localStates }) === anyStep;
+  return cluster.isTerminal({ ...cluster.initial[0], localStates });
 }
 
 const joining = { lead: 0, ...awaiting("MsgApp") };

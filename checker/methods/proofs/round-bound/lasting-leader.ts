@@ -1,0 +1,76 @@
+/**
+ * Recognizes states after which no member campaigns or steps down, unless timeouts collide. For example, no
+ * fault is left, the leader has heard from a quorum, and every follower has just received a heartbeat.
+ *
+ * Without a fault, a repair, a higher term or an open election, only a missed deadline can end a leadership:
+ * the leader fails its quorum check, or a follower's lease ends. It is enough to test each member's next
+ * deadline. Every later one leaves a full election timeout, and `checkAssumptions` ensures that a majority
+ * receives and answers a heartbeat in less than that.
+ */
+
+import type { Member } from "#model/cluster/member.ts";
+import type { ClusterState } from "#model/cluster/system.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { isQuorumActive } from "#model/raft/timers.ts";
+import { type Assumptions, countTicksToDeadline, isLeaseRenewalDue } from "./assumptions.ts";
+
+/** Tests whether a leader is sure to last. In doubt, false is safe: the search merely goes on. */
+export function hasLastingLeader(
+  { localStates: members, shared }: ClusterState,
+  assumptions: Assumptions,
+): boolean {
+  // With PreVote, an isolated member cannot campaign, and no message can depose it. So it matters only
+  // if it can return.
+  const present = members.filter(({ up, isolated }) => up && !isolated);
+  const { losses, crashes, partitions, restarts, heals } = shared.remainingBudget;
+  const mayFail = losses + crashes + partitions > 0;
+  const mayReturn = present.length < members.length && restarts + heals > 0;
+  if (mayFail || mayReturn) return false;
+
+  // The timing bounds do not cover the ticks by which etcd fast-forwards a restarted member.
+  if (present.some(({ pendingAdvanceTicks }) => pendingAdvanceTicks > 0)) return false;
+
+  const leader = present.find(({ node }) => node.role === "leader");
+  if (leader === undefined || !willPassQuorumCheck(leader, assumptions)) return false;
+
+  const others = present.filter((member) => member !== leader);
+  if (!others.every((member) => willFollow(member, leader.node, assumptions))) return false;
+
+  const inFlight = present.flatMap(({ inbox }) => inbox);
+  return !inFlight.some(({ message }) => mayChallenge(message, leader.node, members));
+}
+
+function willPassQuorumCheck(leader: Member, assumptions: Assumptions): boolean {
+  const hasTimeForResponses =
+    assumptions.maxTicksToResponse < countTicksToDeadline(leader, assumptions);
+  return hasTimeForResponses || isQuorumActive(leader.node, assumptions.rules);
+}
+
+/** Tests whether a member is no rival of the leader, and will hear from the leader before it can time out. */
+function willFollow(member: Member, leader: NodeState, assumptions: Assumptions): boolean {
+  const { node, inbox } = member;
+  const isRival = node.term > leader.term || node.role === "candidate" || node.role === "leader";
+  if (isRival) return false;
+
+  const knowsThisLeader = node.term === leader.term && node.lead === leader.id;
+  if (!knowsThisLeader) {
+    // While a new leader's first append is in flight, a timeout would be a collision.
+    return inbox.some(({ message: { type, term } }) => type === "MsgApp" && term === leader.term);
+  }
+
+  if (node.role !== "follower") return false;
+  const hasTimeForHeartbeat =
+    assumptions.maxTicksToHeartbeat < countTicksToDeadline(member, assumptions);
+  return hasTimeForHeartbeat || isLeaseRenewalDue(member, assumptions);
+}
+
+/** Tests whether a message can advance an open pre-vote, or spread a higher term than the leader's. */
+function mayChallenge(message: Message, leader: NodeState, members: readonly Member[]): boolean {
+  // A pre-vote request or grant raises nobody's term. It matters only while the requester awaits grants.
+  const isPreCandidate = (id: NodeId) => members[id - 1]!.node.role === "preCandidate";
+  if (message.type === "MsgPreVote") return isPreCandidate(message.from);
+  if (message.type === "MsgPreVoteResp" && !message.reject) return isPreCandidate(message.to);
+  return message.term > leader.term;
+}
