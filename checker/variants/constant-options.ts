@@ -55,7 +55,8 @@ export function listOptionalCode(program: Program): OptionalCode[] {
       if (condition === null || branch.skipped.length === 0) continue;
       found.push({
         test: branch.test,
-        condition,
+        // While the module loads, `test` may skip a constant that is not yet initialized. Reading it throws.
+        condition: `(()=>{try{return ${condition}}catch{return false}})()`,
         skipped: addUnusedFunctions(branch.skipped, functions),
       });
     }
@@ -202,7 +203,7 @@ function formatDecision(node: AnyNode, value: boolean, nonOptions: string[]): st
   return needsBoth ? null : (left ?? right);
 }
 
-/** Returns the text of an expression that reads only options and cannot throw, or else null. */
+/** Returns the text of an expression that reads only options, even absent ones, or else null. */
 function formatConstant(node: AnyNode, nonOptions: string[]): string | null {
   switch (node.type) {
     case "Literal":

@@ -39,6 +39,12 @@ test.for<[string, string, boolean, string?]>([
     true,
     "const all = []; for (const k of [1, 2]) all.push(() => { if (k === 2) rare(); }); export const variant = { step: all[0] }; build({}).step();",
   ],
+  [
+    "a constant that is not yet initialized",
+    "",
+    false,
+    "const make = () => { const step = (x) => { if (x > 0 && later) rare(); }; step(0); const later = false; return { step }; }; export const variant = make(); build({}).step();",
+  ],
   ["a field that would throw", "if (x > 5 && settings.none.on) rare();", true],
   ["a branch within the chosen one", "if (on) { if (x > 5) rare(); }", true],
   ["an option that does not decide", "if (off || x > 5) rare();", true],
