@@ -26,8 +26,11 @@ export type MemberFault = Readonly<
   | { kind: "startedAfterRemoval"; member: string; removal: HistoryEvent; start: HistoryEvent }
   /** Its last process ended because Raft found that it had lost acknowledged entries. */
   | { kind: "lostLog"; member: string; line: HistoryEvent }
-  /** It keeps exiting, although nobody stops it. `exits` is in chronological order. */
-  | { kind: "crashLoop"; member: string; exits: readonly MemberDowntime[] }
+  /**
+   * It keeps exiting, although nobody stops it. `exits` is in chronological order. `staysDown` is true
+   * if the last exit was so long ago that nothing seems to restart the member any more.
+   */
+  | { kind: "crashLoop"; member: string; exits: readonly MemberDowntime[]; staysDown: boolean }
 >;
 
 /** Two exits may be one fault and one botched restart. Three are a pattern. */
@@ -35,6 +38,9 @@ const minExitsInLoop = 3;
 
 /** Kubernetes ends a CrashLoopBackOff once a container has run for ten minutes, and so do we. */
 const maxUptimeInLoopMs = 600_000;
+
+/** This is twice the longest time that Kubernetes waits before it restarts a container. */
+const maxDowntimeInLoopMs = 600_000;
 
 /**
  * Returns at most one fault for each member with a log.
@@ -90,7 +96,11 @@ function findCrashLoop(
     const nextExitMs = downtimes[i + 1]?.startMs ?? lastMs;
     return isUnwanted(downtime) && nextExitMs - downtime.endMs < maxUptimeInLoopMs;
   });
-  return exits.length >= minExitsInLoop ? { kind: "crashLoop", member, exits } : undefined;
+  if (exits.length < minExitsInLoop) return undefined;
+
+  const last = exits.at(-1)!;
+  const staysDown = isIntervalOngoing(last) && lastMs - last.startMs > maxDowntimeInLoopMs;
+  return { kind: "crashLoop", member, exits, staysDown };
 }
 
 /**

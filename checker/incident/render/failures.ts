@@ -60,12 +60,12 @@ export function describeMemberFault(fault: MemberFault, logs: LogAnalysis): Logg
         advice,
       };
     case "crashLoop": {
-      const { exits } = fault;
+      const { exits, staysDown } = fault;
       const from = formatAtTime(exits[0]!.startMs, logs, "from");
       const to = formatAtTime(exits.at(-1)!.startMs, logs, "to");
       const lines = exits.flatMap(({ exitLine }) => exitLine ?? []);
       return {
-        clause: `${name} is in a crash loop`,
+        clause: staysDown ? `${name} is down after a crash loop` : `${name} is in a crash loop`,
         message: `${name} went down ${exits.length} times${from}${to}, and logged no request to stop.`,
         evidence: citeLines(lines, logs),
         advice,

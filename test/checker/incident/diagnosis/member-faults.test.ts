@@ -69,6 +69,19 @@ test("a crash loop is over once the member has run for ten minutes", async () =>
   expect(describeIncident(history).memberFaults).toEqual([]);
 });
 
+test.for([
+  ["01T04:40", "cp1 is in a crash loop"],
+  ["03T04:40", "cp1 is down after a crash loop"],
+] as const)("if a crashing member is still down on %s, %s", async ([time, clause]) => {
+  const { logs } = recordings.find(({ name }) => name === "oom-follower")!;
+  const later = `{"level":"info","ts":"2027-01-${time}:00.000000Z","msg":"peer became active","peer-id":"81cd9630b2bdf3ff"}`;
+  const untilLastExit = logs.map(({ name, text }) => {
+    const lines = text.split("\n").filter((line) => !/T04:(38:(1[6-9]|[2-5])|39)/.test(line));
+    return { name, text: [...lines, name.startsWith("cp1") ? "" : later].join("\n") };
+  });
+  expect(describeIncident(await readLogHistoryOrThrow(...untilLastExit)).title).toContain(clause);
+});
+
 test("the initial voters of a wiped member are not the cluster's", async () => {
   expect((await diagnose("wiped-first")).latest.listVoters(Infinity)).toHaveLength(3);
 });
