@@ -85,7 +85,15 @@ function findExit({ leader, startMs }: LeaderTenure, logs: LogEvidence): End {
     return { timeMs: downtime.exitMs, isUpperBound: isFailedAttempt(downtime.exitLine) };
   }
   const removal = findRemoval(leader, logs);
-  return removal ? { timeMs: removal.timeMs, isUpperBound: false } : noEnd;
+  if (removal === undefined) return noEnd;
+
+  // A restored snapshot can give the ID of a removed member to a member of a new cluster.
+  const oldLineage = logs.lineageOf(removal.member.id, removal.position);
+  const isIdReused = logs.periods.some(
+    ({ lineage, first }) =>
+      lineage !== oldLineage && removal.timeMs < first.timeMs && first.timeMs <= startMs,
+  );
+  return isIdReused ? noEnd : { timeMs: removal.timeMs, isUpperBound: false };
 }
 
 /** Returns the time of the known end, or an earlier time if the followers' logs show one. */
