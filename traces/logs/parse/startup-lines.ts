@@ -70,7 +70,8 @@ function parseSettings(options: Readonly<Record<string, string>>): LoggedServerS
 function parseArguments(args: readonly string[]): Record<string, string> {
   const options: Record<string, string> = {};
   for (const [i, arg] of args.entries()) {
-    const [, name, value] = /^-{0,2}([^=]*)(?:=(.*))?/s.exec(arg)!;
+    if (!arg.startsWith("-")) continue;
+    const [, name, value] = /^--?([^=]*)(?:=(.*))?/s.exec(arg)!;
     const next = args[i + 1] ?? "-";
     options[name!] = value ?? (next.startsWith("-") ? "" : next);
   }
