@@ -128,6 +128,7 @@ function rejectUnsupportedFiles({ nonLogs, hasLogs, hasHistories }: SortedFiles)
 const flagsOfHistories = [
   "--data-type",
   "--independent",
+  "--no-independent",
   "--initial-value",
   "--out",
   "--max-states",

@@ -48,8 +48,12 @@ export function addValidateLogsCommand(
 
 /** Lists the options that were on the command line, as opposed to those that have their default. */
 function listGivenFlags(command: Command): string[] {
+  // An option and its negation share one value, which shows which of the two was given.
   return command.options
     .filter((option) => command.getOptionValueSource(option.attributeName()) === "cli")
+    .filter(
+      (option) => option.negate === (command.getOptionValue(option.attributeName()) === false),
+    )
     .map((option) => option.long!);
 }
 
