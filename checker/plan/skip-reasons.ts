@@ -33,7 +33,7 @@ export function explainSkip(task: PlannedTask, cause: SkipReason): Explanation {
     case "byOption":
       return excused("--skip leaves it out");
     case "quick":
-      return excused("--quick leaves out the main scenario, the proofs and most random steps");
+      return excused("--quick leaves out the scenario rejoin, the proofs and most random steps");
     case "zeroBudget":
       return excused(`--${task.lackedBudget} 0 omits the searches that need ${task.lackedBudget}`);
 

@@ -86,6 +86,8 @@ function describeMethod(cell: Cell): string {
   if (coversScenario(cell)) return `the results cover every interleaving of ${scenario}`;
 
   if (task.kind === "scenario") {
+    if (verdict === "holds" && basis.kind === "proof")
+      return `there is a proof for every interleaving of ${task.label}`;
     if (verdict === "unknown") return `the search of ${scenario} did not decide`;
     if (verdict === "violated") return `a counterexample was found in ${scenario}`;
   }

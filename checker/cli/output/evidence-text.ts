@@ -25,7 +25,10 @@ export function describeEvidence(result: TaskResult): string {
   if (!wasSearched(result)) return result.reason!;
 
   const scope = describeScope(result);
-  return isCalledProved(result) ? `proved ${scope}` : scope;
+  if (!isCalledProved(result)) return scope;
+
+  // A proof about a scenario covers the same executions as its search, so both begin with the same words.
+  return result.task.kind === "scenario" ? `${scope}, by a proof` : `proved ${scope}`;
 }
 
 function isCalledProved({ status, task, basis, assumes }: SearchedResult): boolean {
@@ -88,11 +91,10 @@ export function describeScope(result: SearchedResult): string {
 const followsFromLivelock = ({ cause, property, task }: SearchedResult): boolean =>
   cause === "livelock" && property !== eventuallyStableLeader.name && task.kind !== "everydayFault";
 
-function describeScenario({ verdict, cause, basis, task: { label } }: SearchedResult): string {
+function describeScenario({ verdict, cause, task: { label } }: SearchedResult): string {
   if (cause === "noQuorum") return `without a quorum, in the scenario ${label}`;
   if (verdict !== "holds") return `in the scenario ${label}`;
-  if (basis.kind === "exhaustive") return `in every interleaving of ${label}`;
-  return `for every interleaving of ${label}`;
+  return `in every interleaving of ${label}`;
 }
 
 /**

@@ -8,6 +8,7 @@
 
 import { uniq } from "es-toolkit";
 
+import { comparesOnly } from "#checker/methods/tested-assumptions.ts";
 import type { PropertyResult } from "#checker/reports/check-schema.ts";
 import { formatWithThousandsSeparators, wrapText } from "#traces/util/format.ts";
 
@@ -27,7 +28,9 @@ export function describeTestedAssumptions(results: readonly PropertyResult[]): s
 
   const clauses = uniq(tested.flatMap(({ assumption }) => assumption.split(clauseSeparator)));
   const steps = formatRange(tested.map(({ testedSteps }) => testedSteps));
-  return `Assumes that ${clauses.join(clauseSeparator)}. That was tested on ${steps} steps, but not proved.`;
+  const text = `Assumes that ${clauses.join(clauseSeparator)}. That was tested on ${steps} steps, but not proved.`;
+  if (!clauses.includes(comparesOnly)) return text;
+  return `${text} It let the search merge states that differ only in how large their terms and indexes are.`;
 }
 
 function formatRange(counts: readonly number[]): string {

@@ -6,10 +6,11 @@
  *              Everyday faults, which are small scenarios such as a dead leader.
  */
 
-import { uniqBy } from "es-toolkit";
+import { uniq, uniqBy } from "es-toolkit";
 
+import { summarizeDelay } from "#checker/plan/assumptions/model.ts";
 import type { Topic } from "#checker/plan/summary.ts";
-import type { SearchedResult } from "#checker/plan/task-result.ts";
+import { wasSearched, type SearchedResult } from "#checker/plan/task-result.ts";
 import type { TaskSummary } from "#checker/reports/check-schema.ts";
 import { survivesFaults } from "./everyday-faults-text.ts";
 import { isFruitlessSample } from "./topic-text.ts";
@@ -24,11 +25,14 @@ export function introduceSearches(topics: readonly Topic[], hasFailed: boolean):
   // Beside a failure, the searches that found nothing are not worth the room.
   if (hasFailed) return texts;
 
-  const hasFinishedFault = topics
+  if (results.some(({ task, verdict }) => task.kind === "anyNetwork" && verdict === "holds"))
+    texts.push(anyNetworkIntroduction);
+
+  const survivedFaults = topics
     .filter(survivesFaults)
-    .some(({ evidence }) => evidence.some(({ verdict }) => verdict === "holds"));
-  if (hasFinishedFault)
-    texts.push("Everyday faults, which are small scenarios such as a dead leader.");
+    .flatMap((topic) => topic.results.filter(wasSearched))
+    .filter(({ verdict }) => verdict === "holds");
+  if (survivedFaults.length > 0) texts.push(introduceEverydayFaults(survivedFaults));
 
   const random = results.filter(isFruitlessSample).find(({ task }) => task.kind === "sample");
   if (random !== undefined) {
@@ -36,6 +40,18 @@ export function introduceSearches(topics: readonly Topic[], hasFailed: boolean):
     texts.push(`Random steps, which can include ${events}. They can miss a rare violation.`);
   }
   return texts;
+}
+
+const anyNetworkIntroduction =
+  "Any network, which means any delay, loss, duplication and reordering of messages, and any number of restarts.";
+
+/** The section "Assumed" leaves out the everyday faults, so this gives their main assumptions. */
+function introduceEverydayFaults(results: readonly SearchedResult[]): string {
+  const delays = uniq(results.map(({ task }) => summarizeDelay(task.network.delay)));
+  return (
+    "Everyday faults, which are small scenarios such as a dead leader. " +
+    `Each assumes that no other fault occurs, and that ${delays.join(" or that ")}.`
+  );
 }
 
 /** Lists the scenarios of some results that need an introduction, with a clause that outlines each. */

@@ -17,8 +17,9 @@ export const summarizeRecoveryTime = ({ atLeast: [tail], meanMs }: RecoveryTimeE
     ? `mean ${formatEstimatedTime(meanMs)}`
     : `${formatPercentage(tail.chance)} take ${tail.ms / 1000} s or more`;
 
+/** Writes whole seconds as "3 s", as the tables of comparisons and incidents usually do. */
 export const describeTail = ({ p99Ms }: RecoveryTimeEstimate): string =>
-  `99% within ${formatEstimatedTime(p99Ms)}`;
+  `99% within ${formatEstimatedTime(p99Ms).replace(".0 s", " s")}`;
 
 /** Formats the one distribution that all `RecoveryTime` results of a variant share. */
 export function formatRecoveryTimes(
@@ -30,13 +31,11 @@ export function formatRecoveryTimes(
   const all = ofVariant.flatMap(({ recovery }) => recovery ?? []);
   const [estimate] = all;
   if (estimate === undefined || estimate.distribution.length === 0) return [];
-  const { meanMs, medianMs, p90Ms, p99Ms, campaigns, stepDowns } = estimate;
-  const [mean, median, p90, p99] = [meanMs, medianMs, p90Ms, p99Ms].map((ms) =>
-    formatEstimatedTime(ms),
-  );
+  const { meanMs, medianMs, p90Ms, campaigns, stepDowns } = estimate;
+  const [mean, median, p90] = [meanMs, medianMs, p90Ms].map((ms) => formatEstimatedTime(ms));
   const sentences = [
     `Estimated time until ${variant} has a stable leader: mean ${mean}`,
-    `50% recover within ${median}, 90% within ${p90}, and 99% within ${p99}`,
+    `50% recover within ${median}, 90% within ${p90}, and ${describeTail(estimate)}`,
   ];
   // These means are null if some runs did not recover.
   if (campaigns !== null && stepDowns !== null) {

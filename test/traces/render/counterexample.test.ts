@@ -19,6 +19,7 @@ const livelock = readTraceFile(path);
 
 test("a cycle appears once, without its earlier repetitions", () => {
   const lines = formatCounterexample(livelock);
+  expect(lines.pop()).toBe("  (lease) means that a member believes that it still has a leader.");
   expect(lines.length <= 19 && lines.every(({ length }) => length <= 80), lines.join("\n")).toBe(
     true,
   );
