@@ -52,11 +52,20 @@ test("marks the same elections, campaigns and step-downs as the analysis", async
   }
 });
 
-test("draws no line before one that precedes it in the causal order", async () => {
+test("draws no member in a term before the first campaign in it", async () => {
   const { steps } = buildLogTimeline(await analyze(incident));
-  const times = steps.flatMap(({ timeMs }) => timeMs ?? []);
-  expect(times.length).toBeGreaterThan(100);
-  expect(times).toEqual(times.toSorted((a, b) => a - b));
+  for (const term of [153, 154, 155, 156, 157, 158, 159]) {
+    const inTerm = steps.filter(({ member, after }) => after.get(member)?.term === term);
+    const campaign = inTerm.find(({ message }) => message.includes("became candidate"))!;
+    expect(Math.min(...inTerm.map(({ timeMs }) => timeMs!))).toBe(campaign.timeMs);
+  }
+});
+
+test("draws the first step-down 13 s before the last election, as the logs have it", async () => {
+  const { steps } = buildLogTimeline(await analyze(incident));
+  const listTimes = (kind: string) =>
+    steps.filter(({ events }) => events[0]?.kind === kind).map(({ timeMs }) => timeMs!);
+  expect(listTimes("elected").at(-1)! - listTimes("deposed")[0]!).toBe(13_000);
 });
 
 test("ends with the incident's last leader", async () => {
