@@ -10,6 +10,7 @@ import { invariant } from "es-toolkit";
 
 import { assertCovered } from "#checker/core/findings/method.ts";
 import { assertAnyStateProofApplies } from "#checker/methods/proofs/any-state/applicability.ts";
+import { getMaxMessageDelayTicks } from "#model/cluster/config.ts";
 import { featureGroups } from "#model/cluster/features.ts";
 import type { Member } from "#model/cluster/member.ts";
 import { type ModelSetup, resolveSetupRules } from "#model/cluster/setup.ts";
@@ -37,11 +38,12 @@ export interface Assumptions {
 export function checkAssumptions(setup: ModelSetup): Assumptions {
   assertCovered(setup, [...featureGroups.memberFaults, "proposals", "loss", "delay"]);
   assertAnyStateProofApplies(setup);
-  const { delay, skew, loss } = setup.searchConfig.network;
-  invariant(
-    typeof delay === "number" && typeof skew === "number",
-    "delay and skew must be in ticks",
-  );
+
+  // The two checks above have declined every model that would break an invariant below.
+  const { network } = setup.searchConfig;
+  const { skew, loss } = network;
+  const delay = getMaxMessageDelayTicks(network);
+  invariant(delay !== null && typeof skew === "number", "delay and skew must be bounded");
   const rules = resolveSetupRules(setup);
 
   // A leader sends heartbeats on every tick. While one member's clock stands still, another's can go from
