@@ -38,9 +38,7 @@ test("PreVote fixes liveness", async () => {
     "EventuallyStableLeader,ElectionRounds",
     "--quiet",
   );
-  expect(out).toMatch(
-    /EventuallyStableLeader +holds +in every interleaving of rejoin, by a\s+proof/,
-  );
+  expect(out).toMatch(/EventuallyStableLeader +holds +proved in every interleaving of rejoin/);
   expect(out).toMatch(/ElectionRounds +at most 1 /);
   expect(code).toBe(0);
 });

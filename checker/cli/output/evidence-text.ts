@@ -25,10 +25,7 @@ export function describeEvidence(result: TaskResult): string {
   if (!wasSearched(result)) return result.reason!;
 
   const scope = describeScope(result);
-  if (!isCalledProved(result)) return scope;
-
-  // A proof about a scenario covers the same executions as its search, so both begin with the same words.
-  return result.task.kind === "scenario" ? `${scope}, by a proof` : `proved ${scope}`;
+  return isCalledProved(result) ? `proved ${scope}` : scope;
 }
 
 function isCalledProved({ status, task, basis, assumes }: SearchedResult): boolean {
