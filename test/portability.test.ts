@@ -12,7 +12,7 @@ import { compileModule } from "#checker/variants/compile.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { parseTranscript, readDocument } from "#test/documents/markdown.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { saveReportFiles } from "#traces/format/write.ts";
 import { toSharedPath } from "#traces/util/shared-path.ts";
@@ -20,7 +20,7 @@ import { toSharedPath } from "#traces/util/shared-path.ts";
 const toCrlf = (text: string): string => text.replaceAll("\n", "\r\n");
 const module = parseTranscript(readDocument("README.md")).files.get("forget-vote.mjs")!;
 
-slowTest(
+extendedTest(
   "a checkout with core.autocrlf has no CRLF, and only names that Windows allows",
   (context) => {
     const [store, checkout] = [createTempDirectory(context), createTempDirectory(context)];

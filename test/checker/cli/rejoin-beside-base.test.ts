@@ -7,7 +7,7 @@ import { resolvePlan } from "#checker/plan/plan.ts";
 import { planRejoinBesideBase } from "#checker/plan/rejoin-beside-base.ts";
 import type { PropertyResult } from "#checker/reports/check-schema.ts";
 import { findCase } from "#test/support/corpus.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest } from "#test/support/suite.ts";
 import { runQuorate } from "./in-process.ts";
 
 const livelock = { property: "EventuallyStableLeader", verdict: "violated" };
@@ -30,10 +30,13 @@ test.for<[string, object[], ModelOptions, string[]]>([
   );
 });
 
-slowTest("a change that cures the rejoin still fails, and is shown beside its base", async () => {
-  const { code, out } = await runQuorate("check", findCase("retake"), "--quiet");
-  expect(code).toBe(1);
-  expect(out).toMatch(/^FAIL {2}retake can livelock/);
-  expect(out).toMatch(/retake +holds\*? +at most 3\*? +0\.\d+ s/);
-  expect(out).toMatch(/etcd-3\.4 +violated +unbounded +3\.\d s/);
-});
+extendedTest(
+  "a change that cures the rejoin still fails, and is shown beside its base",
+  async () => {
+    const { code, out } = await runQuorate("check", findCase("retake"), "--quiet");
+    expect(code).toBe(1);
+    expect(out).toMatch(/^FAIL {2}retake can livelock/);
+    expect(out).toMatch(/retake +holds\*? +at most 3\*? +0\.\d+ s/);
+    expect(out).toMatch(/etcd-3\.4 +violated +unbounded +3\.\d s/);
+  },
+);

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 
 import { decideVerdict } from "#checker/plan/verdict.ts";
 import type { CheckReport } from "#checker/reports/check-schema.ts";
-import { selectBySuite } from "#test/support/suite.ts";
+import { extendedTest, selectBySuite } from "#test/support/suite.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 
 const repositoryRoot = new URL("../../../", import.meta.url);
@@ -43,7 +43,9 @@ const isSelected = selectBySuite<(row: string) => boolean>({
 for (const row of rows.filter(isSelected)) {
   const cells = row.split("|").map((cell) => cell.trim().replaceAll("`", ""));
   const [, title, , command, verdict, fixedVariant, fixedVerdict] = cells;
-  test(`known bug: ${title}`, async () => {
+  // This row takes twice as long as all the others together.
+  const defineTest = title!.includes("retried ReadIndex") ? extendedTest : test;
+  defineTest(`known bug: ${title}`, async () => {
     const [variant, ...options] = command!.split(" ");
     await assertVerdict([variant!, ...options], verdict!);
     if (fixedVariant !== "none")

@@ -3,7 +3,7 @@
 import { expect } from "vitest";
 
 import { resolvePlan } from "#checker/plan/plan.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest } from "#test/support/suite.ts";
 import { checkTasks } from "./design.support.ts";
 import { writeFile } from "./modules.support.ts";
 
@@ -21,7 +21,7 @@ const usurp = `
   const message = { ...input.message, type: "MsgTimeoutNow" };
   return andThen(result, (next) => base(next, { ...input, message }, rules));`;
 
-slowTest.for([
+extendedTest.for([
   ["a handover to a preferred member", { verdict: "holds" }, handOverIf("to === 1")],
   ["a handover to the member that may drop out", { verdict: "holds" }, handOverIf("to === 2")],
   ["handing over forever", { verdict: "violated", cause: "livelock" }, handOverIf("to + id === 4")],

@@ -7,9 +7,10 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 
-import { expect, test } from "vitest";
+import { expect } from "vitest";
 
 import { requireProgram } from "#test/support/programs.ts";
+import { extendedTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 
 requireProgram("etcd", "etcd-server");
@@ -46,18 +47,21 @@ for (const [signal, target] of [
   ["SIGINT", "process group"],
   ["SIGKILL", "process"],
 ] as const) {
-  test(`leaves no server or directory behind after ${signal} to the ${target}`, async (context) => {
-    const directory = createTempDirectory(context);
-    const drill = spawn(process.execPath, ["--import", "tsx", drillScript, "--runs", "1"], {
-      env: { ...process.env, TMPDIR: directory },
-      stdio: "ignore",
-      detached: true,
-    });
-    context.onTestFinished(() => void drill.kill());
-    const closed = once(drill, "close");
-    await waitFor("the servers", () => countProcesses(directory) >= 3);
-    process.kill(target === "process" ? drill.pid! : -drill.pid!, signal);
-    expect(await closed).toStrictEqual([null, signal]);
-    await waitFor("cleanup", () => isCleanedUp(directory));
-  });
+  extendedTest(
+    `leaves no server or directory behind after ${signal} to the ${target}`,
+    async (context) => {
+      const directory = createTempDirectory(context);
+      const drill = spawn(process.execPath, ["--import", "tsx", drillScript, "--runs", "1"], {
+        env: { ...process.env, TMPDIR: directory },
+        stdio: "ignore",
+        detached: true,
+      });
+      context.onTestFinished(() => void drill.kill());
+      const closed = once(drill, "close");
+      await waitFor("the servers", () => countProcesses(directory) >= 3);
+      process.kill(target === "process" ? drill.pid! : -drill.pid!, signal);
+      expect(await closed).toStrictEqual([null, signal]);
+      await waitFor("cleanup", () => isCleanedUp(directory));
+    },
+  );
 }

@@ -6,8 +6,9 @@
 import { spawn, spawnSync, type ChildProcess } from "node:child_process";
 import { once } from "node:events";
 
-import { expect, test } from "vitest";
+import { expect } from "vitest";
 
+import { extendedTest } from "#test/support/suite.ts";
 import { createNamespaceNetwork, type NamespaceNetwork } from "#test/tools/drill/netns.ts";
 
 const port = 2380;
@@ -24,37 +25,40 @@ const readFrom = (network: NamespaceNetwork, from: string, to: string): string =
   return spawnSync(program, args, { encoding: "utf8" }).stdout;
 };
 
-test("network faults and reboots make only the expected hosts unreachable", async (context) => {
-  const network = await createNamespaceNetwork(["mn-0", "mn-1", "sn-2"]);
-  const servers: ChildProcess[] = [];
-  context.onTestFinished(() => {
-    for (const server of servers) server.kill();
-    network.close();
-  });
-  const serve = async (name: string): Promise<void> => {
-    const hostname = network.addressOf(name);
-    const script = `require("net").createServer((call) => call.end("${name}"))
+extendedTest(
+  "network faults and reboots make only the expected hosts unreachable",
+  async (context) => {
+    const network = await createNamespaceNetwork(["mn-0", "mn-1", "sn-2"]);
+    const servers: ChildProcess[] = [];
+    context.onTestFinished(() => {
+      for (const server of servers) server.kill();
+      network.close();
+    });
+    const serve = async (name: string): Promise<void> => {
+      const hostname = network.addressOf(name);
+      const script = `require("net").createServer((call) => call.end("${name}"))
       .listen(${port}, "${hostname}", () => console.log("ready"))`;
-    const [program = "", ...args] = network.commandOn(name, [process.execPath, "-e", script]);
-    const server = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
-    servers.push(server);
-    await once(server.stdout, "data");
-  };
-  await Promise.all(["mn-0", "mn-1"].map(serve));
-  const probeLinks = (): readonly string[] => [
-    readFrom(network, "sn-2", "mn-0"),
-    readFrom(network, "sn-2", "mn-1"),
-    readFrom(network, "mn-1", "mn-0"),
-  ];
-  const allReachable = ["mn-0", "mn-1", "mn-0"];
-  expect(probeLinks()).toStrictEqual(allReachable);
-  await network.setInterfaceUp("mn-0", false);
-  expect(probeLinks()).toStrictEqual(["", "mn-1", ""]);
-  await network.setInterfaceUp("mn-0", true);
-  expect(probeLinks()).toStrictEqual(allReachable);
-  await network.reboot("mn-0");
-  await network.setInterfaceUp("mn-0", true);
-  expect(probeLinks(), "the rebooted host should have no server").toStrictEqual(["", "mn-1", ""]);
-  await serve("mn-0");
-  expect(probeLinks()).toStrictEqual(allReachable);
-});
+      const [program = "", ...args] = network.commandOn(name, [process.execPath, "-e", script]);
+      const server = spawn(program, args, { stdio: ["ignore", "pipe", "inherit"] });
+      servers.push(server);
+      await once(server.stdout, "data");
+    };
+    await Promise.all(["mn-0", "mn-1"].map(serve));
+    const probeLinks = (): readonly string[] => [
+      readFrom(network, "sn-2", "mn-0"),
+      readFrom(network, "sn-2", "mn-1"),
+      readFrom(network, "mn-1", "mn-0"),
+    ];
+    const allReachable = ["mn-0", "mn-1", "mn-0"];
+    expect(probeLinks()).toStrictEqual(allReachable);
+    await network.setInterfaceUp("mn-0", false);
+    expect(probeLinks()).toStrictEqual(["", "mn-1", ""]);
+    await network.setInterfaceUp("mn-0", true);
+    expect(probeLinks()).toStrictEqual(allReachable);
+    await network.reboot("mn-0");
+    await network.setInterfaceUp("mn-0", true);
+    expect(probeLinks(), "the rebooted host should have no server").toStrictEqual(["", "mn-1", ""]);
+    await serve("mn-0");
+    expect(probeLinks()).toStrictEqual(allReachable);
+  },
+);

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 
+import { extendedTest } from "#test/support/suite.ts";
 import { inspectEtcdBinary, type EtcdServerSettings } from "#test/tools/drill/cluster.ts";
 import { compareRejoinsWithModel } from "#test/tools/drill/compare.ts";
 import { measureRejoins } from "#test/tools/drill/rejoin.ts";
@@ -20,7 +21,7 @@ const defaults: EtcdServerSettings = {
   logger: "zap",
 };
 
-test("a member rejoins real servers as the model predicts", async (context) => {
+extendedTest("a member rejoins real servers as the model predicts", async (context) => {
   const configurations: readonly EtcdServerSettings[] = [
     { ...defaults, binary: inspectEtcdBinary(findInstalledEtcd("3.1.12")) },
     defaults,

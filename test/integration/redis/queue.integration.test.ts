@@ -16,59 +16,63 @@ import {
   pollUntil,
 } from "#test/checker/cli/sweep/processes.ts";
 import { requireProgram } from "#test/support/programs.ts";
+import { extendedTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 
 requireProgram("redis-server", "redis-server");
 
-test("survives a Redis restart, and stops a disconnected worker on SIGTERM", async (context) => {
-  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.onTestFinished(() => rmSync(directory, { recursive: true }));
-  const redis = await startRedisServer(directory, ["--requirepass", "sesame"]);
-  context.onTestFinished(redis.kill);
-  const plan = join(directory, "plan.json");
-  const matrix = { variant: ["etcd-3.4"], electionTick: ["3..4"], property: ["RecoveryTime"] };
-  writeFileSync(
-    plan,
-    JSON.stringify({ format: "quorate-sweep-plan", version: 2, name: "tiny", matrix }),
-  );
-  const env = { QUORATE_QUEUE: redis.url.replace("//", "//:sesame@") };
+extendedTest(
+  "survives a Redis restart, and stops a disconnected worker on SIGTERM",
+  async (context) => {
+    const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+    context.onTestFinished(() => rmSync(directory, { recursive: true }));
+    const redis = await startRedisServer(directory, ["--requirepass", "sesame"]);
+    context.onTestFinished(redis.kill);
+    const plan = join(directory, "plan.json");
+    const matrix = { variant: ["etcd-3.4"], electionTick: ["3..4"], property: ["RecoveryTime"] };
+    writeFileSync(
+      plan,
+      JSON.stringify({ format: "quorate-sweep-plan", version: 2, name: "tiny", matrix }),
+    );
+    const env = { QUORATE_QUEUE: redis.url.replace("//", "//:sesame@") };
 
-  const sweep = spawnQuorate(
-    ["sweep", plan, "--store", join(directory, "store"), "--format", "csv"],
-    env,
-  );
-  await pollUntil("the sweep to request a worker", 60, () =>
-    sweep.err().includes("waiting for a worker"),
-  );
-  await redis.kill();
-  await pollUntil("the sweep to lose Redis", 60, () =>
-    sweep.err().includes("Redis is unreachable"),
-  );
-  await redis.start();
-  const worker = spawnQuorate(["sweep", "--worker", "--jobs", "1"], env);
-  context.onTestFinished(() => void worker.child.kill("SIGKILL"));
-  expect(await sweep.ended, sweep.err()).toBe(0);
-  expect(sweep.out()).toMatch(/^electionTick,mean s.*\n3,.*\n4,.*\n$/);
-  await pollUntil(
-    "the worker to log both jobs",
-    60,
-    () => worker.err().split("finished").length === 3,
-  );
-  expect(worker.err()).toMatch(
-    /^quorate: connected to 127\.0\.0\.1:\d+; .*\nquorate: started: (check etcd-3\.4 .*)\nquorate: finished \(pass\): \1\n/,
-  );
+    const sweep = spawnQuorate(
+      ["sweep", plan, "--store", join(directory, "store"), "--format", "csv"],
+      env,
+    );
+    await pollUntil("the sweep to request a worker", 60, () =>
+      sweep.err().includes("waiting for a worker"),
+    );
+    await redis.kill();
+    await pollUntil("the sweep to lose Redis", 60, () =>
+      sweep.err().includes("Redis is unreachable"),
+    );
+    await redis.start();
+    const worker = spawnQuorate(["sweep", "--worker", "--jobs", "1"], env);
+    context.onTestFinished(() => void worker.child.kill("SIGKILL"));
+    expect(await sweep.ended, sweep.err()).toBe(0);
+    expect(sweep.out()).toMatch(/^electionTick,mean s.*\n3,.*\n4,.*\n$/);
+    await pollUntil(
+      "the worker to log both jobs",
+      60,
+      () => worker.err().split("finished").length === 3,
+    );
+    expect(worker.err()).toMatch(
+      /^quorate: connected to 127\.0\.0\.1:\d+; .*\nquorate: started: (check etcd-3\.4 .*)\nquorate: finished \(pass\): \1\n/,
+    );
 
-  await redis.kill();
-  await pollUntil("the worker to lose Redis", 60, () =>
-    worker.err().includes("Redis is unreachable"),
-  );
-  await sleep(2_500);
-  worker.child.kill("SIGTERM");
-  expect(await worker.ended).toBe(0);
-  expect(worker.err().match(/Redis/g)?.length, worker.err()).toBe(1);
-  expect(worker.err() + sweep.err()).not.toMatch(/sesame|\n {4}at /);
-});
+    await redis.kill();
+    await pollUntil("the worker to lose Redis", 60, () =>
+      worker.err().includes("Redis is unreachable"),
+    );
+    await sleep(2_500);
+    worker.child.kill("SIGTERM");
+    expect(await worker.ended).toBe(0);
+    expect(worker.err().match(/Redis/g)?.length, worker.err()).toBe(1);
+    expect(worker.err() + sweep.err()).not.toMatch(/sesame|\n {4}at /);
+  },
+);
 
 test("omits the password from the error message when the connection to Redis fails", async () => {
   const port = await findFreePort();
@@ -122,7 +126,7 @@ test("does not reuse a timed-out result in the next sweep", async (context) => {
   );
 });
 
-test("reassigns the job of a worker that is killed", async (context) => {
+extendedTest("reassigns the job of a worker that is killed", async (context) => {
   const directory = mkdtempSync(join(tmpdir(), "quorate-"));
   context.onTestFinished(() => rmSync(directory, { recursive: true }));
   const redis = await startRedisServer(directory, []);
@@ -186,40 +190,49 @@ async function startQueue(context: TestContext) {
   return { client, startSweep, startWorker };
 }
 
-test("a full Redis gets one message, and hands over the jobs that have finished", async (context) => {
-  const { client, startSweep, startWorker } = await startQueue(context);
-  startWorker();
-  await startSweep("etcd-3.6", "2..3").ended;
-  await client.config("SET", "maxmemory", "1");
-  const { ended, out, err } = startSweep("etcd-3.6", "2..5");
-  expect(await ended, err()).toBe(2);
-  expect((out() + err()).match(/Redis is out of memory/g)?.length).toBe(1);
-  expect(out().match(/\d(?=;$|: the job failed)/gm)).toStrictEqual(["4", "5"]);
-});
+extendedTest(
+  "a full Redis gets one message, and hands over the jobs that have finished",
+  async (context) => {
+    const { client, startSweep, startWorker } = await startQueue(context);
+    startWorker();
+    await startSweep("etcd-3.6", "2..3").ended;
+    await client.config("SET", "maxmemory", "1");
+    const { ended, out, err } = startSweep("etcd-3.6", "2..5");
+    expect(await ended, err()).toBe(2);
+    expect((out() + err()).match(/Redis is out of memory/g)?.length).toBe(1);
+    expect(out().match(/\d(?=;$|: the job failed)/gm)).toStrictEqual(["4", "5"]);
+  },
+);
 
-test("a sweep does not wait forever if Redis fills up after its jobs were queued", async (context) => {
-  const { client, startSweep } = await startQueue(context);
-  const { ended, out, err } = startSweep("etcd-3.6", "2..3");
-  await pollUntil("the jobs to be queued", 120, () => err().includes("waiting for a worker"));
-  await client.config("SET", "maxmemory", "1");
-  expect(await ended).toBe(2);
-  expect(out()).toMatch(/Redis is out of memory/);
-});
+extendedTest(
+  "a sweep does not wait forever if Redis fills up after its jobs were queued",
+  async (context) => {
+    const { client, startSweep } = await startQueue(context);
+    const { ended, out, err } = startSweep("etcd-3.6", "2..3");
+    await pollUntil("the jobs to be queued", 120, () => err().includes("waiting for a worker"));
+    await client.config("SET", "maxmemory", "1");
+    expect(await ended).toBe(2);
+    expect(out()).toMatch(/Redis is out of memory/);
+  },
+);
 
-test("a module's jobs go to the worker that has it, and fail only if none does", async (context) => {
-  const { client, startSweep, startWorker } = await startQueue(context);
-  const module = join(repositoryRoot, "checker/examples/variants/keep-timer.variant.ts");
-  startWorker();
-  const unserved = startSweep(module, "2..3");
-  expect(await unserved.ended).toBe(2);
-  expect(unserved.out()).toMatch(/is not loaded/);
-  startWorker("--variant", module);
-  await pollUntil(
-    "both workers",
-    120,
-    async () => String(await client.client("LIST")).split(":w:").length > 2,
-  );
-  const { ended, out } = startSweep(module, "3..8");
-  expect(await ended).toBe(3);
-  expect(out()).not.toMatch(/failed/);
-});
+extendedTest(
+  "a module's jobs go to the worker that has it, and fail only if none does",
+  async (context) => {
+    const { client, startSweep, startWorker } = await startQueue(context);
+    const module = join(repositoryRoot, "checker/examples/variants/keep-timer.variant.ts");
+    startWorker();
+    const unserved = startSweep(module, "2..3");
+    expect(await unserved.ended).toBe(2);
+    expect(unserved.out()).toMatch(/is not loaded/);
+    startWorker("--variant", module);
+    await pollUntil(
+      "both workers",
+      120,
+      async () => String(await client.client("LIST")).split(":w:").length > 2,
+    );
+    const { ended, out } = startSweep(module, "3..8");
+    expect(await ended).toBe(3);
+    expect(out()).not.toMatch(/failed/);
+  },
+);

@@ -5,11 +5,12 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 
 import { once } from "es-toolkit";
-import { afterAll, expect, test } from "vitest";
+import { afterAll, expect } from "vitest";
 
 import { check } from "#checker/api.ts";
 import type { CheckReport } from "#checker/reports/check-schema.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
+import { extendedTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { assertAccessible, withPage } from "./assertions.ts";
 import { closeBrowser } from "./browser.ts";
@@ -28,28 +29,31 @@ const compare = once(async () => {
   return { report, html: read(report.html!) };
 });
 
-test("the page shows each row's loops, and each links to a counterexample that replays", async () => {
-  await withPage((await compare()).html, {}, async ({ page }) => {
-    const captions = await page.locator(".state-spaces figcaption").allTextContents();
-    expect(captions.map((text) => text.match(/Loop \d|No loop/g))).toEqual([
-      ["Loop 1", "Loop 2"],
-      ["Loop 2"],
-      ["No loop"],
-    ]);
-    expect(await page.locator("td.fail a").count()).toBe(6);
-    for (const link of await page.locator("td.fail a, .state-spaces a").all()) {
-      const name = decodeURIComponent((await link.getAttribute("href"))!);
-      expect(read(name)).toMatch(/^<!doctype html>/);
-      const { out } = await runQuorate(
-        "replay",
-        join(directory, name.replace(/html$/, "trace.json")),
-      );
-      expect(out).toMatch(/every state, message and log line matches/);
-    }
-  });
-});
+extendedTest(
+  "the page shows each row's loops, and each links to a counterexample that replays",
+  async () => {
+    await withPage((await compare()).html, {}, async ({ page }) => {
+      const captions = await page.locator(".state-spaces figcaption").allTextContents();
+      expect(captions.map((text) => text.match(/Loop \d|No loop/g))).toEqual([
+        ["Loop 1", "Loop 2"],
+        ["Loop 2"],
+        ["No loop"],
+      ]);
+      expect(await page.locator("td.fail a").count()).toBe(6);
+      for (const link of await page.locator("td.fail a, .state-spaces a").all()) {
+        const name = decodeURIComponent((await link.getAttribute("href"))!);
+        expect(read(name)).toMatch(/^<!doctype html>/);
+        const { out } = await runQuorate(
+          "replay",
+          join(directory, name.replace(/html$/, "trace.json")),
+        );
+        expect(out).toMatch(/every state, message and log line matches/);
+      }
+    });
+  },
+);
 
-test("a script gets the same figures as the command", async () => {
+extendedTest("a script gets the same figures as the command", async () => {
   const { results, loopTraces } = await check("etcd-3.4", {
     scenario: "rejoin",
     stateSpace: true,
@@ -62,7 +66,7 @@ test("a script gets the same figures as the command", async () => {
   expect(loopTraces).toHaveLength(1);
 });
 
-test.for([
+extendedTest.for([
   [1366, "light"],
   [1366, "dark"],
   [360, "light"],
@@ -113,28 +117,31 @@ test.for([
   },
 );
 
-test("a row that only a proof decides is named as not drawn, and its name is not markup", async (context) => {
-  const out = createTempDirectory(context);
-  const file = join(out, "own.json");
-  writeFileSync(file, JSON.stringify({ name: "<u>own", extends: "etcd-3.6" }));
-  await runQuorate(
-    "check",
-    "etcd-3.4",
-    file,
-    "--scenario",
-    "rejoin",
-    "--property",
-    "EventuallyStableLeader",
-    "--out",
-    out,
-  );
-  await withPage(read("comparison.html", out), {}, async ({ page }) => {
-    expect(await page.innerText(".state-spaces")).toContain("Not drawn: <u>own.");
-    expect(await page.locator("u").count()).toBe(0);
-  });
-});
+extendedTest(
+  "a row that only a proof decides is named as not drawn, and its name is not markup",
+  async (context) => {
+    const out = createTempDirectory(context);
+    const file = join(out, "own.json");
+    writeFileSync(file, JSON.stringify({ name: "<u>own", extends: "etcd-3.6" }));
+    await runQuorate(
+      "check",
+      "etcd-3.4",
+      file,
+      "--scenario",
+      "rejoin",
+      "--property",
+      "EventuallyStableLeader",
+      "--out",
+      out,
+    );
+    await withPage(read("comparison.html", out), {}, async ({ page }) => {
+      expect(await page.innerText(".state-spaces")).toContain("Not drawn: <u>own.");
+      expect(await page.locator("u").count()).toBe(0);
+    });
+  },
+);
 
-test("a sweep writes the table and the plot", async (context) => {
+extendedTest("a sweep writes the table and the plot", async (context) => {
   const out = createTempDirectory(context);
   const plan = join(out, "plan.json");
   const matrix = { variant: ["etcd-3.4", "etcd-3.6"], property: ["RecoveryTime"] };

@@ -1,10 +1,11 @@
 /** Plays the incident in Chromium. The tests move the page's clock, so none waits for real time. */
 
 import type { Page } from "playwright-core";
-import { afterEach, expect, test } from "vitest";
+import { afterEach, expect } from "vitest";
 
 import { renderTracePage } from "#checker/playground/page.ts";
 import { figure8Trace, incidentTrace } from "#test/checker/playground/traces.ts";
+import { extendedTest } from "#test/support/suite.ts";
 import { assertInView, withPage } from "./assertions.ts";
 import {
   branchAfter,
@@ -27,7 +28,7 @@ const withIncident = async (hash: string, act: (page: Page) => Promise<void>) =>
 /** A jump of the clock fires the one pending timer. */
 const showNextFrame = (page: Page) => page.clock.fastForward(10_000);
 
-test("playing the incident shows lost elections resetting the voters' timers", async () => {
+extendedTest("playing the incident shows lost elections resetting the voters' timers", async () => {
   await withIncident("#step=70", async (page) => {
     const frames: string[] = [];
     await page.keyboard.press("Space");
@@ -55,19 +56,22 @@ test("playing the incident shows lost elections resetting the voters' timers", a
   });
 });
 
-test("the first Play on a counterexample plays it from the start to its violation", async () => {
-  await withPage(await renderTracePage(figure8Trace), {}, async ({ page }) => {
-    await stopClock(page);
-    expect(await readShownStep(page)).toBe(figure8Trace.steps.length);
-    await pressButton(page, "Play");
-    expect(await readShownStep(page)).toBe(0);
-    while ((await page.innerText(".play")) === "Pause") await showNextFrame(page);
-    expect(await readShownStep(page)).toBe(figure8Trace.steps.length);
-    expect(await page.innerText("h1")).toMatch(/^Counterexample/);
-  });
-});
+extendedTest(
+  "the first Play on a counterexample plays it from the start to its violation",
+  async () => {
+    await withPage(await renderTracePage(figure8Trace), {}, async ({ page }) => {
+      await stopClock(page);
+      expect(await readShownStep(page)).toBe(figure8Trace.steps.length);
+      await pressButton(page, "Play");
+      expect(await readShownStep(page)).toBe(0);
+      while ((await page.innerText(".play")) === "Pause") await showNextFrame(page);
+      expect(await readShownStep(page)).toBe(figure8Trace.steps.length);
+      expect(await page.innerText("h1")).toMatch(/^Counterexample/);
+    });
+  },
+);
 
-test("a pause keeps its step within a row, and so does a step that is typed", async () => {
+extendedTest("a pause keeps its step within a row, and so does a step that is typed", async () => {
   await withIncident("#step=117", async (page) => {
     expect(await readShownStep(page)).toBe(117);
     await pressButton(page, "Play");

@@ -8,6 +8,7 @@ import { memoize } from "es-toolkit";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, describe, expect, test } from "vitest";
 
+import { extendedTest } from "#test/support/suite.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { assertAccessible, assertInView, saveAndReplay, saveFile, withPage } from "./assertions.ts";
@@ -78,7 +79,7 @@ describe("time runs", () => {
     }
   }
 
-  test.for([
+  extendedTest.for([
     [1366, 768],
     [390, 844],
   ] as const)(
@@ -111,80 +112,98 @@ describe("time runs", () => {
     },
   );
 
-  test("the speed scales time, and a move is shown step by step even while it is paused", async () => {
-    await withPage(await writePage(""), { hasMotion: true }, async ({ page }) => {
-      const readTick = async () =>
-        Number(/tick (\d+)/.exec(await page.innerText(".step-time"))![1]);
-      await page.clock.runFor(4000);
-      expect(await readTick()).toBe(10);
-      await page.getByLabel("Speed").selectOption("4");
-      await page.clock.runFor(4300);
-      expect(await readTick()).toBe(50);
-      await pressKeys(page, "P 1c 2t");
-      expect(await readRoles(page)).toStrictEqual(["down", "follower", "follower"]);
-      await page.clock.runFor(60_000);
-      expect(await readRoles(page)).toStrictEqual(["down", "candidate", "follower"]);
-    });
-  });
+  extendedTest(
+    "the speed scales time, and a move is shown step by step even while it is paused",
+    async () => {
+      await withPage(await writePage(""), { hasMotion: true }, async ({ page }) => {
+        const readTick = async () =>
+          Number(/tick (\d+)/.exec(await page.innerText(".step-time"))![1]);
+        await page.clock.runFor(4000);
+        expect(await readTick()).toBe(10);
+        await page.getByLabel("Speed").selectOption("4");
+        await page.clock.runFor(4300);
+        expect(await readTick()).toBe(50);
+        await pressKeys(page, "P 1c 2t");
+        expect(await readRoles(page)).toStrictEqual(["down", "follower", "follower"]);
+        await page.clock.runFor(60_000);
+        expect(await readRoles(page)).toStrictEqual(["down", "candidate", "follower"]);
+      });
+    },
+  );
 
-  test("with reduced motion it starts paused, and Play still advances the model", async () => {
-    await withPage(await writePage(""), {}, async ({ page }) => {
-      expect([await page.innerText(".play"), await readShownStep(page)]).toStrictEqual(["Play", 0]);
-      await stopClock(page);
-      await pressKeys(page, "1c P");
-      await playUntil(page, /is elected/);
-    });
-  });
+  extendedTest(
+    "with reduced motion it starts paused, and Play still advances the model",
+    async () => {
+      await withPage(await writePage(""), {}, async ({ page }) => {
+        expect([await page.innerText(".play"), await readShownStep(page)]).toStrictEqual([
+          "Play",
+          0,
+        ]);
+        await stopClock(page);
+        await pressKeys(page, "1c P");
+        await playUntil(page, /is elected/);
+      });
+    },
+  );
 
-  test("a page that is left running pauses at its limit, says so, and still saves", async () => {
-    await withPage(await writePage("--members 7"), { hasMotion: true }, async ({ page }) => {
-      // Each selection beyond the last step makes Play compute its next stretch.
-      while ((await page.innerText("[role=status]")) === "") {
-        await page.evaluate(() => {
-          history.replaceState(null, "", "#step=99999");
-          dispatchEvent(new Event("hashchange"));
-        });
-        await pressKeys(page, "P");
-      }
-      expect(await page.innerText("[role=status]")).toMatch(/^Paused\..* limit of 10,000 steps/);
-      expect(await page.locator("*").count()).toBeLessThan(2000);
-      await pressKeys(page, "1c");
-      expect((await readRoles(page))[0]).toBe("down");
-      await saveAndReplay(page);
-      await pressButton(page, "Start over");
-      expect(await readShownStep(page)).toBe(0);
-    });
-  });
+  extendedTest(
+    "a page that is left running pauses at its limit, says so, and still saves",
+    async () => {
+      await withPage(await writePage("--members 7"), { hasMotion: true }, async ({ page }) => {
+        // Each selection beyond the last step makes Play compute its next stretch.
+        while ((await page.innerText("[role=status]")) === "") {
+          await page.evaluate(() => {
+            history.replaceState(null, "", "#step=99999");
+            dispatchEvent(new Event("hashchange"));
+          });
+          await pressKeys(page, "P");
+        }
+        expect(await page.innerText("[role=status]")).toMatch(/^Paused\..* limit of 10,000 steps/);
+        expect(await page.locator("*").count()).toBeLessThan(2000);
+        await pressKeys(page, "1c");
+        expect((await readRoles(page))[0]).toBe("down");
+        await saveAndReplay(page);
+        await pressButton(page, "Start over");
+        expect(await readShownStep(page)).toBe(0);
+      });
+    },
+  );
 
-  test("a module's own messages and notices are played, and its inputs are offered", async () => {
-    const file = findCase("quiesce-ok.mjs");
-    await withPage(await writePage(file), { hasMotion: true }, async ({ page }) => {
-      await page.clock.runFor(2000);
-      await pressButton(page, "gets nodeDown about S3", "S2");
-      await pressKeys(page, "1c");
-      await playUntil(page, /is elected/);
-      await saveAndReplay(page, "--variant", file);
-    });
-  });
+  extendedTest(
+    "a module's own messages and notices are played, and its inputs are offered",
+    async () => {
+      const file = findCase("quiesce-ok.mjs");
+      await withPage(await writePage(file), { hasMotion: true }, async ({ page }) => {
+        await page.clock.runFor(2000);
+        await pressButton(page, "gets nodeDown about S3", "S2");
+        await pressKeys(page, "1c");
+        await playUntil(page, /is elected/);
+        await saveAndReplay(page, "--variant", file);
+      });
+    },
+  );
 
-  test("Next plays a step of a lesson and waits, and Undo returns to the step before", async () => {
-    await withPage(await writePage(""), { hasMotion: true }, async ({ page }) => {
-      await chooseStart(page, "7. Figure 8, with the bug");
-      await pressKeys(page, "nnn");
-      expect(await page.innerText("header")).not.toMatch(/violates/);
-      await playUntil(page, /violates LeaderCompleteness/);
-      await page.clock.runFor(60_000);
-      expect(await page.innerText("header")).toMatch(/violates StateMachineSafety/);
-      expect(await page.innerText(".play")).toBe("Play");
-      await assertInView(page, "[aria-current] .description");
-      await pressKeys(page, "u");
-      expect(await page.innerText(".lesson")).toMatch(/^Step 2 of 3/);
-      await pressKeys(page, "2c");
-      expect(await page.innerText(".lesson")).toMatch(/Next returns to the lesson/);
-      await pressKeys(page, "n");
-      expect((await readRoles(page))[1]).toBe("follower");
-    });
-  });
+  extendedTest(
+    "Next plays a step of a lesson and waits, and Undo returns to the step before",
+    async () => {
+      await withPage(await writePage(""), { hasMotion: true }, async ({ page }) => {
+        await chooseStart(page, "7. Figure 8, with the bug");
+        await pressKeys(page, "nnn");
+        expect(await page.innerText("header")).not.toMatch(/violates/);
+        await playUntil(page, /violates LeaderCompleteness/);
+        await page.clock.runFor(60_000);
+        expect(await page.innerText("header")).toMatch(/violates StateMachineSafety/);
+        expect(await page.innerText(".play")).toBe("Play");
+        await assertInView(page, "[aria-current] .description");
+        await pressKeys(page, "u");
+        expect(await page.innerText(".lesson")).toMatch(/^Step 2 of 3/);
+        await pressKeys(page, "2c");
+        expect(await page.innerText(".lesson")).toMatch(/Next returns to the lesson/);
+        await pressKeys(page, "n");
+        expect((await readRoles(page))[1]).toBe("follower");
+      });
+    },
+  );
 });
 
 describe("a move of several steps is completed", () => {
@@ -198,7 +217,7 @@ describe("a move of several steps is completed", () => {
       await act(page);
     });
 
-  test.for([
+  extendedTest.for([
     ["the next move", "1m2mp 1r"],
     ["a move after Pause", "1m2mp P 1r"],
     ["a move that is undone", "1m2mp 3c u 1r"],
@@ -212,7 +231,7 @@ describe("a move of several steps is completed", () => {
     });
   });
 
-  test("in a saved trace, and in the link", async () => {
+  extendedTest("in a saved trace, and in the link", async () => {
     await withSplit("1m2mp P", async (page) => {
       expect(await page.innerText(".moment")).not.toMatch(partition);
       const saved = await saveFile(page, "Save trace");
@@ -264,7 +283,7 @@ describe("a teacher's lessons", () => {
     });
   });
 
-  test.for([
+  extendedTest.for([
     ["2. A leader crashes", 17, "2t"],
     ["3. A split vote", 10, "1c"],
   ] as const)("a move withdraws the conclusion of %s", async ([title, step, keys]) => {
@@ -279,21 +298,24 @@ describe("a teacher's lessons", () => {
     });
   });
 
-  test("Undo returns from a run of the incident's lesson's sample to its conclusion", async () => {
-    await withPage(await writePage(""), {}, async ({ page }) => {
-      await chooseStart(page, "5. The incident");
-      const [conclusion, end] = [await conclude(page), await readShownStep(page)];
-      for (const [i, variant] of ["etcd-3.1.4", "etcd-3.4+prevote"].entries()) {
-        await page.getByRole("button", { name: "Show the longest" }).nth(i).click();
-        expect(await page.innerText("h1")).toBe(`Playground: ${variant}`);
-        await pressButton(page, "Undo");
-        expect(await page.innerText(".lesson")).toBe(conclusion);
-        expect(await readShownStep(page)).toBe(end);
-      }
-    });
-  });
+  extendedTest(
+    "Undo returns from a run of the incident's lesson's sample to its conclusion",
+    async () => {
+      await withPage(await writePage(""), {}, async ({ page }) => {
+        await chooseStart(page, "5. The incident");
+        const [conclusion, end] = [await conclude(page), await readShownStep(page)];
+        for (const [i, variant] of ["etcd-3.1.4", "etcd-3.4+prevote"].entries()) {
+          await page.getByRole("button", { name: "Show the longest" }).nth(i).click();
+          expect(await page.innerText("h1")).toBe(`Playground: ${variant}`);
+          await pressButton(page, "Undo");
+          expect(await page.innerText(".lesson")).toBe(conclusion);
+          expect(await readShownStep(page)).toBe(end);
+        }
+      });
+    },
+  );
 
-  test.for([
+  extendedTest.for([
     [1366, 768],
     [390, 844],
   ] as const)(
@@ -313,7 +335,7 @@ describe("a teacher's lessons", () => {
     },
   );
 
-  test.for(["raft-basic", "etcd-3.6"])(
+  extendedTest.for(["raft-basic", "etcd-3.6"])(
     "the other lessons reach their conclusions in %s",
     async (variant) => {
       await withPage(await writePage(variant), {}, async ({ page }) => {
@@ -338,12 +360,15 @@ describe("a teacher's lessons", () => {
     },
   );
 
-  test("a conclusion follows the run: a leader that commits with a minority is unsafe", async () => {
-    await withPage(await writePage("mutant:minority-quorum"), {}, async ({ page }) => {
-      await chooseStart(page, "4. A leader in the minority");
-      expect(await conclude(page)).toMatch(/The run violates/);
-    });
-  });
+  extendedTest(
+    "a conclusion follows the run: a leader that commits with a minority is unsafe",
+    async () => {
+      await withPage(await writePage("mutant:minority-quorum"), {}, async ({ page }) => {
+        await chooseStart(page, "4. A leader in the minority");
+        expect(await conclude(page)).toMatch(/The run violates/);
+      });
+    },
+  );
 
   test("a split vote takes three moves by hand", async () => {
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
@@ -371,21 +396,24 @@ describe("a teacher's lessons", () => {
     });
   });
 
-  test("in Figure 8, S5 cannot win if entry 3 arrives, and votes are counted one by one", async () => {
-    await withPage(await writePage("raft-basic --members 5"), {}, async ({ page }) => {
-      await chooseStart(page, "6. Figure 8");
-      expect(await readLogs(page)).toStrictEqual(["1* 2 4", "1* 2", "1* 2", "1*", "1* 3"]);
-      await pressKeys(page, "1c 2a 3a 5t d");
-      expect(await readLogs(page)).toStrictEqual(["1* 2 4", "1* 2 4", "1* 2 4", "1*", "1* 3"]);
-      await chooseStart(page, "1. A first election");
-      await pressKeys(page, "1t 2a 1a");
-      expect(await page.innerText(".ballots")).toBe("votes ✓✓···");
-      await pressKeys(page, "3a 1a");
-      expect((await readRoles(page))[0]).toBe("leader");
-    });
-  });
+  extendedTest(
+    "in Figure 8, S5 cannot win if entry 3 arrives, and votes are counted one by one",
+    async () => {
+      await withPage(await writePage("raft-basic --members 5"), {}, async ({ page }) => {
+        await chooseStart(page, "6. Figure 8");
+        expect(await readLogs(page)).toStrictEqual(["1* 2 4", "1* 2", "1* 2", "1*", "1* 3"]);
+        await pressKeys(page, "1c 2a 3a 5t d");
+        expect(await readLogs(page)).toStrictEqual(["1* 2 4", "1* 2 4", "1* 2 4", "1*", "1* 3"]);
+        await chooseStart(page, "1. A first election");
+        await pressKeys(page, "1t 2a 1a");
+        expect(await page.innerText(".ballots")).toBe("votes ✓✓···");
+        await pressKeys(page, "3a 1a");
+        expect((await readRoles(page))[0]).toBe("leader");
+      });
+    },
+  );
 
-  test("a comparison has a curve for each variant, and shows its longest run", async () => {
+  extendedTest("a comparison has a curve for each variant, and shows its longest run", async () => {
     await withPage(await writePage("raft-basic --members 5"), {}, async ({ page }) => {
       await pressKeys(page, "1c s");
       await waitForText(page, ".row", /is elected/);
@@ -396,16 +424,19 @@ describe("a teacher's lessons", () => {
     });
   });
 
-  test("a comparison under a stable leader has no run to show, and a move closes it", async () => {
-    await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
-      await pressKeys(page, "s");
-      await waitForText(page, ".spread div", /./);
-      expect(await page.innerText(".spread")).toMatch(/Crash the leader first/);
-      expect(await page.locator(".spread button").allInnerTexts()).toStrictEqual(["Close"]);
-      await pressKeys(page, "1c");
-      expect(await page.locator(".spread").count()).toBe(0);
-    });
-  });
+  extendedTest(
+    "a comparison under a stable leader has no run to show, and a move closes it",
+    async () => {
+      await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
+        await pressKeys(page, "s");
+        await waitForText(page, ".spread div", /./);
+        expect(await page.innerText(".spread")).toMatch(/Crash the leader first/);
+        expect(await page.locator(".spread button").allInnerTexts()).toStrictEqual(["Close"]);
+        await pressKeys(page, "1c");
+        expect(await page.locator(".spread").count()).toBe(0);
+      });
+    },
+  );
 });
 
 describe("the playground", () => {
@@ -419,14 +450,17 @@ describe("the playground", () => {
     });
   });
 
-  test("an election among five stays in view while its leader appends and idles", async () => {
-    const html = await writePage("raft-basic --members 5");
-    await withPage(html, { width: 1366, height: 768 }, async ({ page }) => {
-      await pressKeys(page, "n nnn n nnn");
-      expect(await page.innerText("[aria-current]")).toMatch(/ticks pass/);
-      await assertInView(page, ".row:has-text('is elected') .description");
-    });
-  });
+  extendedTest(
+    "an election among five stays in view while its leader appends and idles",
+    async () => {
+      const html = await writePage("raft-basic --members 5");
+      await withPage(html, { width: 1366, height: 768 }, async ({ page }) => {
+        await pressKeys(page, "n nnn n nnn");
+        expect(await page.innerText("[aria-current]")).toMatch(/ticks pass/);
+        await assertInView(page, ".row:has-text('is elected') .description");
+      });
+    },
+  );
 
   test("replay tells the events of a saved run, and no budgets", async () => {
     await withPage(await writePage(""), {}, async ({ page }) => {
@@ -437,37 +471,45 @@ describe("the playground", () => {
     });
   });
 
-  test("a branch with a switch saves as one page, which can go on and be saved again", async () => {
-    const readRows = (page: Page) => page.locator(".rows li").allTextContents();
-    let [html, rows] = ["", [""]];
-    await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
-      await chooseStart(page, "3. A split vote");
-      await pressKeys(page, "2t 3t d v 2t");
-      rows = await readRows(page);
-      html = readFileSync(await saveFile(page, "Save page"), "utf8");
-    });
-    await withPage(html, { hash: "?from=mail" }, async ({ page }) => {
-      expect(await readRows(page)).toStrictEqual(rows);
-      await pressKeys(page, "uuuuu");
-      await page.reload();
-      await page.waitForSelector("html[data-ready]");
-      expect(await readShownStep(page)).toBe(0);
-      await pressKeys(page, "2t");
-      rows = await readRows(page);
-      html = readFileSync(await saveFile(page, "Save page"), "utf8");
-    });
-    await withPage(html, {}, async ({ page }) => expect(await readRows(page)).toStrictEqual(rows));
-  });
+  extendedTest(
+    "a branch with a switch saves as one page, which can go on and be saved again",
+    async () => {
+      const readRows = (page: Page) => page.locator(".rows li").allTextContents();
+      let [html, rows] = ["", [""]];
+      await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
+        await chooseStart(page, "3. A split vote");
+        await pressKeys(page, "2t 3t d v 2t");
+        rows = await readRows(page);
+        html = readFileSync(await saveFile(page, "Save page"), "utf8");
+      });
+      await withPage(html, { hash: "?from=mail" }, async ({ page }) => {
+        expect(await readRows(page)).toStrictEqual(rows);
+        await pressKeys(page, "uuuuu");
+        await page.reload();
+        await page.waitForSelector("html[data-ready]");
+        expect(await readShownStep(page)).toBe(0);
+        await pressKeys(page, "2t");
+        rows = await readRows(page);
+        html = readFileSync(await saveFile(page, "Save page"), "utf8");
+      });
+      await withPage(html, {}, async ({ page }) =>
+        expect(await readRows(page)).toStrictEqual(rows),
+      );
+    },
+  );
 
-  test("a switch saves as a trace, unless an earlier step differs in the new variant", async () => {
-    await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
-      await pressKeys(page, "1r d 1c v 2t d");
-      expect(await saveAndReplay(page)).toMatch(/prevote/);
-      await pressKeys(page, "v");
-      await pressButton(page, "Save trace");
-      await waitForText(page, "[role=status]", /one variant, and step \d+ differs in raft-basic/);
-    });
-  });
+  extendedTest(
+    "a switch saves as a trace, unless an earlier step differs in the new variant",
+    async () => {
+      await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
+        await pressKeys(page, "1r d 1c v 2t d");
+        expect(await saveAndReplay(page)).toMatch(/prevote/);
+        await pressKeys(page, "v");
+        await pressButton(page, "Save trace");
+        await waitForText(page, "[role=status]", /one variant, and step \d+ differs in raft-basic/);
+      });
+    },
+  );
 
   test("the arrow keys go through a member's menu, and a leader's has no timeout", async () => {
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
@@ -512,7 +554,7 @@ describe("the playground", () => {
     });
   });
 
-  test("? lists the keys, and neither the menu nor the step field keeps them", async () => {
+  extendedTest("? lists the keys, and neither the menu nor the step field keeps them", async () => {
     await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
       await page.getByLabel("Lesson").focus();
       await pressKeys(page, "2c");
@@ -549,7 +591,7 @@ describe("the playground", () => {
   });
 
   // At 150 %, a screen of 1366 × 768 has 911 × 512 CSS pixels.
-  test.for([
+  extendedTest.for([
     [1366, 768, "light"],
     [911, 512, "dark"],
   ] as const)(
@@ -586,7 +628,7 @@ describe("the playground", () => {
     );
   });
 
-  test("the page of a module says that it contains the code, and runs it", async () => {
+  extendedTest("the page of a module says that it contains the code, and runs it", async () => {
     const file = "checker/examples/variants/backoff.variant.ts";
     await withPage(await writePage(file), {}, async ({ page }) => {
       await waitForText(page, ".subtitle", /contains the module’s code/);

@@ -4,6 +4,7 @@ import type { Page } from "playwright-core";
 import { afterAll, expect, test } from "vitest";
 
 import type { UserProperty } from "#checker/api.ts";
+import { extendedTest } from "#test/support/suite.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { renderTracePage } from "#checker/playground/page.ts";
 import { findViolation } from "#test/traces/render/counterexamples.ts";
@@ -28,26 +29,33 @@ const readVisible = (page: Page, selector: string): Promise<string[]> =>
       .map((element) => (element as HTMLElement).innerText.replaceAll(/\s+/g, " ").trim()),
   );
 
-test("conflicting entries, the votes and each view of the membership precede the difference", async () => {
-  const model = "mutant:reconfigures-before-committing competing-changes";
-  await withFirstScreen(await findViolation(model, "LeaderCompleteness"), async (page) => {
-    expect(await readVisible(page, ".conflict")).toStrictEqual(["1 remove mn-1", "2"]);
-    expect(await readVisible(page, ".votes")).toStrictEqual([
-      "Votes:mn-0mn-3 of the voters mn-0, mn-3, sn-2",
-    ]);
-    expect(await readVisible(page, ".views dt")).toStrictEqual([
-      "mn-0 sees",
-      "mn-1 and sn-2 see",
-      "mn-3 sees",
-    ]);
-    expect(await readVisible(page, ".differences tr")).toContain("index of the pending change 3 2");
-    expect(await page.innerText(".differences")).toMatch(/changes in the log\s+remove mn-0\s+none/);
-    const readTip = (answer: string) =>
-      page.locator(`.drawing .${answer} .tip`).last().getAttribute("d");
-    expect(await readTip("granted")).not.toBe(await readTip("rejected"));
-    await assertAccessible(page);
-  });
-});
+extendedTest(
+  "conflicting entries, the votes and each view of the membership precede the difference",
+  async () => {
+    const model = "mutant:reconfigures-before-committing competing-changes";
+    await withFirstScreen(await findViolation(model, "LeaderCompleteness"), async (page) => {
+      expect(await readVisible(page, ".conflict")).toStrictEqual(["1 remove mn-1", "2"]);
+      expect(await readVisible(page, ".votes")).toStrictEqual([
+        "Votes:mn-0mn-3 of the voters mn-0, mn-3, sn-2",
+      ]);
+      expect(await readVisible(page, ".views dt")).toStrictEqual([
+        "mn-0 sees",
+        "mn-1 and sn-2 see",
+        "mn-3 sees",
+      ]);
+      expect(await readVisible(page, ".differences tr")).toContain(
+        "index of the pending change 3 2",
+      );
+      expect(await page.innerText(".differences")).toMatch(
+        /changes in the log\s+remove mn-0\s+none/,
+      );
+      const readTip = (answer: string) =>
+        page.locator(`.drawing .${answer} .tip`).last().getAttribute("d");
+      expect(await readTip("granted")).not.toBe(await readTip("rejected"));
+      await assertAccessible(page);
+    });
+  },
+);
 
 test("an entry that was committed and then forgotten has a row of its own", async () => {
   const trace = await findViolation("amnesia.mjs restarted-pair.json", "StateMachineSafety");

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { createOutageScenario } from "#checker/incident/diagnosis/outage-scenario.ts";
 import { buildIncidentReport } from "#checker/incident/render/report.ts";
 import { reproduceOutage } from "#test/checker/incident/helpers.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest } from "#test/support/suite.ts";
 import { explain, formatScreen, recordings, type LogFiles } from "./causes.support.ts";
 import { readSamples } from "./samples.ts";
 import { incidentText } from "./weakening.support.ts";
@@ -56,7 +56,7 @@ test("the screen does not depend on the name of the file", async () => {
   expect(await show(`${"a-long-name-".repeat(8)}.txt`)).toBe(await show("incident.txt"));
 });
 
-slowTest.for(["why-flips", "why-flips-whole"])(
+extendedTest.for(["why-flips", "why-flips-whole"])(
   "the checks of %s start from the logged terms",
   async (name) => {
     const { logs, facts } = await explain(samples[name]!);

@@ -12,7 +12,7 @@ import {
 } from "#checker/incident/render/from-logs.ts";
 import { readArchive } from "#test/checker/incident/diagnosis/samples.ts";
 import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 
 const incident = readFileSync("traces/examples/incident.txt", "utf8");
 
@@ -117,7 +117,7 @@ test("the first line of a log that begins later says nothing about the start", a
   expect([...initial.values()].flatMap(({ term }) => term ?? [])).toEqual([4]);
 });
 
-slowTest("long logs are cut around the time in focus", async () => {
+extendedTest("long logs are cut around the time in focus", async () => {
   const lines = Array.from({ length: 25_000 }, (_, i) => {
     const time = new Date(Date.UTC(2026, 0, 1, 0, 0, i)).toISOString().slice(11, 19);
     return `Jan 10 ${time} a etcd[10]: aaaa1111 became follower at term ${i + 2}`;

@@ -15,7 +15,7 @@ import { readMemoryLimitMb } from "#checker/plan/threads/memory-limit.ts";
 import { WorkerPool } from "#checker/plan/threads/worker-pool.ts";
 import { spawnQuorate } from "#test/checker/cli/sweep/processes.ts";
 import { createRunner } from "#test/checker/plan/runner.support.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 
 afterEach(() => void vi.unstubAllEnvs());
 
@@ -90,7 +90,7 @@ slowTest("a check passes although its tasks fit the memory only one at a time", 
   expect(await run(new WorkerPool(4).shareMemory(runners))).toEqual(alone);
 });
 
-slowTest("--max-memory stops a search, and the hint names that limit", async () => {
+extendedTest("--max-memory stops a search, and the hint names that limit", async () => {
   const large = "etcd-3.6 --property TimeToStableLeader --members 5 --delay 1 --loss 2 --crashes 1";
   const { ended, out } = spawnQuorate(
     `check ${large} --max-memory 200MB --max-seconds 1h --no-out`.split(" "),

@@ -5,7 +5,7 @@
 
 import { isEqual, mapValues, once } from "es-toolkit";
 import fc from "fast-check";
-import { expect, test } from "vitest";
+import { expect, test, type TestContext } from "vitest";
 
 import { buildModel, resolveModelOptions } from "#checker/plan/options/setup.ts";
 import { defaultMemberIdentities } from "#model/cluster/scenarios.ts";
@@ -14,7 +14,7 @@ import { UsageError } from "#traces/util/usage-error.ts";
 import { check } from "#test/support/api.ts";
 import { describeTraceBounds, listExcesses } from "#test/support/fault-counts.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
-import { selectBySuite } from "#test/support/suite.ts";
+import { extendedTest, selectBySuite } from "#test/support/suite.ts";
 import { anySmallModel, type SmallModel } from "./laws.support.ts";
 
 /** The default of each field of a scenario file, or undefined if none can be written. */
@@ -97,8 +97,7 @@ async function listVerdicts(model: SmallModel): Promise<string[]> {
   return results.map(({ property, verdict, worst }) => `${property} ${verdict} ${worst}`);
 }
 
-test("writing a field's default into a scenario changes no verdict", async (context) => {
-  const numRuns = selectBySuite({ fast: 1, slow: 10 });
+async function assertDefaultsChangeNothing(context: TestContext, numRuns: number): Promise<void> {
   const anyModel = anySmallModel.filter(
     (model) =>
       selectBySuite({ fast: model.variant.startsWith("etcd"), slow: true }) && isValid(model),
@@ -120,7 +119,14 @@ test("writing a field's default into a scenario changes no verdict", async (cont
   }
   expect(changed).toEqual([]);
   expect(met).toBeGreaterThan(15 * numRuns);
-});
+}
+
+test("writing a field's default into a scenario changes no verdict", (context) =>
+  assertDefaultsChangeNothing(context, 1));
+
+extendedTest("writing a field's default changes no verdict in ten scenarios", (context) =>
+  assertDefaultsChangeNothing(context, 10),
+);
 
 test("the count of faults notices each one that the bounds leave out", async () => {
   const config = { variant: "mutant:term-not-kept-over-restart", scenario: "bootstrap" };
