@@ -42,7 +42,7 @@ import { splitIntoProcesses } from "./processes.ts";
 import type { FileNote, LogRecord, MemberLogRecords, ParsedLogFile } from "./record.ts";
 import { keepLargestRaftGroup, keepMostActiveMembers } from "./select-lines.ts";
 import { classifySkippedFiles, describeUnsupportedInput, selectEtcdLogs } from "./select-logs.ts";
-import { assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
+import { alignWarnings, assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
 import { describeUnreadFile, isMostlyUnread } from "./unread.ts";
 
 export interface LogReadOptions {
@@ -142,7 +142,7 @@ function buildHistory(
     absent: listMembersWithoutLog(members, names, userAliases),
     clusterSize: inferClusterSize(members),
     unattributed: findLastIgnoredFault(unattributed, memberLogs),
-    sources: logs.map((log) => completeReport(log, notes, attribution, inferredIds)),
+    sources: logs.map((log) => completeReport(log, notes, attribution, cluster, inferredIds)),
   };
 }
 
@@ -191,14 +191,19 @@ function findLastIgnoredFault(
 function completeReport(
   { report, serverWarnings }: ParsedLogFile,
   notes: readonly FileNote[],
-  { writersOfWarnings }: Attribution,
+  { writersOfWarnings, memberLogs }: Attribution,
+  members: readonly MemberHistory[],
   inferredIds: InferredIds,
 ): FileParseReport {
   const ownNotes = notes.filter(({ file }) => file === report.file).map(({ message }) => message);
-  const attributed = serverWarnings.map((warning) => {
-    const key = writersOfWarnings.get(warning);
-    const writer = key === undefined ? null : (inferredIds.get(key) ?? key);
-    return { writer, ...warning };
-  });
-  return { ...report, warnings: [...report.warnings, ...ownNotes], serverWarnings: attributed };
+  const attributed = serverWarnings.map((warning) => ({
+    writer: writersOfWarnings.get(warning) ?? null,
+    ...warning,
+  }));
+  const logsInFile = memberLogs.filter(({ file }) => file === report.file);
+  const aligned = alignWarnings(attributed, logsInFile, members).map(({ writer, ...warning }) => ({
+    writer: writer && (inferredIds.get(writer) ?? writer),
+    ...warning,
+  }));
+  return { ...report, warnings: [...report.warnings, ...ownNotes], serverWarnings: aligned };
 }

@@ -1,10 +1,12 @@
 /**
  * Makes timestamps comparable by inferring a missing year or time zone from other lines. Each function
- * returns corrected copies, or its argument if there is nothing to correct.
+ * returns corrected copies, and leaves its argument unchanged.
  */
 
-import type { LogTimestamp, MemberHistory } from "#traces/logs/history/history.ts";
-import type { LogRecord, ParsedLogFile } from "./record.ts";
+import { compact, memoize } from "es-toolkit";
+
+import type { LogTimestamp, MemberHistory, ServerWarning } from "#traces/logs/history/history.ts";
+import type { LogRecord, MemberLogRecords, ParsedLogFile } from "./record.ts";
 
 type Correction = (timestamp: LogTimestamp) => LogTimestamp;
 
@@ -77,19 +79,24 @@ const minuteMs = 60_000;
  * The two differ by a year and a time zone, so their offset is a whole number of minutes.
  */
 export function alignJournalTimestamps(records: readonly LogRecord[]): readonly LogRecord[] {
+  const align = findJournalCorrection(records);
+  return align === null ? records : correctLines(records, align);
+}
+
+function findJournalCorrection(records: readonly LogRecord[]): Correction | null {
   const shifts = new Map<LogTimestamp["basis"], Pick<LogTimestamp, "basis" | "ms">>();
   for (const { timestamp: own, outerTimestamp: journal } of records) {
     if (own === null || journal === null || own.basis === journal.basis) continue;
     const ms = Math.round((own.ms - journal.ms) / minuteMs) * minuteMs;
     if (!shifts.has(journal.basis)) shifts.set(journal.basis, { basis: own.basis, ms });
   }
-  if (shifts.size === 0) return records;
+  if (shifts.size === 0) return null;
 
-  return correctLines(records, (timestamp) => {
+  return (timestamp) => {
     const shift = shifts.get(timestamp.basis);
     if (shift === undefined) return timestamp;
     return { ...timestamp, ms: timestamp.ms + shift.ms, basis: shift.basis };
-  });
+  };
 }
 
 /**
@@ -102,21 +109,51 @@ export function alignJournalTimestamps(records: readonly LogRecord[]): readonly 
 export function assignMissingTimeZones(
   members: readonly MemberHistory[],
 ): readonly MemberHistory[] {
-  const ownOffsetsMs = members.map(findUtcOffsetMs);
-  const fallbackMs = ownOffsetsMs.find((offsetMs) => offsetMs !== undefined);
-  if (fallbackMs === undefined) return members;
-
-  return members.map((member, i) => {
-    const utcOffsetMs = ownOffsetsMs[i] ?? fallbackMs;
-    const addZone: Correction = (timestamp) =>
-      timestamp.basis === "local"
-        ? { ...timestamp, ms: timestamp.ms - utcOffsetMs, utcOffsetMs, basis: "instant" }
-        : timestamp;
+  return members.map((member) => {
+    const addZone = findZoneCorrection(member.id, members);
+    if (addZone === null) return member;
     const raft = correctLines(member.raft, addZone);
     return { ...member, raft, server: correctLines(member.server, addZone) };
   });
 }
 
-const findUtcOffsetMs = ({ raft, server }: MemberHistory): number | undefined =>
-  [...raft, ...server].find(({ timestamp }) => timestamp?.basis === "instant")?.timestamp
-    ?.utcOffsetMs;
+function findZoneCorrection(
+  writer: string | null,
+  members: readonly MemberHistory[],
+): Correction | null {
+  const ownFirst = [...members.filter(({ id }) => id === writer), ...members];
+  const utcOffsetMs = ownFirst.map(findUtcOffsetMs).find((offsetMs) => offsetMs !== undefined);
+  if (utcOffsetMs === undefined) return null;
+
+  return (timestamp) =>
+    timestamp.basis === "local"
+      ? { ...timestamp, ms: timestamp.ms - utcOffsetMs, utcOffsetMs, basis: "instant" }
+      : timestamp;
+}
+
+function findUtcOffsetMs({ raft, server }: MemberHistory): number | undefined {
+  const hasZone = ({ timestamp }: Pick<LogRecord, "timestamp">) => timestamp?.basis === "instant";
+  return (raft.find(hasZone) ?? server.find(hasZone))?.timestamp?.utcOffsetMs;
+}
+
+/**
+ * Gives each warning of a file the corrections that its writer's other lines have had. A warning is placed
+ * by its distance from those lines, which can be measured only between timestamps of one kind.
+ */
+export function alignWarnings(
+  warnings: readonly ServerWarning[],
+  logsInFile: readonly MemberLogRecords[],
+  members: readonly MemberHistory[],
+): ServerWarning[] {
+  const listCorrections = memoize((writer: string | null): Correction[] => {
+    const records = logsInFile
+      .filter(({ id }) => writer === null || id === writer)
+      .flatMap((log) => log.records);
+    return compact([findJournalCorrection(records), findZoneCorrection(writer, members)]);
+  });
+  return warnings.map((warning) => {
+    let { timestamp } = warning;
+    for (const correct of listCorrections(warning.writer)) timestamp &&= correct(timestamp);
+    return { ...warning, timestamp };
+  });
+}
