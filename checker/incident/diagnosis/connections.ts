@@ -14,7 +14,7 @@ import {
   sliceByTime,
   type TimeInterval,
 } from "#traces/logs/history/intervals.ts";
-import { findRemovedMember } from "#traces/logs/history/membership.ts";
+import { isIdReusedBy } from "#traces/logs/history/removals.ts";
 import type { TimedObservations } from "./thresholds.ts";
 
 /** etcd's prober reports its latest result, which can be this old and predate a reconnection. */
@@ -49,10 +49,10 @@ const isClosedConnection = (event: HistoryEvent): event is ClosedConnection =>
 
 /** Running members close their connections to one that they remove, which then sees them all vanish. */
 function isReporterRemoved(report: ClosedConnection, logs: TimedObservations): boolean {
-  const removal = logs
-    .serverEvents("removed")
-    .find((line) => findRemovedMember(line) === report.member.id);
-  return removal !== undefined && report.timeMs > removal.timeMs - logs.failoverMs;
+  const removal = logs.removals.find(
+    (each) => each.id === report.member.id && !isIdReusedBy(each, report.timeMs),
+  );
+  return removal !== undefined && report.timeMs > removal.event.timeMs - logs.failoverMs;
 }
 
 function isRefutedByContact(

@@ -16,7 +16,7 @@ import { difference, sortBy } from "es-toolkit";
 import type { DataPeriod } from "#traces/logs/history/lineages.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { findGroupLeader, type GroupLeader } from "./group-leader.ts";
-import { findRemoval, findSuccessor, type LogEvidence } from "./lifecycle.ts";
+import { findRemovalInLineage, findSuccessor, type LogEvidence } from "./lifecycle.ts";
 import type { RemovalTest } from "./voters.ts";
 
 export interface Group extends GroupLeader {
@@ -65,7 +65,8 @@ export function groupByRemoval(
   const remaining = difference([...logs.summaries.keys()], removed);
   if (remaining.length === 0) return [];
 
-  const removal = findRemoval(removed[0]!, logs)!;
+  const { member, position } = logs.summaries.get(removed[0]!)!.sightings.at(-1)!.event;
+  const removal = findRemovalInLineage(member.id, logs.lineageOf(member.id, position), logs)!;
   return [createGroup(lineage, remaining, removal.timeMs, logs), ...selfElected];
 }
 

@@ -3,7 +3,7 @@
  *
  * - A *downtime* lasts from the exit of a process to the member's next start (see downtimes.ts).
  * - In a *stall*, the process runs but is stuck, and says so afterwards: `slow fdatasync took 1.9s`.
- * - A *removal* takes the member out of the configuration for good.
+ * - A *removal* takes the member out of the configuration, until a repair reuses its ID (see removals.ts).
  */
 
 import { maxBy } from "es-toolkit";
@@ -11,7 +11,7 @@ import { maxBy } from "es-toolkit";
 import type { LoggedDowntime } from "#traces/logs/findings.ts";
 import type { HistoryEvent, ServerHistoryEvent } from "#traces/logs/history/causal-order.ts";
 import { isIntervalOngoing, type TimeInterval } from "#traces/logs/history/intervals.ts";
-import { findRemovedMember } from "#traces/logs/history/membership.ts";
+import { isIdReusedBy } from "#traces/logs/history/removals.ts";
 import type { TimedObservations } from "./thresholds.ts";
 
 /** How a process ended. It is "unlogged" if the member's log does not show that, as after SIGKILL. */
@@ -97,24 +97,40 @@ export function findStall(
   return maxBy(covering, ({ line }) => line.event.durationMs);
 }
 
-/** Returns the first line of any log that reports the removal of a member from the cluster. */
+/**
+ * Returns the first line of any log that reports the removal of the member that has an ID at `timeMs`.
+ * The removal may come before or after that time.
+ */
 export function findRemoval(
-  member: string,
-  { serverEvents, periods }: TimedObservations,
+  id: string,
+  timeMs: number,
+  logs: TimedObservations,
 ): HistoryEvent | undefined {
-  const removal = serverEvents("removed").find((line) => findRemovedMember(line) === member);
-  if (removal === undefined) return undefined;
-
-  // With --force-new-cluster, a server logs the removal of all its peers as it starts. They remain
-  // members of the old cluster.
-  const isForced = periods.some(
-    ({ data, first }) =>
-      data === "forced" &&
-      first.member === removal.member &&
-      first.line.process === removal.line.process,
-  );
-  return isForced ? undefined : removal;
+  const removal = logs.removals.find((each) => each.id === id && !isIdReusedBy(each, timeMs));
+  return removal && !isForced(removal.event, logs) ? removal.event : undefined;
 }
+
+/** Like {@link findRemoval}, for the member that has an ID in one of several lineages that may coexist. */
+export function findRemovalInLineage(
+  id: string,
+  lineage: number,
+  logs: TimedObservations,
+): HistoryEvent | undefined {
+  const removal = logs.removals.find(
+    (each) => each.id === id && (each.reuse === undefined || lineage < each.reuse.lineage),
+  );
+  return removal && !isForced(removal.event, logs) ? removal.event : undefined;
+}
+
+/**
+ * With --force-new-cluster, a server logs the removal of all its peers as it starts. They remain
+ * members of the old cluster.
+ */
+const isForced = ({ member, line }: HistoryEvent, { periods }: TimedObservations): boolean =>
+  periods.some(
+    ({ data, first }) =>
+      data === "forced" && first.member === member && first.line.process === line.process,
+  );
 
 /**
  * A restored snapshot or a new bootstrap can give a member a new ID. Returns the first line that the

@@ -18,7 +18,7 @@ import { takeRightWhile } from "es-toolkit";
 import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
 import { isIntervalOngoing } from "#traces/logs/history/intervals.ts";
 import type { LogAnalysis } from "./analysis.ts";
-import { findRemoval, type MemberDowntime } from "./lifecycle.ts";
+import { findRemovalInLineage, type MemberDowntime } from "./lifecycle.ts";
 
 /** What is wrong with a member at the end of the logs. `member` is its ID. */
 export type MemberFault = Readonly<
@@ -52,7 +52,7 @@ export function findMemberFaults(logs: LogAnalysis, unstartable: readonly string
   const members = [...logs.summaries.keys()].filter((id) => !unstartable.includes(id));
   return members.flatMap((member) => {
     const downtimes = logs.downtimes.filter((downtime) => downtime.member === member);
-    const removal = findRemoval(member, logs);
+    const removal = findRemovalInLineage(member, logs.lineageOf(member), logs);
     if (removal !== undefined) return findStartAfterRemoval(member, removal, logs) ?? [];
     return findLostLog(member, downtimes) ?? findCrashLoop(member, downtimes, logs) ?? [];
   });

@@ -19,7 +19,12 @@ import { listPossibleLogs } from "#traces/logs/history/membership.ts";
 import type { LogAnalysis } from "./analysis.ts";
 import type { BrokenLink } from "./broken-links.ts";
 import { findClosedConnection, findLastContactMs } from "./connections.ts";
-import { findRemoval, findSuccessor, listMembers, type MemberDowntime } from "./lifecycle.ts";
+import {
+  findRemovalInLineage,
+  findSuccessor,
+  listMembers,
+  type MemberDowntime,
+} from "./lifecycle.ts";
 import { placeWarnings } from "./placed-warnings.ts";
 import { findUnloggedRestart } from "./unlogged-restart.ts";
 import { findLastBrokenLinks } from "./unreachable.ts";
@@ -71,7 +76,7 @@ export function hasLeftCluster(id: string, logs: LogAnalysis): boolean {
   if (findSuccessor(id, logs) !== undefined) return true;
   // A member that the main cluster has removed may still serve the history that it kept.
   const isInOtherLineage = logs.summaries.has(id) && logs.lineageOf(id) !== logs.mainLineage;
-  return !isInOtherLineage && findRemoval(id, logs) !== undefined;
+  return !isInOtherLineage && findRemovalInLineage(id, logs.mainLineage, logs) !== undefined;
 }
 
 /** Returns the most serious state that the logs show, unless a later restart has overtaken it. */

@@ -170,8 +170,10 @@ export function listMissingLogs(
     if (name !== null && history.otherClusterMembers?.includes(name)) return false;
     if (listPossibleLogs(id, history.members).length > 0) return false;
     // Without a list of the voters, any member may be one, until it is removed.
-    const removedMs = findRemoval(id, logs)?.timeMs;
-    const mayVote = (timeMs: number) => removedMs === undefined || timeMs < removedMs;
+    function mayVote(timeMs: number): boolean {
+      const removal = findRemoval(id, timeMs, logs);
+      return removal === undefined || timeMs < removal.timeMs;
+    }
     return times.some((timeMs) => listVoters(timeMs)?.includes(id) ?? mayVote(timeMs));
   });
 }

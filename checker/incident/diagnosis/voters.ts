@@ -9,7 +9,7 @@ import type { HistoryEvent } from "#traces/logs/history/causal-order.ts";
 import { hadData } from "#traces/logs/history/data-periods.ts";
 import { isIntervalOngoing } from "#traces/logs/history/intervals.ts";
 import { createVoterLookup, hasId } from "#traces/logs/history/membership.ts";
-import { findRemoval, type LogEvidence } from "./lifecycle.ts";
+import { findRemovalInLineage, type LogEvidence } from "./lifecycle.ts";
 
 /**
  * Returns the evidence about one cluster.
@@ -32,7 +32,7 @@ function restrictEvidence(logs: LogEvidence, keeps: (line: HistoryEvent) => bool
     sightings: logs.sightings.filter(({ event }) => keeps(event)),
     electionEvents: logs.electionEvents.filter(({ event }) => keeps(event)),
     leaderless: logs.leaderless.filter(({ first }) => keeps(first)),
-    listVoters: createVoterLookup(logs.history.members, logs.order.all.filter(keeps)),
+    listVoters: createVoterLookup(logs.history.members, logs.order.all.filter(keeps), logs),
   };
 }
 
@@ -44,25 +44,29 @@ export type RemovalTest = (line: HistoryEvent) => boolean;
  * elects itself. Neither is an outage of the cluster that it has left.
  */
 export function createRemovalTest(logs: LogEvidence): RemovalTest {
-  const removals = new Map<string, { lineage: number; firstProcess: number }>();
-  for (const [id, { events, member }] of logs.summaries) {
-    const removal = findRemoval(id, logs);
-    if (removal === undefined) continue;
-    const firstProcess = events.find(
-      ({ line, timeMs }, i) =>
-        timeMs > removal.timeMs &&
-        line.process !== events[i - 1]?.line.process &&
-        member.processes[line.process]!.begins,
-    )?.line.process;
-    const lineage = logs.lineageOf(removal.member.id, removal.position);
-    if (firstProcess !== undefined) removals.set(id, { lineage, firstProcess });
-  }
-  return ({ member, line, position }) => {
-    const removal = removals.get(member.id);
-    if (removal === undefined || line.process < removal.firstProcess) return false;
-    // A restored snapshot can give the same ID to a member of a new cluster.
-    return logs.lineageOf(member.id, position) === removal.lineage;
-  };
+  const lines = new Set(
+    logs.periods.flatMap(({ first, lineage }) =>
+      listLinesAfterRemoval(first.member.id, lineage, logs),
+    ),
+  );
+  return (line) => lines.has(line);
+}
+
+/** Lists a member's lines in a lineage, from its first start after that lineage has removed it. */
+function listLinesAfterRemoval(id: string, lineage: number, logs: LogEvidence): HistoryEvent[] {
+  const isInLineage = ({ member, position }: HistoryEvent) =>
+    logs.lineageOf(member.id, position) === lineage;
+  const removal = findRemovalInLineage(id, lineage, logs);
+  if (removal === undefined || !isInLineage(removal)) return [];
+
+  const { events, member } = logs.summaries.get(id)!;
+  const start = events.findIndex(
+    ({ line, timeMs }, i) =>
+      timeMs > removal.timeMs &&
+      line.process !== events[i - 1]?.line.process &&
+      member.processes[line.process]!.begins,
+  );
+  return start === -1 ? [] : events.slice(start).filter(isInLineage);
 }
 
 /**
@@ -88,7 +92,7 @@ function ignoreVotersOfWipedMembers(
   const isWiped = ({ member, line }: HistoryEvent) =>
     wipedProcesses.some((exit) => exit.member === member && exit.line.process === line.process);
   const lines = logs.order.all.filter((line) => keeps(line) && !isWiped(line));
-  const listVoters = createVoterLookup(logs.history.members, lines);
+  const listVoters = createVoterLookup(logs.history.members, lines, logs);
   return { ...logs, listVoters: (timeMs) => listVoters(timeMs) ?? logs.listVoters(timeMs) };
 }
 

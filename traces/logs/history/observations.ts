@@ -24,6 +24,7 @@ import type {
   RaftLineInterpretations,
 } from "./member-summary.ts";
 import { createVoterLookup } from "./membership.ts";
+import { listRemovals, type LoggedRemoval } from "./removals.ts";
 import { summarizeMemberLog } from "./summarize-member.ts";
 import { inferElectionMs } from "./timers.ts";
 import type { ElectionEvent } from "#traces/format/election-events.ts";
@@ -37,6 +38,7 @@ export interface LogObservations extends Lineages {
   readonly electionMs: number;
   /** Returns the IDs of the voters at a time, or null if no log lists them. */
   readonly listVoters: (timeMs: number) => readonly string[] | null;
+  readonly removals: readonly LoggedRemoval[];
   /** Tests whether every member that votes at the given time has a log. */
   readonly hasAllLogs: (timeMs: number) => boolean;
   readonly coverage: LogCoverage;
@@ -84,7 +86,8 @@ export function collectLogObservations(
   );
 
   const memberIds = [...history.members, ...history.absent].map(({ id }) => id);
-  const listVoters = createCheckedVoterLookup(history, order, memberIds, {
+  const lineages = findLineages(history, order);
+  const listVoters = createCheckedVoterLookup(history, order, lineages, memberIds, {
     serverEvents,
     raftEvents,
   });
@@ -102,7 +105,8 @@ export function collectLogObservations(
     history,
     memberIds,
     listSignsOf,
-    ...findLineages(history, order),
+    ...lineages,
+    removals: listRemovals(order.all, lineages),
     listVoters,
     hasAllLogs: (timeMs) =>
       listVoters(timeMs)?.every((id) => order.byMember.has(id)) ??
@@ -133,10 +137,11 @@ type EventIndex = Pick<LogObservations, "serverEvents" | "raftEvents">;
 function createCheckedVoterLookup(
   history: LogHistory,
   order: CausallyOrderedEvents,
+  lineages: Lineages,
   memberIds: readonly string[],
   index: EventIndex,
 ): LogObservations["listVoters"] {
-  const listVoters = createVoterLookup(history.members, order.all);
+  const listVoters = createVoterLookup(history.members, order.all, lineages);
   const areListsDamaged = history.sources.some(hasCutRaftLines) || omitsLeader(listVoters, index);
   if (!areListsDamaged) return listVoters;
 

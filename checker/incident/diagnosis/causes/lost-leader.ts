@@ -53,7 +53,7 @@ export function findLeaderStalled(leader: string, { outage, logs }: OutageContex
 export function findLeaderDown(leader: string, context: OutageContext): Cause | null {
   const { outage, logs, downtimes } = context;
   const cause = { kind: "leaderDown", sign: "leaderExit", members: [leader] } as const;
-  const removal = findRemoval(leader, logs);
+  const removal = findRemoval(leader, outage.startMs, logs);
   if (removal !== undefined && removal.timeMs <= outage.startMs + logs.roundTripMs)
     return { ...cause, exit: "removed", lines: [removal] };
 

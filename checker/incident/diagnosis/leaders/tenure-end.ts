@@ -84,16 +84,8 @@ function findExit({ leader, startMs }: LeaderTenure, logs: LogEvidence): End {
     // A peer's failed attempt to connect shows that the process was gone, but not since when.
     return { timeMs: downtime.exitMs, isUpperBound: isFailedAttempt(downtime.exitLine) };
   }
-  const removal = findRemoval(leader, logs);
-  if (removal === undefined) return noEnd;
-
-  // A restored snapshot can give the ID of a removed member to a member of a new cluster.
-  const oldLineage = logs.lineageOf(removal.member.id, removal.position);
-  const isIdReused = logs.periods.some(
-    ({ lineage, first }) =>
-      lineage !== oldLineage && removal.timeMs < first.timeMs && first.timeMs <= startMs,
-  );
-  return isIdReused ? noEnd : { timeMs: removal.timeMs, isUpperBound: false };
+  const removal = findRemoval(leader, startMs, logs);
+  return removal ? { timeMs: removal.timeMs, isUpperBound: false } : noEnd;
 }
 
 /** Returns the time of the known end, or an earlier time if the followers' logs show one. */
