@@ -10,7 +10,7 @@ import { partition, uniq } from "es-toolkit";
 
 import { wasLeftOut } from "#checker/plan/status.ts";
 import type { Topic, VariantSummary } from "#checker/plan/summary.ts";
-import type { TaskResult } from "#checker/plan/task-result.ts";
+import { isFromEverydayFault, type TaskResult } from "#checker/plan/task-result.ts";
 import { formatList } from "#traces/util/format.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { hasEvidence } from "./citations.ts";
@@ -41,13 +41,23 @@ function explainOmissions(topics: readonly Topic[], headlineReason: string | und
   const omissions = topics.flatMap(({ title, results }) =>
     results
       .filter((result) => needsExplanation(result, headlineReason))
-      .map((result) => ({ title, reason: describeEvidence(result) })),
+      .map((result) => ({ title, reason: describeReason(result) })),
   );
 
   return [...groupToMap(omissions, ({ reason }) => reason)].map(([reason, group]) => {
     const titles = uniq(group.map(({ title }) => title));
     return `${formatList(titles)}: ${reason}`;
   });
+}
+
+/**
+ * If the timeout is too short for the delay, the reason names the search, as in "if mn-0 stays down and
+ * messages are late". Only the delay matters, so the everyday faults share one sentence.
+ */
+function describeReason(result: TaskResult): string {
+  const reason = describeEvidence(result);
+  if (!wasLeftOut(result, "unfair") || !isFromEverydayFault(result)) return reason;
+  return reason.replace(`if ${result.scope}`, "if messages are late");
 }
 
 function needsExplanation(result: TaskResult, headlineReason: string | undefined): boolean {
