@@ -23,30 +23,23 @@ export function formatEstimate(
   return `${format(low, firstPlace, Math.floor)} to ${format(high, firstPlace, Math.ceil)}`;
 }
 
-/** Formats an estimate of milliseconds, such as "3.6 s". Every screen gives a time two digits at most. */
-export const formatEstimatedTime = (ms: Estimate | null): string =>
-  ms === null ? "unknown" : `${formatEstimate(ms, 1000, 2)} s`;
-
 /**
- * Formats estimates of milliseconds for one column of a table, such as "10 s" and "3 s". All get the
- * decimals of the least precise one, unless that would round another to 0. An estimate that has no
- * significant digit is given as a bound, such as "< 5 s", and a missing one stays null.
+ * Formats an estimate of milliseconds with up to two significant digits, such as "3.6 s". One that has
+ * no significant digit is given as a bound, such as "< 5 s".
+ *
+ * Tables use this too, although their rows may then differ in their decimals. If a column had one
+ * precision, the "1.8 s" of a single check would become "2 s" beside another variant's "12 s".
  */
-export function formatTimeColumn(column: readonly (Estimate | null)[]): (string | null)[] {
-  const texts = column.map((ms) => ms && formatEstimate(ms, 1000, 2));
-  const numbers = texts.filter((text) => text !== null && Number(text) > 0) as string[];
-  const fewestDecimals = Math.min(...numbers.map((text) => text.split(".")[1]?.length ?? 0));
-  const decimalsOfSmallest = -Math.floor(Math.log10(Math.min(...numbers.map(Number))));
-  const decimals = numbers.length === 0 ? 0 : Math.max(fewestDecimals, decimalsOfSmallest);
-  return texts.map((text, i) => {
-    if (text === null) return null;
-    const [, upperBound] = text.split(" to ");
-    if (upperBound !== undefined) return `< ${upperBound} s`;
-    // A time without decimals may have been rounded to tens of seconds.
-    const seconds = text.includes(".") ? column[i]!.value / 1000 : Number(text);
-    return `${seconds.toFixed(decimals)} s`;
-  });
+export function formatEstimatedTime(ms: Estimate | null): string {
+  if (ms === null) return "unknown";
+  const seconds = formatEstimate(ms, 1000, 2);
+  const [, upperBound] = seconds.split(" to ");
+  return upperBound === undefined ? `${seconds} s` : `< ${upperBound} s`;
 }
+
+/** Formats a percentile of a time. Many are known only to the second, so "3.0 s" is written "3 s" too. */
+export const formatPercentile = (ms: Estimate | null): string =>
+  formatEstimatedTime(ms).replace(".0 s", " s");
 
 /**
  * Formats a chance as "1.4 %", or as "1 in 6,000" if it is below 1 %. If it is not known within a

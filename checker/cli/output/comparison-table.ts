@@ -14,8 +14,8 @@ import { findVerdict } from "#checker/plan/evidence.ts";
 import { identifyPropertyTopic, type Topic, type VariantSummary } from "#checker/plan/summary.ts";
 import type { TaskResult } from "#checker/plan/task-result.ts";
 import { decideVerdict } from "#checker/plan/verdict.ts";
-import { labelSeparator, type Estimate } from "#checker/reports/check-schema.ts";
-import { formatTimeColumn } from "#checker/reports/estimate.ts";
+import { labelSeparator } from "#checker/reports/check-schema.ts";
+import { formatEstimatedTime, formatPercentile } from "#checker/reports/estimate.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { hasEvidence, nameColumn } from "./citations.ts";
 import { describeCollisions, notePowerLosses } from "./result-text.ts";
@@ -87,7 +87,7 @@ function selectTopics(topics: readonly Topic[], columnId: string): Topic[] {
 export const listConditions = (result: TaskResult): string[] =>
   compact([describeCollisions(result), ...notePowerLosses(result)]);
 
-/** Rewrites the estimates of a column as "3.6 s / 10 s", with the same precision in every row. */
+/** Rewrites the estimates of a column as "3.6 s / 10 s", with the slashes aligned. */
 function fillInTimes(column: readonly ComparisonCell[]): ComparisonCell[] {
   // A question such as RecoveryTime:5s asks for a chance, which its cell already has.
   const estimates = column.map(({ result }) =>
@@ -95,18 +95,17 @@ function fillInTimes(column: readonly ComparisonCell[]): ComparisonCell[] {
       ? result.recovery
       : null,
   );
-  const means = alignTimes(estimates.map((each) => each?.meanMs ?? null));
-  const tails = alignTimes(estimates.map((each) => each?.p99Ms ?? null));
+  const means = alignTimes(estimates.map((each) => (each ? formatEstimatedTime(each.meanMs) : "")));
+  const tails = alignTimes(estimates.map((each) => (each ? formatPercentile(each.p99Ms) : "")));
 
   return column.map((cell, i) =>
     estimates[i] ? { ...cell, text: `${means[i]} / ${tails[i]}`, verdict: undefined } : cell,
   );
 }
 
-function alignTimes(times: readonly (Estimate | null)[]): string[] {
-  const texts = formatTimeColumn(times);
-  const width = Math.max(...texts.map((text) => text?.length ?? 0));
-  return texts.map((text) => text?.padStart(width) ?? "unknown");
+function alignTimes(times: readonly string[]): string[] {
+  const width = Math.max(...times.map((time) => time.length));
+  return times.map((time) => time.padStart(width));
 }
 
 /** Formats the table for a terminal. */

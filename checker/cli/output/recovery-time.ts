@@ -2,12 +2,17 @@
 
 import { range, sumBy } from "es-toolkit";
 
-import type { PropertyResult, RecoveryTimeEstimate } from "#checker/reports/check-schema.ts";
+import type {
+  Estimate,
+  PropertyResult,
+  RecoveryTimeEstimate,
+} from "#checker/reports/check-schema.ts";
 import {
   formatChance,
   formatEstimate,
   formatEstimatedTime,
   formatPercentage,
+  formatPercentile,
 } from "#checker/reports/estimate.ts";
 import { wrapText } from "#traces/util/format.ts";
 
@@ -17,9 +22,14 @@ export const summarizeRecoveryTime = ({ atLeast: [tail], meanMs }: RecoveryTimeE
     ? `mean ${formatEstimatedTime(meanMs)}`
     : `${formatPercentage(tail.chance)} take ${tail.ms / 1000} s or more`;
 
-/** Writes whole seconds as "3 s", as the tables of comparisons and incidents usually do. */
 export const describeTail = ({ p99Ms }: RecoveryTimeEstimate): string =>
-  `99% within ${formatEstimatedTime(p99Ms).replace(".0 s", " s")}`;
+  `99% ${describePercentile(p99Ms)}`;
+
+/** Returns "within 3 s", or "in < 8 s" if only a bound is known. */
+function describePercentile(ms: Estimate | null): string {
+  const time = formatPercentile(ms);
+  return time.startsWith("<") ? `in ${time}` : `within ${time}`;
+}
 
 /** Formats the one distribution that all `RecoveryTime` results of a variant share. */
 export function formatRecoveryTimes(
@@ -32,10 +42,10 @@ export function formatRecoveryTimes(
   const [estimate] = all;
   if (estimate === undefined || estimate.distribution.length === 0) return [];
   const { meanMs, medianMs, p90Ms, campaigns, stepDowns } = estimate;
-  const [mean, median, p90] = [meanMs, medianMs, p90Ms].map((ms) => formatEstimatedTime(ms));
+  const [median, p90] = [medianMs, p90Ms].map(describePercentile);
   const sentences = [
-    `Estimated time until ${variant} has a stable leader: mean ${mean}`,
-    `50% recover within ${median}, 90% within ${p90}, and ${describeTail(estimate)}`,
+    `Estimated time until ${variant} has a stable leader: mean ${formatEstimatedTime(meanMs)}`,
+    `50% recover ${median}, 90% ${p90}, and ${describeTail(estimate)}`,
   ];
   // These means are null if some runs did not recover.
   if (campaigns !== null && stepDowns !== null) {

@@ -11,7 +11,7 @@ import { partition, upperFirst } from "es-toolkit";
 import { findEstimate, livelocks } from "#checker/incident/diagnosis/checks.ts";
 import type { Improvement } from "#checker/incident/diagnosis/improvement.ts";
 import { isFaster, isRuleNeeded } from "#checker/incident/diagnosis/remedy-checks.ts";
-import { formatChance, formatTimeColumn } from "#checker/reports/estimate.ts";
+import { formatChance, formatEstimatedTime } from "#checker/reports/estimate.ts";
 import type { CauseFactorId, IncidentImprovement } from "#checker/reports/incident.ts";
 import type { LoggedOutage, ProlongingRule } from "#traces/logs/findings.ts";
 import { formatList } from "#traces/util/format.ts";
@@ -92,7 +92,7 @@ export function describeCauseTest(model: Improvement): CauseTest | undefined {
     factors.push({ id, mattered: isFaster(check, asItWas), recovery });
   }
 
-  const times = formatTimeColumn(factors.map(({ recovery }) => recovery.meanMs));
+  const times = factors.map(({ recovery }) => formatEstimatedTime(recovery.meanMs));
   const means = factors.map(({ id }, i) => `${times[i]} with ${withoutFactor[id]}`);
   const summary = `${upperFirst(blameFactors(factors))}: the mean outage is ${means.join(", and ")}.`;
   return {

@@ -30,7 +30,7 @@ import {
 } from "#checker/incident/diagnosis/remedy-checks.ts";
 import { formatCommandHint } from "#checker/plan/options/command-hint.ts";
 import { toCliArguments } from "#checker/plan/options/flags.ts";
-import { formatTimeColumn } from "#checker/reports/estimate.ts";
+import { formatEstimatedTime, formatPercentile } from "#checker/reports/estimate.ts";
 import type { CheckedRow, RemedyId, RemedyRow, ResultCell } from "#checker/reports/incident.ts";
 import type { ProlongingRule } from "#traces/logs/findings.ts";
 import { formatCountWithNoun, formatList, quoteForShell } from "#traces/util/format.ts";
@@ -149,7 +149,8 @@ function formatWorstCase(check: OutageCheck): ResultCell {
 
 function formatTimeCells(rows: readonly Row[], statistic: "meanMs" | "p99Ms"): ResultCell[] {
   const estimates = rows.map(({ recovery }) => findEstimate(recovery)?.[statistic] ?? null);
-  return formatTimeColumn(estimates).map((text) => (text === null ? unknownCell : { text }));
+  const format = statistic === "meanMs" ? formatEstimatedTime : formatPercentile;
+  return estimates.map((ms) => (ms === null ? unknownCell : { text: format(ms) }));
 }
 
 /** Returns the data of the report's plot of recovery times, and of its picture of the states. */
