@@ -18,29 +18,36 @@ import type { Transition } from "./transition.ts";
 /** The term of a vote. A pre-vote has none here, because etcd also counts one from an earlier round. */
 type Ballot = number | "preVote";
 
-/** The elections that have been won so far, and the votes that have reached their candidates. */
+/** The elections that have been won so far, the votes that have arrived, and the leadership transfers. */
 export class ElectionRecord {
   readonly #wins = new Set<string>();
   readonly #grants = new Set<string>();
+  readonly #transferCampaigns = new Set<string>();
 
   /** The initial states are taken at their word. */
   constructor({ members }: Trace["initial"]) {
     for (const [name, { role, term, lead, votes }] of Object.entries(members)) {
-      if (lead !== null) this.#wins.add(keyOfWin(lead, term));
+      if (lead !== null) this.#wins.add(keyOfCampaign(lead, term));
       const ballot = role === "candidate" ? term : "preVote";
       for (const { from } of votes) this.#grants.add(keyOfGrant(from, name, ballot));
     }
   }
 
-  add({ member, after, message }: Transition): void {
-    if (after.role === "leader") this.#wins.add(keyOfWin(member, after.term));
+  add({ member, before, after, message }: Transition): void {
+    if (after.role === "leader") this.#wins.add(keyOfCampaign(member, after.term));
+    if (message?.type === "MsgTimeoutNow" && after.term > before.term && after.role !== "follower")
+      this.#transferCampaigns.add(keyOfCampaign(member, after.term));
     if (message === undefined || !isVoteResponse(message) || message.reject) return;
     const ballot = message.type === "MsgVoteResp" ? (message.term ?? 0) : "preVote";
     this.#grants.add(keyOfGrant(message.from, member, ballot));
   }
 
   hasWon(member: string, term: number): boolean {
-    return this.#wins.has(keyOfWin(member, term));
+    return this.#wins.has(keyOfCampaign(member, term));
+  }
+
+  hasCampaignedByTransfer(member: string, term: number): boolean {
+    return this.#transferCampaigns.has(keyOfCampaign(member, term));
   }
 
   hasGranted(voter: string, candidate: string, ballot: Ballot): boolean {
@@ -48,13 +55,13 @@ export class ElectionRecord {
   }
 }
 
-const keyOfWin = (member: string, term: number): string => `${member}\n${term}`;
+const keyOfCampaign = (member: string, term: number): string => `${member}\n${term}`;
 
 const keyOfGrant = (voter: string, candidate: string, ballot: Ballot): string =>
   `${voter}\n${candidate}\n${ballot}`;
 
 /** Derives that a leader or a candidate gives up. A crash or a restart has its own event. */
-export function deriveStepDown(transition: Transition): TimelineEvent[] {
+export function deriveStepDown(transition: Transition, record: ElectionRecord): TimelineEvent[] {
   const { member, action, before, after, message, differs = [] } = transition;
   const { role, term } = before;
   if (!before.up || !after.up || role === after.role) return [];
@@ -65,7 +72,24 @@ export function deriveStepDown(transition: Transition): TimelineEvent[] {
   if (action.kind === "tick" && !differs.includes("role"))
     return [{ kind: "lostQuorum", member, term }];
   const by = message !== undefined && (message.term ?? 0) > term ? message : null;
-  return [{ kind: "deposed", member, term, by, newTerm: after.term }];
+  const stepDown = { kind: "deposed", member, term, by, newTerm: after.term } as const;
+  const successor = by && findSuccessor(transition, by, record);
+  return [successor === null ? stepDown : { ...stepDown, successor }];
+}
+
+/**
+ * Returns the member to which a leader hands over, or null if the step-down is no handover. A pending
+ * transfer is not enough, because a rival may campaign meanwhile. The chosen member must have begun the new
+ * term at the leader's request, and the leader must hear of it from that member or from a follower's reply.
+ */
+function findSuccessor(
+  { before, after }: Transition,
+  message: TraceMessage,
+  record: ElectionRecord,
+): string | null {
+  const chosen = before.leadTransferee;
+  if (chosen === null || !record.hasCampaignedByTransfer(chosen, after.term)) return null;
+  return message.from === chosen || message.type === "MsgAppResp" ? chosen : null;
 }
 
 /** Derives that a member requests pre-votes, campaigns or wins. A sole voter does several in one step. */
