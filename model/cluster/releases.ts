@@ -114,6 +114,17 @@ export function findNextBugFix(minor: string, patch: number): BugFix | null {
   return next?.fixes ? { ...next.fixes, fixedIn: `${minor}.${next.from}` } : null;
 }
 
+/**
+ * A variant without a patch number, such as "etcd-3.6", has the rules of the latest patch release. Returns
+ * the fix that last changed those rules, or null if there is none, or `name` is no such variant.
+ */
+export function findImpliedBugFix(name: string): BugFix | null {
+  const { minor, patch } = parseRelease(name);
+  if (patch !== undefined || !etcdVariants.some((variant) => variant.name === name)) return null;
+  const last = releases[minor]?.changes.at(-1);
+  return last?.fixes ? { ...last.fixes, fixedIn: `${minor}.${last.from}` } : null;
+}
+
 /** Returns the order in which a built-in variant's release writes and sends. */
 export function selectParallelFsync(variant: RaftVariant): Pick<VersionRules, "fsync"> {
   const { minor, patch } = parseRelease((variant.base ?? variant).name);

@@ -11,6 +11,7 @@ import { resolvePlan } from "#checker/plan/plan.ts";
 import { resolveProperties } from "#checker/plan/options/property-files.ts";
 import { findKnownBug } from "#checker/replay/fixed-release.ts";
 import { check } from "#test/support/api.ts";
+import { runQuorate } from "./in-process.ts";
 
 function cite(row: string, column: string, task: object = {}, result: object = {}): Citation {
   const fields = { variant: row, verdict: "holds", basis: { kind: "exhaustive" }, ...result };
@@ -118,6 +119,17 @@ test("the proof of safety notes the bug of transfers, in a release that has it",
       .flatMap(({ notes = [] }) => notes);
   expect(listNotes("etcd-3.2").join()).toMatch(/etcd#12134\), with or without PreVote/);
   expect(listNotes("etcd-3.6")).toStrictEqual([]);
+});
+
+test.for([
+  ["etcd-3.6", "LinearizableReads", true],
+  ["etcd-3.6", "ElectionSafety", false],
+  ["etcd-3.6.8", "LinearizableReads", false],
+] as const)("%s with %s assumes a patch release: %s", async ([variant, property, isAssumed]) => {
+  const args = ["--scenario", "reads", "--property", property, "--max-states", "10"];
+  const { out } = await runQuorate("check", variant, ...args);
+  expect(out).toContain("Assumed");
+  expect(out.includes("The release is 3.6.9 or later")).toBe(isAssumed);
 });
 
 test("a stale read is a known bug only if the release with that fix does not have it", async () => {
