@@ -78,5 +78,12 @@ function haveCommonLeader(
   return groups
     .filter(({ lineage }) => lineage !== mainLineage)
     .flatMap(({ members }) => members)
-    .some((id) => logs.summaries.get(id)!.sightings.at(-1)?.leader === mainLeader);
+    .some((id) => {
+      const last = logs.summaries.get(id)!.sightings.at(-1);
+      // Whom a member followed before its restore says nothing about its new lineage.
+      return (
+        last?.leader === mainLeader &&
+        logs.lineageOf(id, last.event.position) === logs.lineageOf(id)
+      );
+    });
 }

@@ -120,7 +120,7 @@ function measureFrom(
 
 /** Two files may cover the same part of a member's log, whose warnings must not be counted twice. */
 function dropDuplicates(warnings: readonly PlacedWarning[]): PlacedWarning[] {
-  return uniqBy(warnings, ({ member, writer, timestamp, location, text, failure }) =>
-    [member, writer, timestamp?.ms ?? location.line, text, failure?.peer].join(" "),
+  return uniqBy(warnings, ({ member, writer, unalignedMs, location, text, failure }) =>
+    [member, writer, unalignedMs ?? location.line, text, failure?.peer].join(" "),
   );
 }

@@ -230,6 +230,8 @@ export interface ServerWarning extends Pick<CommonLogLineFields, "location" | "t
   readonly message: string;
   /** The message as it was logged, with its error and its durations. */
   readonly text: string;
+  /** What `timestamp.ms` was before it was aligned with the other lines of its file. */
+  readonly unalignedMs?: number | undefined;
   /** The pod, container or host that the line names, or null. */
   readonly origin: string | null;
   readonly pid: number | null;

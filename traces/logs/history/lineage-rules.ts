@@ -228,7 +228,7 @@ function listRepairsWithVoter({ first }: LoggedDataPeriod, { assigned }: Logs): 
 }
 
 /** Tests whether a log names a voter, in the server process that wrote `start` or in a later process. */
-export function namesVoterSince(start: HistoryEvent, voter: string): boolean {
+function namesVoterSince(start: HistoryEvent, voter: string): boolean {
   return [...listLoggedVoters(start.member)].some(
     ([line, voters]) => line.process >= start.line.process && voters.includes(voter),
   );

@@ -9,8 +9,8 @@
  */
 
 import type { HistoryEvent } from "./causal-order.ts";
-import { namesVoterSince } from "./lineage-rules.ts";
 import type { DataPeriod, Lineages } from "./lineages.ts";
+import { listLoggedVoters } from "./voter-lists.ts";
 
 export interface LoggedRemoval {
   /** The ID of the removed member. */
@@ -34,15 +34,29 @@ export function listRemovals(
     const reuse = periods
       .filter((period) => period.lineage > lineage && period.first.position > position)
       // The caller may have left out the lines of a cluster that runs beside its own.
-      .find((period) => showsMember(period, id) && lines.includes(period.first));
+      .find((period) => showsMember(period, id, periods) && lines.includes(period.first));
     return { id, event, reuse };
   });
 }
 
-function showsMember({ first, data }: DataPeriod, id: string): boolean {
+/** Tests whether a period is that of the member with an ID, or lists it as a voter. */
+function showsMember(
+  { first, data }: DataPeriod,
+  id: string,
+  periods: readonly DataPeriod[],
+): boolean {
   if (first.member.id === id) return true;
   // With --force-new-cluster, a server still lists its old peers before it drops them.
-  return data !== "forced" && namesVoterSince(first, id);
+  if (data === "forced") return false;
+
+  const next = periods.find(
+    (each) => each.first.member === first.member && each.first.position > first.position,
+  );
+  const endProcess = next?.first.line.process ?? Infinity;
+  return [...listLoggedVoters(first.member)].some(
+    ([{ process }, voters]) =>
+      first.line.process <= process && process < endProcess && voters.includes(id),
+  );
 }
 
 /** Tests whether the ID of a removed member is back by a given time. */

@@ -154,6 +154,6 @@ export function alignWarnings(
   return warnings.map((warning) => {
     let { timestamp } = warning;
     for (const correct of listCorrections(warning.writer)) timestamp &&= correct(timestamp);
-    return { ...warning, timestamp };
+    return { ...warning, timestamp, unalignedMs: warning.timestamp?.ms };
   });
 }

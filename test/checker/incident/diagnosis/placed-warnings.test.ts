@@ -25,3 +25,11 @@ test.for([
   const logs = analyzeLogHistory(await readHistoryFromTexts({ "a.log": lines.join("\n") }));
   expect(placeWarnings(logs).map(({ timeMs }) => timeMs)).toEqual([expect.closeTo(20_000)]);
 });
+
+test("counts a warning once, even if only one of its two files can align its timestamp", async () => {
+  const prefix = "Mar 13 06:51:09 host etcd[846]:";
+  const head = `${prefix} raft2026/03/13 05:51:09 INFO: ${election}`;
+  const tail = `${prefix} restarting member aaaaaaaaaaaaaaa1 in cluster 5f at commit index 90\n${prefix} ${warning}`;
+  const history = await readHistoryFromTexts({ "full.log": `${head}\n${tail}`, "tail.log": tail });
+  expect(placeWarnings(analyzeLogHistory(history))).toHaveLength(1);
+});

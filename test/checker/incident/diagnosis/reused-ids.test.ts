@@ -58,6 +58,31 @@ test("it stays removed if the restore leaves it out", async () => {
   expect(hasLeftCluster(c, latest)).toBe(true);
 });
 
+test("it comes back only with the restore that includes it", async () => {
+  const restoreAgain = (id: string): Line[] => [[55, signal], ...start(60, id, [a, b, c], 1)];
+  const { latest } = await restore([a, b], { [a]: restoreAgain(a), [b]: restoreAgain(b) });
+  expect(latest.listVoters(40_000)).toEqual([a, b]);
+  expect(latest.listVoters(Infinity)).toContain(c);
+});
+
+test("it stays removed from a cluster that runs on beside a restored member", async () => {
+  const history = await readHistoryFromTexts({
+    "a.log": formatCapnslogLines(
+      ...start(0, a, [a, b, c], 6),
+      [1, `${a} became leader at term 7`],
+      [5, removalOfC],
+      [50, `${a} became candidate at term 8`],
+    ),
+    "b.log": formatCapnslogLines(
+      [1, `raft.node: ${b} elected leader ${a} at term 7`],
+      [5, removalOfC],
+      [10, signal],
+      ...start(20, b, [a, b, c], 1),
+    ),
+  });
+  expect(describeIncident(history).latest.listVoters(Infinity)).toEqual([a, b]);
+});
+
 test("a later outage is not blamed on the removal", async () => {
   const { findings } = await restoreAll({
     [c]: [[40, signal]],
