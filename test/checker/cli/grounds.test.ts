@@ -124,10 +124,11 @@ test("the proof of safety notes the bug of transfers, in a release that has it",
 test.for([
   ["etcd-3.6", "LinearizableReads", true],
   ["etcd-3.6", "ElectionSafety", false],
+  ["etcd-3.6 --set mn-1.repeatedRead=sameId", "LinearizableReads", false],
   ["etcd-3.6.8", "LinearizableReads", false],
 ] as const)("%s with %s assumes a patch release: %s", async ([variant, property, isAssumed]) => {
   const args = ["--scenario", "reads", "--property", property, "--max-states", "10"];
-  const { out } = await runQuorate("check", variant, ...args);
+  const { out } = await runQuorate("check", ...variant.split(" "), ...args);
   expect(out).toContain("Assumed");
   expect(out.includes("The release is 3.6.9 or later")).toBe(isAssumed);
 });
