@@ -45,6 +45,7 @@ export function summarizeTask(
     ]),
   };
   if (scope.kind === "anyNetwork") summary.maxEntries = scope.maxEntries;
+  if (setup.variant.base !== undefined) summary.base = setup.variant.base.name;
   return summary;
 }
 

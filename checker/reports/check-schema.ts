@@ -373,6 +373,8 @@ const taskSummarySchema = strictObject({
   ),
   /** Names the task in a word or two, such as "rejoin" or "any network". */
   label: singleLineTextSchema,
+  /** For a custom variant, the name of the built-in variant that it changes. */
+  base: optional(nameSchema),
   /** What the options ask for, and this task leaves out. */
   without: optional(stringEnum("delays", "faults")),
   /** The scenario's cluster size, timer settings, fault budgets and fault targets. */

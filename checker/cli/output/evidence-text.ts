@@ -67,7 +67,7 @@ export function describeScope(result: SearchedResult): string {
       if (verdict === "violated") return "on an unreliable network";
       // An optional proof that was inconclusive states nothing, so it needs no bound.
       if (isOptional(result)) return "on any network";
-      return `on any network, for logs up to length ${task.maxEntries}`;
+      return `on any network, while no log has more than ${countEntries(task.maxEntries!)}`;
     case "sample":
       return verdict === "violated" ? "in a random execution" : describeRandomSearches([result]);
     case "starts":
@@ -80,6 +80,8 @@ export function describeScope(result: SearchedResult): string {
       return "in a simulation";
   }
 }
+
+const countEntries = (count: number): string => (count === 1 ? "1 entry" : `${count} entries`);
 
 /**
  * A livelock violates several properties, and only the line of EventuallyStableLeader says where it

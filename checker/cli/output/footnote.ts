@@ -30,7 +30,7 @@ export function describeTestedAssumptions(results: readonly PropertyResult[]): s
   const steps = formatRange(tested.map(({ testedSteps }) => testedSteps));
   const text = `Assumes that ${clauses.join(clauseSeparator)}. That was tested on ${steps} steps, but not proved.`;
   if (!clauses.includes(comparesOnly)) return text;
-  return `${text} It let the search merge states that differ only in how large their terms and indexes are.`;
+  return `${text} A rule such as "if the term is 100" would break the assumption, and the search could miss its effect.`;
 }
 
 function formatRange(counts: readonly number[]): string {

@@ -7,7 +7,7 @@
  *
  *     What would have helped                 worst case  mean outage  99% within
  *       etcd 3.1.4, as it was                livelock          3.6 s        10 s
- *       PreVote, enabled after the fault     1 round           2.1 s         3 s
+ *       PreVote, added as the outage began   1 round           2.1 s         3 s
  */
 
 import { basename } from "node:path";

@@ -9,11 +9,17 @@
 import { uniq, uniqBy } from "es-toolkit";
 
 import { summarizeDelay } from "#checker/plan/assumptions/model.ts";
-import type { Topic } from "#checker/plan/summary.ts";
+import type { Topic, VariantSummary } from "#checker/plan/summary.ts";
 import { wasSearched, type SearchedResult } from "#checker/plan/task-result.ts";
 import type { TaskSummary } from "#checker/reports/check-schema.ts";
 import { survivesFaults } from "./everyday-faults-text.ts";
 import { isFruitlessSample } from "./topic-text.ts";
+
+/** Names the base of a custom variant, to which a counterexample or a note on a release may refer. */
+export function introduceVariant({ name, results }: VariantSummary): string[] {
+  const base = results.find(wasSearched)?.task.base;
+  return base === undefined ? [] : [`The variant ${name}, whose base is ${base}.`];
+}
 
 /** Returns the section "Checked" of a single variant, whose table already gives each method. */
 export function introduceSearches(topics: readonly Topic[], hasFailed: boolean): string[] {
@@ -39,8 +45,13 @@ export function introduceSearches(topics: readonly Topic[], hasFailed: boolean):
     const [events] = random.task.assumptions.faults;
     texts.push(`Random steps, which can include ${events}. They can miss a rare violation.`);
   }
+  if (results.filter(isFruitlessSample).some(({ basis }) => basis.starts))
+    texts.push(initialStatesIntroduction);
   return texts;
 }
+
+const initialStatesIntroduction =
+  "Random initial states, such as faults could leave behind. The search from each one is exhaustive.";
 
 const anyNetworkIntroduction =
   "Any network, which means any delay, loss, duplication and reordering of messages, and any number of restarts.";

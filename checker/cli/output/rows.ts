@@ -5,7 +5,7 @@
  * about every row needs no subject. Any other one names its rows, and its columns if those matter:
  *
  *     Recovery times come from a simulation of the scenario rejoin.
- *     For Safety of etcd-3.4 with members=5, there is a proof on any network, for logs up to length 2.
+ *     For EventuallyStableLeader of etcd-3.6, there is a proof from any state, once faults stop.
  */
 
 import { compact, uniq } from "es-toolkit";

@@ -3,7 +3,7 @@
  * the logs comes before what began the outage. For example:
  *
  *     Cause  cp3 went down 4 times from 04:34:03 to 04:34:30, and logged no request to stop.
- *     Cause  The outage began as follows. The leader, cp3, went down.
+ *     Cause  How the outage began: The leader, cp3, went down.
  */
 
 import { isEqual, isSubsetWith } from "es-toolkit";
@@ -17,7 +17,7 @@ export function listCauses({ failures = [], outages, analyzed }: IncidentReport)
   const otherFailures = failures.filter((failure) => !isPartOfCause(failure, outage));
 
   const sentences = [outage.cause.message, ...describeDisruption(outage)];
-  if (otherFailures.length > 0) sentences.unshift("The outage began as follows.");
+  if (otherFailures.length > 0) sentences.unshift("How the outage began:");
   return [...otherFailures, { ...outage.cause, message: sentences.join(" ") }];
 }
 

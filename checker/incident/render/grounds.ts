@@ -148,7 +148,7 @@ function describeDelays({ prevote, rows }: ModelResults): string | null {
   const harder = [prevote, ...rows].flatMap((row) => row?.harder ?? []);
   const delay = harder.find(({ options }) => options.delay)?.options.delay;
   if (delay === undefined) return null;
-  return `A delay is at most ${formatCountWithNoun(Number(delay), "heartbeat")}, and votes do not split forever.`;
+  return `A delay is at most ${formatCountWithNoun(Number(delay), "heartbeat")}, and randomized timeouts eventually stop colliding.`;
 }
 
 function describeAssumptions(model: ModelResults, delays: string | null): string {
@@ -163,7 +163,7 @@ function describeAssumptions(model: ModelResults, delays: string | null): string
   if (delays !== null) sentences.push(delays);
 
   const down = cluster.length - countRunning(scenario);
-  if (down > 0) sentences.push(`The model takes ${down} of ${cluster.length} members to be down.`);
+  if (down > 0) sentences.push(`The model keeps ${down} of the ${cluster.length} members down.`);
   if (memberOverrides)
     sentences.push(`The settings differ at ${formatList(Object.keys(memberOverrides))}.`);
   if (model.isReleaseGuessed)

@@ -3,7 +3,7 @@
  *
  *                                         worst case   mean outage   99% within
  *     etcd 3.1.4, as it was               livelock           3.6 s         10 s
- *     PreVote, enabled after the fault    1 round            2.1 s          3 s
+ *     PreVote, added as the outage began  1 round            2.1 s          3 s
  *
  * If files were written, each row also gets the command that verifies it, and its counterexample.
  */
@@ -82,8 +82,8 @@ export function nameRemedy({ id, version }: Row): string {
     timers: `${release} with default timers`,
     "no-tick-advance": `${release} without the tick advance`,
     upgrade: `${release} without PreVote`,
-    prevote: "PreVote, enabled after the fault",
-    prevention: "PreVote, enabled before the fault",
+    prevote: "PreVote, added as the outage began",
+    prevention: "PreVote, enabled all along",
   };
   return names[id];
 }

@@ -23,7 +23,7 @@ export type ScopeDescription = Pick<
 >;
 
 export const finalWrite = "1 final write for EventuallyCommitted";
-export const fairVotes = "votes do not split forever";
+export const fairVotes = "randomized timeouts eventually stop colliding";
 export const anyTimers = "any timer may expire at any time";
 export const anyNetwork = "asynchronous: any delay, loss, duplication and reordering";
 

@@ -133,6 +133,13 @@ test.for([
   expect(out.includes("The release is 3.6.9 or later")).toBe(isAssumed);
 });
 
+test("the screen names the base of a custom variant, and a release has none", async () => {
+  const args = ["--scenario", "rejoin", "--property", "ElectionSafety", "--max-states", "10"];
+  const custom = await runQuorate("check", "checker/examples/without-lead-fix.json", ...args);
+  expect(custom.out).toMatch(/^Checked +The variant \S+, whose base is etcd-3\.4\.$/m);
+  expect((await runQuorate("check", "etcd-3.4+prevote", ...args)).out).not.toContain("base");
+});
+
 test("a stale read is a known bug only if the release with that fix does not have it", async () => {
   const findStaleRead = async (variant: string) => {
     const config = { variant, scenario: "reads", reads: 1, readRetries: 0 };
