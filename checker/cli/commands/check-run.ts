@@ -12,7 +12,7 @@ import { attemptAsync, sum } from "es-toolkit";
 import { formatCheckReport, stateAnswerAsTitle } from "#checker/cli/output/check-report.ts";
 import type { FindTrace } from "#checker/cli/output/check-details.ts";
 import { formatGithubAnnotations } from "#checker/cli/output/github.ts";
-import { formatHints, suggestVerbose } from "#checker/cli/output/hints.ts";
+import { adviseOnPass, formatHints } from "#checker/cli/output/hints.ts";
 import { formatJunitReport } from "#checker/cli/output/junit.ts";
 import {
   setPartialReport,
@@ -187,7 +187,7 @@ class CheckRun {
         const screen = formatCheckReport(report, findTrace, this.options.verbose === true);
         // The error that follows is the next thing to fix.
         const hints = this.#rows.some(({ error }) => error) ? [] : formatHints(report, findTrace);
-        if (!this.options.verbose) hints.push(...suggestVerbose(report));
+        if (!this.options.verbose) hints.push(...adviseOnPass(report));
         return [...screen, ...hints].join("\n");
       }
     }

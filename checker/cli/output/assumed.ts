@@ -58,6 +58,7 @@ export function describeAssumed(
     ...ofAll.shared.map(({ bounds }) => bounds.map(toSentence).join(" ")),
     ...ofMethods.shared.map(({ key, bounds }) => stateBounds(key, bounds)),
   ];
+  if (citations.some(boundsRoundsWithoutLatency)) general.push(noSplitVotes);
   const remarks = ofRows.shared.map(({ key, bounds }) => ({ row: key, text: joinClauses(bounds) }));
   const particular = [...attributeRemarks(remarks, allRows), ...stateRest(ofRows.rest, allRows)];
 
@@ -65,6 +66,12 @@ export function describeAssumed(
     return [...general, "Each row has further bounds, which --json lists."];
   return [...general, ...particular];
 }
+
+/** Whoever knows Raft expects that votes can split again and again, and so would doubt "at most 1". */
+const noSplitVotes = "Instant messages rule out the split votes that latency can cause.";
+
+const boundsRoundsWithoutLatency = ({ result: { property, verdict, task } }: Citation): boolean =>
+  /^ElectionRounds\b/.test(property) && verdict === "holds" && task.network.delay === "sync";
 
 /**
  * The check adds some scenarios only to look for a known bug. If it finds the bug, the limits of that search

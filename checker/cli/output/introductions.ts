@@ -12,6 +12,7 @@ import { summarizeDelay } from "#checker/plan/assumptions/model.ts";
 import type { Topic, VariantSummary } from "#checker/plan/summary.ts";
 import { wasSearched, type SearchedResult } from "#checker/plan/task-result.ts";
 import type { TaskSummary } from "#checker/reports/check-schema.ts";
+import { formatList } from "#traces/util/format.ts";
 import { survivesFaults } from "./everyday-faults-text.ts";
 import { isFruitlessSample } from "./topic-text.ts";
 
@@ -59,8 +60,10 @@ const anyNetworkIntroduction =
 /** The section "Assumed" leaves out the everyday faults, so this gives their main assumptions. */
 function introduceEverydayFaults(results: readonly SearchedResult[]): string {
   const delays = uniq(results.map(({ task }) => summarizeDelay(task.network.delay)));
+  const properties = uniq(results.map(({ property }) => property));
   return (
     "Everyday faults, which are small scenarios such as a dead leader. " +
+    `Between them, they check ${formatList(properties)}. ` +
     `Each assumes that no other fault occurs, and that ${delays.join(" or that ")}.`
   );
 }

@@ -92,6 +92,19 @@ test("the timeout is stated for all tasks only if the proof of safety covers eve
   expect(describe("timeouts of 2 ticks")).toStrictEqual([`In the search of rejoin, ${timeout}.`]);
 });
 
+test("a bound on rounds says that it leaves out split votes only if messages are instant", () => {
+  const describe = (delay: "sync" | number, verdict: string) => {
+    const task = { network: { delay }, assumptions: { brief: [] } };
+    return describeAssumed(
+      [cite("a", "Rounds", task, { property: "ElectionRounds", verdict })],
+      ["a"],
+    );
+  };
+  expect(describe("sync", "holds").join()).toContain("rule out the split votes");
+  expect(describe("sync", "violated")).toStrictEqual([]);
+  expect(describe(1, "holds")).toStrictEqual([]);
+});
+
 test("a scenario is outlined only if no row has changed its initial state", () => {
   const usual = cite("a", "Safety", { scenarioSettings }).result;
   const changed = cite("b", "Safety", {

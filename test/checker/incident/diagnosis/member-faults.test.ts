@@ -108,5 +108,5 @@ test("unequal timers are the cause of an outage in which one member keeps campai
 
 slowTest("a trace is not said to stop members whose logs show no exit", async () => {
   const { message } = (await reproduceOutage(await read("zone")))!;
-  expect(message).toContain("It assumes that cp2, cp3 and cp4 lose contact with the others");
+  expect(message).toContain("The match assumes that cp2, cp3 and cp4 lose contact with the others");
 });
