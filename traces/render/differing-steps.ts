@@ -52,6 +52,7 @@ export function describeCircumstances({ member, before, traceStep }: TimelineSte
   if ("fires" in traceStep.action)
     facts.push(`on tick ${state.electionElapsed! + 1} of its election timer`);
   if (state.isApplyPaused) facts.push(`applied index was ${state.applied}`);
-  if (state.own) facts.push(`own state was ${formatOwnState(state)}`);
+  const own = state.own ?? traceStep.declaredOwn;
+  if (own) facts.push(`own state was ${formatOwnState({ ...state, own })}`);
   return facts.join("; ");
 }

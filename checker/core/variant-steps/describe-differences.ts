@@ -6,6 +6,7 @@
 
 import { isPlainObject, omit, pick, union } from "es-toolkit";
 
+import { findRegisteredModule } from "#model/cluster/variant-modules.ts";
 import { toStoredState } from "#model/raft/disk.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
@@ -50,12 +51,17 @@ export function describeDifferences(
  * @param undrawn - The other values that the state may have, since the call had only one of the timeouts.
  */
 export function describeOwnState(
-  { result }: StepFunctionCall,
+  call: StepFunctionCall,
   undrawn: NodeState["undrawn"] = [],
 ): Difference {
-  const { own } = result.node;
-  const value = own ? formatOwnState({ own, undrawn }) : "its initial value";
-  return { field: "own", value, base: "none" };
+  const own = call.result.node.own ?? findDeclaredOwn(call) ?? {};
+  return { field: "own", value: formatOwnState({ own, undrawn }), base: "none" };
+}
+
+/** Returns what the module of a call declares as its own state, unless that has no field. */
+export function findDeclaredOwn({ rules }: StepFunctionCall): NodeState["own"] {
+  const own = findRegisteredModule(rules.module)?.own ?? {};
+  return Object.keys(own).length > 0 ? own : undefined;
 }
 
 type Parts = Record<string, unknown>;

@@ -16,7 +16,7 @@ import type { NodeState } from "#model/raft/node.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { listDifferences } from "./compare-steps.ts";
-import { describeDifferences, describeOwnState } from "./describe-differences.ts";
+import { describeDifferences, describeOwnState, findDeclaredOwn } from "./describe-differences.ts";
 import { findStepCall, type StepWithCall } from "./recover-call.ts";
 import type { ConcreteTimeoutStepFunction, StepFunctionCall, VariantSteps } from "./step-call.ts";
 
@@ -66,9 +66,11 @@ export function markDifferences(
     if (fields.length === 0 && !showsOwnState) return step;
 
     const differences = describeDifferences(call, ofBase, trace.members);
-    if (!showsOwnState) return { ...step, differs: fields, differences };
+    const declaredOwn = call.node.own === undefined ? findDeclaredOwn(call) : undefined;
+    const shown = declaredOwn === undefined ? step : { ...step, declaredOwn };
+    if (!showsOwnState) return { ...shown, differs: fields, differences };
     return {
-      ...step,
+      ...shown,
       differs: [...fields, "own"],
       differences: [...differences, describeOwnState(call, calls[i]?.undrawn)],
     };

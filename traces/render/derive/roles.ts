@@ -105,7 +105,8 @@ export function deriveCampaign(transition: Transition, record: ElectionRecord): 
     events.push({ kind: "preCampaign", member, term: term + 1, by: "timeout" });
   if (sends("MsgVote") || becomes("candidate") || winsAtOnce(transition))
     events.push(createCampaignEvent(transition, record));
-  if (becomes("leader"))
+  // A faulty leader may lower its term, which is no election.
+  if (winsAtOnce(transition) || (after.role === "leader" && before.role !== "leader"))
     events.push({ kind: "elected", member, term, voters: listElectors(transition, record) });
   return events;
 }
