@@ -52,7 +52,7 @@ export function introduceSearches(topics: readonly Topic[], hasFailed: boolean):
 }
 
 const initialStatesIntroduction =
-  "Random initial states, such as faults could leave behind. The search from each one is exhaustive.";
+  "Random initial states, such as faults could leave behind. An exhaustive search starts from each.";
 
 const anyNetworkIntroduction =
   "Any network, which means any delay, loss, duplication and reordering of messages, and any number of restarts.";

@@ -5,13 +5,14 @@
  *     describe…   for --verbose          "synchronous (messages arrive before any member's next tick), FIFO"
  */
 
-import { uniq, isEqual } from "es-toolkit";
+import { isEqual, pickBy, uniq } from "es-toolkit";
 
 import type { Sampling } from "#checker/methods/scopes.ts";
 import type { CheckAssumptions } from "#checker/reports/check-schema.ts";
 import { guaranteesOf } from "#model/cluster/guarantees.ts";
 import { listScenarioMembers, type Scenario } from "#model/cluster/scenarios.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { MemberRuleOverrides } from "#model/raft/rules.ts";
 import { nameMembers } from "#traces/format/member-names.ts";
 import { listOverrides, listSettings } from "#traces/render/configuration.ts";
 import { formatCountWithNoun, formatDuration, formatList } from "#traces/util/format.ts";
@@ -51,6 +52,13 @@ function summarizeOverrides(scenario: Scenario): string[] {
   return isUniform ? [`every member has ${listSettings(first).join(", ")}`] : listOverrides(named);
 }
 
+/** Returns the overrides that every member has, and that therefore replace the variant's rules. */
+function findSharedOverrides({ members, memberOverrides = {} }: Scenario): MemberRuleOverrides {
+  const overrides = Object.values(memberOverrides);
+  if (overrides.length < members) return {};
+  return pickBy(overrides[0]!, (value, name) => overrides.every((each) => each[name] === value));
+}
+
 const retryDescriptions = {
   newId: "a retried read gets a new ID, as in etcd 3.4.42, 3.5.28, 3.6.9 and later",
   sameId: "a retried read keeps its ID",
@@ -58,11 +66,12 @@ const retryDescriptions = {
 };
 
 export function describeRules({ variant, scenario }: ModelSetup): string {
-  const { checkQuorum, preVote } = variant.rules;
+  const rules = { ...variant.rules, ...findSharedOverrides(scenario) };
+  const { checkQuorum, preVote } = rules;
   const parts = [`CheckQuorum ${checkQuorum ? "on" : "off"}, PreVote ${preVote ? "on" : "off"}`];
   if ((scenario.budgets.reads ?? 0) > 0)
-    parts.push(retryDescriptions[variant.rules.repeatedRead ?? "newId"]);
-  return [...parts, ...listOverrides(withNames(scenario))].join("; ");
+    parts.push(retryDescriptions[rules.repeatedRead ?? "newId"]);
+  return [...parts, ...summarizeOverrides(scenario)].join("; ");
 }
 
 // Network and clocks
@@ -94,11 +103,15 @@ function summarizeSkew(skew: number | "async"): string {
   return `clocks differ by at most ${formatCountWithNoun(skew, "tick")}`;
 }
 
-export const summarizeTimeout = ({
+export function summarizeTimeout({
   electionTick,
   tickMs,
-}: Pick<Scenario, "electionTick" | "tickMs">): string =>
-  `the election timeout is ${(electionTick * tickMs) / 1000} s (${electionTick} ticks)`;
+  memberOverrides = {},
+}: Pick<Scenario, "electionTick" | "tickMs" | "memberOverrides">): string {
+  const clause = `the election timeout is ${(electionTick * tickMs) / 1000} s (${electionTick} ticks)`;
+  const hasException = Object.values(memberOverrides).some((own) => own.electionTick !== undefined);
+  return hasException ? `${clause} unless a member has its own` : clause;
+}
 
 export function describeNetwork({ searchConfig: { network } }: ModelSetup): string {
   const order = network.order === "fifo" ? "FIFO" : "any order";

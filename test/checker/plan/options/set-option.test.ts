@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 
+import { describeAssumptions } from "#checker/plan/assumptions.ts";
 import { expandMatrix } from "#checker/plan/comparison.ts";
 import type { ModelOptions } from "#checker/plan/options/schema.ts";
 import { resolveModelOptions } from "#checker/plan/options/setup.ts";
@@ -60,6 +61,17 @@ test("the others' timeout is not lengthened behind the back of a user who has se
       .map(({ setup }) => setup.scenario.electionTick);
   expect(listTicks("mn-0.preVote=true")).toHaveLength(1);
   expect(listTicks("mn-0.election-tick=4")).toStrictEqual([]);
+});
+
+test("the notes and assumptions are about the rules that --set has given the members", () => {
+  const plan = (item: string) => resolvePlan("etcd-3.1.4", { set: [item] })[0]!;
+  expect(plan("mn-1.preVote=true").notes?.join()).toContain("--pre-vote only since 3.4");
+  expect(plan("checkQuorum=false").notes?.join()).not.toContain("--pre-vote");
+
+  const assume = (item: string) => describeAssumptions(plan(item));
+  expect(assume("preVote=true").model).toContain("PreVote on");
+  expect(assume("mn-1.preVote=true").model).toContain("PreVote off; mn-1 has preVote=true");
+  expect(assume("mn-1.election-tick=9").summary).toContain("unless a member has its own");
 });
 
 test("each value of a setting makes a row", () => {
