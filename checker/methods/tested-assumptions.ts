@@ -7,7 +7,7 @@ import type { PropertyResult } from "#checker/reports/check-schema.ts";
 import type { MethodRun } from "#checker/core/findings/method.ts";
 
 /** See variants/normalization-audit.ts and proofs/any-network/simulation-audit.ts. */
-export const comparesOnly = "the module only compares terms and indexes";
+export const comparesOnly = "the module compares terms and indexes only with each other";
 /** See proofs/untimed/module.ts. The proof on any network forgets timers and IDs too. */
 export const hasNoRareRule = "no step needs a rare mix of timers, IDs and terms";
 

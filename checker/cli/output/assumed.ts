@@ -58,7 +58,7 @@ export function describeAssumed(
     ...ofAll.shared.map(({ bounds }) => bounds.map(toSentence).join(" ")),
     ...ofMethods.shared.map(({ key, bounds }) => stateBounds(key, bounds)),
   ];
-  if (citations.some(boundsRoundsWithoutLatency)) general.push(noSplitVotes);
+  if (citations.some(boundsRoundsWithoutLatency)) general.push(roundsExplanation);
   const remarks = ofRows.shared.map(({ key, bounds }) => ({ row: key, text: joinClauses(bounds) }));
   const particular = [...attributeRemarks(remarks, allRows), ...stateRest(ofRows.rest, allRows)];
 
@@ -68,7 +68,8 @@ export function describeAssumed(
 }
 
 /** Whoever knows Raft expects that votes can split again and again, and so would doubt "at most 1". */
-const noSplitVotes = "Instant messages rule out the split votes that latency can cause.";
+const roundsExplanation =
+  "A round is one member's campaign, and pre-votes do not count. Instant messages rule out the split votes that latency can cause.";
 
 const boundsRoundsWithoutLatency = ({ result: { property, verdict, task } }: Citation): boolean =>
   /^ElectionRounds\b/.test(property) && verdict === "holds" && task.network.delay === "sync";

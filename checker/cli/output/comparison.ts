@@ -47,6 +47,7 @@ export function formatComparison(checks: readonly ComparedCheck[]): string[][] {
   const sections = describeGrounds(checks, topics, (topic) => [chooseMainEvidence(topic)]);
   const scenarios = listScenarios(topics.map(chooseMainEvidence));
   sections.Checked.push(...scenarios.map(({ name, outline }) => `In ${name}, ${outline}.`));
+  sections.Checked.push(...mentionRandomSearches(checks));
 
   return [
     [...formatComparisonTable(table), ...formatFootnote(topics.flatMap(selectShownOrCounted))],
@@ -54,6 +55,16 @@ export function formatComparison(checks: readonly ComparedCheck[]): string[][] {
     ...reports.flatMap((report) => formatBaseComparisons(report, true)),
     formatSections(sections),
   ];
+}
+
+/** The random searches usually have no column, so "passes" would seem to be about the scenario alone. */
+function mentionRandomSearches(checks: readonly ComparedCheck[]): string[] {
+  const isSampled = ({ kind, evidence }: Topic) =>
+    kind === "samples" && evidence.some(isFruitlessSample);
+  const remarks = checks
+    .filter(({ verdict, topics }) => verdict === "pass" && topics.some(isSampled))
+    .map(({ name }) => ({ row: name, text: "random executions also showed no violation" }));
+  return attributeRemarks(remarks, uniq(checks.map(({ name }) => name)));
 }
 
 /** Returns the sections of the page, which also cover the evidence that the screen leaves out. */

@@ -30,7 +30,7 @@ export function describeTestedAssumptions(results: readonly PropertyResult[]): s
   const steps = formatRange(tested.map(({ testedSteps }) => testedSteps));
   const text = `Assumes that ${clauses.join(clauseSeparator)}. That was tested on ${steps} steps, but not proved.`;
   if (!clauses.includes(comparesOnly)) return text;
-  return `${text} It means that the module compares them with each other. The search could miss a rule such as "if the term is 100".`;
+  return `${text} The search could miss a rule such as "if the term is 100".`;
 }
 
 function formatRange(counts: readonly number[]): string {
