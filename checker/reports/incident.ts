@@ -109,28 +109,12 @@ const improvement = strictObject({
 });
 export type IncidentImprovement = InferReadonly<typeof improvement>;
 
-/** Steps that change a cluster's members or data. Its `commands` are for a POSIX shell, and use its `variables`. */
-const procedure = strictObject({
-  id: stringEnum("startMember", "replaceMember", "recoverWithoutQuorum", "freeQuota"),
-  title: text,
-  variables: Type.Array(strictObject({ name: text, meaning: text })),
-  steps: Type.Array(strictObject({ text, commands: Type.Array(text) })),
-  /** Which data may be lost even if every step is followed. */
-  mayLose: text,
-  /** The URL of etcd's own documentation. */
-  documentation: text,
-});
-export type Procedure = InferReadonly<typeof procedure>;
-export type ProcedureId = Procedure["id"];
-
 export const incidentReportSchema = createDocumentSchema(
   "quorate-incident",
   "The outages that quorate incident found in logs, their causes, and what would have helped.",
   {
     title: text,
     ...findingsFields,
-    /** The procedures to which `remedy` refers, and then those to which their checks may lead. */
-    procedures: Type.Optional(Type.Array(procedure)),
     /** `trace` is the path of the trace that matches the outage, or null if none was written. */
     outages: Type.Array(strictObject({ ...outageFields, trace: textOrNull })),
     /** The index of the outage that the fields below describe, or null if there is no outage. */

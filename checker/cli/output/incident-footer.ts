@@ -108,15 +108,8 @@ export function formatNotes({ notes }: IncidentReport, writer: IncidentWriter): 
   return writer.label("Note", labelWidth, abridge(texts, maxNotes, "note"));
 }
 
-export function formatPaths(
-  { html, procedures = [] }: IncidentReport,
-  trace: string | null,
-): Lines {
-  if (html === null) {
-    // The fix refers to the report for the steps of a procedure, so the reader needs another source.
-    const hint = "None was written. The steps are also in checker/docs/procedures.md.";
-    return procedures.length > 0 ? [formatUnwrapped("Report", hint)] : [];
-  }
+export function formatPaths({ html }: IncidentReport, trace: string | null): Lines {
+  if (html === null) return [];
 
   const lines = [formatUnwrapped("Report", html)];
   if (trace) lines.push(formatUnwrapped("Trace", trace));

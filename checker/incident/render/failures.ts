@@ -16,7 +16,6 @@ import {
 import type { MemberFault } from "#checker/incident/diagnosis/member-faults.ts";
 import type { LoggedFailure } from "#traces/logs/findings.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import { adviseOnMemberFault } from "./fixes.ts";
 import { citeLine, citeLines, citeWarning, formatAtTime } from "./quotes.ts";
 
 /** Members with the same error share a statement. */
@@ -40,7 +39,7 @@ export function describeFailedStarts(
 
 export function describeMemberFault(fault: MemberFault, logs: LogAnalysis): LoggedFailure {
   const name = logs.nameOf(fault.member);
-  const advice = adviseOnMemberFault(fault, logs)?.text ?? null;
+  const advice = null;
   switch (fault.kind) {
     case "startedAfterRemoval": {
       const { removal, start } = fault;
