@@ -10,9 +10,9 @@ import type { Command } from "commander";
 import { formatList } from "#traces/util/format.ts";
 import { findSynonyms, suggestSimilarNames } from "#traces/util/suggest.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { memberOverridesAdvice, variantSuffixes } from "#checker/plan/options/suffixes.ts";
-import { findBuiltInVariant } from "#checker/plan/options/variant-files.ts";
-import { isJsonFile } from "#checker/plan/options/user-files.ts";
+import { memberOverridesAdvice, variantSuffixes } from "#checker/check/options/suffixes.ts";
+import { findBuiltInVariant } from "#checker/check/options/variant-files.ts";
+import { isJsonFile } from "#checker/check/options/user-files.ts";
 import { isModulePath } from "#checker/variants/compile.ts";
 
 /** The first entry whose pattern matches applies. */

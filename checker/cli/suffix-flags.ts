@@ -10,7 +10,7 @@ import type { EventEmitter } from "node:events";
 
 import { Option, type Command } from "commander";
 
-import { variantSuffixes } from "#checker/plan/options/suffixes.ts";
+import { variantSuffixes } from "#checker/check/options/suffixes.ts";
 
 /** Adds the flags, if the command's first argument is a variant or a list of them. */
 export function acceptSuffixFlags(command: Command): void {

@@ -5,10 +5,10 @@ import {
   modelOptionSchemas,
   nameOrDocumentSchema,
   type ModelOptions,
-} from "#checker/plan/options/schema.ts";
-import { parseVariantDocument } from "#checker/plan/options/variant-files.ts";
-import { resolveVariant } from "#checker/plan/options/setup.ts";
-import { createOptionsValidator } from "#checker/plan/options/options-validator.ts";
+} from "#checker/check/options/schema.ts";
+import { parseVariantDocument } from "#checker/check/options/variant-files.ts";
+import { resolveVariant } from "#checker/check/options/setup.ts";
+import { createOptionsValidator } from "#checker/check/options/options-validator.ts";
 import { loadVariantModuleObject } from "#checker/variants/load.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
 

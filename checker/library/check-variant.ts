@@ -8,7 +8,7 @@ import {
   selectionSchemas,
   type ModelOptions,
   type SearchLimitOptions,
-} from "#checker/plan/options/schema.ts";
+} from "#checker/check/options/schema.ts";
 import { check as runPlan } from "#checker/plan/run-check.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { askForPicture, planQuestion } from "#checker/plan/comparison.ts";
@@ -16,7 +16,7 @@ import { summarizeRow } from "#checker/plan/json-summary.ts";
 import type { RowSummary } from "#checker/reports/check-schema.ts";
 import type { CheckResult as PlanResult } from "#checker/plan/results.ts";
 import { rejectUnusedSkips } from "#checker/plan/skip.ts";
-import { getDefaultMaxSeconds, startLimits } from "#checker/plan/default-limits.ts";
+import { getDefaultMaxSeconds, startLimits } from "#checker/check/executors/default-limits.ts";
 import type { UserProperty } from "#checker/core/properties/user-property.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import { createArgumentReader, modelSchemas, toVariant, type ModelConfig } from "./arguments.ts";

@@ -7,7 +7,7 @@ import {
   searchLimitOptionSchemas,
   modelOptionSchemas,
   type SearchLimitOptions,
-} from "#checker/plan/options/schema.ts";
+} from "#checker/check/options/schema.ts";
 import type { IncidentReport } from "#checker/reports/incident.ts";
 import type { LogHistory, MemberAlias } from "#traces/logs/history/history.ts";
 import { dataTypeNames, type LinearizabilityReport } from "#checker/reports/linearizability.ts";
@@ -16,8 +16,8 @@ import type { HistoryReadingOptions } from "#checker/jepsen/client-history.ts";
 import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
 import { readHistoryFromFiles } from "#traces/logs/parse/read-logs.ts";
 import { answerTask } from "#checker/plan/answer.ts";
-import { defaultMaxSeconds, startLimits } from "#checker/plan/default-limits.ts";
-import { createOptionsValidator } from "#checker/plan/options/options-validator.ts";
+import { defaultMaxSeconds, startLimits } from "#checker/check/executors/default-limits.ts";
+import { createOptionsValidator } from "#checker/check/options/options-validator.ts";
 import {
   checkIncident,
   type IncidentOptions as OutageOptions,

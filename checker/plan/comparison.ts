@@ -17,9 +17,13 @@ import { labelSeparator, type CheckReport } from "#checker/reports/check-schema.
 import type { RaftVariant } from "#model/cluster/variants.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { toFlagName } from "./options/flags.ts";
-import { modelOptionSchemas, selectionSchemas, type ModelOptions } from "./options/schema.ts";
-import { loadProperties } from "./options/property-files.ts";
+import { toFlagName } from "#checker/check/options/flags.ts";
+import {
+  modelOptionSchemas,
+  selectionSchemas,
+  type ModelOptions,
+} from "#checker/check/options/schema.ts";
+import { loadProperties } from "#checker/check/options/property-files.ts";
 import { resolvePlan } from "./plan.ts";
 import type { Plan } from "./planned-task.ts";
 

@@ -11,7 +11,7 @@ import type { PropertyResult } from "#checker/reports/check-schema.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { planQuestion } from "./comparison.ts";
-import type { ModelOptions } from "./options/schema.ts";
+import type { ModelOptions } from "#checker/check/options/schema.ts";
 import { isBaseComparison, type Plan } from "./planned-task.ts";
 import { isSafetyResult } from "./verdict.ts";
 

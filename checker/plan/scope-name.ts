@@ -5,7 +5,7 @@ import type { Scenario } from "#model/cluster/scenarios.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
-import { toFlagName } from "./options/flags.ts";
+import { toFlagName } from "#checker/check/options/flags.ts";
 
 /**
  * Returns a short name, such as "rejoin, delay 1, crashes 1".

@@ -15,8 +15,8 @@ import {
   text,
   textOrNull,
 } from "#traces/logs/findings.ts";
-import { recoveryTimeEstimateSchema } from "./check-schema.ts";
-import { stateSpaceSchema } from "./state-space.ts";
+import { recoveryTimeEstimateSchema } from "#checker/core/findings/recovery-estimate.ts";
+import { stateSpaceSchema } from "#checker/core/findings/state-space.ts";
 
 /** A cell of a table. `status` is absent for a measurement, as opposed to a verdict. */
 const cell = strictObject({ text, status: Type.Optional(stringEnum("pass", "fail", "unknown")) });

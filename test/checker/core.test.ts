@@ -5,8 +5,8 @@ import { expect, test } from "vitest";
 import { readDocument } from "#test/documents/markdown.ts";
 import { checkModel } from "#checker/core/check.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
-import { buildModel } from "#checker/plan/options/setup.ts";
-import { resolveProperties } from "#checker/plan/options/property-files.ts";
+import { buildModel } from "#checker/check/options/setup.ts";
+import { resolveProperties } from "#checker/check/options/property-files.ts";
 
 /** Lists the files of the repository that a source imports, also for their types. */
 const listImports = (path: string, source: string): string[] =>

@@ -4,7 +4,7 @@ import { memoize } from "es-toolkit";
 import { expect } from "vitest";
 
 import type { VariantModule } from "#checker/api.ts";
-import { resolveVariant } from "#checker/plan/options/setup.ts";
+import { resolveVariant } from "#checker/check/options/setup.ts";
 import { ignore, send, update } from "#checker/variants/helpers.ts";
 import { loadVariantModuleObject } from "#checker/variants/load.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";

@@ -7,7 +7,7 @@ import fc from "fast-check";
 import type { TestContext } from "vitest";
 
 import type { ModelConfig, ScenarioFile, VariantFile } from "#checker/api.ts";
-import { resolveModelOptions } from "#checker/plan/options/setup.ts";
+import { resolveModelOptions } from "#checker/check/options/setup.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { overrideSearchConfig, type SearchConfigOverrides } from "#model/cluster/config.ts";

@@ -1,5 +1,5 @@
 /** Runs before each test file. */
 
-import { tuneCompiler } from "#checker/plan/threads/tune-compiler.ts";
+import { tuneCompiler } from "#checker/check/executors/tune-compiler.ts";
 
 tuneCompiler();

@@ -23,13 +23,13 @@ import { resolveOutDirectory, TraceFileSaver } from "#checker/cli/output/trace-f
 import type { Limits } from "#checker/core/explore/limits.ts";
 import { buildUnstartedResult } from "#checker/plan/check-state.ts";
 import { applyLabel, askForPicture } from "#checker/plan/comparison.ts";
-import { getDefaultMaxSeconds } from "#checker/plan/default-limits.ts";
-import type { SearchLimitOptions } from "#checker/plan/options/schema.ts";
+import { getDefaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
+import type { SearchLimitOptions } from "#checker/check/options/schema.ts";
 import { planRejoinBesideBase } from "#checker/plan/rejoin-beside-base.ts";
 import { buildCheckReport, type CheckResult } from "#checker/plan/results.ts";
 import { Scheduler } from "#checker/plan/scheduler.ts";
 import { summarizeCheck } from "#checker/plan/summary.ts";
-import { EndlessCallError } from "#checker/plan/threads/worker-entry.ts";
+import { EndlessCallError } from "#checker/check/executors/worker-entry.ts";
 import { WorkerPool } from "#checker/plan/threads/worker-pool.ts";
 import { exitCodes } from "#checker/plan/verdict.ts";
 import type { CheckReport } from "#checker/reports/check-schema.ts";

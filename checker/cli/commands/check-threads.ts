@@ -11,7 +11,7 @@ import type { Limits } from "#checker/core/explore/limits.ts";
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import { answerTask } from "#checker/plan/answer.ts";
 import type { TaskRunner } from "#checker/plan/check-state.ts";
-import type { SearchLimitOptions } from "#checker/plan/options/schema.ts";
+import type { SearchLimitOptions } from "#checker/check/options/schema.ts";
 import type { Plan } from "#checker/plan/planned-task.ts";
 import type { WorkerPool } from "#checker/plan/threads/worker-pool.ts";
 import { hasUserModule } from "#checker/variants/mutants.ts";

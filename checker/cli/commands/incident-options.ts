@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { pick } from "es-toolkit";
 
 import type { IncidentOptions } from "#checker/incident/diagnosis/incident.ts";
-import { defaultMaxSeconds } from "#checker/plan/default-limits.ts";
-import { formatCommandHint } from "#checker/plan/options/command-hint.ts";
-import { toCliArguments } from "#checker/plan/options/flags.ts";
-import { readMemoryLimitMb } from "#checker/plan/threads/memory-limit.ts";
+import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
+import { formatCommandHint } from "#checker/check/options/command-hint.ts";
+import { toCliArguments } from "#checker/check/options/flags.ts";
+import { readMemoryLimitMb } from "#checker/check/executors/memory-limit.ts";
 import { quoteForShell } from "#traces/util/format.ts";
 
 export interface IncidentCommandOptions extends IncidentOptions {

@@ -18,7 +18,7 @@ import { isReportFileName } from "#checker/incident/render/file-names.ts";
 import { describeIncident, type IncidentAnalysis } from "#checker/incident/render/findings.ts";
 import { buildIncidentReport, listInputPaths } from "#checker/incident/render/report.ts";
 import { answerTask } from "#checker/plan/answer.ts";
-import { defaultMaxSeconds } from "#checker/plan/default-limits.ts";
+import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
 import { WorkerPool } from "#checker/plan/threads/worker-pool.ts";
 import { exitCodes } from "#checker/plan/verdict.ts";
 import { saveReportFiles, serializeQuorateDocument } from "#traces/format/write.ts";

@@ -6,9 +6,9 @@ import { InvalidArgumentError, Option, type Command } from "commander";
 import Type from "typebox";
 
 import { rangePattern, type ParameterValue } from "#checker/plan/comparison.ts";
-import { optionGroups, toFlagName } from "#checker/plan/options/flags.ts";
+import { optionGroups, toFlagName } from "#checker/check/options/flags.ts";
 import { parseDurationMs } from "#traces/util/duration.ts";
-import { modelOptionSchemas } from "#checker/plan/options/schema.ts";
+import { modelOptionSchemas } from "#checker/check/options/schema.ts";
 
 /** The callbacks through which a command prints its output and reports its exit code. */
 export interface CommandContext {

@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import type { Command } from "commander";
 
 import { saveReportFiles, sanitizeFileName } from "#traces/format/write.ts";
-import { resolveVariant } from "#checker/plan/options/setup.ts";
+import { resolveVariant } from "#checker/check/options/setup.ts";
 import { findModuleScript } from "#checker/variants/load.ts";
 import { saveExport } from "./export.ts";
 import { createIntegerParser, type CommandContext } from "./options.ts";

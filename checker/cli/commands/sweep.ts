@@ -15,7 +15,7 @@ import { createThreadPoolExecutor, type JobExecutor } from "#checker/cli/sweep/e
 import { createRedisQueueExecutor } from "#checker/cli/sweep/queue.ts";
 import { runRedisQueueWorker } from "#checker/cli/sweep/queue-worker.ts";
 import { decideSweep, runSweep, type FinishedSweep } from "#checker/cli/sweep/run.ts";
-import { resolveVariant } from "#checker/plan/options/setup.ts";
+import { resolveVariant } from "#checker/check/options/setup.ts";
 import { exitCodes } from "#checker/plan/verdict.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { getQuorateSourceHash } from "#traces/util/package-files.ts";

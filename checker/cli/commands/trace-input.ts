@@ -8,10 +8,10 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 
-import { resolveVariant } from "#checker/plan/options/setup.ts";
-import { loadUserProperties } from "#checker/plan/options/property-files.ts";
-import { readTextFile } from "#checker/plan/options/user-files.ts";
-import { findBuiltInVariant } from "#checker/plan/options/variant-files.ts";
+import { resolveVariant } from "#checker/check/options/setup.ts";
+import { loadUserProperties } from "#checker/check/options/property-files.ts";
+import { readTextFile } from "#checker/check/options/user-files.ts";
+import { findBuiltInVariant } from "#checker/check/options/variant-files.ts";
 import { assertTraceUsesVariantModule } from "#checker/replay/verify.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";

@@ -33,13 +33,13 @@ import {
 import { formatCountWithNoun, formatList, wrapText } from "#traces/util/format.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import { defaultMaxSeconds } from "#checker/plan/default-limits.ts";
+import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
 import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { formatTerminalTable } from "#checker/cli/output/table.ts";
 import { formatReportNote } from "#checker/cli/output/validation-report.ts";
 import { setPartialReport, startCommandClock } from "#checker/cli/output/supervisor.ts";
-import type { SearchLimitOptions } from "#checker/plan/options/schema.ts";
+import type { SearchLimitOptions } from "#checker/check/options/schema.ts";
 
 interface HistoryOptions extends HistoryReadingOptions, SearchLimitOptions {
   readonly format: "text" | "json";

@@ -12,7 +12,7 @@ import { formatValidationReport } from "#checker/cli/output/validation-report.ts
 import { countLinesToValidate, validateLogs } from "#checker/incident/invariants/validate.ts";
 import { listRepairNotes } from "#checker/incident/render/repairs.ts";
 import { classifyFiles, type ClassifiedFile } from "#checker/jepsen/client-files.ts";
-import { defaultMaxSeconds } from "#checker/plan/default-limits.ts";
+import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
 import { exitCodes } from "#checker/plan/verdict.ts";
 import type { LogValidationReport } from "#checker/reports/validation.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";

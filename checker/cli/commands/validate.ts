@@ -6,7 +6,7 @@
 import { Option, type Command } from "commander";
 
 import { startCommandClock } from "#checker/cli/output/supervisor.ts";
-import { defaultMaxSeconds } from "#checker/plan/default-limits.ts";
+import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
 import { dataTypeNames } from "#checker/reports/linearizability.ts";
 import {
   addLogOptions,

@@ -6,8 +6,8 @@
 import { compact, uniq } from "es-toolkit";
 
 import type { TaskResult } from "#checker/plan/task-result.ts";
-import { RecoveryPlot } from "#checker/reports/figures/recovery-plot.tsx";
-import { StateSpaces } from "#checker/reports/figures/state-spaces.tsx";
+import { RecoveryPlot } from "#checker/check/figures/recovery-plot.tsx";
+import { StateSpaces } from "#checker/check/figures/state-spaces.tsx";
 import { saveReportFiles } from "#traces/format/write.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { renderDocument } from "#traces/render/html/page.tsx";

@@ -15,7 +15,7 @@ import { identifyPropertyTopic, type Topic, type VariantSummary } from "#checker
 import type { TaskResult } from "#checker/plan/task-result.ts";
 import { decideVerdict } from "#checker/plan/verdict.ts";
 import { labelSeparator } from "#checker/reports/check-schema.ts";
-import { formatEstimatedTime, formatPercentile } from "#checker/reports/estimate.ts";
+import { formatEstimatedTime, formatPercentile } from "#checker/check/report/estimate.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { hasEvidence, nameColumn } from "./citations.ts";
 import { describeCollisions, notePowerLosses } from "./result-text.ts";

@@ -2,18 +2,15 @@
 
 import { range, sumBy } from "es-toolkit";
 
-import type {
-  Estimate,
-  PropertyResult,
-  RecoveryTimeEstimate,
-} from "#checker/reports/check-schema.ts";
+import type { Estimate, RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
+import type { PropertyResult } from "#checker/reports/check-schema.ts";
 import {
   formatChance,
   formatEstimate,
   formatEstimatedTime,
   formatPercentage,
   formatPercentile,
-} from "#checker/reports/estimate.ts";
+} from "#checker/check/report/estimate.ts";
 import { wrapText } from "#traces/util/format.ts";
 
 /** Summarizes an estimate for a table: by the chance of its duration, if it has one. */

@@ -11,10 +11,10 @@ import { sumBy, uniq, without, zip } from "es-toolkit";
 
 import type { LabeledCell } from "#checker/cli/sweep/run.ts";
 import { listVariedParameters, type ParameterName } from "#checker/plan/comparison.ts";
-import { listTimeoutNotes } from "#checker/plan/options/timers.ts";
+import { listTimeoutNotes } from "#checker/check/options/timers.ts";
 import { isOptional } from "#checker/plan/status.ts";
 import type { TaskResult } from "#checker/plan/task-result.ts";
-import { formatEstimate, formatPercentage } from "#checker/reports/estimate.ts";
+import { formatEstimate, formatPercentage } from "#checker/check/report/estimate.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { quorateVersion } from "#traces/util/version.ts";

@@ -21,7 +21,7 @@ import type { Property } from "#checker/core/properties/properties.ts";
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import { isRepeatable } from "#checker/methods/repetition.ts";
 import { isSampledScope } from "#checker/methods/scopes.ts";
-import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import type { ModelOptions } from "#checker/check/options/schema.ts";
 import type { TaskSummary } from "#checker/reports/check-schema.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { formatTraceFileName, hashForFileName } from "#traces/format/write.ts";

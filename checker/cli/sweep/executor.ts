@@ -4,7 +4,7 @@ import type { CheckReport } from "#checker/reports/check-schema.ts";
 import { buildCheckReport } from "#checker/plan/results.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { check } from "#checker/plan/run-check.ts";
-import { getDefaultMaxSeconds, startLimits } from "#checker/plan/default-limits.ts";
+import { getDefaultMaxSeconds, startLimits } from "#checker/check/executors/default-limits.ts";
 import { restoreTask } from "#checker/plan/threads/job.ts";
 import type { SweepJob } from "./plan.ts";
 import { WorkerPool } from "#checker/plan/threads/worker-pool.ts";

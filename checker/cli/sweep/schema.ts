@@ -6,7 +6,10 @@
 import { mapValues } from "es-toolkit";
 import Type, { type TSchema } from "typebox";
 
-import { searchLimitOptionSchemas, type SearchLimitOptions } from "#checker/plan/options/schema.ts";
+import {
+  searchLimitOptionSchemas,
+  type SearchLimitOptions,
+} from "#checker/check/options/schema.ts";
 import { checkReportSchema } from "#checker/reports/check-schema.ts";
 import {
   partialObject,

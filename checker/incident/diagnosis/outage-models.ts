@@ -9,8 +9,8 @@
 import { intersection, isSubset, minBy, pickBy, uniq } from "es-toolkit";
 
 import type { EpisodeModel } from "#checker/incident/reproduction/reproduce.ts";
-import { resolveVariant } from "#checker/plan/options/setup.ts";
-import { noCheckQuorumSuffix } from "#checker/plan/options/suffixes.ts";
+import { resolveVariant } from "#checker/check/options/setup.ts";
+import { noCheckQuorumSuffix } from "#checker/check/options/suffixes.ts";
 import type { MemberRuleOverrides, VersionRules } from "#model/raft/rules.ts";
 import { listReleases } from "#traces/logs/history/settings.ts";
 import type { ResolvedTimers } from "#traces/logs/history/timers.ts";

@@ -16,8 +16,8 @@ import { latestKnownPatchVersions, parseRelease } from "#model/cluster/releases.
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 import type { OutageCause } from "#traces/logs/findings.ts";
 import type { RemedyId } from "#checker/reports/incident.ts";
-import type { ModelOptions } from "#checker/plan/options/schema.ts";
-import { resolveVariant } from "#checker/plan/options/setup.ts";
+import type { ModelOptions } from "#checker/check/options/schema.ts";
+import { resolveVariant } from "#checker/check/options/setup.ts";
 import { defaultElectionMs, defaultTickMs } from "#traces/logs/history/timers.ts";
 
 /** What an operator can change. */

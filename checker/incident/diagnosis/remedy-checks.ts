@@ -12,7 +12,7 @@
 import { isEqual, minBy, sortBy, uniq } from "es-toolkit";
 
 import { computeMaxCoveredDelay } from "#checker/methods/proofs/any-state/applicability.ts";
-import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import type { ModelOptions } from "#checker/check/options/schema.ts";
 import type { RemedyId } from "#checker/reports/incident.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 import type { ProlongingRule } from "#traces/logs/findings.ts";

@@ -11,7 +11,7 @@ import { partition, upperFirst } from "es-toolkit";
 import { findEstimate, livelocks } from "#checker/incident/diagnosis/checks.ts";
 import type { Improvement } from "#checker/incident/diagnosis/improvement.ts";
 import { isFaster, isRuleNeeded } from "#checker/incident/diagnosis/remedy-checks.ts";
-import { formatChance, formatEstimatedTime } from "#checker/reports/estimate.ts";
+import { formatChance, formatEstimatedTime } from "#checker/check/report/estimate.ts";
 import type { CauseFactorId, IncidentImprovement } from "#checker/reports/incident.ts";
 import type { LoggedOutage, ProlongingRule } from "#traces/logs/findings.ts";
 import { formatList } from "#traces/util/format.ts";

@@ -28,9 +28,9 @@ import {
   type Experiment,
   type Row,
 } from "#checker/incident/diagnosis/remedy-checks.ts";
-import { formatCommandHint } from "#checker/plan/options/command-hint.ts";
-import { toCliArguments } from "#checker/plan/options/flags.ts";
-import { formatEstimatedTime, formatPercentile } from "#checker/reports/estimate.ts";
+import { formatCommandHint } from "#checker/check/options/command-hint.ts";
+import { toCliArguments } from "#checker/check/options/flags.ts";
+import { formatEstimatedTime, formatPercentile } from "#checker/check/report/estimate.ts";
 import type { CheckedRow, RemedyId, RemedyRow, ResultCell } from "#checker/reports/incident.ts";
 import type { ProlongingRule } from "#traces/logs/findings.ts";
 import { formatCountWithNoun, formatList, quoteForShell } from "#traces/util/format.ts";

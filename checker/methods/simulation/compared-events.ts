@@ -13,7 +13,7 @@
 import { partition } from "es-toolkit";
 
 import { mustRecover } from "#checker/core/properties/recovery-premise.ts";
-import type { ComparedEventName } from "#checker/reports/base-comparison.ts";
+import type { ComparedEventName } from "./compared-figures.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { createNode } from "#model/raft/restart.ts";
 import { copyNode } from "#model/raft/update.ts";

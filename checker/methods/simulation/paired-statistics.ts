@@ -9,7 +9,7 @@
 
 import { meanBy, sumBy } from "es-toolkit";
 
-import type { ComparedFigure } from "#checker/reports/base-comparison.ts";
+import type { ComparedFigure } from "./compared-figures.ts";
 import type { Recovery } from "./compared-events.ts";
 
 export interface Pair {

@@ -15,7 +15,7 @@ import {
   tailEndRuns,
   type Estimate,
   type RecoveryTimeEstimate,
-} from "#checker/reports/check-schema.ts";
+} from "#checker/core/findings/recovery-estimate.ts";
 
 /** The end of one run. The weights of a batch add up to 1. */
 export interface Sample {

@@ -22,7 +22,7 @@ import {
   lateApplication,
   listAllowedEvents,
 } from "#checker/plan/allowed-events.ts";
-import { listInitialMembers } from "#checker/plan/options/unusable-budgets.ts";
+import { listInitialMembers } from "#checker/check/options/unusable-budgets.ts";
 import { withNames } from "./model.ts";
 
 /** Lists the faults and client requests that may occur. */

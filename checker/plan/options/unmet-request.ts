@@ -10,7 +10,7 @@ import { needsFairTimeouts } from "#checker/plan/fair-timeouts.ts";
 import { isBaseComparison, type Plan, type PlannedTask } from "#checker/plan/planned-task.ts";
 import { findTimingConflict } from "#model/cluster/timing.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { toFlagName } from "./flags.ts";
+import { toFlagName } from "#checker/check/options/flags.ts";
 import { timerOptions, type CheckRequest } from "./request.ts";
 
 /** @throws UsageError if an option has no effect, or the plan cannot answer for a property. */

@@ -3,7 +3,7 @@
 import { computeMaxCoveredDelay } from "#checker/methods/proofs/any-state/applicability.ts";
 import type { AnyNetworkScope } from "#checker/methods/scopes.ts";
 import type { CheckRequest } from "#checker/plan/options/request.ts";
-import { buildModel } from "#checker/plan/options/setup.ts";
+import { buildModel } from "#checker/check/options/setup.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { findDeclaredTiming } from "#model/cluster/timing.ts";
 import {

@@ -15,7 +15,7 @@ import { usualRecoverySteps } from "#checker/methods/recovery/trap-search.ts";
 import { usualSafetySteps } from "#checker/methods/sampling/safety-sample.ts";
 import type { SampleScope, Sampling } from "#checker/methods/scopes.ts";
 import type { CheckRequest } from "#checker/plan/options/request.ts";
-import { buildModel } from "#checker/plan/options/setup.ts";
+import { buildModel } from "#checker/check/options/setup.ts";
 import { samplesPowerLosses, withPowerLosses } from "#checker/plan/power-losses.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { findDeclaredTiming } from "#model/cluster/timing.ts";

@@ -4,9 +4,9 @@ import { attempt } from "es-toolkit";
 
 import type { Property } from "#checker/core/properties/properties.ts";
 import { nameScope } from "#checker/plan/scope-name.ts";
-import { rejectModelWithoutProbabilities } from "#checker/plan/options/ineffective-options.ts";
+import { rejectModelWithoutProbabilities } from "#checker/check/options/ineffective-options.ts";
 import type { CheckRequest } from "#checker/plan/options/request.ts";
-import { buildModel, resolveScenario } from "#checker/plan/options/setup.ts";
+import { buildModel, resolveScenario } from "#checker/check/options/setup.ts";
 import { findDeclaredTiming } from "#model/cluster/timing.ts";
 import { listTimedElectionTicks } from "./samples.ts";
 import { always, builtIn, type Executions, type TaskSpec } from "./task-spec.ts";

@@ -11,7 +11,7 @@
  */
 
 import type { Property } from "#checker/core/properties/properties.ts";
-import { resolveProperties } from "#checker/plan/options/property-files.ts";
+import { resolveProperties } from "#checker/check/options/property-files.ts";
 import type { PlannedTask } from "#checker/plan/planned-task.ts";
 import type { SkipReason, TaskRole } from "#checker/reports/check-schema.ts";
 import type { BudgetName } from "#model/cluster/budgets.ts";

@@ -8,7 +8,7 @@ import type { Citation } from "#checker/cli/output/citations.ts";
 import { listScenarios } from "#checker/cli/output/introductions.ts";
 import { anyTimers, summarizeMembers } from "#checker/plan/assumptions/model.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
-import { resolveProperties } from "#checker/plan/options/property-files.ts";
+import { resolveProperties } from "#checker/check/options/property-files.ts";
 import { findKnownBug } from "#checker/replay/fixed-release.ts";
 import { check } from "#test/support/api.ts";
 import { runQuorate } from "./in-process.ts";

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import type { ModelOptions } from "#checker/check/options/schema.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { planRejoinBesideBase } from "#checker/plan/rejoin-beside-base.ts";
 import type { PropertyResult } from "#checker/reports/check-schema.ts";

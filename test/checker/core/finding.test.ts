@@ -11,7 +11,7 @@ import {
   weaken,
   type Finding,
 } from "#checker/core/findings/finding.ts";
-import type { RecoveryTimeEstimate } from "#checker/reports/check-schema.ts";
+import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import {
   buildTrace,
   omission,

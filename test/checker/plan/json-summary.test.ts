@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import type { MethodRun } from "#checker/core/findings/method.ts";
 import { findProperty } from "#checker/core/properties/properties.ts";
 import { summarizeRow } from "#checker/plan/json-summary.ts";
-import { resolveModelOptions } from "#checker/plan/options/setup.ts";
+import { resolveModelOptions } from "#checker/check/options/setup.ts";
 import type { PlannedTask } from "#checker/plan/planned-task.ts";
 import { buildCheckResult } from "#checker/plan/results.ts";
 import { buildRun, buildTask, holds } from "#test/support/findings.ts";

@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 
 import type { ModelOptions, VariantModule } from "#checker/api.ts";
 import { CheckState } from "#checker/plan/check-state.ts";
-import { resolveVariant } from "#checker/plan/options/setup.ts";
-import { resolveProperties } from "#checker/plan/options/property-files.ts";
+import { resolveVariant } from "#checker/check/options/setup.ts";
+import { resolveProperties } from "#checker/check/options/property-files.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { loadVariantModuleObject } from "#checker/variants/load.ts";
 import { unchanged } from "#test/checker/variants/modules.support.ts";

@@ -6,8 +6,8 @@ import { tabulateComparison } from "#checker/cli/output/comparison-table.ts";
 import { describeTail, summarizeRecoveryTime } from "#checker/cli/output/recovery-time.ts";
 import { buildCheckReport, buildCheckResult } from "#checker/plan/results.ts";
 import { summarizeCheck } from "#checker/plan/summary.ts";
-import type { Estimate, RecoveryTimeEstimate } from "#checker/reports/check-schema.ts";
-import { formatEstimatedTime, formatPercentile } from "#checker/reports/estimate.ts";
+import type { Estimate, RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
+import { formatEstimatedTime, formatPercentile } from "#checker/check/report/estimate.ts";
 import { buildRun, buildTask, holds } from "#test/support/findings.ts";
 
 const estimate = (value: number, error: number) => ({

@@ -4,7 +4,7 @@ import { range } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { summarizeBatches } from "#checker/methods/simulation/statistics.ts";
-import { buildCurve } from "#checker/reports/figures/recovery-plot.tsx";
+import { buildCurve } from "#checker/check/figures/recovery-plot.tsx";
 
 /** Plots 100 runs, with ticks of 250 ms. Chances are given in percent. */
 function plot(getMs: (run: number) => number) {

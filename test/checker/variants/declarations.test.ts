@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 
 import { replay, type VariantModule } from "#checker/api.ts";
-import { buildModel } from "#checker/plan/options/setup.ts";
+import { buildModel } from "#checker/check/options/setup.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { findDeclarationProblem } from "#checker/variants/declarations.ts";
 import { deliverToSelf, ignore, send, stepDown, update } from "#checker/variants/helpers.ts";
@@ -13,7 +13,7 @@ import { listModuleStatements } from "#checker/variants/load.ts";
 import { listUncoveredFeatures } from "#model/cluster/features.ts";
 import { mapOwnNumbers } from "#model/cluster/numbered-fields.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
-import type { ModelOptions } from "#checker/plan/options/schema.ts";
+import type { ModelOptions } from "#checker/check/options/schema.ts";
 import { check } from "#test/support/api.ts";
 import { writeFile } from "./modules.support.ts";
 import { declaresNotices, listOwnInputs } from "#model/cluster/own-inputs.ts";

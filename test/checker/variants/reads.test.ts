@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 
-import { resolveModelOptions } from "#checker/plan/options/setup.ts";
+import { resolveModelOptions } from "#checker/check/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import type { Member } from "#model/cluster/member.ts";
 import { advanceReadLoop } from "#model/cluster/reads.ts";

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { Dice, rarely, usually } from "#checker/methods/dice.ts";
-import { resolveModelOptions } from "#checker/plan/options/setup.ts";
+import { resolveModelOptions } from "#checker/check/options/setup.ts";
 import {
   compare,
   listDisagreements,

@@ -8,11 +8,8 @@ import { expect, test, type TestContext } from "vitest";
 
 import { replay } from "#checker/api.ts";
 import { etcdVariants } from "#model/cluster/variants.ts";
-import type {
-  RecoveryTimeEstimate,
-  ResultStatus,
-  CheckReport,
-} from "#checker/reports/check-schema.ts";
+import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
+import type { ResultStatus, CheckReport } from "#checker/reports/check-schema.ts";
 import type { VariantFile } from "#traces/format/input-files.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";
 import { serializeQuorateDocument, type QuorateDocument } from "#traces/format/write.ts";

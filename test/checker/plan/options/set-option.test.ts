@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 
 import { describeAssumptions } from "#checker/plan/assumptions.ts";
 import { expandMatrix } from "#checker/plan/comparison.ts";
-import type { ModelOptions } from "#checker/plan/options/schema.ts";
-import { resolveModelOptions } from "#checker/plan/options/setup.ts";
+import type { ModelOptions } from "#checker/check/options/schema.ts";
+import { resolveModelOptions } from "#checker/check/options/setup.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 

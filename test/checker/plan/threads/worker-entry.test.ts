@@ -5,7 +5,7 @@ import { Worker } from "node:worker_threads";
 
 import { expect, test } from "vitest";
 
-import { createTsxLoaderUrl } from "#checker/plan/threads/worker-entry.ts";
+import { createTsxLoaderUrl } from "#checker/check/executors/worker-entry.ts";
 
 test("a worker with a missing entry point fails with an error that names the file", async () => {
   const worker = new Worker(createTsxLoaderUrl("missing-worker.ts"));

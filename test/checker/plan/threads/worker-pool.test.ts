@@ -4,7 +4,7 @@ import type { Worker } from "node:worker_threads";
 import { expect, test } from "vitest";
 
 import { Limits } from "#checker/core/explore/limits.ts";
-import { resolveProperties } from "#checker/plan/options/property-files.ts";
+import { resolveProperties } from "#checker/check/options/property-files.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { WorkerPool } from "#checker/plan/threads/worker-pool.ts";
 

@@ -7,7 +7,7 @@ import { isEqual, mapValues, once } from "es-toolkit";
 import fc from "fast-check";
 import { expect, test, type TestContext } from "vitest";
 
-import { buildModel, resolveModelOptions } from "#checker/plan/options/setup.ts";
+import { buildModel, resolveModelOptions } from "#checker/check/options/setup.ts";
 import { defaultMemberIdentities } from "#model/cluster/scenarios.ts";
 import type { ScenarioFile, ScenarioFileMember } from "#traces/format/input-files.ts";
 import { UsageError } from "#traces/util/usage-error.ts";

@@ -7,7 +7,7 @@ import fc from "fast-check";
 
 import type { ModelOptions } from "#checker/api.ts";
 import { Dice } from "#checker/methods/dice.ts";
-import { buildModel } from "#checker/plan/options/setup.ts";
+import { buildModel } from "#checker/check/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import type { InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
 import type { Message } from "#model/raft/message.ts";

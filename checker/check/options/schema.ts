@@ -1,6 +1,6 @@
 /**
  * Defines the options of a model check, which are shared by the command line, the library and sweep
- * plans. The name of an option is the camelCase form of its flag (see checker/plan/options/flags.ts).
+ * plans. The name of an option is the camelCase form of its flag (see checker/check/options/flags.ts).
  */
 
 import Type, { type TSchema } from "typebox";

@@ -3,15 +3,10 @@
 import { getHeapStatistics } from "node:v8";
 import { resourceLimits } from "node:worker_threads";
 
-import type { SearchLimitOptions } from "./options/schema.ts";
+import type { SearchLimitOptions } from "#checker/check/options/schema.ts";
 import { Limits, type MemoryLimit } from "#checker/core/explore/limits.ts";
-import {
-  bytesPerMb,
-  collectGarbage,
-  measureMemoryMb,
-  readMemoryLimitMb,
-} from "./threads/memory-limit.ts";
-import type { Plan, PlannedTask } from "./planned-task.ts";
+import { bytesPerMb, collectGarbage, measureMemoryMb, readMemoryLimitMb } from "./memory-limit.ts";
+import type { Plan, PlannedTask } from "#checker/plan/planned-task.ts";
 
 /** The time limit of a check, unless the user sets one. */
 export const defaultMaxSeconds = 60;

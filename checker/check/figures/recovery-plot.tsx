@@ -3,7 +3,10 @@
 import { chunk, range, sumBy, uniq } from "es-toolkit";
 import type { ComponentProps } from "preact";
 
-import { tailEndRuns, type RecoveryTimeEstimate } from "#checker/reports/check-schema.ts";
+import {
+  tailEndRuns,
+  type RecoveryTimeEstimate,
+} from "#checker/core/findings/recovery-estimate.ts";
 import { maxCurves, TailPlot, type Curve } from "#traces/render/html/tail-plot.tsx";
 import { formatDuration } from "#traces/util/format.ts";
 

@@ -1,6 +1,6 @@
 /** Formats estimates with only their significant digits. */
 
-import type { Estimate } from "./check-schema.ts";
+import type { Estimate } from "#checker/core/findings/recovery-estimate.ts";
 import { formatWithThousandsSeparators } from "#traces/util/format.ts";
 
 /**

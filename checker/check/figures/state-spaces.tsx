@@ -3,7 +3,7 @@
 import { Graph, layout } from "@dagrejs/dagre";
 import { compact, sortBy, sumBy, uniq } from "es-toolkit";
 
-import type { StateArrow, StateBox, StateSpace } from "#checker/reports/state-space.ts";
+import type { StateArrow, StateBox, StateSpace } from "#checker/core/findings/state-space.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { formatList } from "#traces/util/format.ts";
 

@@ -1,0 +1,55 @@
+/** Defines what a simulation measures: the time until a leader is stable, with its uncertainty. */
+
+import Type from "typebox";
+
+import {
+  countSchema,
+  probabilitySchema,
+  strictObject,
+  type InferReadonly,
+} from "#traces/format/shared-types.ts";
+
+const amountSchema = Type.Number({ minimum: 0 });
+
+/** A value that a sample suggests, with the limits of its 95 % confidence interval. */
+const estimateSchema = strictObject({ value: amountSchema, low: amountSchema, high: amountSchema });
+export type Estimate = InferReadonly<typeof estimateSchema>;
+
+const nullableEstimateSchema = Type.Union([estimateSchema, Type.Null()]);
+
+/** Fewer runs than this say too little about the chance of so long a recovery. */
+export const tailEndRuns = 10;
+
+/** The time until a stable leader is elected, as estimated by simulation. */
+export const recoveryTimeEstimateSchema = strictObject({
+  /** The mean one-way latency. A message takes between half and one and a half times as long. */
+  latencyMs: amountSchema,
+  tickMs: countSchema,
+  /** The share of each recovery time, rounded up to ticks, in ascending order of time. */
+  distribution: Type.Array(
+    Type.Unsafe<[ticks: number, probability: number]>({
+      description: "a pair of a tick count and its probability",
+      type: "array",
+      prefixItems: [countSchema, probabilitySchema],
+      minItems: 2,
+      items: false,
+    }),
+  ),
+  /** The longest recovery that `tailEndRuns` runs reach, unless that is 0, and the chance of reaching it. */
+  tailEnd: Type.Optional(strictObject({ ms: amountSchema, chance: probabilitySchema })),
+  /** From here to `stepDowns`, a field is null if it depends on runs that did not recover. */
+  meanMs: nullableEstimateSchema,
+  medianMs: nullableEstimateSchema,
+  p90Ms: nullableEstimateSchema,
+  p99Ms: nullableEstimateSchema,
+  p999Ms: nullableEstimateSchema,
+  /** The mean number of election rounds. */
+  campaigns: nullableEstimateSchema,
+  stepDowns: nullableEstimateSchema,
+  /** The chance that recovery takes at least `ms`. It includes the runs that did not recover. */
+  atLeast: Type.Array(strictObject({ ms: amountSchema, chance: estimateSchema })),
+  /** The chance that no leader is stable at `horizonMs`, when a run is given up. */
+  unrecovered: estimateSchema,
+  horizonMs: countSchema,
+});
+export type RecoveryTimeEstimate = InferReadonly<typeof recoveryTimeEstimateSchema>;
