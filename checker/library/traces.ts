@@ -3,7 +3,7 @@
 import type { Trace } from "#traces/format/documents.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";
-import { assertTraceUsesVariantModule, verifyTrace } from "#checker/replay/verify.ts";
+import { assertTraceUsesVariantModule, verifyTrace } from "#checker/library/replay/verify.ts";
 import { parseUserProperty } from "#checker/check/options/property-files.ts";
 import { createOptionsValidator } from "#checker/check/options/options-validator.ts";
 import { verifyAndExportTrace } from "./export-trace.ts";

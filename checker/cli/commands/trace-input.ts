@@ -12,7 +12,7 @@ import { resolveVariant } from "#checker/check/options/setup.ts";
 import { loadUserProperties } from "#checker/check/options/property-files.ts";
 import { readTextFile } from "#checker/check/options/user-files.ts";
 import { findBuiltInVariant } from "#checker/check/options/variant-files.ts";
-import { assertTraceUsesVariantModule } from "#checker/replay/verify.ts";
+import { assertTraceUsesVariantModule } from "#checker/library/replay/verify.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";
 import { tryStat } from "#traces/util/files.ts";

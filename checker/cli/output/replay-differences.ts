@@ -11,7 +11,7 @@
 
 import { compact, groupBy, mapValues, maxBy, omit, pick, uniq } from "es-toolkit";
 
-import type { Comparison } from "#checker/replay/other-variant.ts";
+import type { Comparison } from "#checker/library/replay/other-variant.ts";
 import { selectLiveValues } from "#model/cluster/member-transition.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { describeTraceConfiguration } from "#traces/render/configuration.ts";

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { verifyTrace } from "#checker/replay/verify.ts";
+import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { getTip, openBranch } from "#checker/playground/branch.ts";
 import { followLink, formatLink } from "#checker/playground/moves.ts";
 import { presentBranch, saveBranch } from "#checker/playground/record.ts";

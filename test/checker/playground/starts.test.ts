@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 
 import { parseTrace } from "#checker/api.ts";
 import { resolveVariant } from "#checker/check/options/setup.ts";
-import { verifyTrace } from "#checker/replay/verify.ts";
+import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { cutBranch, getTip, openBranch } from "#checker/playground/branch.ts";
 import { runScript } from "#checker/playground/moves.ts";
 import { presentBranch, saveBranch } from "#checker/playground/record.ts";

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { verifyTrace } from "#checker/replay/verify.ts";
+import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { check } from "#test/support/api.ts";
 import { findCase } from "#test/support/corpus.ts";
 

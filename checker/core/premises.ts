@@ -21,9 +21,9 @@ import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterState } from "#model/cluster/system.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import type { TraceClaim } from "#traces/format/documents.ts";
-import { searchBreadthFirst } from "#checker/core/explore/bfs.ts";
-import { summarizeSearch } from "#checker/core/explore/explore.ts";
-import { Search } from "#checker/core/explore/search.ts";
+import { searchBreadthFirst } from "./explore/bfs.ts";
+import { summarizeSearch } from "./explore/explore.ts";
+import { Search } from "./explore/search.ts";
 import {
   doubt,
   refute,
@@ -31,35 +31,29 @@ import {
   type Execution,
   type Premise,
   type Ruling,
-} from "#checker/core/judge/ruling.ts";
+} from "./judge/ruling.ts";
 import {
   flagSettledStates,
   flagStableSettledStates,
   optionalLabels,
-} from "#checker/core/exhaustive/progress/write/write-origins.ts";
-import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
+} from "./exhaustive/progress/write/write-origins.ts";
+import type { ClusterSearchResult } from "./exhaustive/incompleteness.ts";
 import {
   findLongestPath,
   prepareGraph,
   startsWithoutWayToLeader,
-} from "#checker/core/exhaustive/progress/progress-analysis.ts";
-import {
-  findForcedCollisions,
-  labelCollisions,
-} from "#checker/core/exhaustive/progress/fairness.ts";
-import { flagStatesWithLeader } from "#checker/core/exhaustive/progress/state-flags.ts";
-import { createConcreteCluster } from "#checker/core/judge/concrete-cluster.ts";
-import { findCollisionLabels } from "#checker/core/exhaustive/progress/progress-search.ts";
-import { searchWayOut } from "#checker/core/exhaustive/progress/trap.ts";
-import { isOrdinaryAction } from "#checker/core/properties/client-write.ts";
-import {
-  dependsOnFairTimeouts,
-  findProgressProperty,
-} from "#checker/core/properties/properties.ts";
-import { timeToStableLeader } from "#checker/core/properties/progress-properties.ts";
-import { recoveryGoals } from "#checker/core/properties/recovery.ts";
+} from "./exhaustive/progress/progress-analysis.ts";
+import { findForcedCollisions, labelCollisions } from "./exhaustive/progress/fairness.ts";
+import { flagStatesWithLeader } from "./exhaustive/progress/state-flags.ts";
+import { createConcreteCluster } from "./judge/concrete-cluster.ts";
+import { findCollisionLabels } from "./exhaustive/progress/progress-search.ts";
+import { searchWayOut } from "./exhaustive/progress/trap.ts";
+import { isOrdinaryAction } from "./properties/client-write.ts";
+import { dependsOnFairTimeouts, findProgressProperty } from "./properties/properties.ts";
+import { timeToStableLeader } from "./properties/progress-properties.ts";
+import { recoveryGoals } from "./properties/recovery.ts";
 import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
-import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
+import { TermNormalizationError } from "./variant-steps/step-call.ts";
 
 type Answer = "shown" | "refuted" | "undecided";
 

@@ -15,7 +15,7 @@ import { findClaimedInvariant } from "#checker/variants/design.ts";
 import { ensureVariantModuleLoaded } from "#checker/variants/load.ts";
 import { doubt } from "#checker/core/judge/ruling.ts";
 import { findUnfoundedSetting } from "./settings-audit.ts";
-import { searchPremise, showCollisionsAreForced } from "./premises.ts";
+import { searchPremise, showCollisionsAreForced } from "#checker/core/premises.ts";
 import { findMisusedName, nameVariant } from "./trace-names.ts";
 
 /** What a replay has verified. `reason` and `variant` are derived anew, whatever the file says. */

@@ -9,8 +9,8 @@ import { expect, test } from "vitest";
 
 import { buildModel, resolveVariant } from "#checker/check/options/setup.ts";
 import { createUnreducedStateMachine } from "#checker/core/exhaustive/traces/concretize.ts";
-import { verifyTrace, assertTraceUsesVariantModule } from "#checker/replay/verify.ts";
-import { nameVariant } from "#checker/replay/trace-names.ts";
+import { verifyTrace, assertTraceUsesVariantModule } from "#checker/library/replay/verify.ts";
+import { nameVariant } from "#checker/library/replay/trace-names.ts";
 import { verifyAndExportTrace } from "#checker/library/export-trace.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { Trace } from "#traces/format/documents.ts";
