@@ -1,6 +1,7 @@
 /** Helpers for reading the syntax tree of a module that esbuild has bundled. */
 
 import { parse, type AnyNode, type Node, type Program } from "acorn";
+import { attempt } from "es-toolkit";
 
 /** JavaScript code with its syntax tree. */
 export interface ParsedCode {
@@ -13,6 +14,12 @@ export const parseCode = (code: string): ParsedCode => ({
   program: parse(code, { ecmaVersion: "latest", locations: true }),
   textOf: ({ start, end }) => code.slice(start, end),
 });
+
+/** Parses the text of a function expression or of a method. Returns null for native code. */
+export function parseFunction(text: string): ParsedCode | null {
+  const [, asExpression] = attempt(() => parseCode(`(${text})`));
+  return asExpression ?? attempt(() => parseCode(`({${text}})`))[1];
+}
 
 /** Tests whether a node is one of `containers`, or lies inside one. */
 export const isWithin = (node: Node, containers: Iterable<Node>): boolean =>

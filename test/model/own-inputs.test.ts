@@ -30,6 +30,7 @@ const loadVariant = memoize((reaction: keyof typeof reactions) => {
   const module: Module = {
     extends: "etcd-3.6",
     own: { isOdd: false },
+    init: () => ({}),
     inputs: { gone: { peer: "down" } },
     step: (node, input) =>
       input.kind === "gone" && node.id === 1 ? reactions[reaction](node) : ignore(node),

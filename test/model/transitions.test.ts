@@ -282,7 +282,7 @@ describe("a member that crashes", () => {
   const findDown = (module: Case["module"] & {}, restarts: number) =>
     listEnabled({
       node: { lead: 2, own: { seen: 1 } },
-      module: { own: { seen: 0 }, ...module },
+      module: { own: { seen: 0 }, init: () => ({}), ...module },
       budgets: { crashes: 1, restarts },
     }).transitions.at(-1)!.localState.node;
   const readsLead: Case["module"] = {

@@ -105,6 +105,7 @@ type Module = VariantModule<Own, "gone">;
 const trustLeader = (peer: "any" | "down", react: NonNullable<Module["step"]>): Module => ({
   extends: "etcd-3.6",
   own: { count: 0 },
+  init: () => ({}),
   messages: { MsgPing: [] },
   inputs: { gone: { peer } },
   step(node, input, rules, base) {

@@ -142,7 +142,7 @@ test("a module imports the helpers without an installation, and nothing else", a
 
 test("the durable fields of own survive a crash, and the others do not", () => {
   const write = (durable: string) =>
-    writeFile(`export const variant = { extends: "etcd-3.4", own: { kept: 0, lost: 0 }, durable: ${durable},
+    writeFile(`export const variant = { extends: "etcd-3.4", own: { kept: 0, lost: 0 }, init: () => ({}), durable: ${durable},
       step: (node, input, rules, base) => base(node, input, rules) };`);
   const cluster = createCluster(buildModelSetup(write('["kept"]'), { scenario: "leader-crash" }));
   let member = cluster.initial[0].localStates.find(({ node }) => node.role === "leader")!;

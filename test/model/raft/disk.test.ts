@@ -29,6 +29,7 @@ const start = buildNode({ applied: 2 });
 function run(...steps: Step[]) {
   const module: Partial<modules.VariantModuleTransitions> = {
     own: { kept: 0, lost: 0 },
+    init: () => ({}),
     durable: ["kept"],
   };
   vi.spyOn(modules, "getVariantModuleTransitions").mockReturnValue(

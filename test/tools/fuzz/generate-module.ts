@@ -118,6 +118,7 @@ export function generateModule(dice: Dice, base: string, { edges }: Graph<Cluste
 export const variant = {
   extends: "${base}",
   own: { done: false },
+  init: ({ timeout }) => ({ timeout }),
   init: () => ({}),
   step(node, input, rules, base) {
     const result = base(node, input, rules);

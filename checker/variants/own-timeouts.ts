@@ -1,0 +1,86 @@
+/**
+ * Makes sure that a module which chooses election timeouts also says with which one a member begins.
+ *
+ * Suppose that a member waits two more ticks once it has granted a vote. In a scenario whose members have
+ * already voted, etcd's timeouts would be too short, and a bound on the recovery time would hold falsely.
+ * Only the module's author knows the right ones, so `init` must return them.
+ *
+ * A search may never take the step that sets a timeout, so we read the module's code. That does not show a
+ * computed name, or the helpers of an object that was passed to the API, so we also watch its steps.
+ */
+
+import type { AnyNode } from "acorn";
+import { findNodeAfter } from "acorn-walk";
+import { attempt } from "es-toolkit";
+
+import type { StepFunctionCall } from "#checker/core/variant-steps/step-call.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { isNamed, parseCode, parseFunction } from "./syntax.ts";
+
+/** Throws a `UsageError` as soon as a module sets a timeout, although its `init` has returned none. */
+export class FirstTimeoutGuard {
+  private readonly codeWritesTimeouts: boolean;
+  private readonly withEtcdTimeouts = new Set<NodeId>();
+
+  /** @param code - A bundled file, or the text of a step function. */
+  constructor(
+    private readonly file: string,
+    code: string,
+  ) {
+    this.codeWritesTimeouts = writesTimeouts(code);
+  }
+
+  /** To be called if `init` returns no timeout for a member. */
+  acceptEtcdTimeout(member: NodeId): void {
+    if (this.codeWritesTimeouts) throw this.createError();
+    this.withEtcdTimeouts.add(member);
+  }
+
+  checkStep(call: StepFunctionCall): void {
+    if (this.withEtcdTimeouts.has(call.node.id) && setsOwnTimeout(call)) throw this.createError();
+  }
+
+  private createError(): UsageError {
+    return new UsageError(
+      `${this.file}: variant.init: the module sets election timeouts; expected an init that returns the timeout with which a running member begins.`,
+      "It is called with each timeout that etcd could have drawn. For example:",
+      "  init: (node) => ({ timeout: 2 * node.timeout }),",
+    );
+  }
+}
+
+/** etcd either keeps its timeout, or takes a draw as it is. */
+function setsOwnTimeout({ node, input, result }: StepFunctionCall): boolean {
+  const { timeout } = result.node;
+  return timeout !== node.timeout && !input.draws.slice(0, result.drawn).includes(timeout);
+}
+
+/** Tests whether code writes a field `timeout` or `draws`. Reading one does not count. */
+function writesTimeouts(code: string): boolean {
+  const parsed = attempt(() => parseCode(code))[1] ?? parseFunction(code);
+  if (parsed === null) return false;
+  return findNodeAfter(parsed.program, 0, (_, node) => isWrite(node as AnyNode)) !== undefined;
+}
+
+function isWrite(node: AnyNode): boolean {
+  if (node.type === "ObjectExpression") return node.properties.some(definesTimeoutField);
+  if (node.type === "AssignmentExpression") return isTimeoutField(node.left);
+  return node.type === "UpdateExpression" && isTimeoutField(node.argument);
+}
+
+function definesTimeoutField(property: AnyNode): boolean {
+  if (property.type !== "Property" || !isTimeoutKey(property.key)) return false;
+
+  // With `draws: input.draws`, a step only makes up an input for its base.
+  const { value } = property;
+  return !(value.type === "MemberExpression" && isNamed(value.property, "draws"));
+}
+
+const isTimeoutField = (node: AnyNode): boolean =>
+  node.type === "MemberExpression" && isTimeoutKey(node.property);
+
+function isTimeoutKey(key: AnyNode): boolean {
+  const names = ["timeout", "draws"];
+  return key.type === "Literal" ? names.includes(String(key.value)) : isNamed(key, ...names);
+}
