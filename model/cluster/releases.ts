@@ -1,5 +1,7 @@
 /** The rules of each patch release of etcd, as changes to the variants of variants.ts. */
 
+import { isEqual } from "es-toolkit";
+
 import type { VersionRules } from "#model/raft/rules.ts";
 import { etcdVariants, type RaftVariant } from "./variants.ts";
 
@@ -116,21 +118,22 @@ export function findNextBugFix(minor: string, patch: number): BugFix | null {
 
 /**
  * A variant without a patch number, such as "etcd-3.6", has the rules of the latest patch release. Returns
- * the fix that last changed those rules, or null if there is none, or `name` is no such variant.
+ * the fix that last changed those rules, or null if there is none, or the variant has undone it.
  */
-export function findImpliedBugFix(name: string): BugFix | null {
-  const { minor, patch } = parseRelease(name);
-  if (patch !== undefined || !etcdVariants.some((variant) => variant.name === name)) return null;
-  const last = releases[minor]?.changes.at(-1);
-  return last?.fixes ? { ...last.fixes, fixedIn: `${minor}.${last.from}` } : null;
+export function findImpliedBugFix({ release, rules }: RaftVariant): BugFix | null {
+  if (release === undefined || release.patch !== undefined) return null;
+  const [buggy, fixed] = releases[release.minor]!.changes.slice(-2);
+  if (buggy === undefined || fixed?.fixes === undefined) return null;
+
+  const hasBug = isEqual(rules, { ...rules, ...buggy.rules });
+  return hasBug ? null : { ...fixed.fixes, fixedIn: `${release.minor}.${fixed.from}` };
 }
 
-/** Returns the order in which a built-in variant's release writes and sends. */
-export function selectParallelFsync(variant: RaftVariant): Pick<VersionRules, "fsync"> {
-  const { minor, patch } = parseRelease((variant.base ?? variant).name);
-  const isFixed =
-    Number(patch ?? latestKnownPatchVersions[minor] ?? 0) >=
-    (releases[minor]?.syncsBeforeCommitFrom ?? 0);
+/** Returns the order in which a variant's release writes and sends. */
+export function selectParallelFsync({ release }: RaftVariant): Pick<VersionRules, "fsync"> {
+  if (release === undefined) return { fsync: "parallel" };
+  const { minor, patch = latestKnownPatchVersions[minor]! } = release;
+  const isFixed = patch >= releases[minor]!.syncsBeforeCommitFrom;
   return { fsync: isFixed ? "parallel" : "parallelWithCommit" };
 }
 
@@ -161,5 +164,6 @@ export function findReleaseVariant(name: string): RaftVariant | null {
     name: `etcd-${release}${options}`,
     description: `${base.name} as of release ${release}.`,
     rules: { ...base.rules, ...change?.rules },
+    release: { minor, patch: Number(patch) },
   };
 }

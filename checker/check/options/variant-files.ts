@@ -40,6 +40,7 @@ function buildVariant(text: string, where: string): RaftVariant {
     name,
     description: description ?? `${extended}, changed by ${basename(where)}.`,
     rules: { ...known.rules, ...rules },
+    release: known.release,
     base: known.base ?? known,
   };
 }
