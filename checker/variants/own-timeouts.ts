@@ -14,14 +14,13 @@ import { findNodeAfter } from "acorn-walk";
 import { attempt } from "es-toolkit";
 
 import type { StepFunctionCall } from "#checker/core/variant-steps/step-call.ts";
-import type { NodeId } from "#model/raft/ids.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { isNamed, parseCode, parseFunction } from "./syntax.ts";
 
 /** Throws a `UsageError` as soon as a module sets a timeout, although its `init` has returned none. */
 export class FirstTimeoutGuard {
   private readonly codeWritesTimeouts: boolean;
-  private readonly withEtcdTimeouts = new Set<NodeId>();
+  private readonly withEtcdTimeouts = new Set<number>();
 
   /** @param code - A bundled file, or the text of a step function. */
   constructor(
@@ -32,7 +31,7 @@ export class FirstTimeoutGuard {
   }
 
   /** To be called if `init` returns no timeout for a member. */
-  acceptEtcdTimeout(member: NodeId): void {
+  acceptEtcdTimeout(member: number): void {
     if (this.codeWritesTimeouts) throw this.createError();
     this.withEtcdTimeouts.add(member);
   }

@@ -29,7 +29,6 @@ const start = buildNode({ applied: 2 });
 function run(...steps: Step[]) {
   const module: Partial<modules.VariantModuleTransitions> = {
     own: { kept: 0, lost: 0 },
-    init: () => ({}),
     durable: ["kept"],
   };
   vi.spyOn(modules, "getVariantModuleTransitions").mockReturnValue(
