@@ -49,6 +49,7 @@ export const invariantSearch: Method<ClusterInvariant, ScenarioScope> = {
   plan: (task) => [
     selectProperties(task, "safety"),
     selectProperties(task, "reads"),
+    selectProperties(task, "transfer"),
     ...selectProperties(task, "counter").map((invariant) => [invariant]),
     task.scope.isLarge ? [] : selectProperties(task, "user"),
   ],
