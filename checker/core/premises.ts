@@ -7,10 +7,9 @@
  * only the file, so it searches again from the trace's states.
  */
 
-import { omit, range } from "es-toolkit";
+import { range } from "es-toolkit";
 
 import { assumesFairTimeouts } from "#model/cluster/collisions.ts";
-import { overrideSearchConfig } from "#model/cluster/config.ts";
 import {
   edgeLabelFlags,
   faultOrRepairLabels,
@@ -18,12 +17,7 @@ import {
 } from "#model/cluster/edge-labels.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
-import type { ClusterState } from "#model/cluster/system.ts";
-import { createCluster } from "#model/reductions/compose.ts";
 import type { TraceClaim } from "#traces/format/documents.ts";
-import { searchBreadthFirst } from "./explore/bfs.ts";
-import { summarizeSearch } from "./explore/explore.ts";
-import { Search } from "./explore/search.ts";
 import {
   doubt,
   refute,
@@ -43,19 +37,15 @@ import {
   prepareGraph,
   startsWithoutWayToLeader,
 } from "./exhaustive/progress/progress-analysis.ts";
-import { findForcedCollisions, labelCollisions } from "./exhaustive/progress/fairness.ts";
 import { flagStatesWithLeader } from "./exhaustive/progress/state-flags.ts";
 import { createConcreteCluster } from "./judge/concrete-cluster.ts";
-import { findCollisionLabels } from "./exhaustive/progress/progress-search.ts";
+import { searchFrom, type Answer } from "./exhaustive/progress/search-from.ts";
 import { searchWayOut } from "./exhaustive/progress/trap.ts";
 import { isOrdinaryAction } from "./properties/client-write.ts";
 import { dependsOnFairTimeouts, findProgressProperty } from "./properties/properties.ts";
 import { timeToStableLeader } from "./properties/progress-properties.ts";
 import { recoveryGoals } from "./properties/recovery.ts";
 import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
-import { TermNormalizationError } from "./variant-steps/step-call.ts";
-
-type Answer = "shown" | "refuted" | "undecided";
 
 /** Returns the confirmation if it has no premise or a search shows the premise, and otherwise an objection. */
 export function searchPremise(execution: Execution, confirmation: Confirmation): Ruling {
@@ -116,16 +106,6 @@ function showLeaderIsUnstable({ setup, path }: Execution, claim: TraceClaim): An
   });
 }
 
-/** Shows that after a lasso, the network can keep timeouts colliding whatever the members draw. */
-export function showCollisionsAreForced({ setup, path }: Execution): Answer {
-  const network = omit(setup.searchConfig.network, ["fairTimeouts"]);
-  const fair = { ...setup, searchConfig: { ...setup.searchConfig, network } };
-  const { steps } = createConcreteCluster(fair);
-  return searchFrom(fair, [path.state], faultOrRepairLabels, (explored) =>
-    findForcedCollisions(labelCollisions(explored, true, steps)) === null ? "undecided" : "shown",
-  );
-}
-
 /** Tests whether the claimed property assumes that timeouts eventually stop colliding with elections. */
 const stopsColliding = ({ searchConfig }: ModelSetup, { property }: TraceClaim): boolean =>
   assumesFairTimeouts(searchConfig.network) &&
@@ -161,61 +141,4 @@ function showSettledBeforeWrite(
     const hadSettled = flagStates(explored).some((flag, state) => flag && isCandidate(state));
     return hadSettled ? "shown" : "undecided";
   });
-}
-
-/** A search from the states of a trace gives up at this size, after some seconds. */
-const maxStates = 1_000_000;
-
-/**
- * Searches from some states, with the reductions that a check of progress uses.
- *
- * @param excludedLabels - The labels of the steps to leave out.
- * @param decide - Is called each time that the graph has doubled, and at the end. If even the whole
- *   graph does not show the premise, the premise is refuted.
- */
-function searchFrom(
-  setup: ModelSetup,
-  initial: readonly ClusterState[],
-  excludedLabels: number,
-  decide: (explored: ClusterSearchResult) => Answer,
-): Answer {
-  const searchConfig = overrideSearchConfig(setup.searchConfig, {
-    symmetry: false,
-    abstraction: "progress",
-  });
-  const cluster = createCluster({ ...setup, searchConfig });
-  const system = { ...excludeSteps(cluster, excludedLabels), initial };
-  const search = new Search(system, { properties: [], keepsGraph: true });
-
-  let checkpoint = 1000;
-  try {
-    for (const isNewLevel of searchBreadthFirst(search)) {
-      if (!isNewLevel || search.states < checkpoint) continue;
-      const answer = decide(summarizeSearch(search, "states"));
-      if (answer !== "undecided" || search.states >= maxStates) return answer;
-      checkpoint = Math.min(2 * search.states, maxStates);
-    }
-  } catch (error) {
-    if (!(error instanceof TermNormalizationError)) throw error;
-    // The module may copy old terms, so try again with a normalization that allows for that. If that
-    // fails too, a check would have recorded the trace without term normalization.
-    if (cluster.copiesTerms) return "refuted";
-    return searchFrom({ ...setup, copiesTerms: true }, initial, excludedLabels, decide);
-  }
-  return decide(summarizeSearch(search, null)) === "shown" ? "shown" : "refuted";
-}
-
-/** Returns a cluster that takes no step with any of these labels. */
-function excludeSteps(cluster: ReturnType<typeof createCluster>, excludedLabels: number) {
-  return {
-    ...cluster,
-    findExcludedLabels: (state: ClusterState) =>
-      excludedLabels |
-      (excludedLabels & edgeLabelFlags.collision ? findCollisionLabels(state, cluster) : 0),
-    guard(...request: Parameters<typeof cluster.guard>) {
-      const result = cluster.guard(...request);
-      const isExcluded = result.shared !== null && (result.edgeLabels & excludedLabels) !== 0;
-      return isExcluded ? { shared: null, refusedBy: "faults" } : result;
-    },
-  };
 }

@@ -3,35 +3,32 @@
  *
  * If messages take time, a member can time out during another's election, and so split the vote. That is
  * a *collision* (see model/cluster/collisions.ts). A search that picks the timeouts can repeat it forever,
- * but random timeouts would not. So such a cycle is no livelock, unless nothing in it is left to chance,
- * as when all members always wait equally long.
+ * but random timeouts might not. If nothing in the cycle is left to chance, it is a livelock as it stands.
+ * Otherwise one cycle cannot tell, because another draw may end the livelock or merely lead to another cycle.
  */
 
 import { isEqual, omit } from "es-toolkit";
 
 import type { ClusterAction } from "#model/cluster/actions.ts";
-import { expireTogether } from "#model/cluster/collisions.ts";
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
 import { nodeStateKey } from "#model/cluster/state-keys.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { isMessageType } from "#model/raft/message.ts";
 import { hasElectionInFlight } from "./election.ts";
-import { doubt, hasLabel, refute, type Execution, type Rejection } from "./ruling.ts";
+import { hasLabel, type Execution, type RandomCollisions } from "./ruling.ts";
 
-/** Returns an objection if random timeouts would, or might, end a cycle that repeats these steps. */
-export function objectToCollisions(
+/** Returns null if a cycle of these steps has no collision, or leaves nothing to chance. */
+export function findRandomCollisions(
   { cluster }: Execution,
   steps: readonly ClusterStep[],
-): Rejection | null {
+): RandomCollisions | null {
   const suspects = steps.filter((step) => mayBeCollision(step, cluster));
   if (suspects.length === 0) return null;
   if (!steps.some((step) => isLeftToChance(step, cluster))) return null;
 
   // A module's own message may be a poll: like a pre-vote, it asks for support before a campaign.
-  return suspects.some((step) => isCollision(step, cluster))
-    ? refute("the cycle needs endless collisions of timeouts, which the trace assumes to stop")
-    : doubt("random timeouts may end the cycle, if the module's own messages in it are a poll");
+  return suspects.some((step) => isCollision(step, cluster)) ? "certain" : "possible";
 }
 
 const isTimeout = hasLabel(edgeLabelFlags.timeout);
@@ -70,8 +67,7 @@ function isLeftToChance(
     .transitions(action.member - 1, member)
     .transitions.filter((other) => isEqual(withoutChance(other.action), withoutChance(action)))
     .map(({ localState }) => localState.node);
-  // A module may override the timeouts that were drawn, so that they differ but have no effect.
-  return new Set(outcomes.map(nodeStateKey)).size > 1 && !expireTogether(outcomes, cluster.steps);
+  return new Set(outcomes.map(nodeStateKey)).size > 1;
 }
 
 /** Removes the fields of an action that say whether its timeout expires, and which new ones are drawn. */

@@ -8,7 +8,8 @@
  * 1. Would repeating the cycle violate the property? For liveness, the cycle must also be *fair*: time
  *    passes on it, and no fault occurs.
  * 2. Can it be repeated forever, although its terms grow? (cycle.ts)
- * 3. Can it do without endless bad luck with the random timeouts? (collisions.ts)
+ * 3. Can it do without endless bad luck with the random timeouts? If the cycle alone does not show
+ *    that, the ruling says so, and a search must (collisions.ts).
  */
 
 import { assumesFairTimeouts } from "#model/cluster/collisions.ts";
@@ -30,7 +31,7 @@ import {
 import type { ProgressProperty } from "#checker/core/properties/progress-properties.ts";
 import { dependsOnFairTimeouts, submitsWrite } from "#checker/core/properties/properties.ts";
 import type { UserLivenessProperty } from "#checker/core/properties/user-property.ts";
-import { objectToCollisions } from "./collisions.ts";
+import { findRandomCollisions } from "./collisions.ts";
 import { repeatForever, type Iteration, type Repetition } from "./cycle.ts";
 import { judgeUnreachableLeader } from "./dead-end-claims.ts";
 import { confirmPendingWrite, findPendingWrite } from "./pending-write.ts";
@@ -79,12 +80,22 @@ export function judgeLasso(
   if (repetition.later.some((steps) => examineIteration(execution, steps, property) !== evidence))
     return refute(`later iterations of the cycle do not violate ${name}`);
 
-  if (assumesThatCollisionsStop(execution, property)) {
-    const objection = objectToCollisions(execution, [second, ...repetition.later].flat());
-    if (objection !== null) return objection;
-  }
-
   const claim = { kind, property: name, cycle: { start, end } };
+  const ruling = ruleOnEvidence(execution, claim, property, evidence);
+  if (ruling.outcome !== "confirmed" || !assumesThatCollisionsStop(execution, property))
+    return ruling;
+
+  const randomCollisions = findRandomCollisions(execution, [second, ...repetition.later].flat());
+  return randomCollisions === null ? ruling : { ...ruling, randomCollisions };
+}
+
+function ruleOnEvidence(
+  execution: Execution,
+  claim: TraceClaim,
+  property: LivenessProperty,
+  evidence: Exclude<Evidence, "nothing">,
+): Ruling {
+  const second = execution.path.steps.slice(claim.cycle!.end);
   switch (evidence) {
     case "violation":
       return confirmLiveness(claim, property);

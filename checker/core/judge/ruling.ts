@@ -38,7 +38,12 @@ export interface Confirmation extends Pick<Trace, "claim" | "reason"> {
   /** False for an execution that only attains a worst case, or in which time stops. */
   readonly isViolation: boolean;
   readonly premise?: Premise;
+  /** If present, the claim stands only once a search has shown that no draw ends the violation. */
+  readonly randomCollisions?: RandomCollisions;
 }
+
+/** Whether timeouts collide in a cycle that has random draws. A module's own messages can leave that open. */
+export type RandomCollisions = "certain" | "possible";
 
 /**
  * A statement about all that can follow an execution, which its claim needs too. If terms grow, there

@@ -22,6 +22,7 @@ const measure = (network: NetworkModel) => ({
   loss: network.loss,
   dup: network.dup,
   timers: Number(network.timers === "free"),
+  fairTimeouts: Number(network.fairTimeouts === false),
 });
 
 /**
@@ -34,8 +35,7 @@ export function findUnfoundedSetting(trace: Trace): string | null {
   if (asked === undefined || isRepeatable(trace)) return null;
 
   const [allowed, used] = [measure(asked.network), measure(network)];
-  // A search may add two things to what was asked: the client's write of EventuallyCommitted, and
-  // endless collisions, if no draw can end them. verify.ts confirms that.
+  // A search may add one thing to what was asked: the client's write of EventuallyCommitted.
   const writes = asked.proposals + Number(claim.property === eventuallyCommitted.name);
   const exclusions = {
     ...mapValues(used, (value, field) => value > allowed[field]),

@@ -13,9 +13,8 @@ import { findProperty } from "#checker/core/properties/properties.ts";
 import type { UserLivenessProperty } from "#checker/core/properties/user-property.ts";
 import { findClaimedInvariant } from "#checker/variants/design.ts";
 import { ensureVariantModuleLoaded } from "#checker/variants/load.ts";
-import { doubt } from "#checker/core/judge/ruling.ts";
 import { findUnfoundedSetting } from "./settings-audit.ts";
-import { searchPremise, showCollisionsAreForced } from "#checker/core/premises.ts";
+import { searchPremise } from "#checker/core/premises.ts";
 import { findMisusedName, nameVariant } from "./trace-names.ts";
 
 /** What a replay has verified. `reason` and `variant` are derived anew, whatever the file says. */
@@ -56,14 +55,6 @@ export function verifyTrace(
   if (ruling.outcome === "confirmed") ruling = searchPremise(execution, ruling);
   if (ruling.outcome === "refuted") return rejectClaim(ruling.objection);
 
-  // A search drops the assumption of fair timeouts only for a cycle that no draw can end.
-  if (dropsFairness(trace)) {
-    const answer = trace.claim.kind === "lasso" ? showCollisionsAreForced(execution) : "refuted";
-    if (answer === "refuted")
-      return rejectClaim('the asked "fairTimeouts" excludes them, since a draw can end the cycle');
-    if (answer === "undecided") ruling = doubt("too many states can follow its steps");
-  }
-
   const replayed = { ok: true, path: execution.path, variant: nameVariant(trace), others } as const;
   const asClaimed = { ...replayed, reason: trace.reason, isViolation: true };
   if (ruling.outcome !== "confirmed") return { ...asClaimed, unverified: ruling.objection };
@@ -72,11 +63,9 @@ export function verifyTrace(
     return { ...asClaimed, unverified: "the property is user-defined" };
 
   const confirmed = { ...replayed, reason: ruling.reason, isViolation: ruling.isViolation };
-  return ruling.premise === undefined ? confirmed : { ...confirmed, restsOnSearch: true };
+  const restsOnSearch = ruling.premise !== undefined || ruling.randomCollisions !== undefined;
+  return restsOnSearch ? { ...confirmed, restsOnSearch } : confirmed;
 }
-
-const dropsFairness = ({ network, asked }: Trace): boolean =>
-  network.fairTimeouts === false && asked !== undefined && asked.network.fairTimeouts !== false;
 
 const rejectClaim = (objection: string): ReplayMismatch =>
   createMismatch(`all steps are valid, but ${objection}.`);

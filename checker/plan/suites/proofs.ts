@@ -1,6 +1,6 @@
 /** The two tasks that prove a property beyond any one scenario. checker/methods/proofs explains how. */
 
-import { computeMaxCoveredDelay } from "#checker/methods/proofs/any-state/applicability.ts";
+import { computeMaxProvedDelay } from "#checker/methods/proofs/any-state/applicability.ts";
 import type { AnyNetworkScope } from "#checker/methods/scopes.ts";
 import type { CheckRequest } from "#checker/plan/options/request.ts";
 import { buildModel } from "#checker/check/options/setup.ts";
@@ -32,7 +32,7 @@ export function proveStableLeader(request: CheckRequest): TaskSpec {
 /** Returns the executions from any state, under the largest delay that the proof covers. */
 function fromAnyState({ variant, cluster }: CheckRequest): Executions {
   const setup = buildModel(variant, cluster);
-  const delay = Math.max(0, computeMaxCoveredDelay(setup.scenario.electionTick, 1));
+  const delay = Math.max(0, computeMaxProvedDelay(setup.scenario, 1));
   return {
     scope: { kind: "anyState" },
     scopeName: `any state, delay ${delay}${nameSize(setup)}`,

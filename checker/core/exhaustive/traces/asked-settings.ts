@@ -1,7 +1,7 @@
 /**
  * A search may run with other settings than its task has: a network without delays, a bound on campaigns,
- * one more write, or unfair timeouts for a variant that lacks randomness. Its trace keeps the settings
- * of the task too, so that the same task can be put to another variant.
+ * or one more write. Its trace keeps the settings of the task too, so that the same task can be put to
+ * another variant.
  */
 
 import type { ModelSetup } from "#model/cluster/setup.ts";

@@ -18,7 +18,6 @@ import { createCluster } from "#model/reductions/compose.ts";
 import { recordTrace } from "#traces/format/record.ts";
 import { buildPageHeaderData } from "#traces/render/html/page-data.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
-import { check } from "#test/support/api.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { findCase } from "#test/support/corpus.ts";
 
@@ -109,19 +108,10 @@ test("the asked settings cannot exclude the trace's own execution", async (conte
   expect(err).toMatch(/asked: its "delay" excludes/);
   const asked = { network: trace.network, bounds: trace.bounds, proposals: 0 };
   expect(verifyTrace({ ...trace, asked }).ok).toBe(true);
+  const network = omit(trace.network, ["fairTimeouts"]);
+  assertRejected({ ...trace, asked: { ...asked, network } }, /"fairTimeouts" excludes/);
   const bounds = { ...trace.bounds, maxCampaigns: 1 };
   assertRejected({ ...trace, asked: { ...asked, bounds } }, /"maxCampaigns" excludes/);
-});
-
-test("a trace may drop the assumption of fair timeouts only if no draw ends its cycle", async () => {
-  const scenario = "checker/examples/leader-down.json";
-  const config = { variant: "etcd-3.4", scenario, electionTick: 5, delay: 1 };
-  const properties = ["EventuallyStableLeader"];
-  const { traces } = await check({ ...config, fairTimeouts: false }, { properties });
-  const trace = traces["EventuallyStableLeader"]!;
-  const network = omit(trace.network, ["fairTimeouts"]);
-  const asked = { network, bounds: trace.bounds, proposals: 0 };
-  assertRejected({ ...trace, asked }, /"fairTimeouts" excludes/);
 });
 
 test("the rules of a trace must be those of the module that --variant names", () => {

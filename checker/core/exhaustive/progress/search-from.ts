@@ -1,0 +1,70 @@
+/** Searches what can follow some states of a trace, to test a statement that its steps alone cannot show. */
+
+import { overrideSearchConfig, type SearchConfigOverrides } from "#model/cluster/config.ts";
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ClusterState } from "#model/cluster/system.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
+import { searchBreadthFirst } from "#checker/core/explore/bfs.ts";
+import { summarizeSearch } from "#checker/core/explore/explore.ts";
+import { Search } from "#checker/core/explore/search.ts";
+import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
+import { findCollisionLabels } from "./fairness.ts";
+
+export type Answer = "shown" | "refuted" | "undecided";
+
+/** A search from the states of a trace gives up at this size, after some seconds. */
+const maxStates = 1_000_000;
+
+/**
+ * Searches from some states, by default with the reductions that a check of progress uses.
+ *
+ * @param excludedLabels - The labels of the steps to leave out.
+ * @param decide - Is called each time that the graph has doubled, and at the end. If even the whole
+ *   graph does not show the statement, that is refuted.
+ */
+export function searchFrom(
+  setup: ModelSetup,
+  initial: readonly ClusterState[],
+  excludedLabels: number,
+  decide: (explored: ClusterSearchResult) => Answer,
+  reductions: SearchConfigOverrides = { abstraction: "progress" },
+): Answer {
+  const searchConfig = overrideSearchConfig(setup.searchConfig, { symmetry: false, ...reductions });
+  const cluster = createCluster({ ...setup, searchConfig });
+  const system = { ...excludeSteps(cluster, excludedLabels), initial };
+  const search = new Search(system, { properties: [], keepsGraph: true });
+
+  let checkpoint = 1000;
+  try {
+    for (const isNewLevel of searchBreadthFirst(search)) {
+      if (!isNewLevel || search.states < checkpoint) continue;
+      const answer = decide(summarizeSearch(search, "states"));
+      if (answer !== "undecided" || search.states >= maxStates) return answer;
+      checkpoint = Math.min(2 * search.states, maxStates);
+    }
+  } catch (error) {
+    if (!(error instanceof TermNormalizationError)) throw error;
+    // The module may copy old terms, so try again with a normalization that allows for that. If that
+    // fails too, a check would have recorded the trace without term normalization.
+    if (cluster.copiesTerms) return "refuted";
+    return searchFrom({ ...setup, copiesTerms: true }, initial, excludedLabels, decide, reductions);
+  }
+  return decide(summarizeSearch(search, null)) === "shown" ? "shown" : "refuted";
+}
+
+/** Returns a cluster that takes no step with any of these labels. */
+function excludeSteps(cluster: ReturnType<typeof createCluster>, excludedLabels: number) {
+  return {
+    ...cluster,
+    findExcludedLabels: (state: ClusterState) =>
+      excludedLabels |
+      (excludedLabels & edgeLabelFlags.collision ? findCollisionLabels(state, cluster) : 0),
+    guard(...request: Parameters<typeof cluster.guard>) {
+      const result = cluster.guard(...request);
+      const isExcluded = result.shared !== null && (result.edgeLabels & excludedLabels) !== 0;
+      return isExcluded ? { shared: null, refusedBy: "faults" } : result;
+    },
+  };
+}
