@@ -3,10 +3,10 @@
 import { incident } from "quorate";
 
 const { report, traces } = await incident(["traces/examples/incident.txt"], { maxSeconds: 600 });
-console.log(report.outages[0]?.cause.kind, report.improvement?.preVote);
-for (const { changes, leader } of traces["incident"]?.steps ?? [])
+console.log(report.outages[0]?.cause.kind, report.match?.result);
+for (const { changes, leader } of traces["trace"]?.steps ?? [])
   if (changes.leader !== undefined && leader !== null) console.log(leader);
-// higherTerm helps
+// disruption found
 // mn-0
 // sn-2
 // mn-0

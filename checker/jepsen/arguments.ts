@@ -4,7 +4,7 @@
  * has key 7 and version 3, expects the value 1, and writes 2.
  */
 
-import type { ClientOperation, DataTypeName } from "#checker/reports/linearizability.ts";
+import type { ClientOperation, DataTypeName } from "./schema.ts";
 import { formatValueForError } from "#traces/format/schema-errors.ts";
 import { ClientHistoryError, formatEdnValue, type EdnValue } from "./edn.ts";
 import { functionsByDataType, isPair, isRead, type Layout } from "./layout.ts";

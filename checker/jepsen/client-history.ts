@@ -8,7 +8,7 @@
  * pair them into *operations* (pairing.ts). Here that gives one successful write of 1 to key 7.
  */
 
-import type { ClientOperation, DataTypeName } from "#checker/reports/linearizability.ts";
+import type { ClientOperation, DataTypeName } from "./schema.ts";
 import { err, type Result } from "#traces/util/result.ts";
 import { formatArgument } from "./arguments.ts";
 import { selectEventParser } from "./client-events.ts";

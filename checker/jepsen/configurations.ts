@@ -14,7 +14,7 @@
  *    indeterminate operations, and so had every choice that this one has.
  */
 
-import type { ClientOperation } from "#checker/reports/linearizability.ts";
+import type { ClientOperation } from "./schema.ts";
 import { isUpdate, type StateTest } from "./data-types.ts";
 import {
   removePending,

@@ -8,7 +8,7 @@
 
 import sortedIndex from "es-toolkit/compat/sortedIndex";
 
-import type { ClientOperation, DataTypeName } from "#checker/reports/linearizability.ts";
+import type { ClientOperation, DataTypeName } from "./schema.ts";
 
 /** A data type is an initial state and a step, as in Porcupine. */
 export interface DataType {

@@ -11,10 +11,7 @@
  *   linearizable, and the exact searches need only look for an earlier violation among the first 69.
  */
 
-import type {
-  ClientOperation,
-  LinearizabilityViolation,
-} from "#checker/reports/linearizability.ts";
+import type { ClientOperation, LinearizabilityViolation } from "./schema.ts";
 import { hasResult, type KeyHistory } from "./key-history.ts";
 import { PossibleStatesSearch } from "./possible-states.ts";
 import { LinearizationSearch, type Effort } from "./search.ts";

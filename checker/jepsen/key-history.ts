@@ -12,7 +12,7 @@
 
 import { groupBy } from "es-toolkit";
 
-import type { ClientOperation } from "#checker/reports/linearizability.ts";
+import type { ClientOperation } from "./schema.ts";
 import type { DataType, SearchHints } from "./data-types.ts";
 
 export interface KeyHistory {

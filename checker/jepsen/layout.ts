@@ -8,7 +8,7 @@
  *     :value [7 [nil nil]]    a versioned register with the key 7
  */
 
-import type { ClientOperation, DataTypeName } from "#checker/reports/linearizability.ts";
+import type { ClientOperation, DataTypeName } from "./schema.ts";
 import type { EdnValue } from "./edn.ts";
 import { isNemesis, type ClientEvent } from "./validate-event.ts";
 

@@ -7,7 +7,7 @@
  *     0 :ok     :write 1  ─┘
  */
 
-import type { ClientOperation } from "#checker/reports/linearizability.ts";
+import type { ClientOperation } from "./schema.ts";
 import { formatValueForError } from "#traces/format/schema-errors.ts";
 import { readArguments } from "./arguments.ts";
 import { ClientHistoryError, formatEdnValue } from "./edn.ts";

@@ -6,7 +6,7 @@
  * linearization that gets past it gives one possible state.
  */
 
-import type { ClientOperation } from "#checker/reports/linearizability.ts";
+import type { ClientOperation } from "./schema.ts";
 import type { Configuration } from "./configurations.ts";
 import type { SearchHints } from "./data-types.ts";
 import type { KeyHistory } from "./key-history.ts";

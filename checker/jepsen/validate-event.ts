@@ -3,7 +3,7 @@
  * For example, `:f :read` in EDN and `"f": "read"` in JSON both become the name "read".
  */
 
-import type { ClientOperation } from "#checker/reports/linearizability.ts";
+import type { ClientOperation } from "./schema.ts";
 import { formatValueForError } from "#traces/format/schema-errors.ts";
 import type { RawClientEvent } from "./client-events.ts";
 import { ClientHistoryError, formatEdnValue, type EdnValue } from "./edn.ts";

@@ -1,34 +1,30 @@
 /** The library's functions that analyze what real servers and their clients recorded. */
 
 import type { Trace } from "#traces/format/documents.ts";
-import type { LogValidationReport } from "#checker/reports/validation.ts";
+import type { LogValidationReport } from "#traces/logs/validation-report.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 import {
   searchLimitOptionSchemas,
   modelOptionSchemas,
   type SearchLimitOptions,
 } from "#checker/check/options/schema.ts";
-import type { IncidentReport } from "#checker/reports/incident.ts";
+import type { IncidentReport } from "#checker/incident/report/schema.ts";
 import type { LogHistory, MemberAlias } from "#traces/logs/history/history.ts";
-import { dataTypeNames, type LinearizabilityReport } from "#checker/reports/linearizability.ts";
+import { dataTypeNames, type LinearizabilityReport } from "#checker/jepsen/schema.ts";
 import { classifyFiles, isSkippedFile, readClientHistory } from "#checker/jepsen/client-files.ts";
 import type { HistoryReadingOptions } from "#checker/jepsen/client-history.ts";
 import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
-import { readHistoryFromFiles } from "#traces/logs/parse/read-logs.ts";
-import { answerTask } from "#checker/plan/answer.ts";
+import { readLogs } from "#traces/logs/parse/read-logs.ts";
 import { defaultMaxSeconds, startLimits } from "#checker/check/executors/default-limits.ts";
 import { createOptionsValidator } from "#checker/check/options/options-validator.ts";
-import {
-  checkIncident,
-  type IncidentOptions as OutageOptions,
-} from "#checker/incident/diagnosis/incident.ts";
-import { buildIncidentReport, listIncidentTraces } from "#checker/incident/render/report.ts";
+import type { AnalysisOptions } from "#checker/incident/explain/analysis.ts";
+import { compareRemedies, explainIncident } from "#checker/incident/incident.ts";
+import { listTraces } from "#checker/incident/report/traces.ts";
+import { toScenarioFile } from "#traces/format/scenario-file.ts";
 import { validateLogs } from "#checker/incident/invariants/validate.ts";
-import { listRepairNotes } from "#checker/incident/render/repairs.ts";
-import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import type { LogSource } from "#traces/logs/files/sources.ts";
-import { describeIncident } from "#checker/incident/render/findings.ts";
 import { stringSchema } from "./arguments.ts";
 import { quorateVersion } from "#traces/util/version.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
@@ -65,28 +61,28 @@ const logOptionSchemas = {
   maxSeconds: searchLimitOptionSchemas.maxSeconds,
 };
 
-async function readLogs(
+async function readSources(
   caller: string,
   sources: readonly LogSource[],
   { members = [] }: LogOptions,
 ): Promise<LogHistory> {
   assertLogSources(sources, caller);
-  return unwrapOrThrowUsageError(await readHistoryFromFiles(sources, { members }));
+  return await readLogs(sources, { members });
 }
 
 /** The options of {@link incident}. `heartbeatInterval` is in milliseconds. */
-export interface IncidentOptions extends LogOptions, OutageOptions {}
+export interface IncidentOptions extends LogOptions, AnalysisOptions {}
 
 /** The result of {@link incident}. */
 export interface IncidentResult {
   /** What `quorate incident --no-out --format json` prints. */
   readonly report: IncidentReport;
   /**
-   * The traces that were found: "incident" for the analyzed outage, "outage-N" for the others,
-   * "prevote" for the worst case with PreVote, "livelock", and "livelock-ID" for the other rows.
+   * The traces that were found: "trace" matches the logs, "prevote" is the worst case with PreVote,
+   * and "livelock-ID-N" is a livelock of the row with that ID.
    */
   readonly traces: Readonly<Record<string, Trace>>;
-  /** The state at the start of the outage, for {@link check}, or null if it is unknown. */
+  /** The state at the start of the outage, for {@link check}, or null if no remedy was checked. */
   readonly scenario: ScenarioFile | null;
 }
 
@@ -105,7 +101,7 @@ const validateIncidentOptions = createOptionsValidator("options", {
  * @example
  * ```ts
  * const { report, traces } = await incident(["logs/"]);
- * console.log(report.title, report.improvement?.conclusion, traces["incident"]?.steps.length);
+ * console.log(report.title, report.fixes, traces["trace"]?.steps.length);
  * ```
  */
 export async function incident(
@@ -113,15 +109,16 @@ export async function incident(
   options: IncidentOptions = {},
 ): Promise<IncidentResult> {
   const settings = validateIncidentOptions(options);
-  const described = describeIncident(await readLogs("incident", sources, settings), settings);
+  const history = await readSources("incident", sources, settings);
   const limits = startLimits({ maxSeconds: settings.maxSeconds ?? defaultMaxSeconds });
-  const analysis = await checkIncident(described, settings, [answerTask], limits);
+  const result = await compareRemedies(await explainIncident(history, settings, limits), limits);
+
+  const [asItWas] = result.remedies;
+  const traces = [...listTraces(result)].map(([name, trace]) => [name, withEvents(trace)] as const);
   return {
-    report: buildIncidentReport(analysis, null),
-    traces: Object.fromEntries(
-      listIncidentTraces(analysis).map(({ name, trace }) => [name, withEvents(trace)]),
-    ),
-    scenario: analysis.model?.scenario ?? null,
+    report: result.report,
+    traces: Object.fromEntries(traces),
+    scenario: asItWas === undefined ? null : toScenarioFile(asItWas.scenario),
   };
 }
 
@@ -147,9 +144,8 @@ export async function validate(
   sources: readonly LogSource[],
   options: ValidateOptions = {},
 ): Promise<LogValidationReport> {
-  const history = await readLogs("validate", sources, validateValidationOptions(options));
-  const report = validateLogs(history);
-  return { ...report, notes: [...listRepairNotes(history), ...report.notes] };
+  const history = await readSources("validate", sources, validateValidationOptions(options));
+  return validateLogs(history);
 }
 
 /**

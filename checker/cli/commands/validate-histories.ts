@@ -4,10 +4,9 @@ import { basename, join } from "node:path";
 
 import { compact } from "es-toolkit";
 
-import type { Limits } from "#checker/core/explore/limits.ts";
 import { exitCodes } from "#checker/plan/verdict.ts";
-import type { LogValidationReport } from "#checker/reports/validation.ts";
-import type { LinearizabilityResult } from "#checker/reports/linearizability.ts";
+import type { LogValidationReport } from "#traces/logs/validation-report.ts";
+import type { LinearizabilityResult } from "#checker/jepsen/schema.ts";
 import {
   hashForFileName,
   sanitizeFileName,
@@ -33,12 +32,11 @@ import {
 import { formatCountWithNoun, formatList, wrapText } from "#traces/util/format.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
+import { startLimits } from "#checker/check/executors/default-limits.ts";
 import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { formatTerminalTable } from "#checker/cli/output/table.ts";
 import { formatReportNote } from "#checker/cli/output/validation-report.ts";
-import { setPartialReport, startCommandClock } from "#checker/cli/output/supervisor.ts";
 import type { SearchLimitOptions } from "#checker/check/options/schema.ts";
 
 interface HistoryOptions extends HistoryReadingOptions, SearchLimitOptions {
@@ -63,12 +61,7 @@ export async function validateClientHistories(
   const run: HistoryRun = { files, logs, startMs: Date.now(), results: [], errors: [] };
   const isText = options.format === "text";
   for (const file of files.filter((own) => !isSkippedFile(own))) {
-    const startSearch = startCommandClock(options);
-    setPartialReport(() => ({
-      text: isText ? "" : formatJson(run),
-      exitCode: hasFailed(run) ? exitCodes.fail : exitCodes.unknown,
-    }));
-    const { checked, error } = await checkFile(file, options, startSearch);
+    const { checked, error } = await checkFile(file, options);
     if (error !== null) run.errors.push(error);
     if (checked === null) continue;
     run.results.push(checked.result);
@@ -98,11 +91,7 @@ interface FileOutcome {
   readonly error: UsageError | null;
 }
 
-async function checkFile(
-  file: ClassifiedFile,
-  options: HistoryOptions,
-  startSearch: (defaultSeconds: number) => Limits,
-): Promise<FileOutcome> {
+async function checkFile(file: ClassifiedFile, options: HistoryOptions): Promise<FileOutcome> {
   const history = await readClientHistory(file, options).catch(returnUsageError);
   if (history instanceof UsageError) {
     // The command line then shows an example of a valid history.
@@ -110,7 +99,7 @@ async function checkFile(
     return { checked: null, error: history };
   }
 
-  const result = checkLinearizability(history, startSearch(defaultMaxSeconds));
+  const result = checkLinearizability(history, startLimits(options));
   if (options.out === undefined) return { checked: { history, result }, error: null };
   const html = await saveTimeline(history, result, options.out).catch(returnUsageError);
   if (html instanceof UsageError) return { checked: { history, result }, error: html };

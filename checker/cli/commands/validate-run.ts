@@ -7,22 +7,17 @@
  *     latency.png    neither, and is skipped with a note
  */
 
-import { reportReading, setPartialReport } from "#checker/cli/output/supervisor.ts";
 import { formatValidationReport } from "#checker/cli/output/validation-report.ts";
-import { countLinesToValidate, validateLogs } from "#checker/incident/invariants/validate.ts";
-import { listRepairNotes } from "#checker/incident/render/repairs.ts";
+import { canBeValidated, validateLogs } from "#checker/incident/invariants/validate.ts";
 import { classifyFiles, type ClassifiedFile } from "#checker/jepsen/client-files.ts";
-import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
 import { exitCodes } from "#checker/plan/verdict.ts";
-import type { LogValidationReport } from "#checker/reports/validation.ts";
+import type { LogValidationReport } from "#traces/logs/validation-report.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
-import { notText } from "#traces/logs/files/lines.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
+import { NoLogError } from "#traces/logs/parse/errors.ts";
 import { parseMemberAlias } from "#traces/logs/parse/member-names.ts";
-import { readHistoryFromFiles } from "#traces/logs/parse/read-logs.ts";
-import { noEtcdLine } from "#traces/logs/parse/unread.ts";
+import { readLogs } from "#traces/logs/parse/read-logs.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
-import type { Result } from "#traces/util/result.ts";
 import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";
 import { runReplayCommand, selectWorstCode } from "./replay.ts";
 import { listSkipNotes, validateClientHistories } from "./validate-histories.ts";
@@ -40,13 +35,11 @@ interface ValidationRequest {
   /** The options that the user typed, such as "--out". Each must have an effect. */
   readonly givenFlags: readonly string[];
   readonly out: (text: string) => void;
-  /** Starts the time limit that applies if the user set none. */
-  readonly startSearches: (defaultSeconds: number) => unknown;
 }
 
 interface SortedFiles {
   /** What was read from the files that are no histories. It is an error if none is a log. */
-  readonly logs: Result<LogHistory>;
+  readonly logs: LogHistory | NoLogError;
   /** The histories, and the files without a line that can be validated. */
   readonly nonLogs: readonly ClassifiedFile[];
   readonly hasLogs: boolean;
@@ -72,7 +65,7 @@ export async function validateFiles(request: ValidationRequest): Promise<number>
   const { nonLogs, hasLogs, hasHistories } = sorted;
   if (hasHistories && !hasLogs) return validateClientHistories(nonLogs, options, out);
 
-  const report = validateLogFiles(sorted, request);
+  const report = validateLogFiles(sorted);
   const shareable = hideLocalPaths(
     report,
     files.map(({ name }) => name),
@@ -105,8 +98,13 @@ async function sortFiles(
 ): Promise<SortedFiles> {
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const possibleLogs = files.filter(({ isHistory }) => !isHistory);
-  const logs = await readHistoryFromFiles(possibleLogs, { members, onProgress: reportReading });
-  const sources = logs.ok && countLinesToValidate(logs.value) > 0 ? logs.value.sources : [];
+  const logs = await readLogs(possibleLogs, { members, maxSeconds: options.maxSeconds }).catch(
+    (error: unknown) => {
+      if (error instanceof NoLogError) return error;
+      throw error;
+    },
+  );
+  const sources = logs instanceof NoLogError || !canBeValidated(logs) ? [] : logs.sources;
   return {
     logs,
     nonLogs: files.filter(({ name }) => !sources.some(({ file }) => file === name)),
@@ -149,25 +147,17 @@ function rejectIdleOptions(
 }
 
 /** @throws UsageError if no log could be read. */
-function validateLogFiles(
-  { logs, nonLogs, hasHistories }: SortedFiles,
-  { startSearches }: ValidationRequest,
-): LogValidationReport {
-  const history = unwrapOrThrowUsageError(logs);
-  const { unreadable = [], otherFiles = [] } = history;
+function validateLogFiles({ logs, nonLogs, hasHistories }: SortedFiles): LogValidationReport {
+  if (logs instanceof NoLogError) throw logs;
   const startMs = Date.now();
-  startSearches(defaultMaxSeconds);
-  setPartialReport(() => ({ text: "", exitCode: exitCodes.unknown }));
 
-  // Jepsen saves plots, binary files and its own log beside the logs. They are not damaged logs.
-  const isJepsenFile = (reason: string) => hasHistories && [notText, noEtcdLine].includes(reason);
-  const validation = validateLogs({
-    ...history,
-    unreadable: unreadable.filter(({ reason }) => !isJepsenFile(reason)),
-  });
+  // Jepsen saves its own log beside those of etcd, and the report on the histories names what was skipped.
+  const skipped = logs.skipped.filter(({ isDamaged }) => isDamaged || !hasHistories);
+  const validation = validateLogs({ ...logs, skipped });
 
-  // If there are histories, their report names the skipped files.
-  const skipped = hasHistories ? [] : nonLogs.filter(({ name }) => otherFiles.includes(name));
-  const notes = [...listRepairNotes(history), ...validation.notes, ...listSkipNotes(skipped)];
+  const others = nonLogs.filter(({ name }) =>
+    skipped.some(({ file, mayBeLog }) => file === name && !mayBeLog),
+  );
+  const notes = [...validation.notes, ...listSkipNotes(others)];
   return { ...validation, notes, run: { seconds: (Date.now() - startMs) / 1000 } };
 }

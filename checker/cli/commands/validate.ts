@@ -5,9 +5,8 @@
 
 import { Option, type Command } from "commander";
 
-import { startCommandClock } from "#checker/cli/output/supervisor.ts";
 import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
-import { dataTypeNames } from "#checker/reports/linearizability.ts";
+import { dataTypeNames } from "#checker/jepsen/schema.ts";
 import {
   addLogOptions,
   createFormatOption,
@@ -69,9 +68,7 @@ export async function runValidateLogsCommand(
   out: (text: string) => void,
   givenFlags: readonly string[] = [],
 ): Promise<number> {
-  // Other commands need no parser of logs or histories, so those are loaded on demand. The user's time
-  // limit includes that.
-  const startSearches = startCommandClock(options);
+  // Other commands need no parser of logs or histories, so those are loaded on demand.
   const { validateFiles } = await import("./validate-run.ts");
-  return validateFiles({ paths, options, givenFlags, out, startSearches });
+  return validateFiles({ paths, options, givenFlags, out });
 }

@@ -1,6 +1,6 @@
 /** Formats the text report of `quorate validate` on etcd's logs. */
 
-import type { LogValidationReport } from "#checker/reports/validation.ts";
+import type { LogValidationReport } from "#traces/logs/validation-report.ts";
 import { formatCountWithNoun, formatList, wrapText } from "#traces/util/format.ts";
 
 /** Formats a sentence as a wrapped paragraph that starts with "Note:". */

@@ -2,15 +2,17 @@
 
 import { compact, sumBy } from "es-toolkit";
 
-import type { LogValidationReport } from "#checker/reports/validation.ts";
-import type { LogHistory } from "#traces/logs/history/history.ts";
+import type { LogValidationReport } from "#traces/logs/validation-report.ts";
+import type { LogHistory, Reset } from "#traces/logs/history/history.ts";
+import { describeReset } from "#traces/logs/parse/reset.ts";
+import { toPlainLine } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { quorateVersion } from "#traces/util/version.ts";
 import { findInvariantViolationsInLogs } from "./log-invariants.ts";
 import { logInvariantNames } from "./violations.ts";
 
 /** Counts the lines that an invariant can judge: those that state a term, or the loss of a log. */
-export const countLinesToValidate = ({ members }: LogHistory): number =>
+const countLinesToValidate = ({ members }: LogHistory): number =>
   sumBy(
     members,
     ({ raft }) =>
@@ -18,26 +20,29 @@ export const countLinesToValidate = ({ members }: LogHistory): number =>
         .length,
   );
 
+/** Logs that begin with a reset have no line to judge, but the user must hear why. */
+export const canBeValidated = (history: LogHistory): boolean =>
+  countLinesToValidate(history) > 0 || history.reset !== null;
+
 /**
  * Checks the invariants on the logs of one cluster. Without a violation, the verdict is "unknown" if
- * a log was left unchecked, or if lines conflict but cannot prove a violation.
+ * lines were left unchecked, such as those after a reset, or if lines conflict but cannot prove a violation.
  *
  * @throws UsageError if the logs have no line that an invariant can judge.
  */
 export function validateLogs(history: LogHistory): LogValidationReport {
-  const { otherClusterMembers = [], unreadable = [] } = history;
+  const { reset, sources, skipped } = history;
   const lines = countLinesToValidate(history);
-  if (lines === 0)
+  if (!canBeValidated(history))
     throw new UsageError(
       "the logs do not contain any Raft lines about terms, votes or leaders, so there is nothing to validate. " +
         "Provide info-level logs that include a restart or an election.",
     );
   const { violations, doubt } = findInvariantViolationsInLogs(history);
   const notes = compact([
-    ...otherClusterMembers.map(
-      (name) => `${name} belongs to another cluster, so its log needs a command of its own`,
-    ),
-    ...unreadable.map(({ file, reason }) => `${file} cannot be read (${reason})`),
+    reset && describeStop(reset),
+    ...skipped.filter(({ mayBeLog }) => mayBeLog).map(({ file, reason }) => `${file}: ${reason}`),
+    ...sources.flatMap(({ file, warnings }) => warnings.map((text) => `${file}: ${text}`)),
     doubt,
   ]);
   const withoutViolation = notes.length > 0 ? "unknown" : "consistent";
@@ -48,11 +53,20 @@ export function validateLogs(history: LogHistory): LogValidationReport {
     verdict: violations.length > 0 ? "violated" : withoutViolation,
     invariants: logInvariantNames,
     lines,
-    violations: violations.map(({ check, message, evidence }) => ({
+    violations: violations.map(({ check, message, lines: cited }) => ({
       invariant: check,
       message,
-      lines: evidence.map(({ message: text, ...place }) => ({ ...place, text })),
+      lines: cited.map(({ member, line }) => ({
+        member: member.name,
+        ...line.location,
+        text: line.text,
+      })),
     })),
-    notes,
+    notes: notes.map(toPlainLine),
   };
+}
+
+function describeStop(reset: Reset): string {
+  const { file, line } = reset.line.location;
+  return `the check stopped at ${file}:${line}, where ${describeReset(reset)}. Raft promises nothing across that, so the later lines need a check of their own`;
 }

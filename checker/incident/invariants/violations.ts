@@ -1,9 +1,9 @@
 /** Names the invariants that are checked on log lines, and words a violation of one. */
 
-import type { LogStatement } from "#traces/logs/findings.ts";
 import type { LogEndFact, LoggedLine, TermFact } from "./logged-facts.ts";
 
-export interface LogViolation extends LogStatement {
+export interface LogViolation {
+  readonly message: string;
   readonly check: ServerLogInvariantName;
   /** The lines that prove it, each with the member that it is about if that is not its writer. */
   readonly lines: readonly (LoggedLine & Partial<TermFact>)[];
@@ -40,11 +40,6 @@ export const createViolation = (
   check,
   lines,
   message: `${message}. ${serverLogInvariantDescriptions[check]}`,
-  evidence: lines.map(({ member, line: { location, text } }) => ({
-    message: text,
-    member: member.name,
-    ...location,
-  })),
 });
 
 /** Formats the last entry of a log as Raft does. */

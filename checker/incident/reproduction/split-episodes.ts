@@ -10,7 +10,8 @@
  *   the very one that had none. A restart during an outage is part of that outage's episode.
  */
 
-import type { LogObservations } from "#traces/logs/history/observations.ts";
+import type { CausallyOrderedEvents } from "#traces/logs/history/causal-order.ts";
+import type { LogHistory } from "#traces/logs/history/history.ts";
 import { noMemberId } from "#traces/logs/history/identifiers.ts";
 import {
   findMemberRestartedInEpisode,
@@ -25,8 +26,16 @@ import { hoistOwnVotes } from "./expected-lines.ts";
 import { leaderOf } from "./logged-state.ts";
 import { MemberCursor, type Restart } from "./member-cursor.ts";
 
+interface OrderedLogs {
+  readonly history: LogHistory;
+  readonly order: CausallyOrderedEvents;
+  readonly electionMs: number;
+  /** Returns the IDs of the voters at a time, or null if no log lists them. */
+  readonly listVoters: (timeMs: number) => readonly string[] | null;
+}
+
 /** Returns the episodes in chronological order. The bootstrap of a new cluster is not one. */
-export function splitIntoEpisodes(logs: LogObservations): LogEpisode[] {
+export function splitIntoEpisodes(logs: OrderedLogs): LogEpisode[] {
   const isBootstrap = (episode: LogEpisode) =>
     findMemberRestartedInEpisode(episode)?.stateBefore.term === 0;
   return new EpisodeSplitter(logs)
@@ -51,7 +60,7 @@ const minQuietMs = 5000;
 const maxLinesAhead = 6;
 
 class EpisodeSplitter {
-  readonly #logs: LogObservations;
+  readonly #logs: OrderedLogs;
   readonly #cursors: readonly MemberCursor[];
   readonly #episodes: LogEpisode[] = [];
   /** The leader of the highest term that a line has named, or null if no line has named one. */
@@ -59,7 +68,7 @@ class EpisodeSplitter {
   /** Whether the last election line was sorted before the campaign that caused it. */
   #awaitsCampaign = false;
 
-  constructor(logs: LogObservations) {
+  constructor(logs: OrderedLogs) {
     this.#logs = logs;
     this.#cursors = createCursors(logs);
   }
@@ -200,7 +209,7 @@ const maxImpliedMembers = 200;
 const usualClusterSize = 3;
 
 /** Returns a cursor for each member of the cluster, with or without a log, sorted by name. */
-function createCursors({ history }: LogObservations): MemberCursor[] {
+function createCursors({ history }: OrderedLogs): MemberCursor[] {
   const { members, absent, clusterSize } = history;
   // A member that is known only by its name has no Raft lines to reproduce.
   const identified = [...members, ...absent].filter(({ id }) => /^[0-9a-f]{1,16}$/.test(id));
@@ -217,7 +226,7 @@ function createCursors({ history }: LogObservations): MemberCursor[] {
   return cursors.sort((a, b) => a.name.localeCompare(b.name, "en") || compareIds(a, b));
 }
 
-function buildEpisode(cursors: readonly MemberCursor[], logs: LogObservations): LogEpisode {
+function buildEpisode(cursors: readonly MemberCursor[], logs: OrderedLogs): LogEpisode {
   const { order } = logs;
   const lastPosition = Math.max(...cursors.map(({ part }) => part.lines.at(-1)?.position ?? -1));
   const voters = logs.listVoters(order.all[lastPosition]?.timeMs ?? 0);
@@ -257,7 +266,7 @@ const maxClockErrorMs = 1000;
 
 function estimateClockOffset(
   { id, log }: MemberCursor,
-  { order }: LogObservations,
+  { order }: OrderedLogs,
 ): EpisodeMember["clockOffset"] {
   const clock = order.clocks.offsets.find(({ member }) => member === id);
   if (clock === undefined) {

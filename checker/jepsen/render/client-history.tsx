@@ -4,7 +4,7 @@ import type {
   ClientOperation,
   LinearizabilityResult,
   LinearizabilityViolation,
-} from "#checker/reports/linearizability.ts";
+} from "#checker/jepsen/schema.ts";
 import type { ClientHistory } from "#checker/jepsen/client-history.ts";
 import type { NemesisEvent } from "#checker/jepsen/pairing.ts";
 import {

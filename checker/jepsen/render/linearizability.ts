@@ -4,7 +4,7 @@ import type {
   ClientOperation,
   LinearizabilityResult,
   LinearizabilityViolation,
-} from "#checker/reports/linearizability.ts";
+} from "#checker/jepsen/schema.ts";
 import {
   formatCountWithNoun,
   formatList,

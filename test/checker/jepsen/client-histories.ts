@@ -1,6 +1,6 @@
 /** Generates the history that clients of a correct server record. */
 
-import type { DataTypeName } from "#checker/reports/linearizability.ts";
+import type { DataTypeName } from "#checker/jepsen/schema.ts";
 
 /** One line of a history in JSON. */
 export interface HistoryEvent {

@@ -103,7 +103,7 @@ export function readIncidentRecording(directory: string): IncidentRecording {
 }
 
 const corpusFile = new URL(
-  "../../checker/incident/diagnosis/samples/incidents.json.br",
+  "../../checker/incident/recordings/incidents.json.br",
   import.meta.url,
 );
 

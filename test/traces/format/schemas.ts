@@ -8,9 +8,9 @@ import type { Result } from "#traces/util/result.ts";
 import { checkReportSchema } from "#checker/reports/check-schema.ts";
 import { variantFileSchema, scenarioFileSchema } from "#traces/format/input-files.ts";
 import { sweepPlanSchema, sweepReportSchema } from "#checker/cli/sweep/schema.ts";
-import { logValidationReportSchema } from "#checker/reports/validation.ts";
-import { linearizabilityReportSchema } from "#checker/reports/linearizability.ts";
-import { incidentReportSchema } from "#checker/reports/incident.ts";
+import { logValidationReportSchema } from "#traces/logs/validation-report.ts";
+import { linearizabilityReportSchema } from "#checker/jepsen/schema.ts";
+import { incidentReportSchema } from "#checker/incident/report/schema.ts";
 
 export const schemasByFormat: Record<string, DocumentSchema> = {
   "quorate-trace": traceSchema,

@@ -2,6 +2,7 @@
 
 import { createReadStream, readdirSync, realpathSync, statSync } from "node:fs";
 import { join, relative } from "node:path";
+import { addAbortSignal } from "node:stream";
 
 import { describeSystemError } from "#traces/util/format.ts";
 import type { FileChunks } from "./lines.ts";
@@ -23,10 +24,14 @@ export const describeUnreadablePath = (path: string, error: unknown): string =>
   `${path}: cannot be read (${describeSystemError(error)}). Check the path and its permissions.`;
 
 /** Lists the files of a source. They are opened lazily, because a directory can contain thousands. */
-export function openSource(source: LogSource): StreamedLogFile[] {
+export function openSource(source: LogSource, signal?: AbortSignal): StreamedLogFile[] {
   if (typeof source !== "string")
     return ["text" in source ? { name: source.name, chunks: [source.text] } : source];
-  if (source === "-") return [{ name: source, chunks: process.stdin }];
+  if (source === "-") {
+    // A pipe, such as that of `journalctl -f`, may never end.
+    if (signal !== undefined) addAbortSignal(signal, process.stdin);
+    return [{ name: source, chunks: process.stdin }];
+  }
   return listFilesRecursively(source).map((name) => ({
     name,
     chunks: { [Symbol.asyncIterator]: () => createReadStream(name).iterator() },

@@ -12,13 +12,7 @@
 import { partition, sortBy } from "es-toolkit";
 
 import { estimateClockSkew, type ClockSkewEstimate } from "./clock-skew.ts";
-import type {
-  LogHistory,
-  MemberHistory,
-  RaftLogLine,
-  ServerLogEvent,
-  ServerLogLine,
-} from "./history.ts";
+import type { LogHistory, MemberHistory, RaftLogLine, ServerLogLine } from "./history.ts";
 import { findSendReceiveEdges, type SendReceiveEdge } from "./message-edges.ts";
 
 /** A log line with its member and its position in the merged order. */
@@ -38,10 +32,6 @@ export interface HistoryEvent {
 
 /** The minimum difference between the `timeMs` of two events. */
 export const causalOrderTimeIncrementMs = 0.001;
-
-export type ServerHistoryEvent<Kind = ServerLogEvent["kind"]> = HistoryEvent & {
-  readonly line: ServerLogLine & { readonly event: { readonly kind: Kind } };
-};
 
 export interface RaftHistoryEvent extends HistoryEvent {
   readonly line: RaftLogLine;

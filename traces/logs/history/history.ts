@@ -4,9 +4,7 @@
  */
 
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
-import type { SourceLocation } from "#traces/logs/findings.ts";
 import type { MemberId, MemberName, PeerUrl } from "./identifiers.ts";
-import type { ConnectionFailure } from "./known-errors.ts";
 
 /**
  * The parsed logs. Lines of different members are not ordered relative to each other;
@@ -17,17 +15,41 @@ export interface LogHistory {
   readonly members: readonly MemberHistory[];
   /** The members that other logs mention, but whose own logs were not given. */
   readonly absent: readonly MemberWithoutLog[];
-  /** The members whose logs were in the input but which belong to other clusters. */
-  readonly otherClusterMembers?: readonly string[];
   /** The number of voters, or null if the logs do not show it. */
   readonly clusterSize: number | null;
+  /** If there is one, `members` have only the lines before it. */
+  readonly reset: Reset | null;
   readonly sources: readonly FileParseReport[];
-  /** The files and directories that could not be read, or not to their end. */
-  readonly unreadable?: readonly { readonly file: string; readonly reason: string }[];
-  /** The last line about an exit or a stall whose writer is unknown, and that was therefore ignored. */
-  readonly unattributed?: SourceLocation | undefined;
-  /** The files that were read, but have no line of etcd. */
-  readonly otherFiles?: readonly string[];
+  readonly skipped: readonly SkippedFile[];
+}
+
+/** A start with which a member has left the history of its cluster. See parse/reset.ts. */
+export interface Reset {
+  /** With "seemsEmptied", only the log and the clock of another host show that the member ran before. */
+  readonly kind: "forced" | "restored" | "emptied" | "seemsEmptied" | "otherCluster";
+  readonly member: MemberName;
+  readonly version: string | null;
+  readonly line: LogLine;
+  /** The line that it contradicts, if it shows no reset by itself. */
+  readonly earlier?: LogLine;
+}
+
+/** A file in which no line of etcd was found. */
+export interface SkippedFile {
+  readonly file: string;
+  readonly reason: string;
+  /** Whether an error has stopped the reading. */
+  readonly isDamaged: boolean;
+  /** Whether it is damaged, or named like a log. It may then hide an outage. */
+  readonly mayBeLog: boolean;
+}
+
+/** A line of a log file. */
+export interface SourceLocation {
+  /** The path as given, or "-" for standard input. */
+  readonly file: string;
+  /** The one-based line number. */
+  readonly line: number;
 }
 
 export interface MemberHistory {
@@ -46,8 +68,6 @@ export interface MemberHistory {
   readonly settings: LoggedServerSettings;
   /** The events in its files that name no writer. They count if its own lines state no value. */
   readonly sharedEvents?: readonly ServerLogEvent[];
-  /** The pods, containers or hosts that its lines name. */
-  readonly origins: readonly string[];
   /**
    * The member's processes, in chronological order. The first may have started before the log
    * begins.
@@ -113,9 +133,7 @@ export interface ServerLogLine extends CommonLogLineFields {
   readonly event: ServerLogEvent;
 }
 
-/** Tests whether a process says in this line that it ends. */
-export const isExitLine = (line: RaftLogLine | ServerLogLine): boolean =>
-  line.source === "server" && (line.event.kind === "stopping" || line.event.kind === "panic");
+export type LogLine = RaftLogLine | ServerLogLine;
 
 /**
  * The time at which a line was written, which lies in [ms, ms + resolutionMs). Two timestamps can
@@ -159,23 +177,18 @@ export type ServerLogEvent =
   /**
    * A connection to a peer failed. `isClosedByPeer` is true if the peer's host closed or refused it,
    * as the kernel does once a process has exited. A broken link causes timeouts instead.
-   * `isAttempt` is true if the connection was never established, so the exit may be long past.
    */
   | {
       readonly kind: "peerInactive" | "streamLost" | "peerUnhealthy";
       readonly peer: string;
       readonly isClosedByPeer: boolean;
-      readonly isAttempt: boolean;
     }
-  /** A peer is too far behind for the leader's log. `isSent` is true once it has the snapshot. */
-  | { readonly kind: "snapshot"; readonly peer: string; readonly isSent: boolean }
   /** The line lists one or more members. */
   | { readonly kind: "memberMap"; readonly entries: readonly MemberListEntry[] }
   /** A member was removed from the cluster. `member` is null for the member that logged the line. */
   | { readonly kind: "removed"; readonly member: string | null }
   /** For the `durationMs` before this line, the member waited for its disk or sent no heartbeat. */
   | { readonly kind: "stalled"; readonly durationMs: number; readonly isDisk: boolean }
-  | { readonly kind: "alarmDisarmed"; readonly alarm: string }
   | { readonly kind: "stopping" }
   /** The journal marks a reboot of the host. */
   | { readonly kind: "rebooted" }
@@ -214,39 +227,17 @@ export interface FileParseReport {
   readonly unknownCount: number;
   /** The number of lines whose end is missing, as after a pager. */
   readonly cutLines: number;
-  /** The timestamps in the last line at Raft's level, "info", or null if there is no such line. */
-  readonly lastInfoTimes: readonly LogTimestamp[] | null;
-  /** The same for the first such line. */
-  readonly firstInfoTimes: readonly LogTimestamp[] | null;
-  /** Warnings about missing, overlong, binary or unordered lines. */
+  /** Whether any line has the level "info", at which Raft logs its elections. */
+  readonly hasInfoLevel: boolean;
+  /** Warnings about unread, dropped, overlong or binary lines. */
   readonly warnings: readonly string[];
-  /** The lines that etcd logged as warnings or errors, in the order of the file. */
-  readonly serverWarnings: readonly ServerWarning[];
+  /** The first line about each problem, even after a reset. */
+  readonly problems: readonly LoggedProblem[];
 }
 
-/** A warning or error of etcd, which stands for `count` lines with its message in the same second. */
-export interface ServerWarning extends Pick<CommonLogLineFields, "location" | "timestamp"> {
-  /** The key of its repetitions: the message without its values, and any serious problem. */
-  readonly message: string;
-  /** The message as it was logged, with its error and its durations. */
-  readonly text: string;
-  /** What `timestamp.ms` was before it was aligned with the other lines of its file. */
-  readonly unalignedMs?: number | undefined;
-  /** The pod, container or host that the line names, or null. */
-  readonly origin: string | null;
-  readonly pid: number | null;
-  /** The ID of the member in whose log the line stands, or null if that is unknown. */
-  readonly writer: string | null;
-  readonly isAboutPeer: boolean;
-  readonly failure: ConnectionFailure | null;
-  /** The IDs of the member that wrote the line and of its cluster. Each is null unless it is stated. */
-  readonly memberId: string | null;
-  readonly clusterId: string | null;
-  /** The alarm that the line shows to be raised, such as "NOSPACE", or null. */
-  readonly alarm: string | null;
-  /** "serious" is a known threat to the data or the service. "error" is any other of zap's errors. */
-  readonly severity: "serious" | "error" | "warning";
-  readonly count: number;
+/** An error that ended a process, or a warning of a threat to the data or the service. */
+export interface LoggedProblem extends Pick<CommonLogLineFields, "location" | "text"> {
+  readonly kind: "exit" | "warning";
 }
 
 export interface UnparsedLine extends SourceLocation {

@@ -17,7 +17,7 @@ import { mean, median, sortBy, uniq } from "es-toolkit";
 
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import type { MemberHistory, RaftLogLine } from "./history.ts";
-import type { LoggedElectionEvent } from "./member-summary.ts";
+import type { HistoryEvent } from "./causal-order.ts";
 import { maxElectionMs } from "./settings.ts";
 
 type Members = readonly MemberHistory[];
@@ -43,6 +43,13 @@ const listLeaseTicks = (members: Members): readonly number[] =>
 export const findMaxLeaseTicks = (members: Members): number =>
   listLeaseTicks(members).reduce((max, ticks) => Math.max(max, ticks), 0);
 
+/** A campaign that a member began because it had timed out. */
+export interface LoggedCampaign {
+  readonly member: string;
+  readonly term: number;
+  readonly source: HistoryEvent;
+}
+
 const minSamples = 3;
 
 /** An estimate is rounded to a multiple of this, because operators tend to configure round values. */
@@ -55,10 +62,10 @@ const heartbeatStepMs = 50;
  */
 export function estimateTimers(
   members: Members,
-  electionEvents: readonly LoggedElectionEvent[],
+  campaigns: readonly LoggedCampaign[],
   statedElectionTick?: number,
 ) {
-  const intervalsMs = listRetryIntervalsMs(electionEvents);
+  const intervalsMs = listRetryIntervalsMs(campaigns);
   if (Math.min(listLeaseTicks(members).length, intervalsMs.length) < minSamples) return null;
 
   // Every heartbeat renews a lease, so the longest one is about the whole timeout.
@@ -71,15 +78,14 @@ export function estimateTimers(
 }
 
 /** Lists the times between one process's campaigns for consecutive terms. */
-function listRetryIntervalsMs(electionEvents: readonly LoggedElectionEvent[]): number[] {
-  const campaigns = electionEvents.flatMap((event) =>
-    event.kind === "campaign" && event.by === "timeout" ? event : [],
+function listRetryIntervalsMs(campaigns: readonly LoggedCampaign[]): number[] {
+  const byTerm = new Map(
+    campaigns.map(({ member, term, source }) => [`${member} ${term}`, source]),
   );
-  const byTerm = new Map(campaigns.map(({ member, term, event }) => [`${member} ${term}`, event]));
-  return campaigns.flatMap(({ member, term, event }) => {
+  return campaigns.flatMap(({ member, term, source }) => {
     const next = byTerm.get(`${member} ${term + 1}`);
-    if (next?.line.process !== event.line.process) return [];
-    return next.ms === null || event.ms === null ? [] : next.ms - event.ms;
+    if (next?.line.process !== source.line.process) return [];
+    return next.ms === null || source.ms === null ? [] : next.ms - source.ms;
   });
 }
 
@@ -101,8 +107,8 @@ const timerResets: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
 ]);
 
 /**
- * Measures single timeouts, for a guess. Unlike {@link listRetryIntervalsMs}, this needs only the raw
- * lines, since the election events themselves depend on the timeout. It also counts pre-votes, and skips
+ * Measures single timeouts, for a guess. Unlike {@link listRetryIntervalsMs}, this also
+ * counts pre-votes, and skips
  * an interval in which anything else reset the timer, since each one can rule out a setting.
  */
 export function measureTimeouts(members: Members): MeasuredTimeout[] {

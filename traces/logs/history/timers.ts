@@ -9,12 +9,12 @@
 import { sortBy } from "es-toolkit";
 
 import type { MemberHistory } from "./history.ts";
-import type { LoggedElectionEvent } from "./member-summary.ts";
 import {
   estimateTimers,
   findMaxLeaseTicks,
   listFittingTimers,
   measureTimeouts,
+  type LoggedCampaign,
   type StatedTimers,
   type Timers,
 } from "./timer-estimates.ts";
@@ -31,8 +31,6 @@ const minElectionTick = 2;
 export interface ResolvedTimers extends Timers {
   /** Where they come from. A "guess" is merely one of the settings that fit the intervals between campaigns. */
   readonly source: "logs" | "options" | "estimate" | "guess" | "defaults";
-  /** Whether one of them is stated, so that `source` is that of the other. */
-  readonly isPartlyStated?: boolean;
   /** Unless both are stated, the other settings that are worth trying. */
   readonly alternatives?: readonly ResolvedTimers[];
 }
@@ -45,14 +43,14 @@ export interface TimerOptions {
 
 export function resolveTimers(
   members: Members,
-  events: readonly LoggedElectionEvent[],
+  campaigns: readonly LoggedCampaign[],
   options: TimerOptions,
 ): ResolvedTimers {
   const logged = readLoggedTimers(members);
   const tickMs = options.heartbeatInterval ?? logged.tickMs;
   const electionTick = options.electionTick ?? logged.electionTick;
   if (tickMs === undefined || electionTick === undefined)
-    return inferMissingTimers(members, events, { tickMs, electionTick });
+    return inferMissingTimers(members, campaigns, { tickMs, electionTick });
 
   const isLogged = tickMs === logged.tickMs && electionTick === logged.electionTick;
   const source = isLogged ? "logs" : "options";
@@ -76,23 +74,21 @@ const maxAlternatives = 4;
 
 function inferMissingTimers(
   members: Members,
-  events: readonly LoggedElectionEvent[],
+  campaigns: readonly LoggedCampaign[],
   stated: StatedTimers,
 ): ResolvedTimers {
   const { fitting, unusual } = guessTimers(members, stated);
   const inferred =
-    estimateTimers(members, events, stated.electionTick) ??
+    estimateTimers(members, campaigns, stated.electionTick) ??
     unusual ??
     adaptDefaults(members, stated);
   const tickMs = stated.tickMs ?? inferred.tickMs;
   const electionTick = stated.electionTick ?? inferred.electionTick;
 
-  const isPartlyStated = stated.tickMs !== undefined || stated.electionTick !== undefined;
   const alternatives = fitting
     .filter((other) => other.tickMs !== tickMs || other.electionTick !== electionTick)
-    .slice(0, maxAlternatives)
-    .map((other) => ({ ...other, isPartlyStated }));
-  return { tickMs, electionTick, source: inferred.source, isPartlyStated, alternatives };
+    .slice(0, maxAlternatives);
+  return { tickMs, electionTick, source: inferred.source, alternatives };
 }
 
 /** A single long interval may be a pause, and is no reason to doubt the defaults. */
@@ -119,10 +115,6 @@ function adaptDefaults(members: Members, { tickMs = defaultTickMs }: StatedTimer
   const electionTick = Math.max(minElectionTick, ticks, findMaxLeaseTicks(members));
   return { tickMs, electionTick, source: "defaults" };
 }
-
-/** Returns the election timeout in milliseconds: the logged one, or else a guess. */
-export const inferElectionMs = (members: Members): number =>
-  findLoggedMs(members, "electionMs") ?? guessElectionMs(members);
 
 /** Returns an election timeout in milliseconds that fits the members' campaigns. */
 export function guessElectionMs(members: Members): number {

@@ -6,14 +6,12 @@
  *     an unknown Raft line   I | raft: 4bc7141c11bf71da became follo
  *     noise                  W | etcdserver: apply entries took too long
  *
- * Whichever it is, a line at the level "warning" or "error" is also counted as a warning.
+ * Whichever it is, a fatal error or a serious warning is also kept as a problem.
  */
 
 import { loggingMemberIdOf } from "#traces/format/raft-lines.ts";
-import type { SourceLocation } from "#traces/logs/findings.ts";
-import type { LogTimestamp, UnparsedLine } from "#traces/logs/history/history.ts";
+import type { LoggedProblem, SourceLocation, UnparsedLine } from "#traces/logs/history/history.ts";
 import type { FilePath } from "#traces/logs/history/identifiers.ts";
-import { extractTimestamps } from "#traces/logs/history/timestamps.ts";
 import { hasEtcdSource, hasEtcdUnit, isEtcdMessage, isEtcdUsage } from "./etcd-signs.ts";
 import {
   extractLogMessages,
@@ -21,17 +19,17 @@ import {
   type ExtractedLogMessage,
   type RaftMessage,
   type ServerMessage,
-  type WarningMessage,
 } from "./extract-message.ts";
 import { inferMemberNameFromPath, parseLogLineMetadata } from "./origin.ts";
 import type { RecordBuffer } from "./record-limit.ts";
 import { startupStages, type RaftRecord, type ServerRecord, type StartupStage } from "./record.ts";
 import { parseLocalMemberId, rejectedOptions } from "./server-lines.ts";
-import { ServerWarningCounter } from "./warning-counter.ts";
+import { shortenMessage } from "./server-warnings.ts";
 
 /** A file's report quotes at most this many unknown Raft lines, and this much of each. */
 const maxUnknownExamples = 20;
 const maxExampleLength = 200;
+const maxProblems = 20;
 
 /** Matches the message of an indented JSON entry, whose time and other fields are on other lines. */
 const loneMessageField = /^\s+"msg": "[^"]*",?\s*$/;
@@ -39,13 +37,13 @@ const loneMessageField = /^\s+"msg": "[^"]*",?\s*$/;
 export class LineParser {
   readonly file: FilePath;
   readonly #records: RecordBuffer;
-  readonly #warnings = new ServerWarningCounter();
-  readonly #infoLines = new InfoLineTracker();
+  readonly #problems = new Map<string, LoggedProblem>();
   readonly #counts = { raft: 0, server: 0, noise: 0, unknownCount: 0 };
   readonly #unknown: UnparsedLine[] = [];
   /** The member that the latest heading names, such as `==> etcd-1.log <==`. */
   #heading: string | null = null;
   #showsEtcd = false;
+  #hasInfoLevel = false;
 
   constructor(file: FilePath, records: RecordBuffer) {
     this.file = file;
@@ -56,24 +54,18 @@ export class LineParser {
     const location = { file: this.file, line };
     const messages = extractUsableMessages(text);
 
-    const showsEtcd = messages.some(isEtcdMessage) || hasEtcdSource(text);
-    this.#showsEtcd ||= showsEtcd;
-    if (isEtcdUsage(text)) this.#records.markLastAsEtcd();
-    this.#infoLines.add(text);
+    this.#showsEtcd ||= showsEtcd(text, messages);
+    this.#hasInfoLevel ||= isAtInfoLevel(text);
 
     for (const message of messages) {
       if (message.kind === "warning") {
-        this.#addWarning(message, location, messages.some(reportsOnPeer));
-        this.#showsEtcd ||= namesMember(message) || hasEtcdUnit(text);
+        const { threat, text: quote } = message.warning;
+        if (threat !== null) this.#addProblem(threat, { kind: "warning", location, text: quote });
       } else if (message.kind === "unknownRaft") {
         this.#addUnknown(message.text, location);
       } else {
-        const context = {
-          location,
-          heading: this.#heading,
-          showsEtcd: showsEtcd || hasEtcdUnit(text),
-        };
-        this.#addRecords(message, context);
+        this.#addRecords(message, { location, heading: this.#heading });
+        this.#addExit(message, location);
       }
     }
 
@@ -87,10 +79,14 @@ export class LineParser {
     const { records, dropped } = this.#records.finish();
     return {
       records,
-      serverWarnings: this.#warnings.list(),
       showsEtcd: this.#showsEtcd,
-      droppedLines: dropped + this.#warnings.droppedLines,
-      statistics: { ...this.#counts, ...this.#infoLines.readTimes(), unknown: this.#unknown },
+      droppedLines: dropped,
+      statistics: {
+        ...this.#counts,
+        hasInfoLevel: this.#hasInfoLevel,
+        problems: [...this.#problems.values()],
+        unknown: this.#unknown,
+      },
     };
   }
 
@@ -100,20 +96,17 @@ export class LineParser {
     else for (const record of createServerRecords(message, context)) this.#records.add(record);
   }
 
-  #addWarning(
-    { warning, wrappers }: WarningMessage,
-    location: SourceLocation,
-    isAboutPeer: boolean,
-  ) {
-    const { origin, timestamp, pid } = parseLogLineMetadata(wrappers);
-    this.#warnings.add({
-      location,
-      timestamp,
-      origin: origin ?? this.#heading,
-      pid,
-      isAboutPeer,
-      ...warning,
-    });
+  #addExit(message: RaftMessage | ServerMessage, location: SourceLocation): void {
+    const error = readExitError(message);
+    if (error === null) return;
+    const text = shortenMessage(error);
+    // A server that cannot start logs one error again and again, with other numbers in it.
+    this.#addProblem(text.replaceAll(/\d+/g, ""), { kind: "exit", location, text });
+  }
+
+  #addProblem(key: string, problem: LoggedProblem): void {
+    if (!this.#problems.has(key) && this.#problems.size < maxProblems)
+      this.#problems.set(key, problem);
   }
 
   #addUnknown(text: string, { file, line }: SourceLocation): void {
@@ -135,16 +128,27 @@ function extractUsableMessages(line: string): readonly ExtractedLogMessage[] {
     .map(({ text }) => ({ kind: "unknownRaft", text }));
 }
 
-const reportsOnPeer = (message: ExtractedLogMessage): boolean =>
-  message.kind === "server" && message.events.some((event) => "peer" in event);
+/** Tests for a sign that etcd wrote a line, and not another program that logs in the same format. */
+function showsEtcd(line: string, messages: readonly ExtractedLogMessage[]): boolean {
+  if (messages.some(isEtcdMessage) || hasEtcdSource(line) || isEtcdUsage(line)) return true;
+  if (messages.length > 0 && hasEtcdUnit(line)) return true;
+  return messages.some(
+    (message) => message.kind === "warning" && message.warning.memberId !== null,
+  );
+}
 
-const namesMember = ({ warning }: WarningMessage): boolean =>
-  warning.memberId !== null || warning.failure?.peer != null;
+/** Returns the error with which a process has ended, if a message reports one. */
+function readExitError(message: RaftMessage | ServerMessage): string | null {
+  if (message.kind === "raft")
+    return message.parsed.kind === "commitOutOfRange" ? message.text : null;
+  const [event] = message.events;
+  if (event?.kind === "panic") return event.message;
+  return event?.kind === "exitReport" ? message.text : null;
+}
 
 interface LineContext {
   readonly location: SourceLocation;
   readonly heading: string | null;
-  readonly showsEtcd: boolean;
 }
 
 /** Matches a field after a Raft message that names its group, such as `channel=sales`. */
@@ -164,7 +168,6 @@ function createRaftRecord(message: RaftMessage, context: LineContext): RaftRecor
     origin: metadata.origin ?? context.heading,
     pid: metadata.pid,
     statedId: loggingMemberIdOf(parsed),
-    showsEtcd: context.showsEtcd,
     startupStage: parsed.kind === "newRaft" ? startupStages.raft : null,
     text,
     parsed,
@@ -186,7 +189,6 @@ function createServerRecords(message: ServerMessage, context: LineContext): Serv
     origin: metadata.origin ?? context.heading,
     pid: metadata.pid,
     statedId,
-    showsEtcd: context.showsEtcd,
     // A stage that repeats is a restart, so only one of a line's records may have it.
     startupStage: i === 0 ? parseStartupStage(text) : null,
     text,
@@ -218,42 +220,12 @@ function parseHeading(line: string): string | null {
   return title === undefined ? null : inferMemberNameFromPath(title);
 }
 
-/** The level and the time of a line are within this many characters, unless a shipper wraps it. */
-const maxPrefixLength = 200;
-
 /** Matches the level "info" in JSON, in capnslog's format and in zap's console format. */
 const infoLevel = /level\\*"\W{1,6}info|\bI \\?\| |\t(?:info|INFO)\t/;
 
 /** These packages log at the level "info" before `--log-level` applies. */
 const earlyPackages = /etcdmain|flags[/:]/;
 
-/**
- * Finds a file's first and last line at the level "info". Raft logs at that level, so between those
- * lines, the file would have shown an election.
- */
-class InfoLineTracker {
-  #first: string | null = null;
-  #last: string | null = null;
-
-  add(line: string): void {
-    if (this.#first !== null) {
-      if (isAtInfoLevel(line.slice(0, maxPrefixLength))) this.#last = line;
-      return;
-    }
-    // The first line decides whether the file has that level at all, so all of it is searched. A
-    // filter such as `grep error` keeps the few informational lines that mention one.
-    if (!/fail|error|warn/i.test(line) && isAtInfoLevel(line)) this.#first = this.#last = line;
-  }
-
-  readTimes() {
-    return {
-      firstInfoTimes: readTimestamps(this.#first),
-      lastInfoTimes: readTimestamps(this.#last),
-    };
-  }
-}
-
-const isAtInfoLevel = (text: string): boolean => infoLevel.test(text) && !earlyPackages.test(text);
-
-const readTimestamps = (line: string | null): readonly LogTimestamp[] | null =>
-  line === null ? null : extractTimestamps(line.slice(0, maxPrefixLength)).timestamps;
+/** A filter such as `grep error` keeps the few informational lines that mention one, so they do not count. */
+const isAtInfoLevel = (line: string): boolean =>
+  infoLevel.test(line) && !earlyPackages.test(line) && !/fail|error|warn/i.test(line);

@@ -5,14 +5,11 @@
 
 import { NotALogError, readLines } from "#traces/logs/files/lines.ts";
 import type { StreamedLogFile } from "#traces/logs/files/sources.ts";
-import type { SourceLocation } from "#traces/logs/findings.ts";
 import { describeSystemError, formatCountWithNoun } from "#traces/util/format.ts";
 import { LineParser } from "./line-parser.ts";
 import { RecordLimit } from "./record-limit.ts";
 import type { ParsedLogFile, ReadFailure } from "./record.ts";
 import { LineRestorer } from "./screen-rows.ts";
-
-type ProgressListener = (reached: SourceLocation) => void;
 
 /**
  * Parses files, of which at most `maxRecords` records are kept in all. A file that cannot be read to
@@ -21,13 +18,13 @@ type ProgressListener = (reached: SourceLocation) => void;
 export async function parseLogFiles(
   files: readonly StreamedLogFile[],
   maxRecords: number,
-  onProgress?: ProgressListener,
+  timeout: AbortSignal,
 ): Promise<ParsedLogFile[]> {
   const limit = new RecordLimit(maxRecords);
   const readings: FileReading[] = [];
   for (const file of files) {
     const parser = new LineParser(file.name, limit.createBuffer());
-    readings.push(await readFile(file, parser, onProgress));
+    readings.push(await readFile(file, parser, timeout));
   }
   // A later file can displace the records of an earlier one, so none is finished before all are read.
   return readings.map(finishFile);
@@ -41,12 +38,10 @@ interface FileReading {
   readonly readFailure: ReadFailure | null;
 }
 
-const rowsBetweenReports = 5000;
-
 async function readFile(
-  { name: file, chunks }: StreamedLogFile,
+  { chunks }: StreamedLogFile,
   parser: LineParser,
-  onProgress?: ProgressListener,
+  timeout: AbortSignal,
 ): Promise<FileReading> {
   const restorer = new LineRestorer((text, line) => parser.parse(text, line));
   let rows = 0;
@@ -54,14 +49,13 @@ async function readFile(
     if (rows < maxHeaderRows) rejectOwnDocument(row);
     restorer.add(row);
     rows += 1;
-    if (rows % rowsBetweenReports === 0) onProgress?.({ file, line: rows });
+    timeout.throwIfAborted();
   }
 
-  onProgress?.({ file, line: 0 });
   const encodingProblems: string[] = [];
   const readFailure = await readLines(chunks, readRow, encodingProblems).then(
     () => null,
-    toReadFailure,
+    (error: unknown) => toReadFailure(timeout.aborted ? "the time limit was reached" : error),
   );
   restorer.finish();
   return { parser, rows, cutLines: restorer.cutLines, encodingProblems, readFailure };
@@ -85,7 +79,7 @@ const toReadFailure = (error: unknown): ReadFailure => ({
 
 function finishFile(reading: FileReading): ParsedLogFile {
   const { parser, rows, cutLines, encodingProblems, readFailure } = reading;
-  const { records, serverWarnings, showsEtcd, droppedLines, statistics } = parser.finish();
+  const { records, showsEtcd, droppedLines, statistics } = parser.finish();
 
   const warnings: string[] = [];
   if (readFailure !== null)
@@ -97,5 +91,5 @@ function finishFile(reading: FileReading): ParsedLogFile {
   }
 
   const report = { file: parser.file, lines: rows, cutLines, warnings, ...statistics };
-  return { records, serverWarnings, report, showsEtcd, readFailure };
+  return { records, report, showsEtcd, readFailure };
 }

@@ -1,18 +1,16 @@
 /**
- * Builds a {@link LogHistory} from whatever an operator has collected: one log for each member, all
- * of them in one file, or a support bundle in which they lie among the logs of other programs.
+ * Builds a {@link LogHistory} from one log for each member, or from one file whose lines name their
+ * hosts. The logs pass through these stages:
  *
- * The logs pass through these stages. None changes its input.
- *
- *     log-file.ts      parses each file into records                ParsedLogFile
- *     select-logs.ts   sets aside the files of other programs       LogSelection
- *     members.ts       decides which member wrote each record       Attribution
- *     merge-logs.ts    joins each member's files, in order          MergedLog
- *     processes.ts     divides each member's log at its restarts    MemberHistory
- *     clusters.ts      sets aside the members of other clusters     LogHistory
+ *     log-file.ts      parses each file into records
+ *     select-logs.ts   sets aside the files of other programs
+ *     writers.ts       decides which member wrote each record
+ *     line-order.ts    joins each member's files, and refuses lines that are out of order
+ *     processes.ts     divides each member's log at its restarts
+ *     reset.ts         ends the logs where a member was restored or wiped
  */
 
-import { uniq } from "es-toolkit";
+import { sortBy } from "es-toolkit";
 
 import {
   describeUnreadablePath,
@@ -21,189 +19,83 @@ import {
   type LogSource,
   type StreamedLogFile,
 } from "#traces/logs/files/sources.ts";
-import type { SourceLocation } from "#traces/logs/findings.ts";
-import type {
-  FileParseReport,
-  LogHistory,
-  MemberAlias,
-  MemberHistory,
-} from "#traces/logs/history/history.ts";
-import type { MemberId, MemberKey } from "#traces/logs/history/identifiers.ts";
+import type { LogHistory, MemberAlias, MemberHistory } from "#traces/logs/history/history.ts";
 import { inferClusterSize, listMembersWithoutLog } from "#traces/logs/history/membership.ts";
 import { detectSettings } from "#traces/logs/history/settings.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import { err, type Result } from "#traces/util/result.ts";
-import { inferIdsFromExits, selectMainCluster } from "./clusters.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { joinRotatedLogs, rejectOverlappingFiles } from "./line-order.ts";
 import { parseLogFiles } from "./log-file.ts";
-import { assignMemberNames, type MemberNames } from "./member-names.ts";
-import { attributeRecords, type Attribution } from "./members.ts";
-import { mergeMemberLogs, type MergedLog } from "./merge-logs.ts";
+import { assignMemberNames } from "./member-names.ts";
 import { splitIntoProcesses } from "./processes.ts";
-import type { FileNote, LogRecord, MemberLogRecords, ParsedLogFile } from "./record.ts";
-import { keepLargestRaftGroup, keepMostActiveMembers } from "./select-lines.ts";
-import { classifySkippedFiles, describeUnsupportedInput, selectEtcdLogs } from "./select-logs.ts";
-import { alignWarnings, assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
-import { describeUnreadFile, isMostlyUnread } from "./unread.ts";
+import type { ParsedLogFile } from "./record.ts";
+import { cutAtReset } from "./reset.ts";
+import { selectEtcdLogs } from "./select-logs.ts";
+import { assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
+import { attributeRecords } from "./writers.ts";
 
 export interface LogReadOptions {
   /** Member names given by the user. They take precedence over names in the logs. */
   readonly members?: readonly MemberAlias[];
   /** The maximum number of records to keep from all files. The others are counted and dropped. */
   readonly maxRecords?: number;
-  /** Is told from time to time how many lines of a file have been read, and null at the end. */
-  readonly onProgress?: (reached: SourceLocation | null) => void;
+  /** Reading stops after this time. The history then says which files it has not read to their end. */
+  readonly maxSeconds?: number | undefined;
 }
 
 /** A record and its analysis take about 2 kB, and an election has about 30 records. */
 const defaultMaxRecords = 40_000;
 
+/** Node's timers overflow beyond this. */
+const maxTimerMs = 2 ** 31 - 1;
+
 /**
- * Parses logs into a history. The path "-" is standard input. Files without a supported log line
- * are skipped. If all files are skipped, the result is an error that gives the reason.
+ * Parses logs into a history. The path "-" is standard input.
+ *
+ * @throws NoLogError if no file is a log of etcd.
+ * @throws UsageError if a path does not exist, or the logs are garbled or out of order.
  */
-export async function readHistoryFromFiles(
+export async function readLogs(
   sources: readonly LogSource[],
   options: LogReadOptions = {},
-): Promise<Result<LogHistory>> {
-  const { members: userAliases = [], maxRecords = defaultMaxRecords, onProgress } = options;
+): Promise<LogHistory> {
+  const { members: aliases = [], maxRecords = defaultMaxRecords, maxSeconds = Infinity } = options;
+  const timeout = AbortSignal.timeout(Math.min(Math.ceil(1000 * maxSeconds), maxTimerMs));
+  const opened = sources.flatMap((source) => open(source, timeout));
+  const { logs, skipped } = selectEtcdLogs(await parseLogFiles(opened, maxRecords, timeout));
 
-  const opened = openSources(sources);
-  if (!opened.ok) return opened;
-  const files = await parseLogFiles(dropManifests(opened.value), maxRecords, onProgress);
-  onProgress?.(null);
+  const { wholeMembers, names } = buildMembers(rollOverNewYear(logs), aliases);
+  const { members, reset } = cutAtReset(wholeMembers);
+  // Members that were restored separately can share an ID, so an overlap counts only before a reset.
+  members.forEach(rejectOverlappingFiles);
 
-  const garbled = files.find(({ report }) => isMostlyUnread(report));
-  const hasReadableLog = files.some(({ report }) => report.raft > 0 && !isMostlyUnread(report));
-  if (garbled !== undefined && !hasReadableLog) return err(describeUnreadFile(garbled.report));
-
-  const selection = selectEtcdLogs(files);
-  const history = buildHistory(selection.logs, userAliases);
-
-  const showsAnyServer =
-    history.members.length > 0 ||
-    selection.logs.some(({ showsEtcd, serverWarnings }) => showsEtcd || serverWarnings.length > 0);
-  if (!showsAnyServer) return err(describeUnsupportedInput(files));
-
-  const skipped = classifySkippedFiles(selection, { isLogMissing: history.absent.length > 0 });
-  return { ok: true, value: { ...history, ...skipped } };
-}
-
-function openSources(sources: readonly LogSource[]): Result<StreamedLogFile[]> {
-  const opened: StreamedLogFile[][] = [];
-  for (const source of sources) {
-    try {
-      opened.push(openSource(source));
-    } catch (error) {
-      return err(describeUnreadablePath(nameOfSource(source), error));
-    }
-  }
-  return { ok: true, value: opened.flat() };
-}
-
-/**
- * The manifest of a pod quotes the last lines of its containers, which would look like the log of a
- * further member. A single file is read whatever its name.
- */
-const dropManifests = (files: readonly StreamedLogFile[]): readonly StreamedLogFile[] =>
-  files.length === 1 ? files : files.filter(({ name }) => !/\.ya?ml$/.test(name));
-
-function buildHistory(
-  etcdLogs: readonly ParsedLogFile[],
-  userAliases: readonly MemberAlias[],
-): LogHistory {
-  const logs = keepLargestRaftGroup(rollOverNewYear(etcdLogs));
-
-  const attribution = attributeRecords(logs);
-  const { unattributed } = attribution;
-  const { ids, memberLogs, notes: omissions } = keepMostActiveMembers(attribution.memberLogs);
-  const names = assignMemberNames(memberLogs, unattributed, userAliases);
-
-  const logsByMember = groupToMap(memberLogs, ({ id }) => id);
-  const notes = [...omissions];
-  const allMembers: MemberHistory[] = [];
-  for (const id of ids) {
-    const ownLogs = logsByMember.get(id)!;
-    const merged = mergeMemberLogs(ownLogs);
-    notes.push(...merged.notes);
-    allMembers.push(createMember({ id, name: names.get(id) ?? id }, ownLogs, merged, unattributed));
-  }
-
-  const { cluster, outsiders } = selectMainCluster(allMembers);
-  const zoned = assignMissingTimeZones(cluster);
-  const inferredIds = inferIdsFromExits(zoned);
-  const members = zoned
-    .map((member) => applyInferredId(member, inferredIds, names))
-    .sort((a, b) => (a.name < b.name ? -1 : 1));
-
-  const isNameTaken = (name: string) => members.some((member) => member.name === name);
   return {
     members,
-    otherClusterMembers: outsiders.map(({ name, id }) => (isNameTaken(name) ? id : name)),
-    absent: listMembersWithoutLog(members, names, userAliases),
+    absent: listMembersWithoutLog(members, names, aliases),
     clusterSize: inferClusterSize(members),
-    unattributed: findLastIgnoredFault(unattributed, memberLogs),
-    sources: logs.map((log) => completeReport(log, notes, attribution, cluster, inferredIds)),
+    reset,
+    sources: logs.map(({ report }) => report),
+    skipped,
   };
 }
 
-function createMember(
-  { id, name }: Pick<MemberHistory, "id" | "name">,
-  ownLogs: readonly MemberLogRecords[],
-  merged: MergedLog,
-  unattributed: readonly LogRecord[],
-): MemberHistory {
-  const ownFiles = new Set(ownLogs.map(({ file }) => file));
-  const sharedEvents = unattributed
-    .filter(({ location }) => ownFiles.has(location.file))
-    .flatMap(({ event }) => event ?? []);
-  const origins = uniq(
-    ownLogs.flatMap(({ records }) => records).flatMap(({ origin }) => origin ?? []),
-  );
-
-  const lines = { ...splitIntoProcesses(merged.records), sharedEvents };
-  return { name, id, origins, ...detectSettings(lines), ...lines };
+function open(source: LogSource, timeout: AbortSignal): StreamedLogFile[] {
+  try {
+    return openSource(source, timeout);
+  } catch (error) {
+    throw new UsageError(describeUnreadablePath(nameOfSource(source), error));
+  }
 }
 
-type InferredIds = ReadonlyMap<MemberKey, MemberId>;
+function buildMembers(logs: readonly ParsedLogFile[], aliases: readonly MemberAlias[]) {
+  const { memberLogs, unattributed } = attributeRecords(logs);
+  // Someone who pastes logs may state the release and the members' names above them.
+  const names = assignMemberNames(memberLogs, unattributed, aliases);
+  const sharedEvents = unattributed.flatMap(({ event }) => event ?? []);
 
-function applyInferredId(
-  member: MemberHistory,
-  inferredIds: InferredIds,
-  names: MemberNames,
-): MemberHistory {
-  const id = inferredIds.get(member.id);
-  return id === undefined ? member : { ...member, id, name: names.get(id) ?? member.name };
-}
-
-/** An exit or a stall could change the diagnosis, so the user must hear if its writer is unknown. */
-function findLastIgnoredFault(
-  unattributed: readonly LogRecord[],
-  memberLogs: readonly MemberLogRecords[],
-): SourceLocation | undefined {
-  const memberFiles = new Set(memberLogs.map(({ file }) => file));
-  const isFault = ({ event }: LogRecord) =>
-    event?.kind === "panic" || event?.kind === "stopping" || event?.kind === "stalled";
-  return unattributed.findLast((record) => isFault(record) && memberFiles.has(record.location.file))
-    ?.location;
-}
-
-/** Adds to a file's report what the later stages have found. */
-function completeReport(
-  { report, serverWarnings }: ParsedLogFile,
-  notes: readonly FileNote[],
-  { writersOfWarnings, memberLogs }: Attribution,
-  members: readonly MemberHistory[],
-  inferredIds: InferredIds,
-): FileParseReport {
-  const ownNotes = notes.filter(({ file }) => file === report.file).map(({ message }) => message);
-  const attributed = serverWarnings.map((warning) => ({
-    writer: writersOfWarnings.get(warning) ?? null,
-    ...warning,
-  }));
-  const logsInFile = memberLogs.filter(({ file }) => file === report.file);
-  const aligned = alignWarnings(attributed, logsInFile, members).map(({ writer, ...warning }) => ({
-    writer: writer && (inferredIds.get(writer) ?? writer),
-    ...warning,
-  }));
-  return { ...report, warnings: [...report.warnings, ...ownNotes], serverWarnings: aligned };
+  const members = [...groupToMap(memberLogs, ({ id }) => id)].map(([id, own]): MemberHistory => {
+    const lines = { ...splitIntoProcesses(joinRotatedLogs(own)), sharedEvents };
+    return { id, name: names.get(id) ?? id, ...detectSettings(lines), ...lines };
+  });
+  return { wholeMembers: sortBy(assignMissingTimeZones(members), ["name"]), names };
 }

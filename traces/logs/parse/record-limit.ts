@@ -52,12 +52,6 @@ export class RecordBuffer {
     this.#records.push(record);
   }
 
-  /** Notes that a later line has shown the last record to be etcd's. */
-  markLastAsEtcd(): void {
-    const last = this.#records.pop();
-    if (last !== undefined) this.#records.push({ ...last, showsEtcd: true });
-  }
-
   /** Drops about a quarter of the records or more, and returns their number. */
   shrink(): number {
     const oldSize = this.size;

@@ -7,12 +7,11 @@
  */
 
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
-import type { SourceLocation } from "#traces/logs/findings.ts";
 import type {
   FileParseReport,
   LogTimestamp,
   ServerLogEvent,
-  ServerWarning,
+  SourceLocation,
 } from "#traces/logs/history/history.ts";
 import type { FilePath, MemberId, MemberKey } from "#traces/logs/history/identifiers.ts";
 
@@ -34,8 +33,6 @@ interface CommonRecordFields extends LineSource {
   readonly outerTimestamp: LogTimestamp | null;
   /** One of {@link startupStages}, or null for any other line. */
   readonly startupStage: StartupStage | null;
-  /** Whether there is a sign that etcd wrote the line, and not another program in its pod. */
-  readonly showsEtcd: boolean;
 }
 
 export interface RaftRecord extends CommonRecordFields {
@@ -75,14 +72,11 @@ export const startupStages = {
 
 export type StartupStage = (typeof startupStages)[keyof typeof startupStages];
 
-export type UnattributedWarning = Omit<ServerWarning, "writer">;
-
 /** What one file says. It is not yet known whether it is a log of etcd, or who wrote its lines. */
 export interface ParsedLogFile {
   /** In the order of the file. */
   readonly records: readonly LogRecord[];
-  readonly serverWarnings: readonly UnattributedWarning[];
-  readonly report: Omit<FileParseReport, "serverWarnings">;
+  readonly report: FileParseReport;
   /** Whether the file has a line that only etcd writes. */
   readonly showsEtcd: boolean;
   /** Why the file could not be read to its end, or null if it could. */
@@ -101,10 +95,4 @@ export interface MemberLogRecords {
   readonly id: MemberKey;
   /** In the order of the file. */
   readonly records: readonly LogRecord[];
-}
-
-/** Tells the user what a stage of reading did to a file's lines, such as sorting them. */
-export interface FileNote {
-  readonly file: FilePath;
-  readonly message: string;
 }

@@ -1,136 +1,59 @@
 /**
- * Decides which of the files are logs of etcd, and which of the others the user must hear about. A
- * support bundle may hold:
+ * Decides which of the files are logs of etcd. A directory may hold:
  *
- *     etcd-1.log      has Raft's lines                 a log of etcd
- *     etcd-2.log      has only "panic: …"              a log of etcd, since it is named like one
- *     kubelet.log     has only "panic: …"              another file
- *     etcd-1.log.1    has no line that we can parse    unreadable, since it is probably a rotation
- *
- * Another file is merely listed. An unreadable one may hide an outage, and prevents an all-clear.
+ *     etcd-1.log      has a line that only etcd writes    is read
+ *     notes.md        has none                            is skipped
+ *     etcd-2.log      has none, but is named like a log   is skipped, and may hide an outage
  */
 
-import { dirname } from "node:path";
+import { basename } from "node:path";
 
-import { partition, uniqBy } from "es-toolkit";
+import { partition, uniq } from "es-toolkit";
 
-import { formatValueForError } from "#traces/format/schema-errors.ts";
-import type { LogHistory } from "#traces/logs/history/history.ts";
-import type { FilePath } from "#traces/logs/history/identifiers.ts";
-import type { LogRecord, ParsedLogFile } from "./record.ts";
-import { isMostlyUnread, noEtcdLine } from "./unread.ts";
+import type { SkippedFile } from "#traces/logs/history/history.ts";
+import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
+import { NoLogError, UnreadableLogsError } from "./errors.ts";
+import type { ParsedLogFile } from "./record.ts";
 
-export interface LogSelection {
-  /** All files, in the order in which they were given. */
-  readonly files: readonly ParsedLogFile[];
-  /** The files whose lines are analyzed. */
-  readonly logs: readonly ParsedLogFile[];
+/** @throws UsageError if there is no log, or one is garbled or has several Raft groups. */
+export function selectEtcdLogs(files: readonly ParsedLogFile[]) {
+  files.forEach(rejectGarbledLines);
+  const [logs, others] = partition(files, ({ showsEtcd }) => showsEtcd);
+  rejectSeveralGroups(logs);
+
+  const skipped = others.map(describeSkippedFile);
+  if (logs.length > 0) return { logs, skipped };
+
+  const example = skipped.find(({ mayBeLog }) => mayBeLog) ?? skipped[0];
+  throw new NoLogError(example ? `${example.file}: ${example.reason}` : "no files were found");
 }
 
-/**
- * Selects the files whose lines count. Other Go programs warn, panic and shut down in the same words
- * as etcd, so such lines count only in a file that is named like a log of etcd.
- */
-export function selectEtcdLogs(files: readonly ParsedLogFile[]): LogSelection {
-  const etcdPatterns = collectEtcdPathPatterns(files);
+function describeSkippedFile({ report: { file, lines }, readFailure }: ParsedLogFile): SkippedFile {
+  const isDamaged = readFailure?.kind === "unreadable";
+  const mayBeLog = isDamaged || /\.(?:log|journal)\b/.test(basename(file));
 
-  function isLog({ showsEtcd, report, records, serverWarnings }: ParsedLogFile): boolean {
-    // If no file is certainly etcd's, there is nothing to compare a name with.
-    const isNamedLikeLog = etcdPatterns.size === 0 || etcdPatterns.has(toPathPattern(report.file));
-    if (!isNamedLikeLog) return records.some(isAboutEtcdWhereverLogged);
-    return showsEtcd || report.server > 0 || serverWarnings.length > 0 || isMostlyUnread(report);
-  }
-  return { files, logs: files.filter(isLog) };
+  let reason = lines === 0 ? "the input is empty" : "no line is in a format of etcd";
+  if (readFailure !== null) reason = `cannot be read (${readFailure.reason})`;
+  return { file, reason, isDamaged, mayBeLog };
 }
 
-/** For example, the host's own log reports a reboot, or that the kernel has killed etcd. */
-const isAboutEtcdWhereverLogged = ({ event }: LogRecord): boolean =>
-  event?.kind !== "panic" && event?.kind !== "stopping";
+/** An excerpt may cut its first and its last line. */
+const maxCutLines = 2;
 
-/**
- * Lists the files that could not be read, and those that were read but are not logs of etcd.
- *
- * @param isLogMissing - Whether the logs mention a member whose own log was not found.
- */
-export function classifySkippedFiles(
-  selection: LogSelection,
-  { isLogMissing }: { readonly isLogMissing: boolean },
-): Required<Pick<LogHistory, "unreadable" | "otherFiles">> {
-  const logs = new Set(selection.logs);
-  const mayBeLog = createLogPathTest(selection.logs, isLogMissing);
-
-  const [failed, read] = partition(selection.files, (file) => {
-    const { readFailure, report } = file;
-    if (readFailure === null) return false;
-    return readFailure.kind === "unreadable" || logs.has(file) || mayBeLog(report.file);
-  });
-  const skipped = read.filter((file) => !logs.has(file)).map(({ report }) => report);
-  const [inUnknownFormat, others] = partition(
-    skipped,
-    ({ file, lines }) => lines > 0 && mayBeLog(file),
+function rejectGarbledLines({ report }: ParsedLogFile): void {
+  const { file, raft, unknown, unknownCount } = report;
+  if (unknownCount <= Math.max(raft, maxCutLines)) return;
+  throw new UnreadableLogsError(
+    `${file}:${unknown[0]!.line}: ${formatCountWithNoun(unknownCount, "Raft line")} are cut, or spread over several lines`,
   );
-
-  const unreadable = [
-    ...listReadFailures(failed),
-    ...inUnknownFormat.map(({ file }) => ({ file, reason: noEtcdLine })),
-  ];
-  return {
-    unreadable: uniqBy(unreadable, ({ file }) => file),
-    otherFiles: others.map(({ file }) => file),
-  };
 }
 
-/** Returns a test of whether a path suggests a rotation of a known log, or the log that is missing. */
-function createLogPathTest(
-  logs: readonly ParsedLogFile[],
-  isLogMissing: boolean,
-): (path: FilePath) => boolean {
-  const etcdPatterns = collectEtcdPathPatterns(logs);
-  const stems = new Set(logs.map(({ report }) => parseLogStem(report.file)));
-  const directories = new Set(logs.map(({ report }) => dirname(report.file)));
-
-  return (path) => {
-    const stem = parseLogStem(path);
-    if (stem !== null && stems.has(stem)) return true;
-    if (!isLogMissing) return false;
-
-    // The names of members need not differ only in digits, so any ".log" beside the others counts.
-    const isLogBesideOthers = stem !== null && directories.has(dirname(path));
-    return isLogBesideOthers || etcdPatterns.has(toPathPattern(path));
-  };
-}
-
-/** Returns the part that a log shares with its rotations: "a/etcd.log" for "a/etcd.log.1.gz". */
-const parseLogStem = (path: FilePath): string | null =>
-  /^.*\.log\b(?=[^/\\]*$)/.exec(path)?.[0] ?? null;
-
-/** Returns what the logs of numbered members have in common: "m/etcd.log" for "m2/etcd.log.1". */
-const toPathPattern = (path: FilePath): string => (parseLogStem(path) ?? path).replace(/\d+/g, "");
-
-const collectEtcdPathPatterns = (files: readonly ParsedLogFile[]): ReadonlySet<string> =>
-  new Set(files.filter((file) => file.showsEtcd).map(({ report }) => toPathPattern(report.file)));
-
-const listReadFailures = (files: readonly ParsedLogFile[]) =>
-  files.flatMap(({ report, readFailure }) =>
-    readFailure === null ? [] : [{ file: report.file, reason: readFailure.reason }],
+/** Some databases run many groups in one process, with the same member IDs in each. */
+function rejectSeveralGroups(logs: readonly ParsedLogFile[]): void {
+  const records = logs.flatMap((log) => log.records).filter((record) => record.source === "raft");
+  const groups = uniq(records.flatMap(({ group }) => group ?? []));
+  if (groups.length < 2) return;
+  throw new UnreadableLogsError(
+    `the logs mix the Raft groups ${formatList(groups)}, but must have the lines of only one`,
   );
-
-/** Builds the error message for input that contains no log of etcd. */
-export function describeUnsupportedInput(files: readonly ParsedLogFile[]): string {
-  const failures = uniqBy(listReadFailures(files), ({ file }) => file);
-  if (failures.length > 0)
-    return failures.map(({ file, reason }) => `${file}: cannot be read (${reason}).`).join(" ");
-
-  const expected = "Expected a log of etcd.";
-  const [first] = files;
-  if (first === undefined) return `no files found. ${expected}`;
-
-  const location = files.length === 1 ? first.report.file : `${files.length} files`;
-  if (files.every(({ report }) => report.lines === 0))
-    return `${location}: the input is empty. ${expected}`;
-
-  const message = `${location}: found no Raft log lines, such as "… became follower at term 2". ${expected}`;
-  const [closest] = files.flatMap(({ report }) => report.unknown);
-  if (closest === undefined) return message;
-  return `${message} The closest match is line ${closest.line}: ${formatValueForError(closest.text)}`;
 }

@@ -36,7 +36,6 @@ export const zapFieldsByValue = {
   duration: ["took", "exceeded-duration"],
   interval: ["heartbeat-interval"],
   cluster: ["cluster-id"],
-  alarm: ["alarm"],
   name: [],
   list: [],
   why: [],
@@ -54,10 +53,8 @@ const peerFailureEvent =
   ({ peer, error = "" }) => {
     if (error.includes("permanently removed")) return { kind: "removed", member: null };
     if (peer === undefined) return null;
-    // Only an established connection can end with EOF. A probe is always a new attempt.
     const isClosedByPeer = /EOF|connection refused|actively refused/.test(error);
-    const isAttempt = kind === "peerUnhealthy" || !error.includes("EOF");
-    return { kind, peer, isClosedByPeer, isAttempt };
+    return { kind, peer, isClosedByPeer };
   };
 const startEvent =
   (mode: "new" | "restart" | "forced" | "began"): EventFactory =>
@@ -70,11 +67,6 @@ const memberUrlsEvent: EventFactory = ({ peer: id, urls = "" }) => {
   if (id === undefined) return { kind: "memberMap", entries: [] };
   return { kind: "memberMap", entries: list.map((url) => ({ kind: "idAndUrl", id, url })) };
 };
-
-const snapshotEvent =
-  ({ isSent }: { readonly isSent: boolean }): EventFactory =>
-  ({ peer }) =>
-    peer === undefined ? null : { kind: "snapshot", peer, isSent };
 
 /** A late heartbeat is reported with the time by which it exceeded two intervals. */
 const stallEvent =
@@ -150,7 +142,7 @@ const connectionRules: readonly ServerEventRule[] = [
   },
 ];
 
-const operationRules: readonly ServerEventRule[] = [
+const stallRules: readonly ServerEventRule[] = [
   {
     create: stallEvent({ isDisk: true }),
     messages: ["slow fdatasync"],
@@ -166,27 +158,6 @@ const operationRules: readonly ServerEventRule[] = [
       /^failed to send out heartbeat on time \(exceeded the (?<interval>\S+) timeout for (?<duration>[^\s,)]+)/,
     ],
     marker: /failed to /,
-  },
-  {
-    create: snapshotEvent({ isSent: false }),
-    messages: ["sending database snapshot", "failed to send database snapshot"],
-    patterns: [pattern`^start to send database snapshot \[index: \d+, to ${peerId}`],
-    marker: /database snapshot/,
-  },
-  {
-    create: snapshotEvent({ isSent: true }),
-    messages: ["sent database snapshot"],
-    patterns: [pattern`^database snapshot \[index: \d+, to: ${peerId}\] sent out`],
-    marker: /database snapshot/,
-  },
-  {
-    create: ({ alarm = "" }) => ({ kind: "alarmDisarmed", alarm }),
-    messages: ["alarm disarmed"],
-    patterns: [
-      /^alarm disarmed .*?(?<alarm>NOSPACE|CORRUPT)/,
-      /^(?<alarm>NOSPACE) disarmed successfully/,
-    ],
-    marker: /disarmed/,
   },
 ];
 
@@ -319,7 +290,7 @@ const pastedMemberRule: ServerEventRule = {
 
 export const serverEventRules: readonly ServerEventRule[] = [
   ...connectionRules,
-  ...operationRules,
+  ...stallRules,
   ...membershipRules,
   ...startRules,
   ...exitRules,

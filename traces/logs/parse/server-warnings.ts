@@ -1,5 +1,5 @@
 /**
- * Recognizes etcd's warnings and errors, which often name the cause of an outage. These three lines
+ * Recognizes etcd's warnings and errors, and among them the serious ones. These three lines
  * are the same warning, from capnslog, from zap's console format, and from zap's JSON:
  *
  *     2026-03-13 05:51:09.123456 W | wal: sync duration of 1.2s, expected less than 1s
@@ -10,30 +10,36 @@
  * apart from the line, and because etcd logs some failures as information.
  */
 
-import type { ServerWarning } from "#traces/logs/history/history.ts";
-import { alarms } from "#traces/logs/history/known-errors.ts";
-import { connectionFailureStart, parseConnectionFailure } from "./connection-failures.ts";
 import { appendError, parseLocalMemberId } from "./server-lines.ts";
-import type { StructuredLogFields } from "./structured-fields.ts";
+import { logFieldAsText, type StructuredLogFields } from "./structured-fields.ts";
 
-/** Matches the beginning of each message about an alarm. The last two are worded by k3s. */
-const alarmStart =
-  /failed to apply request|alarm (?:\w+ )?raised|\/health error due|Alarms? on etcd|Errors present on etcd/;
+/** Matches the beginning of each message about an alarm, also as k3s words it, or a failed connection. */
+const knownStart = new RegExp(
+  [
+    "failed to apply request|alarm (?:\\w+ )?raised|/health error due",
+    "Alarms? on etcd|Errors present on etcd",
+    "health check for peer|prober detected unhealthy|failed to reach the peer",
+    "failed to (?:dial|read|write|send) [0-9a-f]{1,16} on",
+    "request (?:sent|received) was ignored|request cluster ID mismatch|rejected connection",
+  ].join("|"),
+);
 
 /** The source of a regular expression that finds a part of every warning and error. */
 export const warningMarkers = [
   String.raw`level\W{1,6}(?:warn|error)`,
   String.raw`[WE] \\?\| `,
   String.raw`\t(?:warn|error|WARN|ERROR)\t`,
-  connectionFailureStart.source,
-  alarmStart.source,
+  knownStart.source,
 ].join("|");
 
 /** What a warning says, apart from where and when it was logged. */
-export type WarningContent = Pick<
-  ServerWarning,
-  "message" | "text" | "severity" | "alarm" | "memberId" | "clusterId" | "failure"
->;
+export interface WarningContent {
+  readonly text: string;
+  /** The words that show a threat to the data or the service, such as "NOSPACE", or null. */
+  readonly threat: string | null;
+  /** The ID of the member that wrote the line, if it states it. */
+  readonly memberId: string | null;
+}
 
 export interface ParsedWarning {
   /** What precedes the message, which may hold a time and a host. */
@@ -55,12 +61,10 @@ export function parseServerWarning(
   const prefix = findPrefixByLevel(line, fields) ?? findPrefixByText(line, fields);
   if (prefix === null || isFromClientLibrary(fields)) return null;
 
-  // capnslog's "E" does not count: healthy servers log at it too, as in "forgot to set Type=notify".
-  const isLoggedAsError = fields?.["level"] === "error" || /\terror\t/i.test(prefix);
   return {
     // The path of zap's caller would be taken for the name of a host.
     prefix: prefix.replace(/\S+\t$/, ""),
-    content: parseContent(line.slice(prefix.length), fields, isLoggedAsError),
+    content: parseContent(line.slice(prefix.length), fields),
   };
 }
 
@@ -76,14 +80,11 @@ function findPrefixByLevel(line: string, fields: StructuredLogFields | null): st
   return textPrefix.exec(line)?.[0] ?? null;
 }
 
-/** Returns what precedes the message if it reports an alarm or a failed connection, and otherwise null. */
+/** Returns what precedes the message if it is a known one and reports a threat, and otherwise null. */
 function findPrefixByText(line: string, fields: StructuredLogFields | null): string | null {
-  const alarmOffset = line.search(alarmStart);
-  if (alarmOffset !== -1 && findAlarm(dropKeys(line)) !== null) return line.slice(0, alarmOffset);
-
-  const offset = line.search(connectionFailureStart);
-  const isFailure = offset !== -1 && parseConnectionFailure(line.slice(offset), fields) !== null;
-  return isFailure ? line.slice(0, offset) : null;
+  const offset = line.search(knownStart);
+  if (offset === -1 || parseContent(line.slice(offset), fields).threat === null) return null;
+  return line.slice(0, offset);
 }
 
 function isFromClientLibrary(fields: StructuredLogFields | null): boolean {
@@ -93,80 +94,32 @@ function isFromClientLibrary(fields: StructuredLogFields | null): boolean {
 
 const maxLength = 300;
 
-/**
- * Matches the errors that a healthy cluster logs. Every new cluster of etcd 3.6 logs one about its
- * storage version. The other answers a "member promote" that comes before the learner has caught up.
- */
-const harmlessError = /cannot detect storage|rejecting promote learner/;
-
-function parseContent(
-  message: string,
-  fields: StructuredLogFields | null,
-  isLoggedAsError: boolean,
-): WarningContent {
-  const beginning = message.slice(0, maxLength).trim();
-  const withDetails = appendError(message.trim(), fields) + formatDetails(fields);
-
-  const searchable = dropKeys(withDetails);
-  const problems = searchable.match(seriousProblem) ?? [];
-  const alarm = findAlarm(searchable);
-
-  const isError = isLoggedAsError && !harmlessError.test(withDetails);
-  const ordinarySeverity = isError ? "error" : "warning";
-
+function parseContent(message: string, fields: StructuredLogFields | null): WarningContent {
+  const alarm = logFieldAsText(fields, "alarm");
+  const text = `${appendError(message.trim(), fields)} ${alarm}`.trim();
   return {
-    // One message, such as "alarm raised", can report different problems.
-    message: [beginning.replaceAll(embeddedValue, "#"), ...problems].join(" "),
-    text: shortenMessage(withDetails),
-    severity: problems.length > 0 || alarm !== null ? "serious" : ordinarySeverity,
-    alarm,
-    memberId: parseLocalMemberId(beginning, fields),
-    clusterId: parseLocalClusterId(beginning, fields),
-    failure: parseConnectionFailure(message, fields),
+    text: shortenMessage(text),
+    threat: findThreat(text),
+    memberId: parseLocalMemberId(message.slice(0, maxLength).trim(), fields),
   };
 }
 
-const goDuration = /^\d[\d.hm]{0,20}[nµ]?s$/;
-
-/** Formats the fields that are worth quoting, as in ", took: 1.2s" or ", alarm: NOSPACE". */
-function formatDetails(fields: StructuredLogFields | null): string {
-  let details = "";
-  for (const [name, value] of Object.entries(fields ?? {})) {
-    if (typeof value === "string" && (name === "alarm" || goDuration.test(value)))
-      details += `, ${name}: ${value}`;
-  }
-  return details;
-}
-
-/** A warning about a request quotes its keys, which may contain any word, such as "corrupt". */
-const dropKeys = (text: string): string => text.replaceAll(/(?:key|range_end):\S+/g, "");
-
-const findAlarm = (text: string) => alarms.find(({ pattern }) => pattern.test(text))?.alarm ?? null;
-
 /** Matches the known threats to the data or the service: of resources, data, disks, and peers. */
-const seriousProblem = new RegExp(
+const threats = new RegExp(
   [
-    "no space|space exceeded|exceeded backend quota|alarm (?:\\w+ )?raised|too many open files|cannot allocate memory",
+    "no ?space|space exceeded|exceeded backend quota|too many open files|cannot allocate memory",
     "corrupt(?!ion check)|(?:hash|crc|checksum) mismatch|different hash|data inconsistency",
-    "input/output error|read-only file system|slow fdatasync|sync duration of",
-    "cluster ID mismatch|x509: [a-z ]{0,20}|clock drift|clock difference",
+    "input/output error|read-only file system",
+    "cluster ID mismatch|x509: |tls: .{0,80}(?:certificate|does not match any)",
   ].join("|"),
-  "gi",
+  "i",
 );
 
-/** Matches what capnslog embeds in a message: IDs, numbers, and text in quotes or parentheses. */
-const embeddedValue = /\b[0-9a-f]{8,}\b|\d[\d.]*(?:[nµm]?s\b)?|"(?:[^"\\]|\\.)*"?|\([^)]*\)?/g;
-
-/**
- * A member names its own cluster when it refuses a peer of another, or is refused by one, as in
- * `request cluster ID mismatch (got 7e27 want 5f3c)`.
- */
-function parseLocalClusterId(message: string, fields: StructuredLogFields | null): string | null {
-  const local = fields?.["local-member-cluster-id"];
-  if (typeof local === "string") return local;
-  const mismatch =
-    /cluster ID mismatch.*(?: want | local=|"local-member-cluster-id": ?")([0-9a-f]+)/;
-  return mismatch.exec(message)?.[1] ?? null;
+function findThreat(text: string): string | null {
+  if (text.includes("on client endpoint")) return null;
+  // A warning about a request quotes its keys, which may contain any word, such as "corrupt".
+  const withoutKeys = text.replaceAll(/(?:key|range_end):\S+/g, "");
+  return threats.exec(withoutKeys)?.[0] ?? null;
 }
 
 /** Cuts the middle out of a long message, since Go puts the reason for an error at the end. */

@@ -3,10 +3,8 @@
  * returns corrected copies, and leaves its argument unchanged.
  */
 
-import { compact, memoize } from "es-toolkit";
-
-import type { LogTimestamp, MemberHistory, ServerWarning } from "#traces/logs/history/history.ts";
-import type { LogRecord, MemberLogRecords, ParsedLogFile } from "./record.ts";
+import type { LogTimestamp, MemberHistory } from "#traces/logs/history/history.ts";
+import type { LogRecord, ParsedLogFile } from "./record.ts";
 
 type Correction = (timestamp: LogTimestamp) => LogTimestamp;
 
@@ -42,13 +40,10 @@ export function rollOverNewYear(logs: readonly ParsedLogFile[]): readonly Parsed
   return logs.map((log) => correctFile(log, rollOver));
 }
 
-function listTimestampsOfFile({ records, serverWarnings, report }: ParsedLogFile): LogTimestamp[] {
+function listTimestampsOfFile({ records }: ParsedLogFile): LogTimestamp[] {
   return [
     ...records.map(({ timestamp }) => timestamp),
     ...records.map(({ outerTimestamp }) => outerTimestamp),
-    ...serverWarnings.map(({ timestamp }) => timestamp),
-    ...(report.firstInfoTimes ?? []),
-    ...(report.lastInfoTimes ?? []),
   ].filter((timestamp) => timestamp !== null);
 }
 
@@ -59,12 +54,7 @@ function correctFile(log: ParsedLogFile, correct: Correction): ParsedLogFile {
     timestamp: record.timestamp && correct(record.timestamp),
     outerTimestamp: record.outerTimestamp && correct(record.outerTimestamp),
   }));
-  const report = {
-    ...log.report,
-    firstInfoTimes: log.report.firstInfoTimes?.map(correct) ?? null,
-    lastInfoTimes: log.report.lastInfoTimes?.map(correct) ?? null,
-  };
-  return { ...log, records, report, serverWarnings: correctLines(log.serverWarnings, correct) };
+  return { ...log, records };
 }
 
 const minuteMs = 60_000;
@@ -117,10 +107,7 @@ export function assignMissingTimeZones(
   });
 }
 
-function findZoneCorrection(
-  writer: string | null,
-  members: readonly MemberHistory[],
-): Correction | null {
+function findZoneCorrection(writer: string, members: readonly MemberHistory[]): Correction | null {
   const ownFirst = [...members.filter(({ id }) => id === writer), ...members];
   const utcOffsetMs = ownFirst.map(findUtcOffsetMs).find((offsetMs) => offsetMs !== undefined);
   if (utcOffsetMs === undefined) return null;
@@ -134,26 +121,4 @@ function findZoneCorrection(
 function findUtcOffsetMs({ raft, server }: MemberHistory): number | undefined {
   const hasZone = ({ timestamp }: Pick<LogRecord, "timestamp">) => timestamp?.basis === "instant";
   return (raft.find(hasZone) ?? server.find(hasZone))?.timestamp?.utcOffsetMs;
-}
-
-/**
- * Gives each warning of a file the corrections that its writer's other lines have had. A warning is placed
- * by its distance from those lines, which can be measured only between timestamps of one kind.
- */
-export function alignWarnings(
-  warnings: readonly ServerWarning[],
-  logsInFile: readonly MemberLogRecords[],
-  members: readonly MemberHistory[],
-): ServerWarning[] {
-  const listCorrections = memoize((writer: string | null): Correction[] => {
-    const records = logsInFile
-      .filter(({ id }) => writer === null || id === writer)
-      .flatMap((log) => log.records);
-    return compact([findJournalCorrection(records), findZoneCorrection(writer, members)]);
-  });
-  return warnings.map((warning) => {
-    let { timestamp } = warning;
-    for (const correct of listCorrections(warning.writer)) timestamp &&= correct(timestamp);
-    return { ...warning, timestamp, unalignedMs: warning.timestamp?.ms };
-  });
 }

@@ -13,7 +13,7 @@ import type { ValidateLogsCommandOptions } from "#checker/cli/commands/validate-
 import { parseDocument } from "#traces/format/read.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { findRecording } from "#test/checker/incident/diagnosis/incidents.support.ts";
-import { logValidationReportSchema } from "#checker/reports/validation.ts";
+import { logValidationReportSchema } from "#traces/logs/validation-report.ts";
 
 const incident = join(dirname(fileURLToPath(import.meta.url)), "incident.txt");
 const options: ValidateLogsCommandOptions = {

@@ -1,0 +1,62 @@
+/**
+ * Finds the *absences*: the times in which lines show that a member was gone. Two kinds of line do:
+ *
+ *     a.log   received terminated signal, shutting down...           its own exit
+ *     b.log   failed to dial a1 on stream Message (… refused)        its host refuses a peer
+ *
+ * A silence or a timeout does not, since the member may be paused or cut off. An absence lasts until
+ * any log has a sign that the member runs.
+ */
+
+import { isKind, type Fact, type FactOf } from "./facts.ts";
+
+export interface Absence {
+  readonly member: string;
+  readonly evidence: FactOf<"exited" | "failed" | "disconnected">;
+  /** Infinity if the member is never seen again. */
+  readonly endMs: number;
+}
+
+export function findAbsences(facts: readonly Fact[]): Absence[] {
+  const absences: Absence[] = [];
+  const open = new Map<string, Absence["evidence"]>();
+
+  for (const fact of facts) {
+    if (isKind(fact, "exited", "failed")) {
+      // Its own line says more than a peer's. After a start that fails, the first exit still counts.
+      if (!open.has(fact.member) || open.get(fact.member)!.kind === "disconnected") {
+        close(fact.member, fact.timeMs);
+        open.set(fact.member, fact);
+      }
+      continue;
+    }
+
+    for (const member of listRunning(fact)) close(member, fact.timeMs);
+    if (fact.kind === "disconnected" && fact.isClosedByPeer && !open.has(fact.peer))
+      open.set(fact.peer, fact);
+  }
+  for (const member of [...open.keys()]) close(member, Infinity);
+  return absences;
+
+  function close(member: string, endMs: number): void {
+    const evidence = open.get(member);
+    if (evidence !== undefined) absences.push({ member, evidence, endMs });
+    open.delete(member);
+  }
+}
+
+/** Lists the members that a fact shows to run: its writer, and the one that it has heard from. */
+function listRunning(fact: Fact): string[] {
+  if (fact.kind === "connected") return [fact.member, fact.peer];
+  if (fact.kind === "refused") return [fact.member, fact.candidate];
+  if (fact.kind === "follows") return [fact.member, fact.leader];
+  return "from" in fact ? [fact.member, fact.from] : [fact.member];
+}
+
+/** Lists the absences that last from `startMs` to `endMs`, or longer. */
+export const selectAbsences = (
+  all: readonly Absence[],
+  startMs: number,
+  endMs: number,
+): Absence[] =>
+  all.filter((absence) => absence.evidence.timeMs <= startMs && absence.endMs >= endMs);

@@ -1,0 +1,69 @@
+/**
+ * Finds out from logs alone why a cluster had no leader:
+ *
+ *     read-facts.ts          lines → facts
+ *     outages.ts             facts → outages, of which one is chosen
+ *     cause.ts, settings.ts  outage → its cause, and the settings that had a part in it
+ *
+ * The result has no words. ../wording/ turns it into statements.
+ */
+
+import type { LogHistory } from "#traces/logs/history/history.ts";
+import type { TimerOptions } from "#traces/logs/history/timers.ts";
+import { formatCountWithNoun } from "#traces/util/format.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { findCause, type Cause } from "./cause.ts";
+import { findPendingDisruptions, type PendingDisruption } from "./disruption.ts";
+import { prepareLogs, type Logs } from "./logs.ts";
+import type { Outage } from "./outage.ts";
+import { chooseOutage, findOutages } from "./outages.ts";
+import { findDifferences, resolveSettings, type Difference, type Settings } from "./settings.ts";
+
+export interface AnalysisOptions extends TimerOptions {
+  /** The one-based number of the outage to explain. The default is an ongoing one, or the longest. */
+  readonly outage?: number;
+}
+
+export interface ExplainedOutage extends Outage {
+  readonly cause: Cause;
+}
+
+export interface Analysis {
+  readonly logs: Logs;
+  readonly outages: readonly ExplainedOutage[];
+  /** The chosen outage, or null if there is none. */
+  readonly outage: ExplainedOutage | null;
+  /** The settings at the end of that outage, or else of the logs. */
+  readonly settings: Settings;
+  readonly differences: readonly Difference[];
+  readonly pending: readonly PendingDisruption[];
+}
+
+/** @throws UsageError if the selected outage does not exist. */
+export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}): Analysis {
+  const logs = prepareLogs(history, options);
+  const outages = findOutages(logs).map((each) => ({ ...each, cause: findCause(each, logs) }));
+  const outage = selectOutage(outages, options.outage);
+
+  const settings = resolveSettings(outage?.last.timeMs ?? Infinity, logs);
+  const differences = outage === null ? [] : findDifferences(outage.cause, outage, settings);
+
+  // A higher term does no harm where there is no leader to depose.
+  const mayHaveLeader = history.reset === null && !outages.some(leavesNoLeader);
+  const pending = mayHaveLeader ? findPendingDisruptions(logs) : [];
+  return { logs, outages, outage, settings, differences, pending };
+}
+
+const leavesNoLeader = ({ isOngoing, isClusterWide, cause }: ExplainedOutage): boolean =>
+  isOngoing && (isClusterWide || cause.kind === "noQuorum");
+
+function selectOutage(
+  outages: readonly ExplainedOutage[],
+  number: number | undefined,
+): ExplainedOutage | null {
+  if (number === undefined) return chooseOutage(outages) ?? null;
+  if (number <= outages.length) return outages[number - 1]!;
+  throw new UsageError(
+    `--outage ${number}: the logs contain ${formatCountWithNoun(outages.length, "outage")}. Omit the option to list them.`,
+  );
+}

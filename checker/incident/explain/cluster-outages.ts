@@ -1,0 +1,162 @@
+/**
+ * Finds the outages that begin when the cluster loses its leader. Either of these proves that:
+ *
+ *     a became follower at term 8        the leader says that it has stepped down, exited or restarted
+ *
+ *     b became candidate at term 8       so many others say that they have no leader,
+ *     c became follower at term 8        that it can have no quorum
+ *
+ * Such an outage ends with the next fact that names a leader.
+ */
+
+import { uniq } from "es-toolkit";
+
+import { selectAbsences } from "./absences.ts";
+import { isKind, lacksLeader, leaderOf, type Fact, type FactOf } from "./facts.ts";
+import { leaveNoQuorum, type Logs } from "./logs.ts";
+import {
+  findHandover,
+  findInitialLeader,
+  listFactsIn,
+  maxQuietTimeouts,
+  stableTimeouts,
+  type Outage,
+  type Span,
+} from "./outage.ts";
+
+export function findClusterOutages(logs: Logs): Outage[] {
+  const scanner = new LeaderScanner(logs);
+  for (const fact of logs.facts) scanner.read(fact);
+
+  return mergeLoops(scanner.finish(), logs)
+    .map((span) => toOutage(span, logs))
+    .filter(({ members }) => members.length > 0);
+}
+
+/** Follows who leads, and collects the spans in which nobody does. */
+class LeaderScanner {
+  readonly #logs: Logs;
+  readonly #spans: Span[] = [];
+  #open: Span | null = null;
+
+  #leader: string | null;
+  #term = 0;
+  /** Whether the leader has said that it no longer leads. A follower may still name it after that. */
+  #hasResigned = false;
+  /** The recent facts of the members that have not found a leader since. */
+  #losses: Fact[] = [];
+
+  constructor(logs: Logs) {
+    this.#logs = logs;
+    this.#leader = findInitialLeader(logs);
+  }
+
+  read(fact: Fact): void {
+    if (isKind(fact, "elected", "follows")) this.#readLeader(fact);
+    else if (this.#isResignation(fact) || this.#isLoss(fact)) this.#readLoss(fact);
+  }
+
+  finish(): Span[] {
+    return this.#open === null ? this.#spans : [...this.#spans, this.#open];
+  }
+
+  #readLeader(fact: FactOf<"elected" | "follows">): void {
+    this.#losses = this.#losses.filter(({ member }) => member !== fact.member);
+    const isOutdated = fact.term < this.#term || (fact.term === this.#term && this.#hasResigned);
+    if (isOutdated && fact.kind === "follows") return;
+
+    if (fact.term !== this.#term) this.#losses = [];
+    this.#leader = leaderOf(fact);
+    this.#term = fact.term;
+    this.#hasResigned = false;
+
+    if (this.#open !== null) this.#spans.push({ ...this.#open, last: fact });
+    this.#open = null;
+  }
+
+  #readLoss(fact: Fact): void {
+    const resigns = this.#isResignation(fact);
+    this.#hasResigned ||= resigns;
+    if (this.#open !== null) {
+      this.#open = { ...this.#open, last: fact };
+      return;
+    }
+
+    // Old facts expire, so that a log that ends early cannot vote for an outage.
+    const recentMs = fact.timeMs - maxQuietTimeouts * this.#logs.timeoutOf(fact).ms;
+    this.#losses = [...this.#losses.filter(({ timeMs }) => timeMs >= recentMs), fact];
+    const losers = this.#losses.map(({ member }) => member);
+    if (!resigns && !leaveNoQuorum(losers, fact.timeMs, this.#logs)) return;
+
+    // The campaigns of a member that goes on to depose a working leader have disturbed nobody.
+    const first = fact.kind === "deposed" && fact.isReply ? fact : this.#losses[0]!;
+    const formerLeader = resigns ? fact.member : this.#leader;
+    this.#open = { first, trigger: fact, last: fact, formerLeader };
+  }
+
+  /** A leader that was cut off or paused steps down late, when its successor is already in office. */
+  #isResignation(fact: Fact): boolean {
+    if (fact.kind === "deposed") return fact.oldTerm >= this.#term;
+    if (fact.kind === "lostQuorum") return fact.term >= this.#term;
+    return isKind(fact, "exited", "failed", "started") && fact.member === this.#leader;
+  }
+
+  /** A member that is late to hear of the leader's own term has lost nothing. */
+  #isLoss(fact: Fact): boolean {
+    return isKind(fact, "enteredTerm", "deposed") ? fact.term > this.#term : lacksLeader(fact);
+  }
+}
+
+/** A leader that a reply deposes before it is stable has not ended the outage. */
+function mergeLoops(spans: readonly Span[], logs: Logs): Span[] {
+  const merged: Span[] = [];
+  for (const [i, span] of spans.entries()) {
+    const continues = i > 0 && continuesLoop(span, spans[i - 1]!, logs);
+    merged.push(continues ? { ...merged.pop()!, last: span.last } : span);
+  }
+  return merged;
+}
+
+function continuesLoop({ trigger }: Span, previous: Span, logs: Logs): boolean {
+  if (trigger.kind !== "deposed" || !trigger.isReply) return false;
+  // A handover that has succeeded is not to blame for what happens to the successor.
+  if (findHandover(previous, logs) !== null) return false;
+  return trigger.timeMs - previous.last.timeMs < stableTimeouts * logs.timeoutOf(trigger).ms;
+}
+
+function toOutage(span: Span, logs: Logs): Outage {
+  const facts = listFactsIn(span, logs);
+  const members = listWitnesses(span, facts, logs);
+  return {
+    ...span,
+    facts,
+    members,
+    isClusterWide: leaveNoQuorum(members, span.trigger.timeMs, logs),
+    isOngoing: leaderOf(span.last) === null,
+    timeoutMs: logs.timeoutOf(span.trigger).ms,
+  };
+}
+
+/**
+ * Lists the members whose own logs show that they had no leader throughout a span. One whose log begins
+ * late or ends early may have had a leader in the rest of it, unless it was gone.
+ */
+function listWitnesses({ trigger, last }: Span, facts: readonly Fact[], logs: Logs): string[] {
+  const quietMs = maxQuietTimeouts * logs.timeoutOf(trigger).ms;
+  const goneAtEnd = selectAbsences(logs.absences, last.timeMs, last.timeMs - quietMs);
+
+  function coversSpan({ member, source }: Fact): boolean {
+    const lines = logs.order.byMember.get(source.member.id)!;
+    if (lines[0]!.timeMs > trigger.timeMs + quietMs) return false;
+    return (
+      lines.at(-1)!.timeMs >= last.timeMs - quietMs ||
+      goneAtEnd.some((each) => each.member === member)
+    );
+  }
+
+  const goneAtStart = selectAbsences(logs.absences, trigger.timeMs, trigger.timeMs);
+  const signs = [...goneAtStart.map(({ evidence }) => evidence), ...facts].filter(
+    (fact) => lacksLeader(fact) || isKind(fact, "exited", "failed"),
+  );
+  return uniq(signs.filter(coversSpan).map(({ member }) => member));
+}

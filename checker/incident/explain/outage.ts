@@ -1,0 +1,111 @@
+/**
+ * Defines an *outage*, a time without a stable leader, and measures it.
+ *
+ * It begins and ends with a fact, and never with a silence. A leader that is killed logs nothing, so the
+ * real outage may have begun earlier, and most lengths are lower bounds.
+ */
+
+import { isRaftHistoryEvent } from "#traces/logs/history/causal-order.ts";
+import {
+  isKind,
+  leaderOf,
+  overlaps,
+  selectFacts,
+  sliceByTime,
+  type Fact,
+  type FactOf,
+} from "./facts.ts";
+import type { Logs } from "./logs.ts";
+import { readFormerLeader } from "./read-facts.ts";
+
+/** The ends of an outage. */
+export interface Span {
+  /** The first sign of trouble, such as the first follower's campaign. */
+  readonly first: Fact;
+  /** The fact that proves that the outage has begun. */
+  readonly trigger: Fact;
+  /** The fact that names the next leader or, if there is none, the last that shows none. */
+  readonly last: Fact;
+  readonly formerLeader: string | null;
+}
+
+export interface Outage extends Span {
+  /** The facts of all members from `first` to `last`. */
+  readonly facts: readonly Fact[];
+  /** The members that logged that they had no leader. */
+  readonly members: readonly string[];
+  /** Whether the other members are too few to have had one. */
+  readonly isClusterWide: boolean;
+  /** Whether no later fact shows its end. */
+  readonly isOngoing: boolean;
+  readonly timeoutMs: number;
+}
+
+/** A member without a leader campaigns within two election timeouts. The third allows for delays. */
+export const maxQuietTimeouts = 3;
+
+/** A leader is stable once every randomized timeout would have expired. */
+export const stableTimeouts = 2;
+
+export const listFactsIn = ({ first, last }: Span, logs: Logs): Fact[] =>
+  sliceByTime(logs.facts, first.timeMs, last.timeMs);
+
+/** If the logs begin after an election, the first member to lose its winner names it. */
+export function findInitialLeader({ order, nameOf }: Logs): string | null {
+  const first = order.all
+    .filter(isRaftHistoryEvent)
+    .find(({ line }) => line.parsed.source === "node");
+  const id = readFormerLeader(first?.line.parsed);
+  return id === null ? null : nameOf(id);
+}
+
+/** Returns the campaign of the successor if a span is no more than a handover that has succeeded. */
+export function findHandover(span: Span, logs: Logs): Fact | null {
+  const [campaign, ...others] = selectFacts(listFactsIn(span, logs), "campaign", "preCampaign");
+  const hasSucceeded = others.length === 0 && leaderOf(span.last) === campaign?.member;
+  return hasSucceeded && campaign.by === "transfer" ? campaign : null;
+}
+
+/** Lists the stalls in a period that can have cost a heartbeat: those of half a timeout or more. */
+export const listStalls = (startMs: number, endMs: number, logs: Logs): FactOf<"stalled">[] =>
+  logs
+    .listFacts("stalled")
+    .filter(
+      (stall) =>
+        overlaps(stall, startMs, endMs) && stall.durationMs >= logs.timeoutOf(stall).ms / 2,
+    );
+
+/** Tests whether a reply has deposed a leader that reports no stall since a time. */
+export const wasAtWork = (deposal: FactOf<"deposed">, sinceMs: number, logs: Logs): boolean =>
+  deposal.isReply &&
+  listStalls(sinceMs, deposal.timeMs, logs).every(({ member }) => member !== deposal.member);
+
+export const measureLoggedMs = ({ trigger, last }: Span): number => last.timeMs - trigger.timeMs;
+
+/** Tests whether the members had waited for an election timeout before they logged the trigger. */
+export function beganWithTimeout({ trigger, facts }: Outage): boolean {
+  if (trigger.kind === "lostQuorum") return true;
+  if (isKind(trigger, "deposed", "exited", "failed")) return false;
+
+  const leadIn = sliceByTime(facts, 0, trigger.timeMs);
+  // A member that starts advances its timer, and so campaigns without having waited.
+  if (leadIn.some(({ kind }) => kind === "started")) return false;
+  return selectFacts(leadIn, "campaign", "preCampaign").some(({ by }) => by === "timeout");
+}
+
+/** Returns how long an outage lasted at least, and whether lines mark both of its ends. */
+export function measureOutage(outage: Outage, logs: Logs): { ms: number; isExact: boolean } {
+  const { trigger, last, isClusterWide, timeoutMs } = outage;
+  // A leader that is deposed may have been replaced long before, unless the other logs rule that out.
+  const beganWithDeposal =
+    trigger.kind === "deposed" &&
+    isClusterWide &&
+    wasAtWork(trigger, trigger.timeMs - timeoutMs, logs);
+  const isExact =
+    (beganWithDeposal && leaderOf(last) !== null) || findHandover(outage, logs) !== null;
+  if (isExact) return { ms: measureLoggedMs(outage), isExact };
+
+  const errorMs = trigger.source.line.timestamp?.resolutionMs ?? 0;
+  const waitMs = beganWithTimeout(outage) && logs.timeoutOf(trigger).isStated ? timeoutMs : 0;
+  return { ms: Math.max(0, measureLoggedMs(outage) - errorMs) + waitMs, isExact };
+}

@@ -1,0 +1,70 @@
+/**
+ * Explains why a cluster had no leader. It explains elections, and nothing else.
+ *
+ *     explain/        logs → outages and their causes, and a trace that prints the same lines
+ *     remedies/       trace → checks of what would have helped
+ *     wording/        both → the report, in which each statement cites its lines
+ *     report/         the report's schema, and its page
+ *
+ * `explainIncident` takes a second or two. `compareRemedies` can take a minute, so a caller should show
+ * the explanation first.
+ */
+
+import type { Limits } from "#checker/core/explore/limits.ts";
+import type { LogHistory } from "#traces/logs/history/history.ts";
+import { analyzeLogs, type Analysis, type AnalysisOptions } from "./explain/analysis.ts";
+import { matchOutage, type Match } from "./explain/match.ts";
+import { checkRemedies, type CheckedRemedy } from "./remedies/check-remedies.ts";
+import { listRemedies } from "./remedies/list-remedies.ts";
+import type { IncidentReport } from "./report/schema.ts";
+import { describeAnalysis } from "./wording/explanation.ts";
+import { describeRemedies } from "./wording/remedies.ts";
+
+/** A report, and the results behind it. */
+export interface Incident {
+  readonly report: IncidentReport;
+  readonly analysis: Analysis;
+  readonly match: Match | null;
+  readonly remedies: readonly CheckedRemedy[];
+}
+
+/** @throws UsageError if the selected outage does not exist. */
+export async function explainIncident(
+  history: LogHistory,
+  options: AnalysisOptions,
+  limits: Limits,
+): Promise<Incident> {
+  const analysis = analyzeLogs(history, options);
+  const { outage, settings, logs } = analysis;
+  const search = outage && (await matchOutage(outage, settings, logs, limits));
+
+  const match = search?.kind === "found" ? search : null;
+  return { report: describeAnalysis(analysis, search), analysis, match, remedies: [] };
+}
+
+/** Adds the remedies to an incident. Without a match there are none, since the model may not fit. */
+export async function compareRemedies(incident: Incident, limits: Limits): Promise<Incident> {
+  const { report, analysis, match } = incident;
+  const applicable = match === null ? [] : listRemedies(analysis, match);
+  if (applicable.length === 0) return incident;
+
+  const { length } = report.outages[report.explained!]!;
+  const remedies = await checkRemedies(applicable, length?.isExact ? length.ms : null, limits);
+  return {
+    ...incident,
+    remedies,
+    report: { ...report, remedies: describeRemedies(remedies, report) },
+  };
+}
+
+/** Returns "fail" if the model violates safety, and "unknown" if anything is unexplained or undecided. */
+export function judgeIncident(report: IncidentReport): "pass" | "fail" | "unknown" {
+  const { unexplained, gaps, match, remedies } = report;
+  if (remedies?.safety === "violated") return "fail";
+  if (unexplained.length > 0 || gaps.length > 0) return "unknown";
+  if (match !== null && match.result !== "found") return "unknown";
+  if (remedies === null) return "pass";
+
+  const verdicts = [remedies.safety, ...remedies.rows.map(({ verdict }) => verdict)];
+  return verdicts.includes("unknown") ? "unknown" : "pass";
+}

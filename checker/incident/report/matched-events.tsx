@@ -1,0 +1,95 @@
+/** Renders the events of the trace that matches the logs, each beside the real lines that it reproduces. */
+
+import { citeLines } from "#checker/incident/wording/statement.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { parseRaftLine } from "#traces/format/raft-lines.ts";
+import type { SourceLocation } from "#traces/logs/history/history.ts";
+import { outlineCounterexample } from "#traces/render/counterexample.ts";
+import { getTraceTimeline } from "#traces/render/html/page-data.ts";
+import { formatStepUrlHash, Prose, renderLink } from "#traces/render/html/page-helpers.tsx";
+import { abridgeLine } from "#traces/render/html/step-list.tsx";
+import type { ExecutionTimeline, TimelineStep } from "#traces/render/timeline.ts";
+import { formatCountWithNoun } from "#traces/util/format.ts";
+import { groupToMap } from "#traces/util/group.ts";
+import { Cited, TableHead } from "./parts.tsx";
+import { traceNames } from "./traces.ts";
+
+/** A longer table is folded, so that the checks below it are still found. */
+const maxUnfoldedEvents = 20;
+
+/** The events are those that `replay` prints. */
+export function MatchedEvents({ trace, files }: { trace: Trace; files: readonly string[] }) {
+  const timeline = getTraceTimeline(trace);
+  const { events } = outlineCounterexample(trace, timeline);
+  return (
+    <details open={events.length <= maxUnfoldedEvents}>
+      <summary>
+        <h2>{`The model's ${formatCountWithNoun(events.length, "event")}, and the log lines that they match`}</h2>
+      </summary>
+      <table class="matched">
+        <TableHead titles={["No.", "Time", "Event", "What each member logged"]} />
+        <tbody>
+          {events.map((event, i) => (
+            <EventRow
+              key={event.last.index}
+              event={event}
+              number={i + 1}
+              timeline={timeline}
+              files={files}
+            />
+          ))}
+        </tbody>
+      </table>
+    </details>
+  );
+}
+
+interface EventRowProps {
+  readonly event: {
+    readonly first: TimelineStep;
+    readonly last: TimelineStep;
+    readonly text: string;
+  };
+  readonly number: number;
+  readonly timeline: ExecutionTimeline;
+  readonly files: readonly string[];
+}
+
+function EventRow({ event: { first, last, text }, number, timeline, files }: EventRowProps) {
+  const evidence = timeline.steps.slice(first.index, last.index + 1).flatMap(listMatchedLines);
+  const href = `${traceNames.match}.html${formatStepUrlHash(last.index)}`;
+  return (
+    <tr>
+      <td>{renderLink({ text: `${number}`, href })}</td>
+      <td>{`${(first.timeMs! / 1000).toFixed(1)} s`}</td>
+      <td class="event">
+        <Cited statement={citeLines(`${text}.`, evidence)} files={files} />
+      </td>
+      <td class="lines">
+        {selectQuotes(evidence).map(({ member, text: line }) => (
+          <code key={member} class="quote">
+            <Prose text={abridgeLine(line, member, timeline)} />
+          </code>
+        ))}
+      </td>
+    </tr>
+  );
+}
+
+interface MatchedLine {
+  readonly location: SourceLocation;
+  readonly member: string;
+  readonly text: string;
+}
+
+/** Lists the lines of a step that were found in the real logs. */
+function listMatchedLines({ member, lines }: TimelineStep): MatchedLine[] {
+  return lines.flatMap(({ location, text }) => (location ? { location, member, text } : []));
+}
+
+/** Selects one line of each member: its rejection of a candidate, or else its first. */
+function selectQuotes(lines: readonly MatchedLine[]): MatchedLine[] {
+  const isRejection = ({ text }: MatchedLine) => parseRaftLine(text)?.kind === "rejectedVote";
+  const byMember = groupToMap(lines, ({ member }) => member);
+  return [...byMember.values()].map((own) => own.find(isRejection) ?? own[0]!);
+}

@@ -1,0 +1,56 @@
+/** The small components that the sections of the page share. */
+
+import { formatCitation } from "#checker/incident/wording/statement.ts";
+import { Prose } from "#traces/render/html/page-helpers.tsx";
+import { toPlainLine } from "#traces/util/format.ts";
+import type { Statement } from "./schema.ts";
+
+interface StatementsProps {
+  readonly heading?: string;
+  readonly statements: readonly Statement[];
+  readonly files: readonly string[];
+}
+
+/** Without any statement, the heading is omitted too. */
+export function Statements({ heading, statements, files }: StatementsProps) {
+  if (statements.length === 0) return null;
+  return (
+    <>
+      {heading !== undefined && <h2>{heading}</h2>}
+      {statements.map((statement, i) => (
+        <Cited key={i} statement={statement} files={files} />
+      ))}
+    </>
+  );
+}
+
+/** A click on a statement unfolds its lines. */
+export function Cited({ statement, files }: { statement: Statement; files: readonly string[] }) {
+  const { text, lines } = statement;
+  if (lines.length === 0)
+    return (
+      <div class="statement">
+        <Prose text={text} />
+      </div>
+    );
+  return (
+    <details class="statement">
+      <summary>
+        <Prose text={text} /> <span class="location">{formatCitation(statement, files)}</span>
+      </summary>
+      <pre>{lines.map((each) => `${toPlainLine(each.file)}:${each.line}  ${each.text}\n`)}</pre>
+    </details>
+  );
+}
+
+export const TableHead = ({ titles }: { titles: readonly string[] }) => (
+  <thead>
+    <tr>
+      {titles.map((text) => (
+        <th key={text} scope="col">
+          {text}
+        </th>
+      ))}
+    </tr>
+  </thead>
+);

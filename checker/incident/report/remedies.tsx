@@ -1,0 +1,77 @@
+/** Renders the table "What would have helped" beside its plot, and the pictures of its state spaces. */
+
+import { RecoveryPlot } from "#checker/check/figures/recovery-plot.tsx";
+import { StateSpaces } from "#checker/check/figures/state-spaces.tsx";
+import type { Incident } from "#checker/incident/incident.ts";
+import type { CheckedRemedy } from "#checker/incident/remedies/check-remedies.ts";
+import type { Chapter } from "#checker/incident/wording/story.ts";
+import { CommandBlock } from "#traces/render/html/page-helpers.tsx";
+import { formatDuration } from "#traces/util/format.ts";
+import { TableHead } from "./parts.tsx";
+import type { RemedyRow } from "./schema.ts";
+import { fileNames, nameLivelock, traceNames } from "./traces.ts";
+
+export function Remedies({ incident: { report, remedies } }: { incident: Incident }) {
+  if (report.remedies === null) return null;
+  const { rows, safety, chance, checked, assumed } = report.remedies;
+  const { length } = report.outages[report.explained!]!;
+  const mark = length?.isExact
+    ? { ms: length.ms, label: `this outage: ${formatDuration(length.ms)}` }
+    : undefined;
+  return (
+    <div class="beside">
+      <section>
+        <table class="verdicts">
+          <TableHead
+            titles={["What would have helped", "Worst case", "Mean outage", "99% within"]}
+          />
+          <tbody>{rows.map(renderRow)}</tbody>
+        </table>
+        {chance !== null && <p>{chance}</p>}
+        {safety === "violated" && <a href={`${traceNames.unsafe}.html`}>The violation of safety</a>}
+        <p class="bounds">{`Checked: ${checked.join(" ")}`}</p>
+        <p class="bounds">{`Assumed: ${assumed.join(" ")}`}</p>
+        <p>
+          For checks of your own, the state at the start of the outage is{" "}
+          <a href={fileNames.scenario}>saved as a scenario</a>:
+          <CommandBlock
+            command={`npx quorate check ${rows[0]!.variant} --scenario ${fileNames.scenario}`}
+          />
+        </p>
+      </section>
+      <RecoveryPlot rows={remedies} mark={mark} />
+    </div>
+  );
+}
+
+const classByVerdict = { holds: "pass", violated: "fail", unknown: "unknown" };
+
+/** A livelock links to the page of its counterexample. */
+const renderRow = ({ id, label, verdict, worstCase, mean, p99 }: RemedyRow) => (
+  <tr key={id}>
+    <th scope="row">{label}</th>
+    <td class={classByVerdict[verdict]}>
+      {verdict === "violated" ? <a href={`${nameLivelock(id, 0)}.html`}>{worstCase}</a> : worstCase}
+    </td>
+    <td>{mean}</td>
+    <td>{p99}</td>
+  </tr>
+);
+
+interface StateSpacesProps {
+  readonly remedies: readonly CheckedRemedy[];
+  /** The loops of the story keep their numbers in the pictures. */
+  readonly chapters: readonly Chapter[];
+}
+
+export function RemedyStateSpaces({ remedies, chapters }: StateSpacesProps) {
+  const rows = remedies.flatMap(({ id, label, stableLeader: { picture } }) => {
+    if (picture === undefined) return [];
+    const loops = picture.stateSpace.loops.map((loop, i) => ({
+      ...loop,
+      html: `${nameLivelock(id, i)}.html`,
+    }));
+    return { label, stateSpace: { ...picture.stateSpace, loops } };
+  });
+  return <StateSpaces rows={rows} namedLoops={chapters.flatMap(({ loop }) => loop ?? [])} />;
+}

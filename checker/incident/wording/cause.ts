@@ -1,0 +1,150 @@
+/**
+ * Words the cause of an outage, and the settings that had a part in it. For example:
+ *
+ *     c timed out and got a higher term (4 > 3), which deposed the leader, a.
+ *     PreVote is off on c, but on at a and b.
+ */
+
+import { compact, partition } from "es-toolkit";
+
+import type { Absence } from "#checker/incident/explain/absences.ts";
+import type { ExplainedOutage } from "#checker/incident/explain/analysis.ts";
+import type { Disruption } from "#checker/incident/explain/disruption.ts";
+import { selectFacts } from "#checker/incident/explain/facts.ts";
+import type { Difference } from "#checker/incident/explain/settings.ts";
+import type { Statement } from "#checker/incident/report/schema.ts";
+import type { LoggedServerSettings, LogLine, MemberHistory } from "#traces/logs/history/history.ts";
+import { formatDuration, formatList } from "#traces/util/format.ts";
+import { citeFacts, citeLines, formatMembers } from "./statement.ts";
+
+export function describeCause(outage: ExplainedOutage): Statement {
+  const { cause, formerLeader } = outage;
+  const leader = formerLeader === null ? "leader" : `leader, ${formerLeader},`;
+  switch (cause.kind) {
+    case "disruption":
+      return describeDisruption(cause);
+    case "noQuorum":
+      return describeLostQuorum(cause.absences, outage);
+    case "handover": {
+      const { campaign, stop } = cause;
+      if (stop === undefined)
+        return citeFacts(`The ${leader} handed over to ${campaign.member}.`, [campaign]);
+      return citeFacts(`The ${leader} was stopped, and handed over to ${campaign.member}.`, [
+        stop,
+        campaign,
+      ]);
+    }
+    case "unfinishedHandover":
+      return citeFacts(`The ${leader} asked ${cause.campaign.member} to take over.`, [
+        cause.campaign,
+      ]);
+    case "leaderExited":
+      if (cause.exit.kind === "failed")
+        return citeFacts(`The ${leader} exited with an error.`, [cause.exit]);
+      return citeFacts(`The ${leader} was stopped.`, [cause.exit]);
+    case "leaderRestarted":
+      return citeFacts(`The ${leader} restarted. The outage may have begun long before that.`, [
+        cause.start,
+      ]);
+    case "startedWithoutLeader":
+      return citeFacts(`${cause.start.member} started, and found no leader.`, [cause.start]);
+    case "leaderHeardNoQuorum":
+      return citeFacts(
+        `The leader, ${cause.stepDown.member}, stepped down, because it heard from no quorum.`,
+        [cause.stepDown],
+      );
+    case "higherTerm": {
+      const { receipt } = cause;
+      if (receipt.kind === "deposed")
+        return citeFacts(
+          `A higher term from ${receipt.from} deposed the leader, ${receipt.member}.`,
+          [receipt],
+        );
+      return citeFacts(`${receipt.member} heard of a higher term from ${receipt.from}.`, [receipt]);
+    }
+    case "timeout": {
+      const { campaigns } = cause;
+      const isOther =
+        formerLeader !== null && campaigns.every(({ member }) => member !== formerLeader);
+      const sender = isOther ? `the ${leader}` : "a leader";
+      return citeFacts(
+        `${formatMembers(campaigns)} heard nothing from ${sender} and timed out.`,
+        campaigns,
+      );
+    }
+  }
+}
+
+function describeDisruption(disruption: Disruption): Statement {
+  const { member, deposal, before, hasRejoined, hadStaleLog, obstruction } = disruption;
+  const rise = selectFacts(before, "campaign", "enteredTerm").at(-1) ?? before.at(-1)!;
+  const verb = hasRejoined ? "rejoined with" : "timed out and got";
+  const start = `${member} ${verb} a higher term (${deposal.term} > ${deposal.oldTerm})`;
+  const deposed = `${start}, which deposed the leader, ${deposal.member}.`;
+  if (obstruction === null) return citeFacts(deposed, [rise, deposal]);
+
+  const first = hasRejoined && hadStaleLog ? `${start} and a stale log.` : deposed;
+  const text = `${first} It could not win an election, but kept the others from leading.`;
+  return citeFacts(text, [rise, deposal, obstruction]);
+}
+
+/** A firewall can refuse connections too, so a refusal is not called an exit. */
+function describeLostQuorum(absences: readonly Absence[], outage: ExplainedOutage): Statement {
+  const [refusing, exited] = partition(
+    absences,
+    ({ evidence }) => evidence.kind === "disconnected",
+  );
+  const clauses = compact([
+    exited.length > 0 && `${formatMembers(exited)} had exited`,
+    refusing.length > 0 && `${formatMembers(refusing)} closed or refused connections`,
+  ]);
+
+  const evidence = absences.map((absence) => absence.evidence);
+  const reporters = formatMembers(selectFacts(evidence, "disconnected"));
+  const result =
+    outage.isClusterWide || refusing.length === 0 ? "no quorum" : `${reporters} without a quorum`;
+  return citeFacts(`${clauses.join(", and ")}, which left ${result}.`, evidence);
+}
+
+export function describeDifference(difference: Difference): Statement {
+  if (difference.kind === "mixedPreVote") {
+    const { off, on } = difference;
+    const text = `PreVote is enabled on ${formatNames(on)}, but not on ${formatNames(off)}.`;
+    return citeLines(
+      text,
+      [...off, ...on].flatMap((process) => findSettingLine("preVote", process) ?? []),
+    );
+  }
+
+  const { fastest, slowest } = difference;
+  const timeoutMs = fastest.settings.electionMs!;
+  const { electionMs, heartbeatMs } = slowest.settings;
+  const sentences = [
+    `The timers are unequal: the election timeout is ${formatDuration(timeoutMs)} on ${fastest.name}, but ${formatDuration(electionMs!)} on ${slowest.name}.`,
+  ];
+  if (heartbeatMs !== null && heartbeatMs >= timeoutMs)
+    sentences.push(
+      `As the leader, ${slowest.name} sends a heartbeat only every ${formatDuration(heartbeatMs)}.`,
+    );
+  return citeLines(
+    sentences.join(" "),
+    [fastest, slowest].flatMap((process) => findSettingLine("electionMs", process) ?? []),
+  );
+}
+
+const formatNames = (processes: readonly MemberHistory[]): string =>
+  formatList(processes.map(({ name }) => name));
+
+/** Returns the line that states a setting. Without one, the first campaign shows whether PreVote is on. */
+function findSettingLine(
+  name: keyof LoggedServerSettings,
+  { server, raft }: MemberHistory,
+): LogLine | undefined {
+  const stated = server.findLast(
+    ({ event }) => event.kind === "setting" && event.settings[name] != null,
+  );
+  return (
+    stated ??
+    raft.find(({ parsed: { kind } }) => kind === "becamePreCandidate" || kind === "becameCandidate")
+  );
+}

@@ -1,0 +1,56 @@
+/**
+ * Lists the *gaps*: the signs that etcd has logged more than was read. A missing line may be the one that
+ * names a leader, or the loss of one. So with a gap, no all-clear is given.
+ */
+
+import type { Statement } from "#checker/incident/report/schema.ts";
+import type { LogHistory } from "#traces/logs/history/history.ts";
+import {
+  detectFilter,
+  findTermJumps,
+  findUnloggedMessages,
+} from "#traces/logs/history/missing-lines.ts";
+import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
+import { citeLines } from "./statement.ts";
+
+/** Lists the files, and the parts of files, that were not read. What the other lines show still holds. */
+export function listUnreadInput({ sources, skipped }: LogHistory): Statement[] {
+  const texts = [
+    ...skipped.filter(({ mayBeLog }) => mayBeLog).map(({ file, reason }) => `${file}: ${reason}.`),
+    ...sources.flatMap(({ file, warnings }) => warnings.map((warning) => `${file}: ${warning}.`)),
+  ];
+  return texts.map((text) => citeLines(text, []));
+}
+
+/** Lists the signs that lines are missing among those that were read. */
+export function listMissingLines(history: LogHistory): Statement[] {
+  const { members, sources, reset } = history;
+  const gaps: Statement[] = [];
+
+  if (reset === null && !showsInfoLevel(history))
+    gaps.push(citeLines('No line has the level "info", at which etcd logs its elections.', []));
+
+  const filtered = detectFilter(members).filtered.map(({ name }) => name);
+  if (filtered.length > 0)
+    gaps.push(citeLines(`A filter has removed lines of ${formatList(filtered)}.`, []));
+
+  for (const { file, cutLines } of sources.filter((source) => source.cutLines > 0))
+    gaps.push(citeLines(`${file}: a pager has cut ${formatCountWithNoun(cutLines, "line")}.`, []));
+
+  const [jump] = members.flatMap((member) => [...findTermJumps(member)]);
+  if (jump !== undefined)
+    gaps.push(citeLines("A term jumps, so lines are missing before this one.", [jump]));
+
+  const [unsent] = findUnloggedMessages(members).keys();
+  if (unsent !== undefined)
+    gaps.push(citeLines("The log of this message's sender ends too early.", [unsent]));
+  return gaps;
+}
+
+/** The lines that Raft logs as warnings. */
+const warningKinds = ["quorumNotActive", "tickMissed", "changeNotApplied", "notPromotable"];
+
+/** The journal keeps the level apart from the line, so Raft's own lines count too. */
+const showsInfoLevel = ({ sources, members }: LogHistory): boolean =>
+  sources.some(({ hasInfoLevel }) => hasInfoLevel) ||
+  members.some(({ raft }) => raft.some(({ parsed }) => !warningKinds.includes(parsed.kind)));

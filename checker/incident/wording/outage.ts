@@ -1,0 +1,54 @@
+/** Sums up an outage, as in "no stable leader for 13 s after mn-1 rejoined". */
+
+import type { ExplainedOutage } from "#checker/incident/explain/analysis.ts";
+import type { Logs } from "#checker/incident/explain/logs.ts";
+import { beganWithTimeout, measureOutage, type Outage } from "#checker/incident/explain/outage.ts";
+import type { OutageSummary } from "#checker/incident/report/schema.ts";
+import { formatDuration, formatList, toPlainLine } from "#traces/util/format.ts";
+import { describeCause } from "./cause.ts";
+import { formatTime } from "./statement.ts";
+
+/** @param lacksLines - Whether lines are missing. One of them may name a leader, so no length is given. */
+export function summarizeOutage(
+  outage: ExplainedOutage,
+  logs: Logs,
+  lacksLines: boolean,
+): OutageSummary {
+  const { trigger, cause, members, isClusterWide, isOngoing } = outage;
+  const isMeasurable = !lacksLines && trigger.source.ms !== null;
+  const length = isMeasurable ? measureOutage(outage, logs) : null;
+
+  let text = isClusterWide ? "no stable leader" : `${formatList(members.toSorted())} had no leader`;
+  text += ` for ${length === null ? "an unknown time" : describeLength(length, outage)}`;
+  if (cause.kind === "disruption" && cause.hasRejoined) text += ` after ${cause.member} rejoined`;
+  if (isOngoing && logs.history.reset === null) text += ", until the logs end";
+
+  return {
+    text: toPlainLine(text),
+    time: formatTime(trigger),
+    members: members.toSorted(),
+    isClusterWide,
+    isOngoing,
+    length: length && { ...length, ms: Math.round(length.ms) },
+    cause: { kind: cause.kind, ...describeCause(outage) },
+  };
+}
+
+/** Above this, `formatDuration` itself leaves out the fraction of a second. */
+const maxFractionalMs = 20_000;
+
+/** A length has no more precision than the timestamps. */
+function describeLength(
+  { ms, isExact }: NonNullable<OutageSummary["length"]>,
+  outage: Outage,
+): string {
+  if (!isExact) {
+    if (ms >= outage.timeoutMs / 2) return `at least ${formatDuration(ms)}`;
+    return beganWithTimeout(outage) ? "at least an election timeout" : "an unknown time";
+  }
+
+  const { resolutionMs } = outage.trigger.source.line.timestamp!;
+  if (ms < resolutionMs / 2) return "a moment";
+  const isInSeconds = resolutionMs >= 1000 && ms < maxFractionalMs;
+  return isInSeconds ? `${Math.round(ms / 1000)} s` : formatDuration(ms);
+}

@@ -1,0 +1,129 @@
+/** Words the table "What would have helped", and what it rests on. */
+
+import { compact, sumBy, uniq } from "es-toolkit";
+
+import {
+  formatChance,
+  formatEstimatedTime,
+  formatPercentile,
+} from "#checker/check/report/estimate.ts";
+import type { CheckedRemedy } from "#checker/incident/remedies/check-remedies.ts";
+import type { IncidentReport, RemedyRow, RemedyTable } from "#checker/incident/report/schema.ts";
+import {
+  formatCountWithNoun,
+  formatDuration,
+  formatWithThousandsSeparators,
+  toPlainLine,
+} from "#traces/util/format.ts";
+
+/** @param remedies - The first is the cluster as it was. */
+export function describeRemedies(
+  remedies: readonly CheckedRemedy[],
+  { fixes }: Pick<IncidentReport, "fixes">,
+): RemedyTable {
+  const asItWas = remedies[0]!;
+  const safety = judgeSafety(remedies);
+  const latencyMs = remedies.find(({ recovery }) => recovery !== undefined)?.recovery?.latencyMs;
+  return {
+    rows: remedies.map(toRow),
+    safety: safety.verdict,
+    chance: describeChance(asItWas),
+    fix: fixes.length === 0 ? adviseOnTimers(remedies) : null,
+    checked: [
+      describeExtent(asItWas),
+      compact([safety.text, describeLivelock(asItWas)]).join(" "),
+      ...explainUnknownRows(remedies),
+    ],
+    assumed: compact([
+      "Messages are instant, and there are no new faults or writes.",
+      latencyMs !== undefined &&
+        `Outage times come from a simulation with ${latencyMs} ms latency.`,
+    ]),
+  };
+}
+
+function toRow(remedy: CheckedRemedy): RemedyRow {
+  const { id, label, variant, recovery } = remedy;
+  return {
+    id,
+    label: toPlainLine(label),
+    variant: variant.name,
+    ...describeWorstCase(remedy),
+    mean: recovery === undefined ? null : formatEstimatedTime(recovery.meanMs),
+    p99: recovery === undefined ? null : formatPercentile(recovery.p99Ms),
+  };
+}
+
+function describeWorstCase({
+  stableLeader,
+  rounds,
+}: CheckedRemedy): Pick<RemedyRow, "verdict" | "worstCase"> {
+  if (stableLeader.verdict === "violated") return { verdict: "violated", worstCase: "livelock" };
+  if (stableLeader.verdict !== "holds") return { verdict: "unknown", worstCase: "unknown" };
+
+  const worst = rounds.verdict === "holds" ? rounds.worstCase : undefined;
+  if (typeof worst?.value !== "number") return { verdict: "holds", worstCase: "recovers" };
+  if (worst.value === 0) return { verdict: "holds", worstCase: "no outage" };
+  const count = formatCountWithNoun(worst.value, "round");
+  return { verdict: "holds", worstCase: worst.bound === "exact" ? count : `≤ ${count}` };
+}
+
+/** An invariant that no execution puts to the test is no evidence of safety, so some other must hold. */
+function judgeSafety(remedies: readonly CheckedRemedy[]): {
+  verdict: RemedyTable["safety"];
+  text: string;
+} {
+  const results = remedies.flatMap(({ safety }) => safety);
+  const violation = results.find(({ verdict }) => verdict === "violated");
+  if (violation !== undefined)
+    return { verdict: "violated", text: `${violation.property} is violated.` };
+
+  const tested = results.filter(({ verdict }) => verdict !== "vacuous");
+  if (tested.length === 0)
+    return { verdict: "unknown", text: "No execution puts safety to the test." };
+  if (tested.every(({ verdict }) => verdict === "holds"))
+    return { verdict: "holds", text: "Safety holds." };
+  return { verdict: "unknown", text: "Safety is unknown." };
+}
+
+/** A search may end at its first livelock. Only a picture shows that it has gone on to the last state. */
+function describeExtent({ stableLeader: { verdict, picture } }: CheckedRemedy): string {
+  if (picture !== undefined) {
+    const states = formatWithThousandsSeparators(
+      sumBy(picture.stateSpace.boxes, (box) => box.states),
+    );
+    return `Every interleaving from the start of the outage (${states} states).`;
+  }
+  const extent = verdict === "holds" ? "Every interleaving" : "Some interleavings";
+  return `${extent} from the start of the outage.`;
+}
+
+function describeLivelock({ stableLeader: { verdict } }: CheckedRemedy): string | null {
+  return verdict === "violated" ? "Elections can repeat forever, which is a livelock." : null;
+}
+
+function explainUnknownRows(remedies: readonly CheckedRemedy[]): string[] {
+  const results = remedies.flatMap(({ stableLeader, safety }) => [stableLeader, ...safety]);
+  const reasons = results.flatMap(({ verdict, reason }) => (verdict === "unknown" && reason) || []);
+  return uniq(reasons)
+    .slice(0, 1)
+    .map((reason) => `Some results are unknown: ${reason}.`);
+}
+
+function describeChance({ recovery }: CheckedRemedy): string | null {
+  const tail = recovery?.atLeast[0];
+  if (tail === undefined) return null;
+  return `The simulated chance of an outage of ${formatDuration(tail.ms)} or more was ${formatChance(tail.chance)}.`;
+}
+
+/** A change counts as helpful if it cuts the mean outage to at most this fraction. */
+const helpfulFraction = 0.8;
+
+function adviseOnTimers(remedies: readonly CheckedRemedy[]): string | null {
+  const [beforeMs, afterMs] = ["none", "timers"].map(
+    (wanted) => remedies.find(({ id }) => id === wanted)?.recovery?.meanMs?.value,
+  );
+  if (beforeMs === undefined || afterMs === undefined || afterMs > helpfulFraction * beforeMs)
+    return null;
+  return "etcd's default timers would shorten such an outage, but not prevent it. With them, a slow disk or network deposes a healthy leader sooner.";
+}

@@ -1,0 +1,94 @@
+/**
+ * Collects what the logs show besides elections:
+ *
+ *     cp1 was restored from a snapshot.
+ *     etcd exited: "walpb: crc mismatch"
+ *
+ * These lines are quoted, and never interpreted. What to do about them depends on the state of the data,
+ * which logs do not show reliably, and wrong advice can destroy the last copy.
+ */
+
+import { compact, uniqBy } from "es-toolkit";
+
+import type { Logs } from "#checker/incident/explain/logs.ts";
+import { findInvariantViolationsInLogs } from "#checker/incident/invariants/log-invariants.ts";
+import type { Statement } from "#checker/incident/report/schema.ts";
+import type { LogHistory, MemberHistory, ServerLogLine } from "#traces/logs/history/history.ts";
+import { describeReset } from "#traces/logs/parse/reset.ts";
+import { groupToMap } from "#traces/util/group.ts";
+import { citeLines } from "./statement.ts";
+
+export const referral = {
+  text: "quorate explains only elections. Stop client writes and copy every data directory before you start, remove or restore a member. See",
+  url: "https://etcd.io/docs/v3.6/op-guide/recovery/",
+};
+
+export const listUnexplained = (logs: Logs): Statement[] => [
+  ...quoteReset(logs.history),
+  ...quoteProblems(logs.history),
+  ...logs.history.members.flatMap(quoteRepeatedRestarts),
+  ...quoteRemovals(logs),
+  ...quoteConflict(logs.history),
+];
+
+function quoteReset({ reset }: LogHistory): Statement[] {
+  if (reset === null) return [];
+  const text = `${describeReset(reset)}. No later election was analyzed.`;
+  return [citeLines(text, compact([reset.line, reset.earlier]))];
+}
+
+const problemVerbs = { exit: "exited", warning: "warned" };
+
+function quoteProblems({ sources }: LogHistory): Statement[] {
+  const problems = sources.flatMap((source) => source.problems);
+  const byText = groupToMap(problems, ({ kind, text }) => `etcd ${problemVerbs[kind]}: "${text}"`);
+  return [...byText].map(([text, lines]) => citeLines(text, lines));
+}
+
+/** One restart without a word is a reboot or a kill. This many are more likely a fault that persists. */
+const minSilentRestarts = 3;
+
+function quoteRepeatedRestarts({ name, processes, raft }: MemberHistory): Statement[] {
+  const starts = raft.filter(
+    ({ parsed, process }) => parsed.kind === "newRaft" && processes[process - 1]?.end === null,
+  );
+  if (starts.length < minSilentRestarts) return [];
+  return [
+    citeLines(`${name} restarted ${starts.length} times without having logged an exit.`, starts),
+  ];
+}
+
+function quoteRemovals({ history, nameOf }: Logs): Statement[] {
+  const removals = history.members.flatMap((member) =>
+    member.server.flatMap((line) => {
+      const { event } = line;
+      if (event.kind !== "removed" || (event.member !== null && isReplayed(line, member)))
+        return [];
+      return citeLines(`${nameOf(event.member ?? member.id)} was removed from the cluster.`, [
+        line,
+      ]);
+    }),
+  );
+  return uniqBy(removals, ({ text }) => text);
+}
+
+/** A member that starts replays all past removals, before it has found a leader. */
+function isReplayed(line: ServerLogLine, { raft }: MemberHistory): boolean {
+  const latest = raft.findLast(
+    ({ order, parsed }) =>
+      order < line.order && (parsed.kind === "newRaft" || parsed.source === "node"),
+  );
+  return latest?.parsed.kind === "newRaft";
+}
+
+/** One event usually causes many conflicts, so only the first is quoted. */
+function quoteConflict(history: LogHistory): Statement[] {
+  const {
+    violations: [violation],
+    doubt,
+  } = findInvariantViolationsInLogs(history);
+  if (violation === undefined) return doubt === null ? [] : [citeLines(`${doubt}.`, [])];
+
+  const lines = violation.lines.map(({ line }) => line);
+  return [citeLines(`These lines conflict with Raft: ${violation.message}`, lines)];
+}
