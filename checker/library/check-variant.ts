@@ -1,80 +1,56 @@
 /** The library's counterpart of `quorate check`. */
 
-import { mapValues } from "es-toolkit";
-
+import { runCheck } from "#checker/check/check.ts";
+import { computeDeadlineMs } from "#checker/check/executors/default-limits.ts";
+import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
+import { checkOptionSchemas, type CheckOptions } from "#checker/check/options/check-options.ts";
+import { nameOrDocumentSchema, type SearchLimitOptions } from "#checker/check/options/schema.ts";
+import { planCheck } from "#checker/check/plan.ts";
+import { createQuestion } from "#checker/check/question.ts";
+import { summarizeRow } from "#checker/check/report/json.ts";
+import type { RowSummary } from "#checker/check/report/schema.ts";
+import type { Row } from "#checker/check/result.ts";
+import { selectForEachProperty, type Answer } from "#checker/check/verdict.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import {
-  searchLimitOptionSchemas,
-  selectionSchemas,
-  type ModelOptions,
-  type SearchLimitOptions,
-} from "#checker/check/options/schema.ts";
-import { check as runPlan } from "#checker/plan/run-check.ts";
-import { UsageError } from "#traces/util/usage-error.ts";
-import { askForPicture, planQuestion } from "#checker/plan/comparison.ts";
-import { summarizeRow } from "#checker/plan/json-summary.ts";
-import type { RowSummary } from "#checker/reports/check-schema.ts";
-import type { CheckResult as PlanResult } from "#checker/plan/results.ts";
-import { rejectUnusedSkips } from "#checker/plan/skip.ts";
-import { getDefaultMaxSeconds, startLimits } from "#checker/check/executors/default-limits.ts";
-import type { UserProperty } from "#checker/core/properties/user-property.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
-import { createArgumentReader, modelSchemas, toVariant, type ModelConfig } from "./arguments.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { createArgumentReader, toVariant, type ModelConfig } from "./arguments.ts";
 
 /** Limits on a check, and a way to stop it. */
 export interface SearchOptions extends SearchLimitOptions {
-  /**
-   * An `AbortSignal` that stops the search. When it is aborted, the promise resolves with the
-   * results found so far.
-   */
+  /** An `AbortSignal` that stops the search. The promise then resolves with the results found so far. */
   readonly signal?: { readonly aborted: boolean };
 }
 
-/** The options of {@link check}. */
-export interface CheckOptions extends SearchOptions {
-  /** Whether to fold the scenario's states as a comparison does, for the result of `EventuallyStableLeader`. */
-  readonly stateSpace?: boolean;
-  /**
-   * The properties to check: names from {@link properties}, the groups "safety" and "liveness", or
-   * custom properties. Each gets an answer. Without them and without a scenario, this is the default
-   * check of the variant, which ends at its first violation.
-   */
-  readonly properties?: readonly (string | UserProperty)[];
-  /** Adds `ElectionRounds:n` to `properties`. */
-  readonly maxRounds?: number;
-  /** The names of the properties or groups to leave out, with those that presuppose them. */
-  readonly skip?: readonly string[];
-}
-
 /** The result of {@link check}. */
-export interface CheckResult extends PlanResult {
-  /** One verdict for each property, as on the screen. `results` has those of every search. */
+export interface CheckResult extends Pick<Row, "results" | "besideBase"> {
+  readonly verdict: Answer;
+  /** One verdict for each property. `results` has those of every search. */
   readonly summary: RowSummary;
   /** The trace of the most important violation, or null unless the verdict is "fail". */
   readonly counterexample: Trace | null;
+  /** The counterexample or the worst case of each property that has one. */
+  readonly traces: Readonly<Record<string, Trace>>;
   /** The number of states that were searched exhaustively. */
   readonly states: number;
 }
 
-const checkSchemas = {
-  ...modelSchemas,
-  ...searchLimitOptionSchemas,
-  ...selectionSchemas,
-  stateSpace: { type: "boolean" },
-  signal: { type: "object", required: ["aborted"], description: "an AbortSignal" },
-};
+type CheckConfig = Pick<ModelConfig, "variant"> & CheckOptions & SearchOptions;
 
-const readCheckArguments = createArgumentReader<ModelConfig & CheckOptions>(checkSchemas);
+const readCheckArguments = createArgumentReader<CheckConfig>({
+  variant: nameOrDocumentSchema,
+  ...checkOptionSchemas,
+  signal: { type: "object", required: ["aborted"], description: "an AbortSignal" },
+});
 
 /**
- * Explores every execution of a model within its bounds and evaluates properties, like `quorate
- * check`.
+ * Checks one variant like `quorate check`, but on the caller's thread.
  *
  * @param config - A variant, or an object with the variant and any options.
  * @param options - Further options, which take precedence.
  * @returns The verdicts with their traces and bounds. A violation is a result, not an error.
- * @throws {@link UsageError} if an option is unknown, invalid or without effect, or a user property
- *   throws.
+ * @throws {@link UsageError} if an option is unknown, invalid or without effect, or if a module or a
+ *   property throws before a violation is found.
  * @example
  * ```ts
  * const { summary, counterexample } = await check("etcd-3.1.4", { maxRounds: 8 });
@@ -83,28 +59,34 @@ const readCheckArguments = createArgumentReader<ModelConfig & CheckOptions>(chec
  * ```
  */
 export async function check(
-  config: ModelConfig["variant"] | (ModelConfig & CheckOptions),
-  options: ModelOptions & CheckOptions = {},
+  config: ModelConfig["variant"] | CheckConfig,
+  options: CheckOptions & SearchOptions = {},
 ): Promise<CheckResult> {
-  const given = readCheckArguments(config, options);
-  const { variant, signal, stateSpace, maxStates, maxSeconds: seconds, ...question } = given;
+  const { variant, signal, ...given } = readCheckArguments(config, options);
+  const question = createQuestion(toVariant(variant), given);
+  const execute = createLocalExecutor(
+    { deadlineMs: computeDeadlineMs(given), signal },
+    question.customProperties,
+  );
+  const row = await runCheck(planCheck(question), execute);
 
-  let plan = planQuestion({ ...question, variant: toVariant(variant) });
-  if (stateSpace) plan = askForPicture(plan);
-  if (stateSpace && !plan.some(({ foldsStates }) => foldsStates))
-    throw new UsageError(
-      "check: stateSpace has no effect without the property EventuallyStableLeader.",
-    );
-  rejectUnusedSkips([plan], question.skip ?? []);
+  const { results, besideBase } = row;
+  const summary = summarizeRow(row);
+  const error = results.find(({ cause }) => cause === "error");
+  if (error !== undefined && summary.verdict !== "fail")
+    throw new UsageError(...error.reason!.split("\n"));
 
-  const maxSeconds = seconds ?? getDefaultMaxSeconds(plan);
-  const isInterrupted = (): boolean => signal?.aborted === true;
-  const limits = startLimits({ ...given, maxSeconds }).with({ isInterrupted });
-  const result = await runPlan(plan, limits);
-
-  const summary = summarizeRow(result);
-  const traces = mapValues(result.traces, withEvents);
-  const counterexample = summary.verdict === "fail" ? (traces[summary.culprit!] ?? null) : null;
-  const loops = result.loopTraces && { loopTraces: result.loopTraces.map(withEvents) };
-  return { ...result, ...loops, summary, counterexample, states: summary.states, traces };
+  const traces: Record<string, Trace> = {};
+  for (const { property, trace } of selectForEachProperty(results))
+    if (trace) traces[property] = withEvents(trace);
+  const counterexample = summary.verdict === "fail" ? traces[summary.culprit!]! : null;
+  return {
+    verdict: summary.verdict,
+    summary,
+    counterexample,
+    traces,
+    states: summary.states,
+    results,
+    besideBase,
+  };
 }

@@ -16,6 +16,7 @@ export type AnyScope =
   | AnyStateScope
   | AnyNetworkScope
   | LatencyScope
+  | AgainstBaseScope
   | SampleScope
   | StartsScope
   | TraceScope;
@@ -64,6 +65,11 @@ export interface LatencyScope extends Pick<Sampling, "seed" | "effort"> {
   readonly kind: "latency";
   /** The mean one-way latency of a message. */
   readonly latencyMs: number;
+}
+
+/** Pairs of random outages, one of a change and one of its base, with the size and timers of `setup`. */
+export interface AgainstBaseScope extends Omit<LatencyScope, "kind"> {
+  readonly kind: "againstBase";
 }
 
 /** Random executions with random faults. Nothing can be shown to hold in this scope. */

@@ -18,12 +18,15 @@ export interface BugFix {
   readonly report: string;
   /** The property that the bug violates. */
   readonly property: string;
+  /** Completes "the release can …". */
+  readonly harm: string;
   /** The first release with the fix, such as "3.5.28". */
   readonly fixedIn: string;
 }
 
-const earlyReadBug = { report: "etcd#7331", property: "LinearizableReads" };
-const retriedReadBug = { report: "etcd#20418", property: "LinearizableReads" };
+const staleRead = { property: "LinearizableReads", harm: "serve a stale read" };
+const earlyReadBug = { report: "etcd#7331", ...staleRead };
+const retriedReadBug = { report: "etcd#20418", ...staleRead };
 
 interface MinorVersion {
   readonly baseVariant: string;

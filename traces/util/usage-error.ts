@@ -2,7 +2,7 @@ import { escapeUntrustedText } from "./format.ts";
 import type { Result } from "./result.ts";
 
 export type UserFileKind =
-  "JSON variant" | "variant module" | "property file" | "scenario" | "sweep plan" | "history";
+  "JSON variant" | "variant module" | "property file" | "scenario" | "history";
 
 /**
  * An error caused by invalid input, for which the command line exits with code 2. The message gives

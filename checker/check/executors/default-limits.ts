@@ -6,25 +6,23 @@ import { resourceLimits } from "node:worker_threads";
 import type { SearchLimitOptions } from "#checker/check/options/schema.ts";
 import { Limits, type MemoryLimit } from "#checker/core/explore/limits.ts";
 import { bytesPerMb, collectGarbage, measureMemoryMb, readMemoryLimitMb } from "./memory-limit.ts";
-import type { Plan, PlannedTask } from "#checker/plan/planned-task.ts";
 
-/** The time limit of a check, unless the user sets one. */
+/** The time limit of a search that has no size of its own, unless the user sets one. */
 export const defaultMaxSeconds = 60;
 
-/**
- * Returns the time limit of a check, unless the user sets one. There is none if steps or states bound
- * every task, as they do in a plain suite, so that the verdict is the same on a busy machine.
- */
-export function getDefaultMaxSeconds(plan: Plan): number {
-  const isUnbounded = ({ scope, role, maxStates }: PlannedTask): boolean =>
-    role === "asked" ||
-    (scope.kind === "scenario" && maxStates === undefined) ||
-    (scope.kind === "anyNetwork" && scope.maxProofStates === undefined);
-  const running = plan.filter(({ skipped }) => skipped === undefined);
-  if (!running.some(isUnbounded)) return Infinity;
-  // The long samples, which prefer a second thread, need time of their own.
-  return (running.some(({ hints }) => hints?.prefersSecondThread) ? 3 : 1) * defaultMaxSeconds;
+/** What stops every task of an executor. Their undecided properties are then unknown. */
+export interface StopConditions {
+  /** In milliseconds since the epoch. */
+  readonly deadlineMs?: number;
+  /** Is aborted by Ctrl-C, for example. */
+  readonly signal?: { readonly aborted: boolean } | undefined;
 }
+
+/** Returns the time at which a task that begins now must stop. */
+export const computeDeadlineMs = (
+  { maxSeconds = Infinity }: SearchLimitOptions,
+  { deadlineMs = Infinity }: StopConditions = {},
+): number => Math.min(deadlineMs, Date.now() + 1000 * maxSeconds);
 
 /** If a collection leaves more than this part of the limit in use, the next would be due at once. */
 const liveShare = 0.9;
@@ -41,7 +39,7 @@ export function startLimits(asked: SearchLimitOptions): Limits {
   };
   const limits = new Limits({ maxStates: asked.maxStates ?? Infinity, findFullMemory });
   const deadlineMs = limits.options.nowMs() + 1000 * (asked.maxSeconds ?? defaultMaxSeconds);
-  return limits.with({ deadlineMs, finalDeadlineMs: deadlineMs });
+  return limits.with({ deadlineMs });
 }
 
 /** The part of the heap limit that is reserved for the young generation. */

@@ -6,15 +6,12 @@
 
 import { maxBy } from "es-toolkit";
 
-import { defaultSearchConfig } from "#model/cluster/config.ts";
-import { isJsonEqual } from "#traces/util/json-diff.ts";
 import {
   resolveMemberRules,
   builtInScenarios,
   listScenarioConfChanges,
   scenarioHasLateApplication,
   scenarioHasMembershipChanges,
-  hasPowerLosses,
   type Scenario,
 } from "#model/cluster/scenarios.ts";
 import {
@@ -26,16 +23,12 @@ import {
 import { lastIndex } from "#model/raft/log.ts";
 import type { Membership } from "#model/raft/node.ts";
 import { allowsJointChanges } from "#model/raft/rules.ts";
-import type { ModelOptions } from "./schema.ts";
-import { toFlagName } from "./flags.ts";
+import { formatOptionName, type ModelOptions } from "./schema.ts";
 import { findUnusableBudgets, listInitialMembers } from "./unusable-budgets.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import type { Property } from "#checker/core/properties/properties.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import { listBudgets, listTargetedBudgets } from "#model/cluster/budgets.ts";
-import { declaresNotices } from "#model/cluster/own-inputs.ts";
 import { findRegisteredModule } from "#model/cluster/variant-modules.ts";
-import { isDecidableWithPowerLosses } from "#checker/plan/power-losses.ts";
 
 /**
  * Throws `UsageError` if an option or a scenario file allows a fault that can never occur.
@@ -45,7 +38,7 @@ import { isDecidableWithPowerLosses } from "#checker/plan/power-losses.ts";
 export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions): void {
   const { scenario, searchConfig } = setup;
   const reject: Reject = (name, problem) => {
-    const location = name in given ? `--${toFlagName(name)}` : `scenario ${scenario.name}: ${name}`;
+    const location = name in given ? formatOptionName(name) : `scenario ${scenario.name}: ${name}`;
     throw new UsageError(`${location} has no effect: ${problem}.`);
   };
 
@@ -176,56 +169,4 @@ function findChangeProblem(setup: ModelSetup): string | null {
     if (membership.voters.length === 0) return `change ${i + 1} would leave no voter`;
   }
   return null;
-}
-
-/** Throws `UsageError` if no method can decide the property in this model. */
-export function rejectUndecidableProperty(setup: ModelSetup, property: Property): void {
-  const { scenario, searchConfig } = setup;
-  const { kind, name } = property;
-  if (hasPowerLosses(scenario) && !isDecidableWithPowerLosses(property))
-    throw new UsageError(
-      `${name} cannot be checked with power losses, which cover safety only. Add --power-losses 0, or use --property safety.`,
-    );
-  if (kind === "reads" && (scenario.budgets.reads ?? 0) === 0)
-    throw new UsageError(`${name}: this scenario has no client reads. Add --reads 2.`);
-  if ((kind === "progress" || kind === "eventually") && searchConfig.network.skew === "async") {
-    throw new UsageError(
-      `${name} cannot be checked with unbounded clock skew, because the model then has no notion of elapsed time. ` +
-        "Use --network sync or --delay N, without --skew async.",
-    );
-  }
-}
-
-/**
- * Throws `UsageError` unless the model can be simulated. Faults and requests may occur at any time,
- * so they have no probability. The requests that a scenario merely allows are left out.
- */
-export function rejectModelWithoutProbabilities(
-  { variant, scenario, searchConfig: { network, bounds } }: ModelSetup,
-  given: ModelOptions,
-  property: string,
-): void {
-  const alternative = "For the worst case, check TimeToStableLeader instead.";
-  const faults = listBudgets("fault", "repair", "request").flatMap(({ name, role, nouns }) =>
-    scenario.budgets[name] && (role !== "request" || name in given) ? [nouns[1]] : [],
-  );
-  if (scenario.unlimitedFaults === true) faults.push("recurring faults");
-  if (scenario.steps !== undefined) faults.push("membership changes");
-  if (scenarioHasLateApplication(scenario)) faults.push("late application");
-  if (faults.length > 0) {
-    throw new UsageError(
-      `${property}: scenario ${scenario.name} allows ${faults.join(", ")} at arbitrary times, for which the model has no probabilities. ` +
-        `Use a scenario that starts after the fault, such as rejoin, or checker/examples/leader-down.json for a dead leader. ${alternative}`,
-    );
-  }
-  if (declaresNotices(variant.rules))
-    throw new UsageError(
-      `${property}: the model has no probabilities for when ${variant.name} learns that a peer is down. ${alternative}`,
-    );
-  const isDefaultNetwork = isJsonEqual(network, { ...defaultSearchConfig.network, delay: "sync" });
-  if (!isDefaultNetwork || !isJsonEqual(bounds, defaultSearchConfig.bounds)) {
-    throw new UsageError(
-      `${property} is simulated with --latency, and without --delay, --order, --loss, --dup, --skew, --capacity or --max-campaigns. ${alternative}`,
-    );
-  }
 }

@@ -3,6 +3,8 @@
  * is a group of built-in properties, the second is a single one, and the third is a file that exports some.
  */
 
+import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
+import type { RaftVariant } from "#model/cluster/variants.ts";
 import { isString, uniqBy } from "es-toolkit";
 
 import {
@@ -62,6 +64,26 @@ export function resolveProperties(given: readonly string[]): Property[] {
     );
   });
 }
+
+/**
+ * Looks up properties or groups by name, among the built-in ones, those of a module, and `custom`.
+ *
+ * @throws UsageError if a name is unknown.
+ */
+export function findProperties(
+  names: readonly string[],
+  variant: RaftVariant,
+  custom: readonly Property[] = [],
+): Property[] {
+  const ofUser = [...custom, ...listModuleInvariants(variant)];
+  return names.flatMap(
+    (name) => ofUser.find((each) => each.name === name) ?? resolveProperties([name]),
+  );
+}
+
+/** Tests whether a name in `--skip` means a property. "StepDowns" also means "StepDowns:0". */
+export const matchesName = (given: string, property: string): boolean =>
+  property === given || property.startsWith(`${given}:`);
 
 /** Loads a file's `property`, `properties` or `variant.invariants`. TypeScript types are not checked. */
 export function loadUserProperties(path: string): ReturnType<typeof adaptUserProperty>[] {

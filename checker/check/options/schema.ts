@@ -1,8 +1,6 @@
-/**
- * Defines the options of a model check, which are shared by the command line, the library and sweep
- * plans. The name of an option is the camelCase form of its flag (see checker/check/options/flags.ts).
- */
+/** Defines the options that describe a model. check-options.ts adds those that say what to check in it. */
 
+import { difference, kebabCase } from "es-toolkit";
 import Type, { type TSchema } from "typebox";
 
 import type { MemberReplacementStep } from "#model/cluster/config.ts";
@@ -23,7 +21,6 @@ import {
 import {
   countSchema,
   createIntegerSchema,
-  createRangeSchema,
   nameSchema,
   stringEnum,
 } from "#traces/format/shared-types.ts";
@@ -67,8 +64,6 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
    * `network`, and also accepts that option's values.
    */
   readonly delay?: number | "sync" | "async";
-  /** The mean one-way latency of simulations, in milliseconds. Default for `RecoveryTime`: 10. */
-  readonly latency?: number;
   /** The delivery order on each link. Default: "fifo". */
   readonly order?: "fifo" | "any";
   /** The number of messages that may be lost. Default: 0. */
@@ -102,20 +97,6 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
   readonly capacity?: number;
   /** The maximum number of campaigns. Default: unlimited, or 4 without term normalization. */
   readonly maxCampaigns?: number;
-  /**
-   * The maximum length of a log in the check of safety on any network. That check runs only if no
-   * `scenario` is given. Default: 2, or 1 if a check of 7 members adds it to the default scenario.
-   */
-  readonly maxEntries?: number;
-  /**
-   * The seed of the random search in the check of safety on any network, and of `RecoveryTime`.
-   * The same seed gives the same report. Default: 1.
-   */
-  readonly seed?: number;
-  /** Multiplies the size of every random sample. Default: 1. */
-  readonly effort?: number;
-  /** Runs only the first rounds of the default check of a change. Default: false. */
-  readonly quick?: boolean;
   /** The reductions to disable. By default, each is used wherever it is sound. */
   readonly noReduction?: readonly ReductionSwitch[];
 }
@@ -124,7 +105,7 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
 export interface SearchLimitOptions {
   /** The maximum number of states in each search. */
   readonly maxStates?: number;
-  /** The maximum duration of the whole check, in seconds. Default: 60. */
+  /** The time for the whole check, in seconds. Default: 60 for each search that has no size of its own. */
   readonly maxSeconds?: number;
 }
 
@@ -170,7 +151,6 @@ export const modelOptionSchemas: Record<keyof ModelOptions, TSchema> = {
   delay: Type.Union([countSchema, stringEnum("sync", "async")], {
     description: 'a number of ticks (heartbeat intervals), "sync" or "async"',
   }),
-  latency: Type.Number({ description: "0 to 60000 milliseconds", minimum: 0, maximum: 60_000 }),
   order: stringEnum("fifo", "any"),
   loss: messageCount,
   dup: messageCount,
@@ -186,10 +166,6 @@ export const modelOptionSchemas: Record<keyof ModelOptions, TSchema> = {
   changes: listOf(replacementStepSchema, "steps"),
   capacity: positiveInteger,
   maxCampaigns: wholeNumber,
-  maxEntries: positiveInteger,
-  seed: createRangeSchema(0, 2 ** 31 - 1),
-  effort: createRangeSchema(1, 1000),
-  quick: Type.Boolean(),
   noReduction: listOf(stringEnum(...reductionSwitchNames), "reductions"),
 };
 
@@ -198,12 +174,42 @@ export const searchLimitOptionSchemas: Record<keyof SearchLimitOptions, TSchema>
   maxSeconds: Type.Number({ description: "a positive number of seconds", exclusiveMinimum: 0 }),
 };
 
-/** The options that select properties. A script may also pass a property as an object. */
-export const selectionSchemas = {
-  properties: Type.Array(Type.Unknown(), {
-    description: "an array of one or more properties",
-    minItems: 1,
-  }),
-  maxRounds: wholeNumber,
-  skip: Type.Array(Type.String(), { description: "an array of property names" }),
-};
+export const timerOptionNames = ["heartbeatInterval", "electionTimeout", "electionTick"] as const;
+
+/** The options that apply to every search of the suite. */
+export const clusterOptionNames = ["members", ...timerOptionNames] as const;
+
+/** The options of a model that a check accepts. */
+export const modelOptionNames = difference(Object.keys(modelOptionSchemas), [
+  "noReduction",
+]) as Exclude<keyof ModelOptions, "noReduction">[];
+
+/** Each of these describes one scenario, and so limits a check to it. */
+export const scenarioOptionNames = difference<(typeof modelOptionNames)[number]>(modelOptionNames, [...clusterOptionNames, "preVote"]);
+
+/** The faults and bounds that `--set` can give, as in `--set dup=1`. */
+export const settingNames = [
+  ...Object.keys(budgetSchemas),
+  ...["order", "loss", "dup", "skew", "fairTimeouts", "pauseTicks", "capacity", "maxCampaigns"],
+];
+
+/** The settings that are common enough to have a flag too. */
+const settingsWithFlags = ["crashes", "restarts", "proposals", "loss"];
+
+/** Only a scenario file or a script can give these. */
+export const optionsWithoutFlags = [
+  "targets",
+  "broken",
+  "flapping",
+  "changes",
+  "network",
+  "preVote",
+  "noReduction",
+];
+
+/** Names an option as its user writes it: "--election-tick", "--set dup" or "targets". */
+export function formatOptionName(name: string): string {
+  if (optionsWithoutFlags.includes(name)) return name;
+  const needsSet = settingNames.includes(name) && !settingsWithFlags.includes(name);
+  return needsSet ? `--set ${name}` : `--${kebabCase(name)}`;
+}

@@ -20,17 +20,20 @@ import { toScenarioFile } from "#traces/format/scenario-file.ts";
 import { parseDurationMs } from "#traces/util/duration.ts";
 import { formatUnknownNameError } from "#traces/util/suggest.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { toFlagName } from "./flags.ts";
 import { parseMemberNameOrNumber } from "./member-references.ts";
 import { maxScenarioNameLength } from "./scenario-files.ts";
-import { modelOptionSchemas } from "./schema.ts";
+import {
+  formatOptionName,
+  optionsWithoutFlags,
+  settingNames,
+  modelOptionSchemas,
+} from "./schema.ts";
 import {
   changeInitialState,
   listTermsAndIndexes,
   stateFields,
   type StateChange,
 } from "./state-changes.ts";
-import { listTimeoutNotes } from "./timers.ts";
 
 interface Setting {
   readonly member: number;
@@ -64,16 +67,6 @@ export function applySetOption(scenario: Scenario, items: readonly string[]): Pa
     name: `${scenario.name} with ${items.join()}`.slice(0, maxScenarioNameLength),
     description: `${scenario.name}, changed by --set.`,
   };
-}
-
-/** Lists what may surprise a user who has set a member's election timeout as a time, such as its rounding. */
-export function listMemberTimeoutNotes(items: readonly string[], scenario: Scenario): string[] {
-  return items.flatMap((item) => {
-    const { field, value } = splitItem(item, scenario);
-    if (field !== "electionTimeout") return [];
-    const electionTick = parseTimeoutTicks(value, scenario, `--set ${item}`);
-    return listTimeoutNotes(parseDurationMs(value, "ms"), { ...scenario, electionTick });
-  });
 }
 
 function addOverrides({ memberOverrides }: Scenario, settings: readonly Setting[]) {
@@ -125,14 +118,14 @@ function parseSetting(
 ): Omit<Setting, "member"> {
   const isTime = name === "electionTimeout";
   const field = (isTime ? "electionTick" : name) as Setting["field"];
-  const value = isTime ? parseTimeoutTicks(text, scenario, where) : parseValue(text);
+  const value = isTime ? parseTimeoutTicks(text, scenario, where) : parseSettingValue(text);
   const error = findSchemaError(memberOverridesSchema, { [field]: value });
   if (error !== null) throw new UsageError(`${where}: ${error}`);
   return { field, value };
 }
 
 /** A release, as in `newLeader=3.6`, remains text. */
-function parseValue(text: string): Setting["value"] {
+export function parseSettingValue(text: string): Setting["value"] {
   if (text === "true" || text === "false") return text === "true";
   return /^\d+$/.test(text) ? Number(text) : text;
 }
@@ -148,13 +141,19 @@ function parseTimeoutTicks(text: string, { tickMs }: Scenario, where: string): n
 
 /** Explains why a field cannot be set: it is an option of its own, it lacks its member, or it is unknown. */
 function rejectField(field: string, scenario: Scenario, where: string): never {
+  if (optionsWithoutFlags.includes(field))
+    throw new UsageError(
+      `${where}: only a scenario file can set that. "quorate list scenarios rejoin" prints one to edit.`,
+    );
   if (Object.hasOwn(modelOptionSchemas, field))
-    throw new UsageError(`${where}: for the whole cluster, use the option --${toFlagName(field)}.`);
+    throw new UsageError(
+      `${where}: for the whole cluster, use the option ${formatOptionName(field)}.`,
+    );
 
   const known = [...stateFields, ...timeoutFields, ...ruleNames];
   const problem = known.includes(field)
     ? `expected a member before ${field}.`
-    : formatUnknownNameError("field", field, known);
+    : formatUnknownNameError("field", field, [...known, ...settingNames]);
   throw new UsageError(`${where}: ${problem}`, ...describeFields(scenario));
 }
 
@@ -163,6 +162,7 @@ function describeFields(scenario: Scenario): string[] {
   return [
     `The fields are ${stateFields.join(", ")}, election-timeout, election-tick,`,
     'and the rules from "quorate list rules". A rule without a member applies to all, as in checkQuorum=false.',
+    `The faults and bounds are ${settingNames.join(", ")}.`,
     "The scenario has these terms and last log indexes:",
     ...listTermsAndIndexes(cluster),
   ];

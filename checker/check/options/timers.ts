@@ -14,15 +14,3 @@ export function resolveTickMs(options: ModelOptions, { tickMs }: Scenario): numb
   const longestMs = Math.floor(electionTimeout / minServerElectionTick);
   return longestMs < 1 ? tickMs : Math.min(tickMs, longestMs);
 }
-
-/** Lists what may surprise a user who gave the scenario's election timeout as a time. */
-export function listTimeoutNotes(givenMs: unknown, { electionTick, tickMs }: Scenario): string[] {
-  if (typeof givenMs !== "number") return [];
-  const timeout = `an election timeout of ${givenMs} ms`;
-  const notes: string[] = [];
-  if (givenMs !== electionTick * tickMs)
-    notes.push(`${timeout} is rounded down to ${electionTick} ticks of ${tickMs} ms`);
-  if (electionTick < minServerElectionTick)
-    notes.push(`etcd's server refuses ${timeout} (< ${minServerElectionTick} × ${tickMs} ms)`);
-  return notes;
-}

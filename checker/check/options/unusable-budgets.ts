@@ -7,7 +7,6 @@
  * A *target* is a member that faults may strike.
  */
 
-import { modelsStorage } from "#checker/plan/power-losses.ts";
 import type { BudgetName } from "#model/cluster/budgets.ts";
 import { guaranteesOf } from "#model/cluster/guarantees.ts";
 import { createInitialState } from "#model/cluster/initial-state.ts";
@@ -103,7 +102,7 @@ function mayIsolateTarget(cluster: InitialCluster): boolean {
 
 function explainUnusablePowerLosses(cluster: InitialCluster): string | null {
   const { variant, scenario, targets, memberRules } = cluster;
-  if (!modelsStorage(cluster))
+  if (!memberRules.some(mayLoseWrites))
     return `the writes of ${variant.name} take no time; add +parallel-fsync or +no-fsync to the variant, or storage to a module`;
   if (!hasRunningTarget(cluster)) return noRunningTarget;
   if (!targets.some(({ node }) => mayLoseWrites(memberRules[node.id - 1]!)))

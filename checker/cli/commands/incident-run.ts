@@ -3,23 +3,17 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { attempt } from "es-toolkit";
-
-import { defaultMaxSeconds, startLimits } from "#checker/check/executors/default-limits.ts";
-import {
-  formatExplanation,
-  formatModelResults,
-  formatPath,
-} from "#checker/cli/output/incident-screen.ts";
-import type { AnalysisOptions } from "#checker/incident/explain/analysis.ts";
-import {
-  compareRemedies,
-  explainIncident,
-  judgeIncident,
-  type Incident,
-} from "#checker/incident/incident.ts";
-import { fileNames, listTraces, traceNames } from "#checker/incident/report/traces.ts";
-import { exitCodes } from "#checker/plan/verdict.ts";
+import { formatIncidentScreen } from "#checker/cli/output/incident-screen.ts";
+import { reportReading, setPartialReport } from "#checker/cli/output/supervisor.ts";
+import type { Limits } from "#checker/core/explore/limits.ts";
+import { checkIncident } from "#checker/incident/diagnosis/incident.ts";
+import { isReportFileName } from "#checker/incident/render/file-names.ts";
+import { describeIncident, type IncidentAnalysis } from "#checker/incident/render/findings.ts";
+import { buildIncidentReport, listInputPaths } from "#checker/incident/render/report.ts";
+import { answerTask } from "#checker/plan/answer.ts";
+import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
+import { WorkerPool } from "#checker/plan/threads/worker-pool.ts";
+import { exitCodes } from "#checker/check/verdict.ts";
 import { saveReportFiles, serializeQuorateDocument } from "#traces/format/write.ts";
 import type { LogSource } from "#traces/logs/files/sources.ts";
 import { parseMemberAlias } from "#traces/logs/parse/member-names.ts";

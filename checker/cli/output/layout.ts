@@ -1,19 +1,14 @@
 /**
- * Lays out the parts that the screens of `check`, `replay` and `sweep` have in common. A screen begins
+ * Lays out the parts that the screens of `check` and `replay` have in common. A screen begins
  * with the answer, and ends with labeled sections:
  *
- *     FAIL  etcd-3.1.4 can livelock. etcd-3.4+prevote passes.
+ *     FAIL  etcd-3.1.4 can livelock.
  *     …
  *     Checked  The results cover every interleaving of the scenario rejoin.
  *
- *     Report   traces-out/comparison.html
+ *     Report   traces-out/etcd-3.1.4/index.html
  */
 
-import { join } from "node:path";
-
-import { compact, uniq } from "es-toolkit";
-
-import type { CheckReport, PropertyResult } from "#checker/reports/check-schema.ts";
 import { endSentence, wrapText } from "#traces/util/format.ts";
 import { highlightAnswer, terminalColors } from "./terminal.ts";
 
@@ -26,7 +21,7 @@ export const joinParagraphs = (paragraphs: readonly (readonly string[])[]): stri
 
 /** Puts PASS, FAIL or UNKNOWN before a text. Each line of the text begins a line of the screen. */
 export function formatVerdict(
-  { verdict }: Pick<CheckReport, "verdict">,
+  { verdict }: { readonly verdict: keyof typeof highlightAnswer },
   text: string,
   margin = "",
 ): string[] {
@@ -46,20 +41,9 @@ export function formatSections(sections: Sections): string[] {
   });
 }
 
-/** Lists the saved files of some results. Paths are never wrapped, so that they remain clickable. */
-export function formatFilePaths(results: readonly PropertyResult[], report: CheckReport): string[] {
-  const { traceDirectory, html: comparisonPage } = report;
-  if (traceDirectory === undefined) return [];
-
-  const list = (label: string, names: readonly (string | undefined)[]) => {
-    const lines = uniq(compact(names)).map((name) => sectionIndent + join(traceDirectory, name));
-    return labelFirstLine(lines, label);
-  };
-  // The page of a comparison links to the pages of its traces.
-  const pages = comparisonPage ? [comparisonPage] : results.map(({ html }) => html);
-  const traces = results.flatMap(({ trace, scenarioFile }) => [trace, scenarioFile]);
-  return [...list("Report", pages), ...list("Trace", traces)];
-}
+/** Formats a section with one path. It is never wrapped, so that it remains clickable. */
+export const formatPath = (label: string, path: string): string =>
+  labelFirstLine([sectionIndent + path], label)[0]!;
 
 /** Writes a label into the indentation of wrapped lines. Its colors would have counted as text. */
 function labelFirstLine(

@@ -23,8 +23,6 @@ export const minimalFiles: Readonly<Record<UserFileKind, string>> = {
     { "name": "b", "term": 1, "log": [{ "term": 1, "last": 2 }] },
     { "name": "c", "term": 2, "log": [], "condition": "down" }
   ] }`,
-  "sweep plan": `
-  { "matrix": { "variant": ["etcd-3.4", "etcd-3.5"], "electionTick": [3, 5] } }`,
   history: `
   {:process 0, :type :invoke, :f :write, :value 1}
   {:process 0, :type :ok, :f :write, :value 1}

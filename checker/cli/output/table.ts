@@ -1,9 +1,9 @@
-/** Formats tables for terminals and as CSV. */
+/** Formats tables for terminals. */
 
 import { sum } from "es-toolkit";
 
 import { terminalColors } from "./terminal.ts";
-import type { Verdict } from "#checker/reports/check-schema.ts";
+import type { Verdict } from "#checker/check/result.ts";
 
 /** A text, and the verdict whose color it has on a terminal. */
 export interface VerdictCell {
@@ -56,16 +56,15 @@ export function formatSplitTable(table: TextTable, keyCount: number): string[] {
   return [...formatTerminalTable(omitColumns(end, widths.length)), "", ...rest];
 }
 
-const colors = { violated: "red", holds: "green", unknown: "yellow", vacuous: "yellow" } as const;
+const colors: Partial<Record<Verdict, "red" | "green" | "yellow">> = {
+  violated: "red",
+  holds: "green",
+  unknown: "yellow",
+  vacuous: "yellow",
+};
 
 export function colorVerdict(cell: Cell): string {
-  if (typeof cell === "string" || !cell.verdict || cell.verdict === "estimated")
-    return textOf(cell);
-  return terminalColors[colors[cell.verdict]](cell.text);
+  if (typeof cell === "string") return cell;
+  const color = cell.verdict && colors[cell.verdict];
+  return color ? terminalColors[color](cell.text) : cell.text;
 }
-
-const quoteForCsv = (text: string): string =>
-  /[",\n]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
-
-export const formatCsvTable = ({ head, rows }: TextTable): string =>
-  [head, ...rows].map((row) => row.map(textOf).map(quoteForCsv).join(",")).join("\n");

@@ -10,17 +10,11 @@ export type BreadthFirstStopReason = SearchStopReason | "frontier";
 
 export type MemoryLimit = "machine" | "heap";
 
-/** The part of the limits that can be sent to another thread. */
-export interface PortableLimits {
+export interface LimitsOptions {
   /** The state limit of each search. */
   readonly maxStates: number;
   /** The time at which every search stops, in milliseconds since the epoch. */
   readonly deadlineMs: number;
-}
-
-export interface LimitsOptions extends PortableLimits {
-  /** The deadline of the command or job, of whose time these limits may be only a share. */
-  readonly finalDeadlineMs: number;
   /** The largest level that a breadth-first search expands. A large model reaches it early. */
   readonly maxFrontier: number;
   /** Returns the memory limit that is exceeded, given the size of the search's tables. */
@@ -43,7 +37,6 @@ const unlimited: LimitsOptions = {
   maxStates: Infinity,
   maxFrontier: Infinity,
   deadlineMs: Infinity,
-  finalDeadlineMs: Infinity,
   findFullMemory: () => null,
   isInterrupted: () => false,
   nowMs: () => performance.timeOrigin + performance.now(),
@@ -54,29 +47,21 @@ const unlimited: LimitsOptions = {
 const msBetweenYields = 60;
 const msBetweenMemoryChecks = 25;
 
-/** The fraction of the time that {@link Limits.allot} reserves for its tasks. */
-const reservedFraction = 1 / 4;
-
 /** Limits a piece of work. Its clock starts when it is created, and an omitted limit is infinite. */
 export class Limits {
   /** The memory limit that was exceeded at the last check. */
   fullMemory: MemoryLimit | null = null;
   readonly options: LimitsOptions;
-  readonly #startMs: number;
   #yieldedMs: number;
   #memoryCheckedMs: number;
 
   constructor(options: Partial<LimitsOptions> = {}) {
     this.options = { ...unlimited, ...options };
-    this.#startMs = this.#yieldedMs = this.#memoryCheckedMs = this.options.nowMs();
+    this.#yieldedMs = this.#memoryCheckedMs = this.options.nowMs();
   }
 
   get progress(): ProgressReporter {
     return this.options.progress;
-  }
-
-  get portable(): PortableLimits {
-    return { maxStates: this.options.maxStates, deadlineMs: this.options.deadlineMs };
   }
 
   get remainingMs(): number {
@@ -100,21 +85,6 @@ export class Limits {
   /** Returns limits with this fraction of the remaining time. */
   share(fraction: number): Limits {
     return this.within(fraction * this.remainingMs);
-  }
-
-  /**
-   * Returns the limits of the next of several tasks, such that no task can starve a later one. A
-   * quarter of the time is reserved for the tasks in equal parts. A task gets its own reserve, and
-   * three quarters of the unreserved time, because the later tasks are often cheap or unnecessary.
-   *
-   * @param later - The number of tasks that may still follow. The last one gets all that is left.
-   */
-  allot(tasks: number, later: number): Limits {
-    const totalMs = this.options.deadlineMs - this.#startMs;
-    if (later === 0 || totalMs === Infinity) return this.share(1);
-    const reserveMs = (reservedFraction * totalMs) / tasks;
-    const unreservedMs = Math.max(0, this.remainingMs - (later + 1) * reserveMs);
-    return this.within(reserveMs + (1 - reservedFraction) * unreservedMs);
   }
 
   /** Returns the reason why a search of this size must stop, or null if it may continue. */

@@ -4,7 +4,6 @@ import Type from "typebox";
 
 import {
   countSchema,
-  nameSchema,
   singleLineTextSchema,
   strictObject,
   stringEnum,
@@ -33,7 +32,7 @@ export type ComparedEventName = (typeof comparedEventNames)[number];
 
 const event = stringEnum(...comparedEventNames);
 
-const eventSchema = Type.Union([
+export const comparedEventSchema = Type.Union([
   strictObject({ event, omitted: singleLineTextSchema }),
   strictObject({
     event,
@@ -53,15 +52,4 @@ const eventSchema = Type.Union([
     }),
   }),
 ]);
-export type ComparedEvent = InferReadonly<typeof eventSchema>;
-
-export const baseComparisonSchema = strictObject({
-  variant: nameSchema,
-  base: nameSchema,
-  members: countSchema,
-  timeoutMs: countSchema,
-  latencyMs: Type.Number(),
-  /** It is empty if a limit or an interrupt has ended the simulation. */
-  events: Type.Array(eventSchema),
-});
-export type BaseComparison = InferReadonly<typeof baseComparisonSchema>;
+export type ComparedEvent = InferReadonly<typeof comparedEventSchema>;

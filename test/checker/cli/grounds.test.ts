@@ -9,7 +9,7 @@ import { listScenarios } from "#checker/cli/output/introductions.ts";
 import { anyTimers, summarizeMembers } from "#checker/plan/assumptions/model.ts";
 import { resolvePlan } from "#checker/plan/plan.ts";
 import { resolveProperties } from "#checker/check/options/property-files.ts";
-import { findKnownBug } from "#checker/cli/output/fixed-release.ts";
+import { findKnownBug } from "#checker/check/report/known-bugs.ts";
 import { check } from "#test/support/api.ts";
 import { runQuorate } from "./in-process.ts";
 

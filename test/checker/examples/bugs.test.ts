@@ -5,8 +5,8 @@ import { fileURLToPath } from "node:url";
 
 import { expect, test } from "vitest";
 
-import { decideVerdict } from "#checker/plan/verdict.ts";
-import type { CheckReport } from "#checker/reports/check-schema.ts";
+import { decideVerdict } from "#checker/check/verdict.ts";
+import type { CheckReport } from "#checker/check/report/schema.ts";
 import { extendedTest, selectBySuite } from "#test/support/suite.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 

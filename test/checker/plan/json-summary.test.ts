@@ -42,6 +42,6 @@ test("a variant that can lose writes is told if it lost none", () => {
 });
 
 test("an assumption that was only tested is one of the bounds", () => {
-  const run = buildRun([holds()], { auditedSteps: 7, moduleAssumption: "it is pure" });
+  const run = buildRun([holds()], { auditedSteps: 7, moduleAssumptions: "it is pure" });
   expect(summarize({}, run).bounds).toContain("if it is pure, which was only tested");
 });

@@ -2,7 +2,8 @@ import { fileURLToPath } from "node:url";
 
 import { expect } from "vitest";
 
-import type { CheckReport, PropertyResult } from "#checker/reports/check-schema.ts";
+import type { CheckReport } from "#checker/check/report/schema.ts";
+import type { PropertyResult } from "#checker/reports/check-schema.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 
 /** Returns the absolute path of a file in checker/examples/variants. */

@@ -8,7 +8,7 @@ import { once } from "es-toolkit";
 import { afterAll, expect } from "vitest";
 
 import { check } from "#checker/api.ts";
-import type { CheckReport } from "#checker/reports/check-schema.ts";
+import type { CheckReport } from "#checker/check/report/schema.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { extendedTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";

@@ -20,7 +20,7 @@ import type { SeededRandom } from "#test/support/random-walks.ts";
 import { readSweepPlan } from "#checker/cli/sweep/plan.ts";
 import { formatGithubAnnotations } from "#checker/cli/output/github.ts";
 import { formatJunitReport } from "#checker/cli/output/junit.ts";
-import type { CheckReport } from "#checker/reports/check-schema.ts";
+import type { CheckReport } from "#checker/check/report/schema.ts";
 import { findCliOutcomeProblem, captureCommandOutcome } from "./oracle.ts";
 import { mutateBytes, mutateJson, pickRandomElement, injectionStrings } from "./mutate.ts";
 import * as seeds from "./seeds.ts";

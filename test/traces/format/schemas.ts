@@ -5,7 +5,7 @@ import { isPlainObject, mapValues, omit } from "es-toolkit";
 import { definingTraceFields, traceSchema } from "#traces/format/documents.ts";
 import { parseDocument, parseTraceDocument, type DocumentSchema } from "#traces/format/read.ts";
 import type { Result } from "#traces/util/result.ts";
-import { checkReportSchema } from "#checker/reports/check-schema.ts";
+import { checkReportSchema } from "#checker/check/report/schema.ts";
 import { variantFileSchema, scenarioFileSchema } from "#traces/format/input-files.ts";
 import { sweepPlanSchema, sweepReportSchema } from "#checker/cli/sweep/schema.ts";
 import { logValidationReportSchema } from "#traces/logs/validation-report.ts";

@@ -31,7 +31,7 @@ export async function searchWithGrowingBound(
   const bound = request.setup.searchConfig.bounds.maxCampaigns!;
   const doubled = doubleBound(request, bound, open);
   // Twice the campaigns are unlikely to fit where twice the states would not.
-  const mayFit = 2 * states <= doubled.limits.portable.maxStates;
+  const mayFit = 2 * states <= doubled.limits.options.maxStates;
   const larger = mayFit ? await searchWithGrowingBound(doubled, search) : null;
 
   const findings = open.map((finding) => {
@@ -47,7 +47,7 @@ function doubleBound(
   open: readonly Finding[],
 ): InvariantRequest {
   const searchConfig = overrideSearchConfig(setup.searchConfig, { maxCampaigns: 2 * bound });
-  const hasLimit = limits.portable.maxStates !== Infinity;
+  const hasLimit = limits.options.maxStates !== Infinity;
   return {
     setup: { ...setup, searchConfig },
     properties: properties.filter((asked) => open.some(({ property }) => property === asked)),

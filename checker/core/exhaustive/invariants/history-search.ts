@@ -112,7 +112,7 @@ export class HistorySearch {
     const isClean = explored.frontier === 0 && explored.violations.every((found) => found === null);
     if (!isClean) return this.#firstTry ?? (await this.#search(doubtful, statesOfFirstTry));
 
-    const userLimit = this.model.limits.portable.maxStates;
+    const userLimit = this.model.limits.options.maxStates;
     const usualLimit = Math.max(statesOfFirstTry, historiesPerState * explored.states);
     return await this.#search(doubtful, userLimit === Infinity ? usualLimit : userLimit);
   }

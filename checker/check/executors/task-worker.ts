@@ -1,0 +1,27 @@
+/** The entry point of a worker thread. It answers the requests of a pool (see threads.ts). */
+
+import { parentPort, workerData } from "node:worker_threads";
+
+import { loadProperties } from "#checker/check/options/property-files.ts";
+import type { Result } from "#checker/check/result.ts";
+import { runTask } from "#checker/check/run-task.ts";
+import { silentProgressReporter } from "#checker/core/explore/progress-reporter.ts";
+import { startLimits } from "./default-limits.ts";
+import type { Request, Response } from "./threads.ts";
+
+const port = parentPort!;
+const post = (response: Response) => port.postMessage(response);
+const customProperties = loadProperties(workerData as string[]);
+
+async function serve({ task, deadlineMs, stopFlag }: Request): Promise<void> {
+  const limits = startLimits({}).with({
+    deadlineMs,
+    isInterrupted: () => Atomics.load(stopFlag, 0) === 1,
+    label: `${task.setup.variant.name} ${task.search.where}`,
+    progress: { ...silentProgressReporter, note: (text) => post({ kind: "progress", text }) },
+  });
+  const onDecided = (results: Result[]) => post({ kind: "decided", results });
+  post({ kind: "done", results: await runTask(task, { limits, customProperties, onDecided }) });
+}
+
+port.on("message", (request: Request) => void serve(request));

@@ -1,0 +1,96 @@
+/** Defines the options of a check, which the command and the library share. */
+
+import { camelCase, kebabCase, omit } from "es-toolkit";
+import { Type } from "typebox";
+
+import type { UserProperty } from "#checker/core/properties/user-property.ts";
+import { createIntegerSchema, createRangeSchema } from "#traces/format/shared-types.ts";
+import { toPlainLine } from "#traces/util/format.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { createOptionsValidator } from "./options-validator.ts";
+import {
+  formatOptionName,
+  modelOptionSchemas,
+  searchLimitOptionSchemas,
+  settingNames,
+  type ModelOptions,
+  type SearchLimitOptions,
+} from "./schema.ts";
+import { parseSettingValue } from "./set-option.ts";
+
+/** What to check, and in which model. A scenario, a fault or a delay limits the check to one scenario. */
+export interface CheckOptions extends Omit<ModelOptions, "noReduction">, SearchLimitOptions {
+  /**
+   * The only properties to check: built-in names, the groups "safety" and "liveness", custom
+   * properties, or the paths of files that export some. Each must be decided.
+   */
+  readonly properties?: readonly (string | UserProperty)[];
+  /** Adds `ElectionRounds:n` to `properties`. */
+  readonly maxRounds?: number;
+  /** The names of the properties or groups to leave out, with those that presuppose them. */
+  readonly skip?: readonly string[];
+  /** Runs only the first searches of the suite. Default: false. */
+  readonly quick?: boolean;
+  /** Multiplies the number of random steps. Default: 1. */
+  readonly effort?: number;
+  /** The seed of the random searches and simulations. Default: 1. */
+  readonly seed?: number;
+  /** The mean one-way latency of simulations, in milliseconds. Default for `RecoveryTime`: 10. */
+  readonly latency?: number;
+  /** The longest log that the proof on any network covers. Default: 2, or 1 for 7 members. */
+  readonly maxEntries?: number;
+}
+
+export const checkOptionSchemas: Record<keyof CheckOptions, object> = {
+  ...omit(modelOptionSchemas, ["noReduction"]),
+  ...searchLimitOptionSchemas,
+  properties: Type.Array(Type.Unknown(), {
+    description: "an array of one or more properties",
+    minItems: 1,
+  }),
+  maxRounds: createIntegerSchema("a whole number, such as 0 or 2", 0),
+  skip: Type.Array(Type.String(), { description: "an array of property names" }),
+  quick: Type.Boolean(),
+  effort: createRangeSchema(1, 1000),
+  seed: createRangeSchema(0, 2 ** 31 - 1),
+  latency: Type.Number({ description: "0 to 60000 milliseconds", minimum: 0, maximum: 60_000 }),
+  maxEntries: createIntegerSchema("a positive integer", 1),
+};
+
+export const validateCheckOptions = createOptionsValidator(
+  "options",
+  checkOptionSchemas,
+  [],
+  formatOptionName,
+);
+
+/**
+ * Turns those items of `set` that name a fault or a bound into options, so that `{ set: ["dup=1"] }`
+ * becomes `{ dup: 1 }`. The items about members remain (see set-option.ts).
+ *
+ * @throws UsageError if a value is invalid, or is given twice.
+ */
+export function liftSettings({ set = [], ...others }: CheckOptions): CheckOptions {
+  const options: Record<string, unknown> = { ...others };
+  const remaining: string[] = [];
+  for (const item of set) {
+    const [, field = "", text = ""] = /^([\w-]+)=(.*)$/.exec(item) ?? [];
+    const name = camelCase(field);
+    if (!settingNames.includes(name)) remaining.push(item);
+    else if (name in options)
+      throw new UsageError(`--set ${item}: ${name} is set twice; expected one value.`);
+    else options[name] = parseSettingValue(text);
+  }
+  if (remaining.length > 0) options["set"] = remaining;
+  return validateCheckOptions(options);
+}
+
+/** Returns texts such as "members=5", for a row's label or the first line of a screen. */
+export function describeOptions(options: CheckOptions): string[] {
+  return Object.entries(options).map(([name, value]) => {
+    const text = toPlainLine(String(value));
+    if (name === "set" || name === "scenario") return text;
+    const isTime = ["heartbeatInterval", "electionTimeout", "latency"].includes(name);
+    return `${kebabCase(name)}=${text}${isTime ? "ms" : ""}`;
+  });
+}

@@ -1,0 +1,103 @@
+/**
+ * Saves the files of a check. Their names are fixed, so a later check replaces them:
+ *
+ *     index.html   the counterexample of a check that fails, and otherwise its results
+ *     trace.json   the first counterexample or, without one, an execution that attains a worst case
+ *
+ * The page of a comparison also links to row-1.html, row-1-loop-1.html and so on.
+ */
+
+import { basename, dirname, join } from "node:path";
+
+import { uniq } from "es-toolkit";
+
+import { isViolation, sortResults, type Row } from "#checker/check/result.ts";
+import { findCulprit } from "#checker/check/verdict.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import {
+  sanitizeFileName,
+  saveReportFiles,
+  serializeQuorateDocument,
+} from "#traces/format/write.ts";
+import { withEvents } from "#traces/render/counterexample.ts";
+import { toSharedPath } from "#traces/util/shared-path.ts";
+
+export interface SavedFiles {
+  readonly directory: string;
+  /** The names of the page and of each trace's JSON in that directory. */
+  readonly page?: string;
+  readonly traces: ReadonlyMap<Trace, string>;
+}
+
+/** The playground draws a trace. It builds on the checker, so the command passes it in. */
+type RenderTracePage = (trace: Trace, options?: { jsonPath: string }) => Promise<string>;
+
+export const namesTraceFile = (out: string): boolean => /\.json$/i.test(out);
+
+/** Returns a path such as traces-out/etcd-3.4-vs-etcd-3.5. */
+export function nameDirectory(rows: readonly Row[]): string {
+  const variants = uniq(rows.map(({ question }) => question.variant.name));
+  return join("traces-out", sanitizeFileName(variants.join("-vs-")));
+}
+
+/** Returns the first counterexample or, without one, any other trace. */
+export function selectTrace(rows: readonly Row[]): Trace | undefined {
+  const [counterexample] = rows.flatMap((row) => findCounterexample(row) ?? []);
+  return (
+    counterexample ??
+    sortResults(rows.flatMap(({ results }) => results)).find(({ trace }) => trace)?.trace
+  );
+}
+
+export function findCounterexample(row: Row): Trace | undefined {
+  const culprit = findCulprit(row);
+  return culprit && isViolation(culprit) ? culprit.trace : undefined;
+}
+
+export const serializeTrace = (trace: Trace, directory?: string): string =>
+  serializeQuorateDocument(withEvents(trace), directory);
+
+/** @throws UsageError if the file cannot be written, or one that is not quorate's is in the way. */
+export function saveTrace(trace: Trace, path: string): SavedFiles {
+  const [directory, name] = [dirname(path), basename(path)];
+  saveReportFiles(directory, new Map([[name, serializeTrace(trace, directory)]]));
+  return { directory, traces: new Map([[trace, name]]) };
+}
+
+/** @throws UsageError if a file cannot be written, or one that is not quorate's is in the way. */
+export async function saveDirectory(
+  rows: readonly Row[],
+  directory: string,
+  renderTrace: RenderTracePage,
+): Promise<SavedFiles> {
+  const traces = new Map<Trace, string>();
+  const main = selectTrace(rows);
+  if (main !== undefined) traces.set(main, "trace.json");
+
+  const pages = new Map<Trace, string>();
+  for (const [i, row] of rows.entries()) {
+    const trace = findCounterexample(row);
+    if (trace === undefined) continue;
+    const stem = `row-${i + 1}`;
+    if (trace !== main) traces.set(trace, `${stem}.json`);
+    const loops = row.results.flatMap(({ picture }) => picture?.loopTraces ?? []);
+    for (const [j, loop] of loops.entries()) pages.set(loop, `${stem}-loop-${j + 1}.html`);
+    pages.set(trace, rows.length === 1 ? "index.html" : `${stem}.html`);
+  }
+
+  const texts = new Map<string, string>();
+  for (const [trace, name] of traces) texts.set(name, serializeTrace(trace, directory));
+  for (const [trace, name] of pages) {
+    const json = traces.get(trace);
+    const options =
+      json === undefined ? undefined : { jsonPath: toSharedPath(join(directory, json)) };
+    texts.set(name, await renderTrace(trace, options));
+  }
+  if (!texts.has("index.html")) {
+    const { renderResultPage } = await import("./page.tsx");
+    texts.set("index.html", await renderResultPage(rows, pages));
+  }
+
+  saveReportFiles(directory, texts);
+  return { directory, page: "index.html", traces };
+}

@@ -1,0 +1,33 @@
+/** Names the known bug of a release, such as the stale read of etcd 3.5.21, and the release that fixes it. */
+
+import { isViolation, type Row } from "#checker/check/result.ts";
+import { findCulprit } from "#checker/check/verdict.ts";
+import { hasReason } from "#checker/core/findings/finding.ts";
+import { findProperty } from "#checker/core/properties/properties.ts";
+import { isRepeatable, repeatCounterexample } from "#checker/methods/repetition.ts";
+import { findNextBugFix, findReleaseVariant, type BugFix } from "#model/cluster/releases.ts";
+import type { Trace } from "#traces/format/documents.ts";
+
+/** Returns a sentence if a row's counterexample shows a known bug, or if a comparison would hide one. */
+export function describeKnownBug(row: Row): string | null {
+  const { name, base, release } = row.question.variant;
+  if (base !== undefined || release?.patch === undefined) return null;
+  const fix = findNextBugFix(release.minor, release.patch);
+  if (fix === null) return null;
+
+  if (row.question.isCompared)
+    return `${name} can ${fix.harm} (${fix.report}, fixed in ${fix.fixedIn}).`;
+  const culprit = findCulprit(row);
+  if (culprit === undefined || !isViolation(culprit) || !isFixedBy(fix, culprit.trace!, row))
+    return null;
+  return `This is the known bug ${fix.report}, which was fixed in ${fix.fixedIn}.`;
+}
+
+/** Tests whether the same actions are harmless once the variant has the rules that the fix has changed. */
+function isFixedBy(fix: BugFix, trace: Trace, { question: { variant } }: Row): boolean {
+  if (trace.claim.property !== fix.property || !isRepeatable(trace)) return false;
+  const { earlyRead, repeatedRead, ...others } = variant.rules;
+  const rules = { ...findReleaseVariant(fix.fixedIn)!.rules, ...others };
+  const finding = repeatCounterexample(trace, { ...variant, rules }, findProperty(fix.property)!);
+  return finding.trace === undefined && hasReason(finding, "otherActions");
+}

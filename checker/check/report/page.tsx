@@ -1,0 +1,155 @@
+/** Renders the results of a check as a page: its table, the recovery times, the states, and all bounds. */
+
+import { compact } from "es-toolkit";
+
+import { RecoveryPlot } from "#checker/check/figures/recovery-plot.tsx";
+import { StateSpaces } from "#checker/check/figures/state-spaces.tsx";
+import type { Row, Verdict } from "#checker/check/result.ts";
+import { decideAnswer } from "#checker/check/verdict.ts";
+import type { StateSpace } from "#checker/core/findings/state-space.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { Prose } from "#traces/render/html/page-helpers.tsx";
+import { renderDocument } from "#traces/render/html/page.tsx";
+import { stateAnswer, stateComparison } from "./answer.ts";
+import { describeAssumptions, describeScenarioBounds, listDetails, listNotes } from "./remarks.ts";
+import { listSearchLines } from "./search-lines.ts";
+import { describeCell, tabulate } from "./table.ts";
+
+/** The file name of each trace that has a page. */
+type Pages = ReadonlyMap<Trace, string>;
+
+export async function renderResultPage(rows: readonly Row[], pages: Pages): Promise<string> {
+  const title =
+    rows.length > 1
+      ? stateComparison(rows)
+      : `${decideAnswer(...rows).toUpperCase()}: ${stateAnswer(rows[0]!)}`;
+  const figures = rows.map((row) => ({
+    label: row.question.label,
+    recovery: row.results.find(({ recovery }) => recovery)?.recovery,
+    stateSpace: linkLoops(row, pages),
+  }));
+  const remarks = compact([
+    ...rows.flatMap(listNotes),
+    describeAssumptions(rows.flatMap(({ results }) => results)),
+  ]);
+
+  return await renderDocument(
+    title,
+    <main class="report">
+      <h1>
+        <Prose text={title} />
+      </h1>
+      <div class="beside">
+        <section>
+          <Table rows={rows} pages={pages} />
+          <p class="bounds">
+            <Prose text={describeScenarioBounds(rows)} />
+          </p>
+          {rows.length === 1 && <SearchLines row={rows[0]!} />}
+          {remarks.map((text) => (
+            <p class="bounds">
+              <Prose text={text} />
+            </p>
+          ))}
+        </section>
+        <RecoveryPlot rows={figures} />
+      </div>
+      <StateSpaces rows={figures} />
+      <Details rows={rows} />
+    </main>,
+  );
+}
+
+/** Returns the picture of a row's states, in which each loop names the page of its counterexample. */
+function linkLoops({ results }: Row, pages: Pages): StateSpace | undefined {
+  const { picture, verdict } = results.find((result) => result.picture) ?? {};
+  if (picture === undefined) return undefined;
+  // A picture must not claim more than the table does.
+  if (verdict !== (picture.loopTraces.length === 0 ? "holds" : "violated")) return undefined;
+  const loops = picture.stateSpace.loops.map((loop, i) => ({
+    ...loop,
+    html: pages.get(picture.loopTraces[i]!)!,
+  }));
+  return { ...picture.stateSpace, loops };
+}
+
+const cellClasses: Partial<Record<Verdict, string>> = {
+  holds: "pass",
+  violated: "fail",
+  unknown: "unknown",
+};
+
+function Table({ rows, pages }: { readonly rows: readonly Row[]; readonly pages: Pages }) {
+  const { titles, rows: lines } = tabulate(rows);
+  if (titles.length === 0) return null;
+  return (
+    <table class="verdicts by-property">
+      <thead>
+        <tr>
+          <th scope="col">Variant</th>
+          {titles.map((title) => (
+            <th scope="col">
+              <Prose text={title.replaceAll(/(?<=[a-z])(?=[A-Z])/g, " ")} />
+              {title === "RecoveryTime" && <div class="bounds">mean / 99%</div>}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {lines.map(({ label, cells }) => (
+          <tr>
+            <th scope="row">
+              <Prose text={label} />
+            </th>
+            {cells.map((result, i) => {
+              const text = result ? describeCell(result) : "-";
+              const page = result?.trace && pages.get(result.trace);
+              return (
+                <td data-title={titles[i]} class={result && cellClasses[result.verdict]}>
+                  {page ? <a href={page}>{text}</a> : text}
+                </td>
+              );
+            })}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+function SearchLines({ row }: { readonly row: Row }) {
+  return (
+    <dl class="definitions">
+      {listSearchLines(row).map(({ title, status, text }) => (
+        <>
+          <dt>{title}</dt>
+          <dd>
+            <strong>{status}</strong> <Prose text={text} />
+          </dd>
+        </>
+      ))}
+    </dl>
+  );
+}
+
+function Details({ rows }: { readonly rows: readonly Row[] }) {
+  return (
+    <details>
+      <summary>All searches and their bounds</summary>
+      {rows.flatMap(listDetails).map(({ title, items }) => (
+        <>
+          <p>
+            <Prose text={title} />
+          </p>
+          <ul class="bounds">
+            {items.map((text) => (
+              <li>
+                <Prose text={text} />
+              </li>
+            ))}
+          </ul>
+        </>
+      ))}
+    </details>
+  );
+}

@@ -1,0 +1,48 @@
+/** Shows a running check: the parts that are finished, and below them one line of progress. */
+
+import { stripVTControlCharacters } from "node:util";
+
+import { sum } from "es-toolkit";
+
+import type { Plan } from "#checker/check/plan.ts";
+import type { Question } from "#checker/check/question.ts";
+import type { Row } from "#checker/check/result.ts";
+import type { Task } from "#checker/check/task.ts";
+import type { ProgressReporter } from "#checker/core/explore/progress-reporter.ts";
+import { formatFinishedParts } from "./check-screen.ts";
+
+export class CheckProgress {
+  readonly #pending: Map<Question, number>;
+  readonly #total: number;
+  #finishedParts: readonly string[] = [];
+
+  constructor(
+    plans: readonly Plan[],
+    private readonly reporter: ProgressReporter,
+  ) {
+    this.#pending = new Map(
+      plans.map(({ question, tasks, fallbacks }) => [question, tasks.length + fallbacks.length]),
+    );
+    this.#total = sum([...this.#pending.values()]);
+  }
+
+  readonly update = (soFar: Row, pending: readonly Task[]): void => {
+    this.#pending.set(soFar.question, pending.length);
+    if (!soFar.question.isCompared)
+      this.#finishedParts = formatFinishedParts(soFar, pending).map(stripVTControlCharacters);
+    this.showActivity("");
+  };
+
+  readonly showActivity = (activity: string): void => {
+    const done = this.#total - sum([...this.#pending.values()]);
+    this.reporter.note(
+      [...this.#finishedParts, `[${done} of at most ${this.#total} searches] ${activity}`].join(
+        "\n",
+      ),
+    );
+  };
+
+  clear(): void {
+    this.reporter.done();
+  }
+}
