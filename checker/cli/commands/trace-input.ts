@@ -6,7 +6,7 @@
  */
 
 import { existsSync, readdirSync } from "node:fs";
-import { join } from "node:path";
+import { basename, join } from "node:path";
 
 import { resolveVariant } from "#checker/check/options/setup.ts";
 import { loadUserProperties } from "#checker/check/options/property-files.ts";
@@ -28,14 +28,19 @@ export interface TraceOptions {
   readonly variant?: string | undefined;
 }
 
+/** A check writes trace.json, and a comparison also row-2.json and so on. */
+const traceFileName = /^((.+\.)?trace|row-\d+)\.json$/;
+
 /** Returns a file's own path, or those of the traces in a folder and its subfolders. */
 export function listTraceFiles(path: string): string[] {
   if (!tryStat(path)?.isDirectory()) return [path];
 
   const names = readdirSync(path, { recursive: true, encoding: "utf8" });
-  const traces = names.filter((name) => name.endsWith(".trace.json")).sort();
+  const traces = names.filter((name) => traceFileName.test(basename(name))).sort();
   if (traces.length > 0) return traces.map((name) => join(path, name));
-  throw new UsageError(`${path}: no trace in this folder; expected files named *.trace.json.`);
+  throw new UsageError(
+    `${path}: no trace in this folder; expected files named trace.json or *.trace.json.`,
+  );
 }
 
 /** Among several traces, `--property` and `--variant` apply only to those that need these files. */
