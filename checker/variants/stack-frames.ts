@@ -1,7 +1,18 @@
 /** Tells what a user's module or property has done from what quorate has. */
 
+import { toPlainLine } from "#traces/util/format.ts";
+
 /** The file name of a compiled module in stack traces. */
 export const userScriptName = "user-module";
 
 export const isFromUserCode = (error: unknown): boolean =>
   error instanceof Error && new RegExp(`[ (]${userScriptName}:\\d`).test(String(error.stack));
+
+/** Returns the message for an error that the user's input or code has caused, or null for a fault of ours. */
+export function describeUserError(error: unknown): string | null {
+  // An error from another thread has lost its class.
+  if (error instanceof Error && error.name === "UsageError") return error.message;
+  return isFromUserCode(error)
+    ? `a module or a property threw ${toPlainLine(String(error))}`
+    : null;
+}

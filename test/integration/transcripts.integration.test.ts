@@ -6,7 +6,7 @@ import { join } from "node:path";
 
 import { afterAll, test } from "vitest";
 
-import { startRedisServer } from "#test/checker/cli/sweep/processes.ts";
+import { startRedisServer } from "#test/support/processes.ts";
 import { assertCommandsMatch, listDocumentCommands } from "#test/documents/run-transcripts.ts";
 import { requireProgram } from "#test/support/programs.ts";
 

@@ -6,7 +6,10 @@
  * too long, or if the process grows too much meanwhile: a loop that allocates may exhaust the memory first.
  */
 
-import type { observeNextThread } from "#checker/core/properties/user-calls.ts";
+import { runInNewContext } from "node:vm";
+
+import { readUserCall, type observeNextThread } from "#checker/core/properties/user-calls.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 import { measureMemoryMb } from "./memory-limit.ts";
 
 /** The time that one call may take. A debugger or a test may need more. */
@@ -74,4 +77,28 @@ function findExcessiveGrowth({ startMb }: WatchedCall, limitMb: number): string 
     return `${describe(quarterOfLimitMb)}, or raise the memory limit of ${limitMb}MB.`;
   }
   return growthMb > doublingMb ? `${describe(doublingMb)}.` : null;
+}
+
+/** Loading takes many calls, and a compiler. */
+const maxLoadingMs = 3 * maxCallMs;
+
+/**
+ * Loads modules, or plans their check, on the main thread, which no other thread watches.
+ *
+ * @throws UsageError if that does not end. No `finally` block has run then, so the process should exit.
+ */
+export function loadWithTimeout<Value>(load: () => Value): Value {
+  try {
+    return runInNewContext(
+      "load()",
+      { load },
+      { timeout: maxLoadingMs, displayErrors: false },
+    ) as Value;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== "ERR_SCRIPT_EXECUTION_TIMEOUT") throw error;
+    const file = readUserCall()?.file ?? "the input";
+    throw new UsageError(
+      `${file} was still loading after ${maxLoadingMs / 1000} s. Look for an endless loop.`,
+    );
+  }
 }

@@ -29,12 +29,15 @@ export function callUserCode<Value>(file: string, call: () => Value): Value {
   }
 }
 
+/** Returns the call that is under way in a record, by default in that of this thread. */
+export function readUserCall({ count, file } = record): { id: number; file: string } | null {
+  const id = Atomics.load(count, 0);
+  return id & 1 ? { id, file: Buffer.from(file).toString().replaceAll("\0", "") } : null;
+}
+
 /** Returns a function that reads the current call, if any, of the next thread to be started. */
-export function observeNextThread(): () => { id: number; file: string } | null {
-  const { count, file } = createRecord();
-  setEnvironmentData(dataKey, { count, file });
-  return () => {
-    const id = Atomics.load(count, 0);
-    return id & 1 ? { id, file: Buffer.from(file).toString().replaceAll("\0", "") } : null;
-  };
+export function observeNextThread(): () => ReturnType<typeof readUserCall> {
+  const ofThread = createRecord();
+  setEnvironmentData(dataKey, ofThread);
+  return () => readUserCall(ofThread);
 }

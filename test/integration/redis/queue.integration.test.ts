@@ -14,7 +14,7 @@ import {
   spawnQuorate,
   startRedisServer,
   pollUntil,
-} from "#test/checker/cli/sweep/processes.ts";
+} from "#test/support/processes.ts";
 import { requireProgram } from "#test/support/programs.ts";
 import { extendedTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { build } from "esbuild";
 import { setTimeout as sleep } from "node:timers/promises";
 
-import { repositoryRoot } from "#test/support/repository.ts";
+import { repositoryRoot } from "./repository.ts";
 
 /**
  * The command that runs the bundled CLI, which starts much faster than running the TypeScript
