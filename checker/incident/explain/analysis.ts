@@ -12,20 +12,14 @@ import type { LogHistory } from "#traces/logs/history/history.ts";
 import type { TimerOptions } from "#traces/logs/history/timers.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { findCause, type Cause } from "./cause.ts";
 import { findPendingDisruptions, type PendingDisruption } from "./disruption.ts";
 import { prepareLogs, type Logs } from "./logs.ts";
-import type { Outage } from "./outage.ts";
-import { chooseOutage, findOutages } from "./outages.ts";
+import { chooseOutage, findOutages, type ExplainedOutage } from "./outages.ts";
 import { findDifferences, resolveSettings, type Difference, type Settings } from "./settings.ts";
 
 export interface AnalysisOptions extends TimerOptions {
   /** The one-based number of the outage to explain. The default is an ongoing one, or the longest. */
   readonly outage?: number;
-}
-
-export interface ExplainedOutage extends Outage {
-  readonly cause: Cause;
 }
 
 export interface Analysis {
@@ -42,7 +36,7 @@ export interface Analysis {
 /** @throws UsageError if the selected outage does not exist. */
 export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}): Analysis {
   const logs = prepareLogs(history, options);
-  const outages = findOutages(logs).map((each) => ({ ...each, cause: findCause(each, logs) }));
+  const outages = findOutages(logs);
   const outage = selectOutage(outages, options.outage);
 
   const settings = resolveSettings(outage?.last.timeMs ?? Infinity, logs);

@@ -9,10 +9,10 @@
  * Such an outage ends with the next fact that names a leader.
  */
 
-import { uniq } from "es-toolkit";
+import { uniq, uniqBy } from "es-toolkit";
 
 import { selectAbsences } from "./absences.ts";
-import { isKind, lacksLeader, leaderOf, type Fact, type FactOf } from "./facts.ts";
+import { isKind, lacksLeader, leaderOf, sliceByTime, type Fact, type FactOf } from "./facts.ts";
 import { leaveNoQuorum, type Logs } from "./logs.ts";
 import {
   findHandover,
@@ -83,7 +83,7 @@ class LeaderScanner {
     }
 
     // Old facts expire, so that a log that ends early cannot vote for an outage.
-    const recentMs = fact.timeMs - maxQuietTimeouts * this.#logs.timeoutOf(fact).ms;
+    const recentMs = fact.timeMs - maxQuietTimeouts * this.#logs.timeoutMsOf(fact);
     this.#losses = [...this.#losses.filter(({ timeMs }) => timeMs >= recentMs), fact];
     const losers = this.#losses.map(({ member }) => member);
     if (!resigns && !leaveNoQuorum(losers, fact.timeMs, this.#logs)) return;
@@ -121,7 +121,7 @@ function continuesLoop({ trigger }: Span, previous: Span, logs: Logs): boolean {
   if (trigger.kind !== "deposed" || !trigger.isReply) return false;
   // A handover that has succeeded is not to blame for what happens to the successor.
   if (findHandover(previous, logs) !== null) return false;
-  return trigger.timeMs - previous.last.timeMs < stableTimeouts * logs.timeoutOf(trigger).ms;
+  return trigger.timeMs - previous.last.timeMs < stableTimeouts * logs.timeoutMsOf(trigger);
 }
 
 function toOutage(span: Span, logs: Logs): Outage {
@@ -133,7 +133,7 @@ function toOutage(span: Span, logs: Logs): Outage {
     members,
     isClusterWide: leaveNoQuorum(members, span.trigger.timeMs, logs),
     isOngoing: leaderOf(span.last) === null,
-    timeoutMs: logs.timeoutOf(span.trigger).ms,
+    timeoutMs: logs.timeoutMsOf(span.trigger),
   };
 }
 
@@ -142,7 +142,7 @@ function toOutage(span: Span, logs: Logs): Outage {
  * late or ends early may have had a leader in the rest of it, unless it was gone.
  */
 function listWitnesses({ trigger, last }: Span, facts: readonly Fact[], logs: Logs): string[] {
-  const quietMs = maxQuietTimeouts * logs.timeoutOf(trigger).ms;
+  const quietMs = maxQuietTimeouts * logs.timeoutMsOf(trigger);
   const goneAtEnd = selectAbsences(logs.absences, last.timeMs, last.timeMs - quietMs);
 
   function coversSpan({ member, source }: Fact): boolean {
@@ -155,7 +155,11 @@ function listWitnesses({ trigger, last }: Span, facts: readonly Fact[], logs: Lo
   }
 
   const goneAtStart = selectAbsences(logs.absences, trigger.timeMs, trigger.timeMs);
-  const signs = [...goneAtStart.map(({ evidence }) => evidence), ...facts].filter(
+  const recent = sliceByTime(logs.facts, trigger.timeMs - quietMs, trigger.timeMs).filter(
+    (fact) => "term" in fact,
+  );
+  const latestOfEach = uniqBy(recent.toReversed(), ({ member }) => member);
+  const signs = [...goneAtStart.map(({ evidence }) => evidence), ...latestOfEach, ...facts].filter(
     (fact) => lacksLeader(fact) || isKind(fact, "exited", "failed"),
   );
   return uniq(signs.filter(coversSpan).map(({ member }) => member));

@@ -6,6 +6,7 @@
  */
 
 import { isRaftHistoryEvent } from "#traces/logs/history/causal-order.ts";
+import { processOf } from "#traces/logs/history/settings.ts";
 import {
   isKind,
   leaderOf,
@@ -71,8 +72,7 @@ export const listStalls = (startMs: number, endMs: number, logs: Logs): FactOf<"
   logs
     .listFacts("stalled")
     .filter(
-      (stall) =>
-        overlaps(stall, startMs, endMs) && stall.durationMs >= logs.timeoutOf(stall).ms / 2,
+      (stall) => overlaps(stall, startMs, endMs) && stall.durationMs >= logs.timeoutMsOf(stall) / 2,
     );
 
 /** Tests whether a reply has deposed a leader that reports no stall since a time. */
@@ -106,6 +106,14 @@ export function measureOutage(outage: Outage, logs: Logs): { ms: number; isExact
   if (isExact) return { ms: measureLoggedMs(outage), isExact };
 
   const errorMs = trigger.source.line.timestamp?.resolutionMs ?? 0;
-  const waitMs = beganWithTimeout(outage) && logs.timeoutOf(trigger).isStated ? timeoutMs : 0;
+  const waitMs = beganWithTimeout(outage) ? measureMinWaitMs(trigger) : 0;
   return { ms: Math.max(0, measureLoggedMs(outage) - errorMs) + waitMs, isExact };
+}
+
+/** The leader may have served for a tick after its last heartbeat, and the first tick after that comes early. */
+function measureMinWaitMs({ source }: Fact): number {
+  const { electionMs, heartbeatMs } = processOf(source).settings;
+  return electionMs === null || heartbeatMs === null
+    ? 0
+    : Math.max(0, electionMs - 2 * heartbeatMs);
 }

@@ -8,7 +8,7 @@
 import { compact, partition } from "es-toolkit";
 
 import type { Absence } from "#checker/incident/explain/absences.ts";
-import type { ExplainedOutage } from "#checker/incident/explain/analysis.ts";
+import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import type { Disruption } from "#checker/incident/explain/disruption.ts";
 import { selectFacts } from "#checker/incident/explain/facts.ts";
 import type { Difference } from "#checker/incident/explain/settings.ts";
@@ -100,9 +100,11 @@ function describeLostQuorum(absences: readonly Absence[], outage: ExplainedOutag
   ]);
 
   const evidence = absences.map((absence) => absence.evidence);
-  const reporters = formatMembers(selectFacts(evidence, "disconnected"));
-  const result =
-    outage.isClusterWide || refusing.length === 0 ? "no quorum" : `${reporters} without a quorum`;
+  const survivors = outage.members.filter((name) =>
+    absences.every(({ member }) => member !== name),
+  );
+  const isCertain = outage.isClusterWide || refusing.length === 0 || survivors.length === 0;
+  const result = isCertain ? "no quorum" : `${formatList(survivors.toSorted())} without a quorum`;
   return citeFacts(`${clauses.join(", and ")}, which left ${result}.`, evidence);
 }
 

@@ -3,6 +3,7 @@
  * names a leader, or the loss of one. So with a gap, no all-clear is given.
  */
 
+import { readFormerLeader } from "#checker/incident/explain/read-facts.ts";
 import type { Statement } from "#checker/incident/report/schema.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
 import {
@@ -14,12 +15,19 @@ import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 import { citeLines } from "./statement.ts";
 
 /** Lists the files, and the parts of files, that were not read. What the other lines show still holds. */
-export function listUnreadInput({ sources, skipped }: LogHistory): Statement[] {
+export function listUnreadInput({ sources, skipped, unattributedStop }: LogHistory): Statement[] {
   const texts = [
     ...skipped.filter(({ mayBeLog }) => mayBeLog).map(({ file, reason }) => `${file}: ${reason}.`),
     ...sources.flatMap(({ file, warnings }) => warnings.map((warning) => `${file}: ${warning}.`)),
   ];
-  return texts.map((text) => citeLines(text, []));
+  const gaps = texts.map((text) => citeLines(text, []));
+  if (unattributedStop !== undefined)
+    gaps.push(
+      citeLines("A member was stopped, but the file mixes several, and does not say which.", [
+        unattributedStop,
+      ]),
+    );
+  return gaps;
 }
 
 /** Lists the signs that lines are missing among those that were read. */
@@ -45,6 +53,30 @@ export function listMissingLines(history: LogHistory): Statement[] {
   if (unsent !== undefined)
     gaps.push(citeLines("The log of this message's sender ends too early.", [unsent]));
   return gaps;
+}
+
+/** No whole log begins with one of these. */
+const midElectionKinds = [
+  "sentVoteRequest",
+  "receivedVote",
+  "tally",
+  "castVote",
+  "rejectedVote",
+  "becameLeader",
+  "electedLeader",
+];
+
+/** Finds a sign of an election in logs that show no outage. The rest of that election must be missing. */
+export function findPartialElection({ members }: LogHistory): Statement[] {
+  const signs = members.flatMap(({ raft }) =>
+    raft.filter(
+      ({ parsed }, i) =>
+        readFormerLeader(parsed) !== null || (i === 0 && midElectionKinds.includes(parsed.kind)),
+    ),
+  );
+  return signs
+    .slice(0, 1)
+    .map((line) => citeLines("The logs show only a part of this election.", [line]));
 }
 
 /** The lines that Raft logs as warnings. */

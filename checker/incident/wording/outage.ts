@@ -1,6 +1,6 @@
 /** Sums up an outage, as in "no stable leader for 13 s after mn-1 rejoined". */
 
-import type { ExplainedOutage } from "#checker/incident/explain/analysis.ts";
+import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import { beganWithTimeout, measureOutage, type Outage } from "#checker/incident/explain/outage.ts";
 import type { OutageSummary } from "#checker/incident/report/schema.ts";
@@ -44,7 +44,7 @@ function describeLength(
 ): string {
   if (!isExact) {
     if (ms >= outage.timeoutMs / 2) return `at least ${formatDuration(ms)}`;
-    return beganWithTimeout(outage) ? "at least an election timeout" : "an unknown time";
+    return beganWithTimeout(outage) ? "about an election timeout or more" : "an unknown time";
   }
 
   const { resolutionMs } = outage.trigger.source.line.timestamp!;

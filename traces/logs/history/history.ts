@@ -21,6 +21,8 @@ export interface LogHistory {
   readonly reset: Reset | null;
   readonly sources: readonly FileParseReport[];
   readonly skipped: readonly SkippedFile[];
+  /** The first request to stop whose writer is unknown, and that was therefore ignored. */
+  readonly unattributedStop?: Pick<LogLine, "location" | "text"> | undefined;
 }
 
 /** A start with which a member has left the history of its cluster. See parse/reset.ts. */

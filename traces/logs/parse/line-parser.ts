@@ -105,8 +105,9 @@ export class LineParser {
   }
 
   #addProblem(key: string, problem: LoggedProblem): void {
-    if (!this.#problems.has(key) && this.#problems.size < maxProblems)
-      this.#problems.set(key, problem);
+    // zap logs a fatal error with its reason, and Go then repeats its beginning as a panic.
+    const isKnown = [...this.#problems.keys()].some((known) => known.startsWith(key));
+    if (!isKnown && this.#problems.size < maxProblems) this.#problems.set(key, problem);
   }
 
   #addUnknown(text: string, { file, line }: SourceLocation): void {

@@ -64,7 +64,7 @@ export async function readLogs(
   const opened = sources.flatMap((source) => open(source, timeout));
   const { logs, skipped } = selectEtcdLogs(await parseLogFiles(opened, maxRecords, timeout));
 
-  const { wholeMembers, names } = buildMembers(rollOverNewYear(logs), aliases);
+  const { wholeMembers, names, unattributed } = buildMembers(rollOverNewYear(logs), aliases);
   const { members, reset } = cutAtReset(wholeMembers);
   // Members that were restored separately can share an ID, so an overlap counts only before a reset.
   members.forEach(rejectOverlappingFiles);
@@ -76,6 +76,7 @@ export async function readLogs(
     reset,
     sources: logs.map(({ report }) => report),
     skipped,
+    unattributedStop: unattributed.find(({ event }) => event?.kind === "stopping"),
   };
 }
 
@@ -97,5 +98,5 @@ function buildMembers(logs: readonly ParsedLogFile[], aliases: readonly MemberAl
     const lines = { ...splitIntoProcesses(joinRotatedLogs(own)), sharedEvents };
     return { id, name: names.get(id) ?? id, ...detectSettings(lines), ...lines };
   });
-  return { wholeMembers: sortBy(assignMissingTimeZones(members), ["name"]), names };
+  return { wholeMembers: sortBy(assignMissingTimeZones(members), ["name"]), names, unattributed };
 }

@@ -20,9 +20,10 @@ import type { LogRecord, MemberLogRecords, ParsedLogFile } from "./record.ts";
 /** Bounds the cost of comparing members pairwise. Real clusters are far smaller. */
 const maxMembers = 200;
 
-/** @throws UsageError if the logs have more writers than one cluster can. */
+/** @throws UsageError if the logs have more writers than one cluster can, or a file hides a second writer. */
 export function attributeRecords(logs: readonly ParsedLogFile[]) {
   const memberLogs = logs.flatMap(splitByWriter);
+  memberLogs.forEach(rejectReportOnItself);
   const count = new Set(memberLogs.map(({ id }) => id)).size;
   if (count > maxMembers)
     throw new UnreadableLogsError(`the logs have ${count} members, too many for one cluster`);
@@ -32,7 +33,9 @@ export function attributeRecords(logs: readonly ParsedLogFile[]) {
   return { memberLogs, unattributed: all.filter((record) => !attributed.has(record)) };
 }
 
-function splitByWriter({ records, report: { file } }: ParsedLogFile): MemberLogRecords[] {
+function splitByWriter(log: ParsedLogFile): MemberLogRecords[] {
+  const { file } = log.report;
+  const records = dropCutLine(log.records);
   if (records.length === 0) return [];
   if (listStatedIds(records).length === 0) return [{ file, id: file, records }];
 
@@ -40,6 +43,26 @@ function splitByWriter({ records, report: { file } }: ParsedLogFile): MemberLogR
   const writers = new Map(streams.flatMap((stream) => [...findWriters(stream)]));
   const byWriter = groupToMap(records, (record) => writers.get(record));
   return [...byWriter].flatMap(([id, own]) => (id === undefined ? [] : { file, id, records: own }));
+}
+
+/** A log can begin in the middle of an ID, as after `tail -c`. The rest of that ID is no further member. */
+function dropCutLine(records: readonly LogRecord[]): readonly LogRecord[] {
+  const [first, ...others] = records;
+  const id = first?.location.line === 1 ? first.statedId : null;
+  const isCut =
+    id !== null && listStatedIds(others).some((other) => other !== id && other.endsWith(id));
+  return isCut ? others : records;
+}
+
+/** A member is never its own peer, so the file has the lines of another, which states no ID. */
+function rejectReportOnItself({ file, id, records }: MemberLogRecords): void {
+  const report = records.find(
+    ({ event, statedId }) => statedId === null && event && "peer" in event && event.peer === id,
+  );
+  if (report === undefined) return;
+  throw new UnreadableLogsError(
+    `${file}:${report.location.line}: this line is of another member than those around it`,
+  );
 }
 
 function findWriters(stream: readonly LogRecord[]): Map<LogRecord, string> {
