@@ -10,6 +10,8 @@
  * the explanation first.
  */
 
+import type { Executor } from "#checker/check/task.ts";
+import type { Answer } from "#checker/check/verdict.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
 import { analyzeLogs, type Analysis, type AnalysisOptions } from "./explain/analysis.ts";
@@ -43,13 +45,13 @@ export async function explainIncident(
 }
 
 /** Adds the remedies to an incident. Without a match there are none, since the model may not fit. */
-export async function compareRemedies(incident: Incident, limits: Limits): Promise<Incident> {
+export async function compareRemedies(incident: Incident, execute: Executor): Promise<Incident> {
   const { report, analysis, match } = incident;
   const applicable = match === null ? [] : listRemedies(analysis, match);
   if (applicable.length === 0) return incident;
 
   const { length } = report.outages[report.explained!]!;
-  const remedies = await checkRemedies(applicable, length?.isExact ? length.ms : null, limits);
+  const remedies = await checkRemedies(applicable, length?.isExact ? length.ms : null, execute);
   return {
     ...incident,
     remedies,
@@ -58,7 +60,7 @@ export async function compareRemedies(incident: Incident, limits: Limits): Promi
 }
 
 /** Returns "fail" if the model violates safety, and "unknown" if anything is unexplained or undecided. */
-export function judgeIncident(report: IncidentReport): "pass" | "fail" | "unknown" {
+export function judgeIncident(report: IncidentReport): Answer {
   const { unexplained, gaps, match, remedies } = report;
   if (remedies?.safety === "violated") return "fail";
   if (unexplained.length > 0 || gaps.length > 0) return "unknown";

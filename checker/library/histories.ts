@@ -16,6 +16,7 @@ import type { HistoryReadingOptions } from "#checker/jepsen/client-history.ts";
 import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
 import { readLogs } from "#traces/logs/parse/read-logs.ts";
 import { defaultMaxSeconds, startLimits } from "#checker/check/executors/default-limits.ts";
+import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
 import { createOptionsValidator } from "#checker/check/options/options-validator.ts";
 import type { AnalysisOptions } from "#checker/incident/explain/analysis.ts";
 import { compareRemedies, explainIncident } from "#checker/incident/incident.ts";
@@ -111,7 +112,11 @@ export async function incident(
   const settings = validateIncidentOptions(options);
   const history = await readSources("incident", sources, settings);
   const limits = startLimits({ maxSeconds: settings.maxSeconds ?? defaultMaxSeconds });
-  const result = await compareRemedies(await explainIncident(history, settings, limits), limits);
+  const explained = await explainIncident(history, settings, limits);
+  const result = await compareRemedies(
+    explained,
+    createLocalExecutor({ deadlineMs: limits.options.deadlineMs }),
+  );
 
   const [asItWas] = result.remedies;
   const traces = [...listTraces(result)].map(([name, trace]) => [name, withEvents(trace)] as const);

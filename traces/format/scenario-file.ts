@@ -43,7 +43,7 @@ export function toScenarioFile(scenario: Scenario): ScenarioFile {
     ...(named.broken && { broken: named.broken.map(formatNetworkLink) }),
     ...(needsVoters && { voters: names }),
     ...(startsWithNewMember(scenario) && { voters: names.slice(0, -1), learners: [] }),
-    ...pickDefined(named, ["voters", "learners"]),
+    ...pickDefined(named, ["voters", "learners", "memberOverrides"]),
     ...(named.steps && { changes: named.steps }),
     cluster,
   };

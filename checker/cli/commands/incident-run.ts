@@ -3,16 +3,20 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { formatIncidentScreen } from "#checker/cli/output/incident-screen.ts";
-import { reportReading, setPartialReport } from "#checker/cli/output/supervisor.ts";
-import type { Limits } from "#checker/core/explore/limits.ts";
-import { checkIncident } from "#checker/incident/diagnosis/incident.ts";
-import { isReportFileName } from "#checker/incident/render/file-names.ts";
-import { describeIncident, type IncidentAnalysis } from "#checker/incident/render/findings.ts";
-import { buildIncidentReport, listInputPaths } from "#checker/incident/render/report.ts";
-import { answerTask } from "#checker/plan/answer.ts";
-import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
-import { WorkerPool } from "#checker/plan/threads/worker-pool.ts";
+import { attempt } from "es-toolkit";
+
+import { defaultMaxSeconds, startLimits } from "#checker/check/executors/default-limits.ts";
+import { ThreadPool } from "#checker/check/executors/threads.ts";
+import { formatExplanation, formatModelResults } from "#checker/cli/output/incident-screen.ts";
+import { formatPath } from "#checker/cli/output/layout.ts";
+import type { AnalysisOptions } from "#checker/incident/explain/analysis.ts";
+import {
+  compareRemedies,
+  explainIncident,
+  judgeIncident,
+  type Incident,
+} from "#checker/incident/incident.ts";
+import { fileNames, listTraces, traceNames } from "#checker/incident/report/traces.ts";
 import { exitCodes } from "#checker/check/verdict.ts";
 import { saveReportFiles, serializeQuorateDocument } from "#traces/format/write.ts";
 import type { LogSource } from "#traces/logs/files/sources.ts";
@@ -48,7 +52,8 @@ export async function runIncident(
   if (format === "text") out(formatExplanation(explained.report));
   const [writeError] = attempt<void, Error>(() => saveTrace(explained, directory));
 
-  const incident = await compareRemedies(explained, limits);
+  const pool = new ThreadPool({ deadlineMs: limits.options.deadlineMs });
+  const incident = await compareRemedies(explained, pool.execute).finally(() => pool.close());
   const { report } = incident;
   if (format === "json") out(serializeQuorateDocument(report).trimEnd());
   else if (report.match !== null) out(`\n${formatModelResults(report)}`);

@@ -4,10 +4,9 @@ import { basename, join } from "node:path";
 
 import { compact } from "es-toolkit";
 
-import type { Limits } from "#checker/core/explore/limits.ts";
 import { exitCodes } from "#checker/check/verdict.ts";
-import type { LogValidationReport } from "#checker/reports/validation.ts";
-import type { LinearizabilityResult } from "#checker/reports/linearizability.ts";
+import type { LogValidationReport } from "#traces/logs/validation-report.ts";
+import type { LinearizabilityResult } from "#checker/jepsen/schema.ts";
 import {
   hashForFileName,
   sanitizeFileName,

@@ -10,9 +10,8 @@
 import { formatValidationReport } from "#checker/cli/output/validation-report.ts";
 import { canBeValidated, validateLogs } from "#checker/incident/invariants/validate.ts";
 import { classifyFiles, type ClassifiedFile } from "#checker/jepsen/client-files.ts";
-import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
 import { exitCodes } from "#checker/check/verdict.ts";
-import type { LogValidationReport } from "#checker/reports/validation.ts";
+import type { LogValidationReport } from "#traces/logs/validation-report.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
 import { NoLogError } from "#traces/logs/parse/errors.ts";

@@ -103,11 +103,13 @@ export function measureOutage(outage: Outage, logs: Logs): { ms: number; isExact
     wasAtWork(trigger, trigger.timeMs - timeoutMs, logs);
   const isExact =
     (beganWithDeposal && leaderOf(last) !== null) || findHandover(outage, logs) !== null;
-  if (isExact) return { ms: measureLoggedMs(outage), isExact };
 
-  const errorMs = trigger.source.line.timestamp?.resolutionMs ?? 0;
+  const resolutionMs = trigger.source.line.timestamp?.resolutionMs ?? 1;
+  if (isExact)
+    return { ms: Math.round(measureLoggedMs(outage) / resolutionMs) * resolutionMs, isExact };
+
   const waitMs = beganWithTimeout(outage) ? measureMinWaitMs(trigger) : 0;
-  return { ms: Math.max(0, measureLoggedMs(outage) - errorMs) + waitMs, isExact };
+  return { ms: Math.max(0, measureLoggedMs(outage) - resolutionMs) + waitMs, isExact };
 }
 
 /** The leader may have served for a tick after its last heartbeat, and the first tick after that comes early. */

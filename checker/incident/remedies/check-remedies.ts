@@ -1,28 +1,17 @@
-/** Checks each remedy. */
+/**
+ * Checks the remedies as an ordinary comparison. Each is a question such as:
+ *
+ *     check etcd-3.4+prevote --scenario scenario.json --property EventuallyStableLeader,ElectionRounds,…
+ */
 
-import { checkModel } from "#checker/core/check.ts";
-import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
-import { progressSearch } from "#checker/core/exhaustive/progress/progress-search.ts";
-import type { Limits } from "#checker/core/explore/limits.ts";
-import type { Method, MethodOutcome } from "#checker/core/findings/method.ts";
+import { planCheck } from "#checker/check/plan.ts";
+import { runCheck } from "#checker/check/check.ts";
+import { createQuestion, type Question } from "#checker/check/question.ts";
+import { isAboutSafety, type Result } from "#checker/check/result.ts";
+import type { Executor } from "#checker/check/task.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
-import { findProperty, safetyProperties } from "#checker/core/properties/properties.ts";
-import { faultFreeLassoSearch } from "#checker/methods/sampling/lasso-search.ts";
-import { recoverySimulation } from "#checker/methods/simulation/recovery-time.ts";
-import { defaultSearchConfig, overrideSearchConfig } from "#model/cluster/config.ts";
-import type { Trace } from "#traces/format/documents.ts";
+import { toScenarioFile } from "#traces/format/scenario-file.ts";
 import type { Remedy } from "./list-remedies.ts";
-
-export interface Result {
-  readonly property: string;
-  readonly verdict: string;
-  readonly reason?: string;
-  readonly basis?: string;
-  readonly states?: number | undefined;
-  readonly trace?: Trace;
-  readonly worstCase?: { readonly bound: string; readonly value: number | "unbounded" };
-  readonly picture?: MethodOutcome["folded"];
-}
 
 export interface CheckedRemedy extends Remedy {
   readonly stableLeader: Result;
@@ -33,65 +22,56 @@ export interface CheckedRemedy extends Remedy {
   readonly recovery: RecoveryTimeEstimate | undefined;
 }
 
-const searchConfig = overrideSearchConfig(defaultSearchConfig, { delay: "sync" });
-
-export async function checkRemedies(
+/** @param outageMs - The real outage's length, if it is known. The chance of so long a one is estimated. */
+export function checkRemedies(
   remedies: readonly Remedy[],
   outageMs: number | null,
-  limits: Limits,
+  execute: Executor,
 ): Promise<CheckedRemedy[]> {
-  const checked: CheckedRemedy[] = [];
-  for (const remedy of remedies) {
-    const { id, variant, scenario } = remedy;
-    const setup = { variant, scenario, searchConfig };
-    const scope = { kind: "latency", latencyMs: 10, seed: 1, effort: 1 } as const;
-    const time = findProperty(outageMs ? `RecoveryTime:${outageMs}ms` : "RecoveryTime")!;
-    const simulation =
-      id === "prevention"
-        ? null
-        : await checkModel({ scope, setup, properties: [time] }, limits, {
-            methods: [recoverySimulation],
-          });
-    const estimated = simulation?.findings[0];
-
-    const isEndpoint = id === "none" || id === "prevote";
-    const names = [
-      "EventuallyStableLeader",
-      "ElectionRounds",
-      ...(id === "prevote" ? ["TimeToStableLeader"] : []),
-    ];
-    const properties = [
-      ...names.map((name) => findProperty(name)!),
-      ...(isEndpoint ? safetyProperties : []),
-    ];
-    const methods = [
-      ...(isEndpoint ? [] : [faultFreeLassoSearch]),
-      progressSearch,
-      invariantSearch,
-    ] as Method[];
-    const { findings, runs } = await checkModel(
-      { scope: { kind: "scenario" }, setup, properties, foldsStates: isEndpoint },
-      limits,
-      { methods },
-    );
-    const run = runs.find(({ method }) => method === progressSearch.name);
-    const results = findings.map((each) => ({
-      ...each,
-      property: each.property.name,
-      basis: "exhaustive",
-      states: run?.searches.at(-1)?.states,
-      picture: run?.folded,
-    }));
-    const [stableLeader, rounds, slowest] = results.slice(0, names.length);
-    const recovery = estimated?.verdict === "estimated" ? estimated.estimate : undefined;
-    checked.push({
+  const checks = remedies.map(async (remedy) => {
+    const { results } = await runCheck(planCheck(askAbout(remedy, outageMs)), execute);
+    const findResult = (name: string) => results.find(({ property }) => property === name);
+    return {
       ...remedy,
-      stableLeader: stableLeader!,
-      rounds: rounds!,
-      slowest,
-      safety: results.slice(names.length),
-      recovery,
-    });
+      stableLeader: findResult("EventuallyStableLeader")!,
+      rounds: findResult("ElectionRounds")!,
+      safety: results.filter(isAboutSafety),
+      slowest: findResult("TimeToStableLeader"),
+      recovery: results.find(({ verdict }) => verdict === "estimated")?.recovery,
+    };
+  });
+  return Promise.all(checks);
+}
+
+/** The rows whose state spaces are drawn. The others change only the timing, or start elsewhere. */
+const drawnRemedies: readonly Remedy["id"][] = ["none", "upgrade", "prevote"];
+
+function askAbout(remedy: Remedy, outageMs: number | null): Question {
+  const { id, label, variant, scenario } = remedy;
+  const properties = [
+    "EventuallyStableLeader",
+    "ElectionRounds",
+    ...listFurtherProperties(remedy, outageMs),
+  ];
+  const question = createQuestion(variant, { scenario: toScenarioFile(scenario), properties });
+  return { ...question, label, isCompared: drawnRemedies.includes(id) };
+}
+
+/** The slowest recovery needs the exact search, which takes minutes for more members. */
+const maxMembersForSlowest = 3;
+
+function listFurtherProperties({ id, scenario }: Remedy, outageMs: number | null): string[] {
+  switch (id) {
+    case "none":
+      return ["safety", outageMs ? `RecoveryTime:${outageMs}ms` : "RecoveryTime"];
+    case "timers":
+    case "upgrade":
+      return ["RecoveryTime"];
+    case "prevote":
+      if (scenario.members > maxMembersForSlowest) return ["safety", "RecoveryTime"];
+      return ["safety", "RecoveryTime", "TimeToStableLeader"];
+    case "prevention":
+      // It starts before the fault, and may have no outage to time.
+      return [];
   }
-  return checked;
 }

@@ -77,7 +77,9 @@ export function describeCause(outage: ExplainedOutage): Statement {
 
 function describeDisruption(disruption: Disruption): Statement {
   const { member, deposal, before, hasRejoined, hadStaleLog, obstruction } = disruption;
-  const rise = selectFacts(before, "campaign", "enteredTerm").at(-1) ?? before.at(-1)!;
+  const rise =
+    selectFacts(before, "campaign", "enteredTerm").find(({ term }) => term === deposal.term) ??
+    before.at(-1)!;
   const verb = hasRejoined ? "rejoined with" : "timed out and got";
   const start = `${member} ${verb} a higher term (${deposal.term} > ${deposal.oldTerm})`;
   const deposed = `${start}, which deposed the leader, ${deposal.member}.`;

@@ -23,7 +23,7 @@ export function listUnreadInput({ sources, skipped, unattributedStop }: LogHisto
   const gaps = texts.map((text) => citeLines(text, []));
   if (unattributedStop !== undefined)
     gaps.push(
-      citeLines("A member was stopped, but the file mixes several, and does not say which.", [
+      citeLines("This file has several member IDs, so it is unknown which member was stopped.", [
         unattributedStop,
       ]),
     );

@@ -2,11 +2,8 @@
 
 import { compact, sumBy, uniq } from "es-toolkit";
 
-import {
-  formatChance,
-  formatEstimatedTime,
-  formatPercentile,
-} from "#checker/check/report/estimate.ts";
+import { formatChance } from "#checker/check/report/estimate.ts";
+import { formatSeconds } from "#checker/check/report/table.ts";
 import type { CheckedRemedy } from "#checker/incident/remedies/check-remedies.ts";
 import type { IncidentReport, RemedyRow, RemedyTable } from "#checker/incident/report/schema.ts";
 import {
@@ -49,8 +46,8 @@ function toRow(remedy: CheckedRemedy): RemedyRow {
     label: toPlainLine(label),
     variant: variant.name,
     ...describeWorstCase(remedy),
-    mean: recovery === undefined ? null : formatEstimatedTime(recovery.meanMs),
-    p99: recovery === undefined ? null : formatPercentile(recovery.p99Ms),
+    mean: recovery === undefined ? null : formatSeconds(recovery.meanMs),
+    p99: recovery === undefined ? null : formatSeconds(recovery.p99Ms),
   };
 }
 
