@@ -7,6 +7,7 @@ import { assertTraceUsesVariantModule, verifyTrace } from "#checker/library/repl
 import { parseUserProperty } from "#checker/check/options/property-files.ts";
 import { createOptionsValidator } from "#checker/check/options/options-validator.ts";
 import { verifyAndExportTrace } from "./export-trace.ts";
+import { resolveModule } from "#checker/core/variant-steps/loaded-module.ts";
 import { toStateView, type StateView } from "#checker/core/properties/views.ts";
 import type { UserProperty } from "#checker/core/properties/user-property.ts";
 import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";
@@ -97,6 +98,7 @@ export function replay(
   const adapted = property === null ? null : parseUserProperty(property, "the property");
   const found = verifyTrace(prepareTrace(trace, variant), adapted);
   if (!found.ok) return found;
-  const states = found.path.states.map((state) => toStateView(state, trace));
+  const cluster = { members: trace.members, rules: resolveModule(trace.rules) };
+  const states = found.path.states.map((state) => toStateView(state, cluster));
   return { ok: true, states, ...pickDefined(found, ["unverified"]) };
 }

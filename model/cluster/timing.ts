@@ -9,10 +9,9 @@
 import type { VersionRules } from "#model/raft/rules.ts";
 import { getMaxMessageDelayTicks } from "./config.ts";
 import type { ModelSetup } from "./setup.ts";
-import { findRegisteredModule } from "./variant-modules.ts";
+import { findModule } from "./variant-modules.ts";
 
-export const findDeclaredTiming = ({ module }: VersionRules) =>
-  findRegisteredModule(module)?.timing;
+export const findDeclaredTiming = (rules: VersionRules) => findModule(rules)?.timing;
 
 /** Tests whether a variant promises a property only within its `timing`. */
 export const assumesTiming = (rules: VersionRules, property: string): boolean =>

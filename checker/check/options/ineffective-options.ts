@@ -28,7 +28,7 @@ import { findUnusableBudgets, listInitialMembers } from "./unusable-budgets.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import { listBudgets, listTargetedBudgets } from "#model/cluster/budgets.ts";
-import { findRegisteredModule } from "#model/cluster/variant-modules.ts";
+import { findModule } from "#model/cluster/variant-modules.ts";
 
 /**
  * Throws `UsageError` if an option or a scenario file allows a fault that can never occur.
@@ -100,7 +100,7 @@ function rejectIneffectiveMembershipSettings(setup: ModelSetup, reject: Reject):
   if (scenarioHasMembershipChanges(scenario)) return;
 
   // A module's own inputs may remove a member too.
-  const hasInputs = findRegisteredModule(variant.rules.module)?.inputs !== undefined;
+  const hasInputs = findModule(variant.rules)?.inputs !== undefined;
   if (scenario.removedMembers !== undefined && !hasInputs)
     reject("removedMembers", "the membership never changes");
   if (scenarioHasLateApplication(scenario))

@@ -17,7 +17,7 @@ import {
   scenarioHasMembershipChanges,
 } from "#model/cluster/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
-import { findRegisteredModule } from "#model/cluster/variant-modules.ts";
+import { findModule } from "#model/cluster/variant-modules.ts";
 import { mayLoseWrites } from "#model/raft/disk.ts";
 import { membershipOf } from "#model/raft/membership.ts";
 import { quorumSizeOf } from "#model/raft/quorum.ts";
@@ -155,7 +155,7 @@ function explainUnusableReadRetries({
 }
 
 function explainUnusableInputs({ variant }: ModelSetup): string | null {
-  const inputs = findRegisteredModule(variant.rules.module)?.inputs ?? {};
+  const inputs = findModule(variant.rules)?.inputs ?? {};
   return Object.keys(inputs).length > 0 ? null : `${variant.name} declares none`;
 }
 

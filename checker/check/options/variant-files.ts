@@ -8,7 +8,7 @@
 
 import { basename } from "node:path";
 
-import { ensureVariantModuleLoaded, toVariantName } from "#checker/variants/load.ts";
+import { loadVariant, toVariantName } from "#checker/variants/load.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
 import { findReleaseVariant, latestKnownPatchVersions } from "#model/cluster/releases.ts";
 import { etcdVariants, type RaftVariant } from "#model/cluster/variants.ts";
@@ -62,10 +62,7 @@ export function findBuiltInVariant(name: string): RaftVariant | null {
 function findListedVariant(name: string): RaftVariant | null {
   const fullName = name.replace(/^v?(?=3\.\d)/, "etcd-");
   const listed = [...etcdVariants, ...mutantVariants].find((variant) => variant.name === fullName);
-  if (listed !== undefined) {
-    ensureVariantModuleLoaded(listed);
-    return listed;
-  }
+  if (listed !== undefined) return loadVariant(listed);
   const [, minor = "", patch] = /^etcd-(3\.\d+)(?:\.(\d+))?(?:\+[\w+-]+)?$/.exec(fullName) ?? [];
   const latest = latestKnownPatchVersions[minor];
   if (latest === undefined) return null;

@@ -6,7 +6,7 @@
 
 import { isPlainObject, omit, pick, union } from "es-toolkit";
 
-import { findRegisteredModule } from "#model/cluster/variant-modules.ts";
+import { findModule } from "#model/cluster/variant-modules.ts";
 import { toStoredState } from "#model/raft/disk.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
@@ -60,7 +60,7 @@ export function describeOwnState(
 
 /** Returns what the module of a call declares as its own state, unless that has no field. */
 export function findDeclaredOwn({ rules }: StepFunctionCall): NodeState["own"] {
-  const own = findRegisteredModule(rules.module)?.own ?? {};
+  const own = findModule(rules)?.own ?? {};
   return Object.keys(own).length > 0 ? own : undefined;
 }
 

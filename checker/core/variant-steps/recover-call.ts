@@ -11,7 +11,7 @@ import { isEqual, omit, sortBy } from "es-toolkit";
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import { listRestartStates } from "#model/cluster/power-loss.ts";
-import { findRegisteredModule } from "#model/cluster/variant-modules.ts";
+import { findModule } from "#model/cluster/variant-modules.ts";
 import type { InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
@@ -50,7 +50,7 @@ export function findStepCall(
   );
 
   // A module may act on a timeout without any message. Only its own state or its timer then tells the calls apart.
-  const initialOwn = findRegisteredModule(rules.module)?.own ?? {};
+  const initialOwn = findModule(rules)?.own ?? {};
   const reachesOwnState = ({ result }: StepFunctionCall): boolean =>
     isEqual(result.node.own ?? initialOwn, reached.own ?? initialOwn);
   const [call] = sortBy(candidates, [

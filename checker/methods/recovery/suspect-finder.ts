@@ -8,7 +8,7 @@
  * Every step also tests the invariants. After a violation, no further attempt is made.
  */
 
-import { findRegisteredModule } from "#model/cluster/variant-modules.ts";
+import { findModule } from "#model/cluster/variant-modules.ts";
 import { isCaughtUp, transferGoal, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
 import { Dice, rarely, sometimes } from "#checker/methods/dice.ts";
 import type { ExecutionSource } from "#checker/methods/sampling/execution-source.ts";
@@ -142,7 +142,7 @@ export class SuspectFinder {
 
   /** A design with messages or inputs of its own may stop its heartbeats when idle, which etcd never does. */
   #mayFallSilent(): boolean {
-    const module = findRegisteredModule(this.source.request.setup.variant.rules.module);
+    const module = findModule(this.source.request.setup.variant.rules);
     return module?.messages !== undefined || module?.inputs !== undefined;
   }
 
