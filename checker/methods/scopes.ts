@@ -84,6 +84,8 @@ export interface SampleScope extends Sampling {
 /** All executions without faults from some generated initial states, with the timing of `setup`. */
 export interface StartsScope extends Pick<Sampling, "seed" | "effort" | "excluded"> {
   readonly kind: "starts";
+  /** The number of members of every state, including learners and outsiders. Default: 2 to 5. */
+  readonly members?: number;
   /** The most promising initial states, or all others. Default: both. */
   readonly part?: "first" | "rest";
 }

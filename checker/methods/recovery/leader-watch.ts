@@ -6,7 +6,7 @@
  * goes on forever. So the cluster is reduced to a small start, which start-search.ts searches for a livelock.
  */
 
-import { maxBy } from "es-toolkit";
+import { difference, maxBy } from "es-toolkit";
 
 import type { NodeId } from "#model/raft/ids.ts";
 import { listVotersAndLearners, membershipOf } from "#model/raft/membership.ts";
@@ -46,11 +46,15 @@ export class LeaderWatch {
   #watchedClusters = 0;
   readonly #searchedStarts = new Set<string>();
 
-  /** @param electionTicks - The election timeouts that a counterexample may have. */
+  /**
+   * @param electionTicks - The election timeouts that a counterexample may have.
+   * @param members - The size that it must have, if any.
+   */
   constructor(
     private readonly steps: VariantSteps,
     private readonly electionTicks: readonly number[],
     private readonly limits: Limits,
+    private readonly members?: number,
   ) {}
 
   /** Runs on from the end of a run, without changing that run or using its dice. */
@@ -71,7 +75,7 @@ export class LeaderWatch {
   /** Searches around a cluster that keeps losing its leader, and updates `finding`. */
   async searchForLivelock(recovered: RandomRun): Promise<void> {
     const { rules, start: origin } = recovered.runner;
-    const start = toSmallStart(recovered);
+    const start = toSmallStart(recovered, this.members);
     const key = JSON.stringify([start, rules.electionTick]);
     if (this.#searchedStarts.has(key)) return;
     this.#searchedStarts.add(key);
@@ -90,7 +94,12 @@ export class LeaderWatch {
     const { searchAroundStart } = await loadStartSearch();
     for (const electionTick of new Set([shortest, scenario.electionTick])) {
       const excluded = origin.excluded ?? [];
-      const setup = { variant, scenario: { ...scenario, electionTick }, excluded };
+      const setup = {
+        variant,
+        scenario: { ...scenario, electionTick },
+        members: this.members,
+        excluded,
+      };
       const checker = new StartChecker(setup, [eventuallyStableLeader], this.limits);
       const livelock = await searchAroundStart(checker, start);
       if (livelock === null) continue;
@@ -110,7 +119,7 @@ export class LeaderWatch {
 }
 
 /** Keeps the membership of a cluster that has caught up, and who is down. A module's own state is lost. */
-function toSmallStart(run: RandomRun): SmallStart {
+function toSmallStart(run: RandomRun, minMembers = 2): SmallStart {
   const { runner, execution, down } = run;
   const leaders = run.listRunning().filter(({ role }) => role === "leader");
   const leader = maxBy(leaders, ({ term }) => term)!;
@@ -125,10 +134,10 @@ function toSmallStart(run: RandomRun): SmallStart {
     return wasVoter && !staysAsLearner ? "remove" : "switch";
   };
 
-  // A scenario has at least two members, so a sole voter gets a learner that is down.
+  // Where a start needs more members than the cluster has left, the removed ones become learners that are down.
   const ids = listVotersAndLearners(membership);
-  const outsiders = runner.rules.members.filter((id) => id !== leader.id);
-  const padding = ids.length > 1 ? [] : outsiders.slice(0, 1);
+  const outsiders = difference(runner.rules.members, ids);
+  const padding = outsiders.slice(0, Math.max(0, minMembers - ids.length));
   const members = [...ids, ...padding].map((id): StartMember => ({
     wasNonVoter: !oldVoters.includes(id),
     condition: down.includes(id) || !ids.includes(id) ? "down" : "up",
