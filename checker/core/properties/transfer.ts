@@ -47,7 +47,7 @@ function findHopelessTarget(members: readonly ObservableMemberState[]): Breach |
     const last = lastEntryIndexOfLog(target.log);
     if (members.every((each) => each === target || lastEntryIndexOfLog(each.log) > last))
       return {
-        reason: phrase`${leader} hands over to ${target}, whose log is too short to win`,
+        reason: phrase`${target} campaigns with too short a log, while ${leader} hands over to it`,
         parties: [],
       };
   }
