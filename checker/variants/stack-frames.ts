@@ -5,7 +5,7 @@ import { toPlainLine } from "#traces/util/format.ts";
 /** The file name of a compiled module in stack traces. */
 export const userScriptName = "user-module";
 
-export const isFromUserCode = (error: unknown): boolean =>
+const isFromUserCode = (error: unknown): boolean =>
   error instanceof Error && new RegExp(`[ (]${userScriptName}:\\d`).test(String(error.stack));
 
 /** Returns the message for an error that the user's input or code has caused, or null for a fault of ours. */

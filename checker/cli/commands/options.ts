@@ -54,6 +54,10 @@ export const collectRepeatedOption = (
 export const createFormatOption = (...names: readonly [string, ...string[]]): Option =>
   new Option("--format <format>", "output format").choices(names).default(names[0]);
 
+/** The URL may have a password, which a command line shows to every user of the machine. */
+export const createQueueOption = (description: string): Option =>
+  new Option("--queue <url>", description).env("QUORATE_QUEUE");
+
 export const addQuietOption = (command: Command): Command =>
   command.option("--quiet", "do not report progress on standard error");
 

@@ -1,0 +1,96 @@
+/**
+ * Runs the tasks that commands have put in Redis (see queue.ts), on the threads of this machine.
+ *
+ * A task is only data, and it runs on a thread that can be ended. So a malformed one fails, and the worker
+ * goes on. It names a module by its hash, which is looked up among those that the worker was started with.
+ */
+
+import { once } from "node:events";
+
+import { delay, noop, uniq } from "es-toolkit";
+
+import type { Result } from "#checker/check/result.ts";
+import type { RaftVariant } from "#model/cluster/variants.ts";
+import { formatList, toPlainLine } from "#traces/util/format.ts";
+import {
+  abandoned,
+  builtInQueue,
+  closeTimeoutMs,
+  describeTask,
+  nameJob,
+  nameQueue,
+  nameWaitingSet,
+  pollMs,
+  type Connection,
+  type Job,
+} from "./queue-connection.ts";
+import { ThreadPool } from "./threads.ts";
+
+interface WorkerOptions {
+  /** The modules whose tasks it takes, besides those of built-in variants. */
+  readonly modules: readonly RaftVariant[];
+  readonly threads: number | undefined;
+  readonly signal: AbortSignal;
+  readonly log: (text: string) => void;
+}
+
+/**
+ * A worker keeps renewing a lock on each of its jobs. If it is killed, another takes them after about 20
+ * seconds. A job that has outlived several workers may be what kills them, so it fails.
+ */
+const takeover = { lockDuration: 15_000, stalledInterval: 2000, maxStalledCount: 5 };
+
+/** Runs tasks until `signal` is aborted. The commands then submit the unfinished ones again. */
+export async function serveQueue(connection: Connection, options: WorkerOptions): Promise<void> {
+  const { bullMq, redis, host, version } = connection;
+  const { modules, threads, signal, log } = options;
+
+  const pool = new ThreadPool({ threads, signal });
+  const settings = { ...connection.options, ...takeover, concurrency: pool.size };
+  const workers = uniq([builtInQueue, ...modules.map(nameQueue)]).map((name) =>
+    new bullMq.Worker(name, (job: Job) => runJob(job, pool, connection, options), settings)
+      .on("failed", (_, { message }) => log(`failed: ${toPlainLine(message)}`))
+      .on("error", noop),
+  );
+  const names = modules.map((module) => `${module.name} (${nameQueue(module)})`);
+  log(
+    `version ${version} takes tasks from ${host} for ${formatList(["built-in variants", ...names])}.`,
+  );
+
+  if (!signal.aborted) await once(signal, "abort");
+  const closing = Promise.allSettled(workers.map((worker) => worker.close()));
+  await pool.close();
+  await Promise.race([closing, delay(closeTimeoutMs)]);
+  redis.disconnect();
+}
+
+async function runJob(
+  job: Job,
+  pool: ThreadPool,
+  connection: Connection,
+  { signal, log }: WorkerOptions,
+): Promise<Result[] | typeof abandoned> {
+  const task = job.data;
+  if (job.id !== nameJob(task)) throw new Error("the task was changed in Redis");
+
+  const cancellation = new AbortController();
+  const waitingSet = nameWaitingSet(connection, job.id);
+  async function cancelIfUnwanted(): Promise<void> {
+    if ((await connection.redis.exists(waitingSet)) === 0) cancellation.abort();
+  }
+  const isStopped = () => cancellation.signal.aborted || signal.aborted;
+
+  await cancelIfUnwanted();
+  if (isStopped()) return abandoned;
+
+  log(`started: ${describeTask(task)}`);
+  const watch = setInterval(() => void cancelIfUnwanted().catch(noop), pollMs);
+  try {
+    const publish = (decided: Result[]) => void job.updateProgress(decided).catch(noop);
+    const results = await pool.execute(task, cancellation.signal, publish);
+    log(`${isStopped() ? "stopped" : "finished"}: ${describeTask(task)}`);
+    return isStopped() ? abandoned : results;
+  } finally {
+    clearInterval(watch);
+  }
+}

@@ -1,0 +1,53 @@
+/** `quorate worker`: runs the tasks of `quorate check --queue`, until it is interrupted. */
+
+import type { Command } from "commander";
+
+import { loadWithTimeout } from "#checker/check/executors/endless-calls.ts";
+import { connectToRedis } from "#checker/check/executors/queue-connection.ts";
+import { serveQueue } from "#checker/check/executors/queue-worker.ts";
+import { resolveVariant } from "#checker/check/options/setup.ts";
+import { runInterruptibly } from "#checker/cli/interrupt.ts";
+import { hasUserModule } from "#checker/variants/mutants.ts";
+import type { RaftVariant } from "#model/cluster/variants.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import {
+  collectRepeatedOption,
+  createIntegerParser,
+  createQueueOption,
+  type CommandContext,
+} from "./options.ts";
+
+interface WorkerFlags {
+  readonly queue: string;
+  readonly variant?: readonly string[];
+  readonly jobs?: number;
+}
+
+export function addWorkerCommand(program: Command, { err }: CommandContext): void {
+  const log = (text: string) => err(`quorate: ${text}\n`);
+  program
+    .command("worker")
+    .description('run the searches of "check --queue" on this machine')
+    .addOption(createQueueOption("such as redis://HOST:6379").makeOptionMandatory())
+    .option(
+      "--variant <file>",
+      "a module that it can check; may be repeated",
+      collectRepeatedOption,
+    )
+    .option("--jobs <n>", "most threads to use; default: one per core", createIntegerParser(1))
+    .action(async ({ queue, variant: files = [], jobs }: WorkerFlags) => {
+      const modules = loadWithTimeout(() => files.map(loadModule));
+      const connection = await connectToRedis(queue, log);
+      await runInterruptibly((signal) =>
+        serveQueue(connection, { modules, threads: jobs, signal, log }),
+      );
+    });
+}
+
+function loadModule(file: string): RaftVariant {
+  const variant = resolveVariant(file);
+  if (hasUserModule(variant.rules)) return variant;
+  throw new UsageError(
+    `--variant ${file}: expected a .ts or .mjs module. Every worker can check the other variants.`,
+  );
+}
