@@ -3,8 +3,8 @@
  *
  * A cycle ends only when the whole state returns, including timers that the table does not show. It may
  * thus be "a campaigns, a loses, a campaigns, a loses", of which a reader needs only the first half. For
- * the same reason, those two events may occur several times before the cycle begins. We call that stretch
- * the lead-in.
+ * the same reason, those two events may occur several times before the cycle begins. We call them a *lap*,
+ * and tell the first one.
  */
 
 import { isEqual, range } from "es-toolkit";
@@ -26,11 +26,11 @@ export interface Shift {
 }
 
 interface FoldedCycle {
+  /** The events that happen once. */
   readonly prefix: readonly TableEvent[];
-  readonly leadIn: readonly TableEvent[];
-  /** The shortest run of events that repeats, from the start of the cycle. */
-  readonly iteration: readonly TableEvent[];
-  /** What one iteration changes, or null if the cycle has no event. */
+  readonly firstLap: readonly TableEvent[];
+  readonly laterLaps: readonly TableEvent[];
+  /** What one lap changes, or null if the cycle has no event. */
   readonly shift: Shift | null;
 }
 
@@ -43,7 +43,12 @@ export function foldCycle(
   const countBefore = (step: number) => events.filter(({ last }) => last.index < step).length;
   const [start, end] = [countBefore(cycle.start), countBefore(cycle.end)];
   if (start === end)
-    return { prefix: events.slice(0, start), leadIn: [], iteration: [], shift: null };
+    return {
+      prefix: events.slice(0, start),
+      firstLap: [],
+      laterLaps: events.slice(start),
+      shift: null,
+    };
 
   const shorterPeriod = range(1, end - start).find((period) =>
     range(start, end).every((i) => repeatsLike(events, i, start, period)),
@@ -52,32 +57,22 @@ export function foldCycle(
   const shift =
     shorterPeriod === undefined
       ? measureShift(steps[cycle.start]!, steps[cycle.end]!)
-      : measureShift(events[start]!.first, events[start + period]!.first);
+      : measureShift(events[start]!.last, events[start + period]!.last);
 
-  const leadInStart = findLeadInStart(events, start, period);
+  // An event that recurs one period later, where all events recur forever, does so too.
+  let lapStart = start;
+  while (lapStart > 0 && repeatsLike(events, lapStart - 1, start, period)) lapStart -= 1;
   return {
-    prefix: events.slice(0, leadInStart),
-    leadIn: events.slice(leadInStart, start),
-    iteration: events.slice(start, start + period),
+    prefix: events.slice(0, lapStart),
+    firstLap: events.slice(lapStart, lapStart + period),
+    laterLaps: events.slice(lapStart + period),
     shift,
   };
 }
 
-/** Returns the index of the first event of the lead-in, or `cycleStart` if there is none. */
-function findLeadInStart(
-  events: readonly TableEvent[],
-  cycleStart: number,
-  period: number,
-): number {
-  let start = cycleStart;
-  while (start > 0 && repeatsLike(events, start - 1, cycleStart, period)) start -= 1;
-  // One row replaces the lead-in, which is worth it only for a whole iteration and for several rows.
-  return cycleStart - start >= Math.max(2, period) ? start : cycleStart;
-}
-
 /**
- * Tests whether the event at `index` occurs again `period` events later, with the same roles. Time and
- * terms must have advanced by as much as they do in a period from the event at `reference`.
+ * Tests whether the event at `index` occurs again `period` events later, and leaves the same roles. Time
+ * and terms must have advanced by as much as they do in a period from the event at `reference`.
  */
 function repeatsLike(
   events: readonly TableEvent[],
@@ -88,14 +83,18 @@ function repeatsLike(
   const [event, repetition] = [events[index]!, events[index + period]];
   const referenceRepetition = events[reference + period];
   if (event.pattern !== repetition?.pattern || referenceRepetition === undefined) return false;
+  // A reason, such as "(stale log)", must recur too.
+  if (omitNumbers(event.text) !== omitNumbers(repetition.text)) return false;
 
-  const shift = measureShift(event.first, repetition.first);
-  const expected = measureShift(events[reference]!.first, referenceRepetition.first);
+  const shift = measureShift(event.last, repetition.last);
+  const expected = measureShift(events[reference]!.last, referenceRepetition.last);
   return shift.keepsRoles && shift.ms === expected.ms && isEqual(shift.terms, expected.terms);
 }
 
+const omitNumbers = (text: string): string => text.replaceAll(/ \d+/g, "");
+
 function measureShift(earlier: TimelineStep, later: TimelineStep): Shift {
-  const members = [...earlier.before].map(([name, old]) => ({ old, now: later.before.get(name)! }));
+  const members = [...earlier.after].map(([name, old]) => ({ old, now: later.after.get(name)! }));
   return {
     ms: (later.timeMs ?? 0) - (earlier.timeMs ?? 0),
     terms: members.map(({ old, now }) => now.term! - old.term!),

@@ -2,7 +2,7 @@
  * Fits the rows of a counterexample's table into 80 columns. A line has three parts:
  *
  *     margin       text                               cells
- *     step time/s                                     mn-0   mn-1
+ *        # time/s                                     mn-0   mn-1
  *        3    0.3  mn-1 campaigns; mn-0 rejects it    F 153  C 153
  *                    (stale log)                      1 1|   .
  *
@@ -24,7 +24,7 @@ export interface Facet {
 }
 
 export type Row = {
-  /** What the column "step" shows: the number of an event's last step, or a mark. */
+  /** What the column "#" shows: the number of an event, or a mark. */
   readonly label: string;
   readonly text: string;
 } & (
@@ -33,11 +33,9 @@ export type Row = {
   | { readonly kind: "states"; readonly timeMs: number | null; readonly after: MemberStatesByName }
   | {
       readonly kind: "event";
-      /** The indexes of its steps. */
-      readonly steps: readonly number[];
       readonly timeMs: number | null;
-      /** The cells show only what has changed since these states, or everything if this is null. */
-      readonly before: MemberStatesByName | null;
+      /** The cells show only what has changed since these states. */
+      readonly before: MemberStatesByName;
       readonly after: MemberStatesByName;
     }
 );
@@ -59,6 +57,7 @@ interface Widths {
 }
 
 const pageWidth = 80;
+const labelWidth = 4;
 const gap = "  ";
 const minTextWidth = 24;
 const minCellWidth = 5;
@@ -66,7 +65,7 @@ const maxTextLines = 3;
 
 /** Returns the width of a cell that leaves the text its minimum. */
 export function computeMaxCellWidth(memberCount: number): number {
-  const room = pageWidth - "step".length - gap.length - minTextWidth;
+  const room = pageWidth - labelWidth - gap.length - minTextWidth;
   return Math.max(minCellWidth, Math.floor(room / memberCount) - gap.length);
 }
 
@@ -75,7 +74,7 @@ export function layOutTable(rows: readonly Row[], shape: TableShape): string[] {
   // Long names, such as those of hosts, are numbered and then listed below the table.
   const isNumbered = names.some(({ length }) => length > computeMaxCellWidth(names.length));
   const titles = isNumbered ? names.map((_, i) => `#${i + 1}`) : names;
-  const marginTitle = formatMargin("step", "time/s", hasTimes);
+  const marginTitle = formatMargin("#", "time/s", hasTimes);
 
   const cellsByRow = rows.map((row) => names.map((name) => formatCell(row, name, shape)));
   const widths = measureWidths(marginTitle, titles, cellsByRow);
@@ -90,7 +89,7 @@ export function layOutTable(rows: readonly Row[], shape: TableShape): string[] {
 }
 
 const formatMargin = (label: string, time: string, hasTimes: boolean): string =>
-  label.padStart("step".length) + (hasTimes ? time.padStart(" time/s".length) : "");
+  label.padStart(labelWidth) + (hasTimes ? time.padStart(" time/s".length) : "");
 
 const formatTime = (row: Row): string =>
   row.kind === "remark" || row.timeMs === null ? "" : (row.timeMs / 1000).toFixed(1);
@@ -98,7 +97,7 @@ const formatTime = (row: Row): string =>
 /** Returns a line for each facet that the row changes. */
 function formatCell(row: Row, name: string, { names, facets }: TableShape): Cell {
   if (row.kind === "remark") return [];
-  const before = row.kind === "event" ? row.before?.get(name) : undefined;
+  const before = row.kind === "event" ? row.before.get(name) : undefined;
   const after = row.after.get(name)!;
   const maxWidth = computeMaxCellWidth(names.length);
   return facets

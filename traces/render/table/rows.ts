@@ -32,32 +32,25 @@ export function listStartRows(initial: MemberStatesByName): Row[] {
   return rows;
 }
 
-/**
- * Returns a row for each event, followed by its differences from the base.
- *
- * A module may differ in the same way on every tick. So a difference is told once, and an event that was
- * listed only for its difference is left out when it recurs, even with other values.
- */
-export function listEventRows(events: readonly TableEvent[]): Row[] {
+/** An event with its position in the story of a trace, counted from 1. */
+export interface NumberedEvent extends TableEvent {
+  readonly number: number;
+}
+
+/** Returns a row for each event, followed by its differences from the base unless those were told before. */
+export function listEventRows(events: readonly NumberedEvent[]): Row[] {
   const rows: Row[] = [];
   const told = new Set<string>();
   for (const event of events) {
-    const { first, text, isRoutine } = event;
-    const { differs } = first.traceStep;
-    if (differs === undefined) {
-      rows.push(createEventRow(event));
-      continue;
-    }
+    const { first, text } = event;
+    rows.push(createEventRow(event));
+    if (first.traceStep.differs === undefined) continue;
 
     const differences = describeDifferences(first.traceStep).join("; ");
-    const key = `${text} ${isRoutine ? differs.join() : differences}`;
-    if (told.has(key)) {
-      if (!isRoutine) rows.push(createEventRow(event));
-      continue;
-    }
+    const key = `${text} ${differences}`;
+    if (told.has(key)) continue;
     told.add(key);
 
-    rows.push(createEventRow(event));
     const circumstances = describeCircumstances(first);
     if (circumstances !== "") rows.push(createRemark(`  ${circumstances}`));
     rows.push(createRemark(differences, differenceLabel));
@@ -65,44 +58,29 @@ export function listEventRows(events: readonly TableEvent[]): Row[] {
   return rows;
 }
 
-const createEventRow = ({ first, last, steps, text }: TableEvent): Row => ({
+const createEventRow = ({ number, first, last, text }: NumberedEvent): Row => ({
   kind: "event",
-  label: `${last.index + 1}`,
-  steps,
+  label: String(number),
   timeMs: first.traceStep.timeMs,
   text,
   before: first.before,
   after: last.after,
 });
 
-/** Returns one row for the whole lead-in of a cycle (see cycle.ts), if there is one. */
-export function summarizeLeadIn(events: readonly TableEvent[]): Row[] {
-  const last = events.at(-1)?.last;
-  if (last === undefined) return [];
-  return [
-    {
-      kind: "event",
-      label: `${last.index + 1}`,
-      steps: events.flatMap(({ steps }) => steps),
-      timeMs: last.traceStep.timeMs,
-      text: `after ${events.length} events like those below`,
-      before: null,
-      after: last.after,
-    },
-  ];
-}
-
-/** Returns one remark for the losses without a row, as in "lost messages: 4 from a to b (steps 3 to 19)". */
-export function summarizeLosses(steps: readonly TimelineStep[]): Row[] {
+/** Returns one remark for the losses without a row, as in "lost messages: 4 from a to b (after event 3)". */
+export function summarizeLosses(
+  steps: readonly TimelineStep[],
+  events: readonly NumberedEvent[],
+): Row[] {
   const losses = steps.flatMap(({ index, events: [input] }) =>
-    input?.kind === "routineLoss" ? { ...input.message, stepNumber: index + 1 } : [],
+    input?.kind === "routineLoss" ? { ...input.message, step: index } : [],
   );
   if (losses.length === 0) return [];
 
   const parts = Object.entries(groupBy(losses, ({ from }) => from)).map(([sender, lost]) => {
     const receivers = formatList(uniq(lost.map(({ to }) => to)).sort());
-    const [first, last] = [lost[0]!.stepNumber, lost.at(-1)!.stepNumber];
-    const when = first === last ? `step ${first}` : `steps ${first} to ${last}`;
+    const previous = events.findLast(({ last }) => last.index < lost[0]!.step);
+    const when = previous === undefined ? "from the start" : `after event ${previous.number}`;
     return `${lost.length} from ${sender} to ${receivers} (${when})`;
   });
   return [createRemark(`lost messages: ${parts.join("; ")}`)];
