@@ -1,5 +1,8 @@
 /** Reads the arguments that several functions of the library share. */
 
+import { isPlainObject, mapValues } from "es-toolkit";
+
+import { parseDurationMs } from "#traces/util/duration.ts";
 import type { VariantFile } from "#traces/format/input-files.ts";
 import {
   modelOptionSchemas,
@@ -22,14 +25,51 @@ export const modelSchemas = { variant: nameOrDocumentSchema, ...modelOptionSchem
 
 export const stringSchema = { type: "string" };
 
+const splitList = (text: string) => text.split(",");
+const parseMs = (text: string) => (/^0(m?s)?$/.test(text) ? 0 : parseDurationMs(text, "ms"));
+
+/** The options that may be written as on the command line. A parser returns null for malformed text. */
+const textParsers = {
+  set: splitList,
+  skip: splitList,
+  properties: splitList,
+  heartbeatInterval: parseMs,
+  electionTimeout: parseMs,
+  latency: parseMs,
+  maxSeconds(text: string) {
+    const ms = parseDurationMs(text, "s");
+    return ms === null ? null : ms / 1000;
+  },
+};
+
+/** Options whose lists and times may also be text, as in `{ set: "mn-1.term=153", electionTimeout: "1s" }`. */
+export type WithText<Options> = {
+  [Name in keyof Options]: Options[Name] | (Name extends keyof typeof textParsers ? string : never);
+};
+
+/** Whatever is malformed is left for the schema to reject. */
+function parseTexts(options: object): object {
+  if (!isPlainObject(options)) return options;
+  return mapValues(options, (value: unknown, name) => {
+    if (typeof value !== "string" || !Object.hasOwn(textParsers, name)) return value;
+    return textParsers[name as keyof typeof textParsers](value) ?? value;
+  });
+}
+
 /** Returns a function that merges two arguments. The first may be a variant alone, and the second wins. */
 export function createArgumentReader<Config extends ModelConfig>(schemas: Record<string, object>) {
   const validateConfig = createOptionsValidator("config", schemas, ["variant"]);
   const validateOptions = createOptionsValidator("options", schemas);
-  return (given: Config | ModelConfig["variant"], options: Partial<Config>): Config => {
+  return (
+    given: WithText<Config> | ModelConfig["variant"],
+    options: Partial<WithText<Config>>,
+  ): Config => {
     const isVariant = typeof given === "string" || "extends" in Object(given);
-    const config = (isVariant ? { variant: given } : given) as Config;
-    return { ...validateConfig(config), ...validateOptions(options) };
+    const config = isVariant ? { variant: given } : given;
+    return {
+      ...validateConfig(parseTexts(config)),
+      ...validateOptions(parseTexts(options)),
+    } as Config;
   };
 }
 

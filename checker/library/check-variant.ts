@@ -14,7 +14,7 @@ import { selectForEachProperty, type Answer } from "#checker/check/verdict.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { createArgumentReader, toVariant, type ModelConfig } from "./arguments.ts";
+import { createArgumentReader, toVariant, type ModelConfig, type WithText } from "./arguments.ts";
 
 /** Limits on a check, and a way to stop it. */
 export interface SearchOptions extends SearchLimitOptions {
@@ -59,8 +59,8 @@ const readCheckArguments = createArgumentReader<CheckConfig>({
  * ```
  */
 export async function check(
-  config: ModelConfig["variant"] | CheckConfig,
-  options: CheckOptions & SearchOptions = {},
+  config: ModelConfig["variant"] | WithText<CheckConfig>,
+  options: WithText<CheckOptions & SearchOptions> = {},
 ): Promise<CheckResult> {
   const { variant, signal, ...given } = readCheckArguments(config, options);
   const question = createQuestion(toVariant(variant), given);
