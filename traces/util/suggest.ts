@@ -5,47 +5,23 @@ import leven from "leven";
 
 import { UsageError } from "./usage-error.ts";
 
-/** Words that a new user may try, each with our names of commands, options or fields for it. */
+/** Words that a new user may try, each with our names of fields, variants, scenarios or properties for it. */
 const synonyms: readonly (readonly [guess: RegExp, ...names: string[]])[] = [
-  [/^(num)?(nodes?|servers|replicas|peers)$|^(n|(cluster)?size|nodecount)$/, "cluster", "members"],
-  [
-    /^(timeout|timelimit|maxtime|time|duration)$/,
-    "max-seconds",
-    "election-timeout",
-    "election-tick",
-  ],
-  [/^(electiontimeout|ticks)$/, "election-tick"],
-  [/^(heartbeat(interval|ms)?|tick(ms)?)$/, "heartbeat-interval", "tickMs"],
-  [/^(max)?(depth|steps)$/, "max-states"],
-  [/^(drop|lose|lost|lossy|lossrate|(packet|message)loss)/, "loss"],
-  [/^duplicat/, "dup"],
-  [/^reorder/, "order"],
-  [/^(clock|drift)/, "skew"],
-  [/^(faults|failures|crash(es)?|kill|nemesis|partitions)$/, "budgets", "crashes", "partitions"],
-  [/^(events|steps|actions|schedule|timeline)$/, "budgets"],
+  [/^(nodes?|servers|replicas|peers|size)$/, "cluster", "members"],
+  [/^(election)?timeout$/, "electionTimeout", "electionTick"],
+  [/^(heartbeat(interval|ms)?|tick(ms)?)$/, "heartbeatInterval", "tickMs"],
+  [/^(faults|failures|crash(es)?|partitions|events|steps|actions|schedule)$/, "budgets"],
   [/^(raft|(raft)?paper|basic|vanilla)$/, "raft-basic"],
-  [/^(reboots?|restart|incident)$/, "restarts", "rejoin"],
-  [/^(writes|requests)$/, "proposals"],
-  [/^(threads|workers|parallel|cores|j)$/, "jobs"],
-  [/^(output(dir)?|outdir|o|save|traces?|html|export)$/, "out"],
-  [/^(runs|samples|iterations)$/, "effort"],
-  [/^(debug|v)$/, "verbose"],
-  [/^fast$/, "quick"],
-  [/^(invariants?|propert(y|ies)|props?|maxrounds)$/, "property", "properties"],
+  [/^(reboot|restart|incident)$/, "restarts", "rejoin"],
   [/^(base|from)$/, "extends"],
   [/^(state|status|down|up)$/, "role", "condition"],
   [/^(overrides|rules|prevote)$/, "memberOverrides"],
   [/^(no)?livelock$/, "EventuallyStableLeader"],
   [/^(no)?splitbrain$/, "ElectionSafety", "partition"],
-  [/^(run|verify|test|explore|prove|fuzz|etcd\d.*)$/, "check"],
-  [/^(analy[sz]e|diagnose|logs?|why)$/, "incident"],
-  [/^(show|convert|render|visuali[sz]e)$/, "replay", "export"],
-  [/^(ls|variants|scenarios|properties)$/, "list"],
-  [/^(playground|demo|serve|ui)$/, "play"],
 ];
 
 /** Returns the known names that differ from `name` only in case and punctuation, or else mean the same. */
-export function findSynonyms(name: string, known: readonly string[]): string[] {
+function findSynonyms(name: string, known: readonly string[]): string[] {
   const normalize = (text: string) => text.toLowerCase().replaceAll(/[-_+ ]/g, "");
   const findSpellings = (word: string) =>
     known.filter((each) => normalize(each) === normalize(word));

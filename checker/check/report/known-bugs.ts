@@ -1,12 +1,39 @@
 /** Names the known bug of a release, such as the stale read of etcd 3.5.21, and the release that fixes it. */
 
+import { compact } from "es-toolkit";
+
 import { isViolation, type Row } from "#checker/check/result.ts";
 import { findCulprit } from "#checker/check/verdict.ts";
 import { hasReason } from "#checker/core/findings/finding.ts";
 import { findProperty } from "#checker/core/properties/properties.ts";
 import { isRepeatable, repeatCounterexample } from "#checker/methods/repetition.ts";
-import { findNextBugFix, findReleaseVariant, type BugFix } from "#model/cluster/releases.ts";
+import {
+  findImpliedBugFix,
+  findNextBugFix,
+  findReleaseVariant,
+  type BugFix,
+} from "#model/cluster/releases.ts";
+import type { RaftVariant } from "#model/cluster/variants.ts";
 import type { Trace } from "#traces/format/documents.ts";
+
+/** Returns a sentence for each reported bug that the rules of a release model. A change may have fixed any. */
+export function listKnownBugs(variant: RaftVariant): string[] {
+  const { base, release, rules } = variant;
+  if (base !== undefined || release === undefined) return [];
+  const missing = release.patch !== undefined && findNextBugFix(release.minor, release.patch);
+  const implied = findImpliedBugFix(variant);
+  return compact([
+    !rules.preVote && "Without PreVote, a returning member disrupts elections (etcd#9464).",
+    rules.higherTermLead === "sender" &&
+      "A member can mistake another for the leader (fixed in 3.3.0).",
+    rules.timeoutNow !== "asTimeout" &&
+      "A leader transfer during a membership change is unsafe (etcd#12134, fixed in 3.5.0).",
+    rules.fsync === "parallelWithCommit" && "A sole voter can lose a write (etcd#14370).",
+    missing && `It can ${missing.harm} (${missing.report}, fixed in ${missing.fixedIn}).`,
+    implied &&
+      `Some releases before ${implied.fixedIn} can ${implied.harm} (${implied.report}). This variant has the fix.`,
+  ]);
+}
 
 /** Returns a sentence if a row's counterexample shows a known bug, or if a comparison would hide one. */
 export function describeKnownBug(row: Row): string | null {

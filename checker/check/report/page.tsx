@@ -11,6 +11,7 @@ import type { Trace } from "#traces/format/documents.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { renderDocument } from "#traces/render/html/page.tsx";
 import { stateAnswer, stateComparison } from "./answer.ts";
+import { describeDifferences } from "./differences.ts";
 import { describeAssumptions, describeScenarioBounds, listDetails, listNotes } from "./remarks.ts";
 import { listSearchLines } from "./search-lines.ts";
 import { describeCell, tabulate } from "./table.ts";
@@ -29,6 +30,7 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
     stateSpace: linkLoops(row, pages),
   }));
   const remarks = compact([
+    ...describeDifferences(rows),
     ...rows.flatMap(listNotes),
     describeAssumptions(rows.flatMap(({ results }) => results)),
   ]);
