@@ -15,7 +15,7 @@ import {
 import { createStableLeaderReduction } from "./stable-leader.ts";
 import { computeSymmetryClasses } from "./symmetry.ts";
 
-/** The values of `--no-reduction`, and what each changes in the configuration. */
+/** The values of the option `noReduction`, and what each changes in the configuration. */
 export const reductionSwitches = {
   "lazy-timeouts": { timeouts: "eager" },
   "term-normalization": { termNormalization: false },
@@ -33,7 +33,7 @@ interface Model extends SearchConfig {
 
 interface ReductionDefinition {
   readonly description: string;
-  /** The value of `--no-reduction` that disables the reduction. */
+  /** The value of `noReduction` that disables the reduction. */
   readonly option: ReductionSwitch;
   /** The soundness argument that must cover the model. It is absent if none is needed. */
   readonly argument?: SoundnessArgumentName;

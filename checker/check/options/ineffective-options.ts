@@ -47,7 +47,7 @@ export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions)
   rejectImpossibleChanges(setup);
   rejectIneffectiveMembershipSettings(setup, reject);
   if (given.fairTimeouts === false && typeof searchConfig.network.delay !== "number")
-    throw new UsageError("--no-fair-timeouts has no effect: it applies only with --delay N.");
+    reject("fairTimeouts", "it applies only with --delay N");
   rejectOverriddenOptions(scenario, given, reject);
 }
 
@@ -78,15 +78,15 @@ function rejectIneffectiveFaultSettings(
   const { partitions, heals } = budgets;
   if (unlimitedFaults && flappingLinks.length > 0 && partitions > 0 && targets.length > 0) {
     throw new UsageError(
-      "flapping links cannot be combined with partitions that isolate a member; add --partitions 0.",
+      "flapping links cannot be combined with partitions that isolate a member; add --set partitions=0.",
     );
   }
   const mayPartition = unlimitedFaults ? flappingLinks.length === 0 : partitions > 0;
   if (pauseTicks !== undefined && (!mayPartition || targets.length === 0))
-    reject("pauseTicks", "pauses use the partition budget, which is 0; add --partitions 1");
+    reject("pauseTicks", "pauses use the partition budget, which is 0; add --set partitions=1");
   const hasOtherFault = listTargetedBudgets(budgets).some((name) => name !== "partitions");
   if (given.targets !== undefined && !mayPartition && !hasOtherFault)
-    reject("targets", "all fault budgets are 0; add --crashes or --partitions");
+    reject("targets", "all fault budgets are 0; add --crashes 1 or --set partitions=1");
   if (unlimitedFaults && targets.length + flappingLinks.length === 0)
     reject("unlimitedFaults", "it requires targets or flappingLinks");
   if (!unlimitedFaults && flappingLinks.length > 0 && partitions + heals === 0)

@@ -1,5 +1,5 @@
 /**
- * Parses references to members, as in `--targets mn-1` or `--broken '1->2'`. The model knows a member by
+ * Parses references to members, as in `--set mn-1.term=7` or the link "1->2". The model knows a member by
  * its *member number*, which is its position in `names`, counted from 1.
  *
  * Each function throws a `UsageError` that begins with `where` if the text names no member.

@@ -22,12 +22,7 @@ import { formatUnknownNameError } from "#traces/util/suggest.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { parseMemberNameOrNumber } from "./member-references.ts";
 import { maxScenarioNameLength } from "./scenario-files.ts";
-import {
-  formatOptionName,
-  optionsWithoutFlags,
-  settingNames,
-  modelOptionSchemas,
-} from "./schema.ts";
+import { formatOptionName, optionsWithoutFlags, settingNames, modelOptionNames } from "./schema.ts";
 import {
   changeInitialState,
   listTermsAndIndexes,
@@ -141,11 +136,12 @@ function parseTimeoutTicks(text: string, { tickMs }: Scenario, where: string): n
 
 /** Explains why a field cannot be set: it is an option of its own, it lacks its member, or it is unknown. */
 function rejectField(field: string, scenario: Scenario, where: string): never {
-  if (optionsWithoutFlags.includes(field))
+  if (field === "network") throw new UsageError(`${where}: use --delay sync or --delay async.`);
+  if (field !== "noReduction" && optionsWithoutFlags.includes(field))
     throw new UsageError(
       `${where}: only a scenario file can set that. "quorate list scenarios rejoin" prints one to edit.`,
     );
-  if (Object.hasOwn(modelOptionSchemas, field))
+  if (modelOptionNames.some((name) => name === field))
     throw new UsageError(
       `${where}: for the whole cluster, use the option ${formatOptionName(field)}.`,
     );

@@ -1,7 +1,6 @@
 /** The suffixes that set a rule of a built-in variant, as in "etcd-3.6+no-fsync". */
 
 import { selectParallelFsync } from "#model/cluster/releases.ts";
-import type { Scenario } from "#model/cluster/scenarios.ts";
 import {
   appendTimeRules,
   appendTimeSuffix,
@@ -63,23 +62,6 @@ export function withSuffix(variant: RaftVariant, suffix: string): RaftVariant {
     `${variant.name}: ${formatUnknownNameError("suffix", suffix, [...variantSuffixes.keys()])}`,
   );
 }
-
-/** Returns a note if a release has PreVote only in its library, so that no operator can turn it on. */
-export function describeMissingFlag(
-  { base, rules }: RaftVariant,
-  scenario?: Scenario,
-): string | undefined {
-  const overrides = Object.values(scenario?.memberOverrides ?? {});
-  const memberRules = overrides.map((own) => ({ ...rules, ...own }));
-  if (overrides.length !== scenario?.members) memberRules.push(rules);
-
-  const lacksFlag = memberRules.some(({ preVote, wording }) => preVote && wording === "3.1");
-  if (base !== undefined || !lacksFlag) return undefined;
-  return "etcd's server has --pre-vote only since 3.4; this is the PreVote of an older library";
-}
-
-export const memberOverridesAdvice =
-  "To set a rule on some members only, use --set mn-1.preVote=true.";
 
 function requireJointRules({ name, rules }: RaftVariant): Partial<VersionRules> {
   const joint = selectJointRules(rules);

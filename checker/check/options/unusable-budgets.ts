@@ -1,7 +1,6 @@
 /**
  * Finds the budgets that no execution of a model can use. For example, `--restarts 1` is unusable if every
- * member is up and none may crash. Such an option is an error (ineffective-options.ts), and a report must
- * not list such a fault among those that it covers (plan/allowed-events.ts).
+ * member is up and none may crash. Such an option is an error (ineffective-options.ts).
  *
  * Each budget has one function here, which mirrors the condition under which the model enables that event.
  * A *target* is a member that faults may strike.
@@ -62,11 +61,11 @@ export function findUnusableBudgets(setup: ModelSetup): Map<BudgetName, string> 
     ["inputs", explainUnusableInputs(setup)],
     [
       "expiries",
-      hasFreeTimers ? null : "it applies only with --network async and unbounded clock skew",
+      hasFreeTimers ? null : "it applies only with --delay async and unbounded clock skew",
     ],
     [
       "heartbeats",
-      hasFreeTimers ? null : "heartbeats are only counted with --network async and --expiries",
+      hasFreeTimers ? null : "heartbeats are only counted with --delay async and --set expiries=N",
     ],
   ];
   return new Map(reasons.filter((entry): entry is [BudgetName, string] => entry[1] !== null));
@@ -81,9 +80,9 @@ export function listInitialMembers(setup: ModelSetup): readonly Member[] {
   return createInitialState(rules, setup.scenario, setup.searchConfig).localStates;
 }
 
-const noRunningTarget = "no running member is a fault target; set --targets";
-const unlimitedPartitions =
-  "with --flapping or unlimitedFaults, partitions and heals are unlimited";
+const noRunningTarget =
+  'no running member is a fault target; list one in a scenario file, under "targets"';
+const unlimitedPartitions = "with unlimitedFaults, partitions and heals are unlimited";
 
 /** A new member is down at first, but it starts without using the budget for restarts. */
 const runsWithoutRestart = ({ up, isNew }: Member): boolean => up || Boolean(isNew);
@@ -106,7 +105,7 @@ function explainUnusablePowerLosses(cluster: InitialCluster): string | null {
     return `the writes of ${variant.name} take no time; add +parallel-fsync or +no-fsync to the variant, or storage to a module`;
   if (!hasRunningTarget(cluster)) return noRunningTarget;
   if (!targets.some(({ node }) => mayLoseWrites(memberRules[node.id - 1]!)))
-    return "the writes of every fault target take no time; set --targets";
+    return 'the writes of every fault target take no time; list another in a scenario file, under "targets"';
 
   // A target that starts down needs one restart to run at all.
   const neededRestarts = targets.some(runsWithoutRestart) ? 1 : 2;
@@ -125,7 +124,7 @@ function explainUnusablePartitions(cluster: InitialCluster): string | null {
 function explainUnusableRestarts({ scenario, targets }: InitialCluster): string | null {
   const mayStop = scenario.budgets.crashes > 0 || hasPowerLosses(scenario);
   if (targets.some(({ up }) => !up || mayStop)) return null;
-  return "no fault target is ever down; add --crashes";
+  return "no fault target is ever down; add --crashes 1";
 }
 
 function explainUnusableHeals(cluster: InitialCluster): string | null {
@@ -140,7 +139,7 @@ function explainUnusableHeals(cluster: InitialCluster): string | null {
 
 function explainUnusableSoloCampaigns(cluster: InitialCluster): string | null {
   if (mayIsolateTarget(cluster) || cluster.members.some(({ isolated }) => isolated)) return null;
-  return "no member is ever partitioned; add --partitions";
+  return "no member is ever partitioned; add --set partitions=1";
 }
 
 function explainUnusableReadRetries({
@@ -148,7 +147,7 @@ function explainUnusableReadRetries({
   scenario,
   memberRules,
 }: InitialCluster): string | null {
-  if (!scenario.budgets.reads) return "the scenario has no client reads; add --reads";
+  if (!scenario.budgets.reads) return "the scenario has no client reads; add --set reads=1";
   if (memberRules.every(({ repeatedRead }) => repeatedRead === "none"))
     return `${variant.name} never retries a read`;
   return null;

@@ -10,8 +10,8 @@ import { computeSuccessors } from "#model/system/successors.ts";
 
 /** The bounds that disable steps which a real cluster would take, with their names for users. */
 const artificialBounds: Readonly<Record<string, string>> = {
-  capacity: "--capacity",
-  campaigns: "--max-campaigns",
+  capacity: "--set capacity",
+  campaigns: "--set maxCampaigns",
 };
 
 export type DeadEndResult =

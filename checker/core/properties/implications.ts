@@ -3,7 +3,7 @@
  * presuppose it. Three rules follow, and no other file states them for a particular property:
  * - A check decides the premise too, and the property holds only if that does (`withPremises`).
  * - A counterexample to the premise is one to the property (`isRefutedBy`).
- * - Whoever skips the premise skips the property (plan/skip.ts).
+ * - Whoever skips the premise skips the property (check/plan.ts).
  */
 
 import { isEqual, uniq } from "es-toolkit";

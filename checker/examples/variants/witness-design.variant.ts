@@ -7,8 +7,7 @@
 // down, the leader commits with the witness. If the leader then crashes and that member returns, only
 // the witness has the entry, so it must refuse its vote. If it did not count toward commits instead, no
 // write would commit while one member is down. The starts below exclude such a cluster, but executions
-// lead there. That option also hides any other trap too. To look for those that need no crash and
-// no change of membership, check with --crashes 0 --reconfigurations 0 instead.
+// lead there. That option hides any other trap too.
 
 import {
   appliedMembership,

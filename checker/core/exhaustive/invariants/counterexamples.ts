@@ -91,8 +91,7 @@ export async function shortenViolations(
   return met;
 }
 
-const notShortestNote =
-  "a shorter counterexample may exist. Use --no-reduction partial-order to find the shortest one, at the cost of a longer search";
+const notShortestNote = "a shorter counterexample may exist";
 
 /** Returns a finding for each property, or "spurious" if no real execution has one of the violations. */
 export function recordFindings(
