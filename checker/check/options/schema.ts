@@ -76,7 +76,7 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
    */
   readonly skew?: number | "async";
   /**
-   * Whether liveness assumes that timeouts collide with an election only finitely often. It applies
+   * Whether liveness excuses the split votes that random timeouts can end. It applies
    * only if `delay` is a number. Default: true.
    */
   readonly fairTimeouts?: boolean;
@@ -185,7 +185,10 @@ export const modelOptionNames = difference(Object.keys(modelOptionSchemas), [
 ]) as Exclude<keyof ModelOptions, "noReduction">[];
 
 /** Each of these describes one scenario, and so limits a check to it. */
-export const scenarioOptionNames = difference<(typeof modelOptionNames)[number]>(modelOptionNames, [...clusterOptionNames, "preVote"]);
+export const scenarioOptionNames = difference<(typeof modelOptionNames)[number]>(modelOptionNames, [
+  ...clusterOptionNames,
+  "preVote",
+]);
 
 /** The faults and bounds that `--set` can give, as in `--set dup=1`. */
 export const settingNames = [

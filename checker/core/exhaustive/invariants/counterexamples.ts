@@ -130,7 +130,7 @@ export function createAnnouncer(model: InvariantModel): (soFar: ClusterSearchRes
       announced.add(property);
       const recording = recordCounterexample(model, met, property);
       if (recording.kind !== "recorded") continue;
-      announce?.([claimViolation(property, recording.trace)]);
+      announce?.({ findings: [claimViolation(property, recording.trace)], searches: [] });
       limits.progress.print(
         `${labelSearch(setup)}: ${property.name} is violated. Still searching; press Ctrl-C to stop and print the report.`,
       );

@@ -2,13 +2,14 @@
 
 import { join } from "node:path";
 
-import { countBy, omit } from "es-toolkit";
+import { countBy, kebabCase, omit } from "es-toolkit";
 import fc from "fast-check";
 import { expect } from "vitest";
 
 import { Limits } from "#checker/core/explore/limits.ts";
-import { check as runPlan } from "#checker/plan/run-check.ts";
-import { toCliArguments } from "#checker/check/options/flags.ts";
+import { runTask } from "#checker/check/run-task.ts";
+import { createQuestion } from "#checker/check/question.ts";
+import { decideAnswer } from "#checker/check/verdict.ts";
 import type { ModelOptions } from "#checker/check/options/schema.ts";
 import { resolveVariant } from "#checker/check/options/setup.ts";
 import { verifyAndExportTrace } from "#checker/library/export-trace.ts";
@@ -54,8 +55,10 @@ const maxStates = 4000;
 
 /** Returns the verdict of `replay --on`. */
 async function replayOn(trace: Trace, variant: string) {
-  const plan = [planForVariant(trace, resolveVariant(variant), null)!];
-  return (await runPlan(plan, new Limits({ maxStates }))).verdict;
+  const question = createQuestion(resolveVariant(variant));
+  const task = { ...planForVariant(trace, question.variant)!, maxStates };
+  const results = await runTask(task, { limits: new Limits() });
+  return decideAnswer({ question, results, besideBase: [] });
 }
 
 const allDown = {
@@ -133,7 +136,12 @@ extendedTest(
 extendedTest("the exit code does not depend on --jobs", async (context) => {
   const cases = fc.tuple(fc.uniqueArray(anyVariant, { minLength: 2, maxLength: 2 }), anyOptions);
   for (const [variants, options] of fc.sample(cases, createSeededFastCheckOptions(context, 3))) {
-    const args = ["check", ...variants, ...toCliArguments({ ...options, maxStates }), "--jobs"];
+    const flags = Object.entries({ ...options, maxStates }).flatMap(([name, value]) =>
+      ["loss", "proposals", "restarts"].includes(name)
+        ? ["--set", `${name}=${value as number}`]
+        : [`--${kebabCase(name)}`, `${value as string | number}`],
+    );
+    const args = ["check", ...variants, ...flags, "--json", "--jobs"];
     const [one, two] = [await runQuorate(...args, "1"), await runQuorate(...args, "2")];
     expect([two.code, two.out]).toEqual([one.code, one.out]);
   }
