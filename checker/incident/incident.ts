@@ -4,7 +4,7 @@
  *     explain/        logs → outages and their causes, and a trace that prints the same lines
  *     remedies/       trace → checks of what would have helped
  *     wording/        both → the report, in which each statement cites its lines
- *     report/         the report's schema, and its page
+ *     report/         the report → index.html, and the files that it links to
  *
  * `explainIncident` takes a second or two. `compareRemedies` can take a minute, so a caller should show
  * the explanation first.
@@ -18,7 +18,7 @@ import { analyzeLogs, type Analysis, type AnalysisOptions } from "./explain/anal
 import { matchOutage, type Match } from "./explain/match.ts";
 import { checkRemedies, type CheckedRemedy } from "./remedies/check-remedies.ts";
 import { listRemedies } from "./remedies/list-remedies.ts";
-import type { IncidentReport } from "./report/schema.ts";
+import type { IncidentReport } from "./schema.ts";
 import { describeAnalysis } from "./wording/explanation.ts";
 import { describeRemedies } from "./wording/remedies.ts";
 

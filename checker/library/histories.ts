@@ -8,7 +8,7 @@ import {
   modelOptionSchemas,
   type SearchLimitOptions,
 } from "#checker/check/options/schema.ts";
-import type { IncidentReport } from "#checker/incident/report/schema.ts";
+import type { IncidentReport } from "#checker/incident/schema.ts";
 import type { LogHistory, MemberAlias } from "#traces/logs/history/history.ts";
 import { dataTypeNames, type LinearizabilityReport } from "#checker/jepsen/schema.ts";
 import { classifyFiles, isSkippedFile, readClientHistory } from "#checker/jepsen/client-files.ts";

@@ -9,6 +9,9 @@ import { defaultMaxSeconds, startLimits } from "#checker/check/executors/default
 import { ThreadPool } from "#checker/check/executors/threads.ts";
 import { formatExplanation, formatModelResults } from "#checker/cli/output/incident-screen.ts";
 import { formatPath } from "#checker/cli/output/layout.ts";
+import { createProgressReporter } from "#checker/cli/output/status-line.ts";
+import { runInterruptibly } from "#checker/cli/interrupt.ts";
+import type { Limits } from "#checker/core/explore/limits.ts";
 import type { AnalysisOptions } from "#checker/incident/explain/analysis.ts";
 import {
   compareRemedies,
@@ -33,6 +36,7 @@ export interface IncidentCommandOptions extends AnalysisOptions {
   readonly out: string | false;
   readonly format: "text" | "json";
   readonly maxSeconds?: number;
+  readonly quiet?: boolean;
 }
 
 /**
@@ -52,8 +56,7 @@ export async function runIncident(
   if (format === "text") out(formatExplanation(explained.report));
   const [writeError] = attempt<void, Error>(() => saveTrace(explained, directory));
 
-  const pool = new ThreadPool({ deadlineMs: limits.options.deadlineMs });
-  const incident = await compareRemedies(explained, pool.execute).finally(() => pool.close());
+  const incident = await compareOnThreads(explained, limits, options);
   const { report } = incident;
   if (format === "json") out(serializeQuorateDocument(report).trimEnd());
   else if (report.match !== null) out(`\n${formatModelResults(report)}`);
@@ -79,6 +82,25 @@ async function readInput(paths: readonly string[], { member, maxSeconds }: Incid
   const limits =
     userLimits ?? startLimits({ maxSeconds: paths.length > 0 ? defaultMaxSeconds : Infinity });
   return { history, limits };
+}
+
+/** After Ctrl-C, the rows that are still open are unknown, and the report is written all the same. */
+function compareOnThreads(
+  incident: Incident,
+  { options: { deadlineMs } }: Limits,
+  { quiet }: IncidentCommandOptions,
+): Promise<Incident> {
+  const progress = createProgressReporter(quiet);
+  const onProgress = () => progress.note("Checking what would have helped…");
+  return runInterruptibly(async (signal) => {
+    const pool = new ThreadPool({ deadlineMs, signal, onProgress });
+    try {
+      return await compareRemedies(incident, pool.execute);
+    } finally {
+      await pool.close();
+      progress.done();
+    }
+  });
 }
 
 function readExample(): LogSource {

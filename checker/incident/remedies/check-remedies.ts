@@ -15,8 +15,8 @@ import type { Remedy } from "./list-remedies.ts";
 
 export interface CheckedRemedy extends Remedy {
   readonly stableLeader: Result;
-  readonly rounds: Result;
   /** These are checked only for some remedies. */
+  readonly rounds: Result | undefined;
   readonly safety: readonly Result[];
   readonly slowest: Result | undefined;
   readonly recovery: RecoveryTimeEstimate | undefined;
@@ -34,7 +34,7 @@ export function checkRemedies(
     return {
       ...remedy,
       stableLeader: findResult("EventuallyStableLeader")!,
-      rounds: findResult("ElectionRounds")!,
+      rounds: findResult("ElectionRounds"),
       safety: results.filter(isAboutSafety),
       slowest: findResult("TimeToStableLeader"),
       recovery: results.find(({ verdict }) => verdict === "estimated")?.recovery,
@@ -46,15 +46,18 @@ export function checkRemedies(
 /** The rows whose state spaces are drawn. The others change only the timing, or start elsewhere. */
 const drawnRemedies: readonly Remedy["id"][] = ["none", "upgrade", "prevote"];
 
+/** The table shows tenths of a second, for which a quarter of the usual simulation is enough. */
+const simulationEffort = 1 / 4;
+
 function askAbout(remedy: Remedy, outageMs: number | null): Question {
   const { id, label, variant, scenario } = remedy;
-  const properties = [
-    "EventuallyStableLeader",
-    "ElectionRounds",
-    ...listFurtherProperties(remedy, outageMs),
-  ];
+  const properties = ["EventuallyStableLeader", ...listFurtherProperties(remedy, outageMs)];
   const question = createQuestion(variant, { scenario: toScenarioFile(scenario), properties });
-  return { ...question, label, isCompared: drawnRemedies.includes(id) };
+
+  // The executor's deadline covers the whole table, so no task has a time limit of its own.
+  const options = { ...question.options, maxSeconds: Infinity };
+  if (properties.includes("RecoveryTime")) options.effort = simulationEffort;
+  return { ...question, options, label, isCompared: drawnRemedies.includes(id) };
 }
 
 /** The slowest recovery needs the exact search, which takes minutes for more members. */
@@ -63,15 +66,18 @@ const maxMembersForSlowest = 3;
 function listFurtherProperties({ id, scenario }: Remedy, outageMs: number | null): string[] {
   switch (id) {
     case "none":
-      return ["safety", outageMs ? `RecoveryTime:${outageMs}ms` : "RecoveryTime"];
+      return ["ElectionRounds", "safety", outageMs ? `RecoveryTime:${outageMs}ms` : "RecoveryTime"];
     case "timers":
-    case "upgrade":
+      // Shorter ticks multiply the states, and counting the rounds would take all of them.
       return ["RecoveryTime"];
-    case "prevote":
-      if (scenario.members > maxMembersForSlowest) return ["safety", "RecoveryTime"];
-      return ["safety", "RecoveryTime", "TimeToStableLeader"];
+    case "upgrade":
+      return ["ElectionRounds", "RecoveryTime"];
+    case "prevote": {
+      const slowest = scenario.members <= maxMembersForSlowest ? ["TimeToStableLeader"] : [];
+      return ["ElectionRounds", "safety", "RecoveryTime", ...slowest];
+    }
     case "prevention":
       // It starts before the fault, and may have no outage to time.
-      return [];
+      return ["ElectionRounds"];
   }
 }

@@ -3,7 +3,7 @@
 import { formatCitation } from "#checker/incident/wording/statement.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { toPlainLine } from "#traces/util/format.ts";
-import type { Statement } from "./schema.ts";
+import type { Statement } from "#checker/incident/schema.ts";
 
 interface StatementsProps {
   readonly heading?: string;

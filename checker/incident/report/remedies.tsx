@@ -8,7 +8,7 @@ import type { Chapter } from "#checker/incident/wording/story.ts";
 import { CommandBlock } from "#traces/render/html/page-helpers.tsx";
 import { formatDuration } from "#traces/util/format.ts";
 import { TableHead } from "./parts.tsx";
-import type { RemedyRow } from "./schema.ts";
+import type { RemedyRow } from "#checker/incident/schema.ts";
 import { fileNames, nameLivelock, traceNames } from "./traces.ts";
 
 export function Remedies({ incident: { report, remedies } }: { incident: Incident }) {

@@ -12,7 +12,7 @@ import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import type { Disruption } from "#checker/incident/explain/disruption.ts";
 import { selectFacts } from "#checker/incident/explain/facts.ts";
 import type { Difference } from "#checker/incident/explain/settings.ts";
-import type { Statement } from "#checker/incident/report/schema.ts";
+import type { Statement } from "#checker/incident/schema.ts";
 import type { LoggedServerSettings, LogLine, MemberHistory } from "#traces/logs/history/history.ts";
 import { formatDuration, formatList } from "#traces/util/format.ts";
 import { citeFacts, citeLines, formatMembers } from "./statement.ts";

@@ -4,7 +4,7 @@
  */
 
 import { readFormerLeader } from "#checker/incident/explain/read-facts.ts";
-import type { Statement } from "#checker/incident/report/schema.ts";
+import type { Statement } from "#checker/incident/schema.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
 import {
   detectFilter,

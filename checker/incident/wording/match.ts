@@ -5,7 +5,7 @@ import { compact, uniq } from "es-toolkit";
 import type { Analysis } from "#checker/incident/explain/analysis.ts";
 import type { Match, MatchResult } from "#checker/incident/explain/match.ts";
 import { listStatedVersions, type Settings } from "#checker/incident/explain/settings.ts";
-import type { Statement } from "#checker/incident/report/schema.ts";
+import type { Statement } from "#checker/incident/schema.ts";
 import { listEpisodeLines, minTraceMembers } from "#checker/incident/reproduction/episodes.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { maxClusterSize } from "#traces/format/model-schema.ts";

@@ -3,7 +3,7 @@
 import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import { beganWithTimeout, measureOutage, type Outage } from "#checker/incident/explain/outage.ts";
-import type { OutageSummary } from "#checker/incident/report/schema.ts";
+import type { OutageSummary } from "#checker/incident/schema.ts";
 import { formatDuration, formatList, toPlainLine } from "#traces/util/format.ts";
 import { describeCause } from "./cause.ts";
 import { formatTime } from "./statement.ts";

@@ -5,7 +5,7 @@ import { compact, sumBy, uniq } from "es-toolkit";
 import { formatChance } from "#checker/check/report/estimate.ts";
 import { formatSeconds } from "#checker/check/report/table.ts";
 import type { CheckedRemedy } from "#checker/incident/remedies/check-remedies.ts";
-import type { IncidentReport, RemedyRow, RemedyTable } from "#checker/incident/report/schema.ts";
+import type { IncidentReport, RemedyRow, RemedyTable } from "#checker/incident/schema.ts";
 import {
   formatCountWithNoun,
   formatDuration,
@@ -58,7 +58,7 @@ function describeWorstCase({
   if (stableLeader.verdict === "violated") return { verdict: "violated", worstCase: "livelock" };
   if (stableLeader.verdict !== "holds") return { verdict: "unknown", worstCase: "unknown" };
 
-  const worst = rounds.verdict === "holds" ? rounds.worstCase : undefined;
+  const worst = rounds?.verdict === "holds" ? rounds.worstCase : undefined;
   if (typeof worst?.value !== "number") return { verdict: "holds", worstCase: "recovers" };
   if (worst.value === 0) return { verdict: "holds", worstCase: "no outage" };
   const count = formatCountWithNoun(worst.value, "round");

@@ -12,7 +12,7 @@ import { compact, uniqBy } from "es-toolkit";
 
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import { findInvariantViolationsInLogs } from "#checker/incident/invariants/log-invariants.ts";
-import type { Statement } from "#checker/incident/report/schema.ts";
+import type { Statement } from "#checker/incident/schema.ts";
 import type { LogHistory, MemberHistory, ServerLogLine } from "#traces/logs/history/history.ts";
 import { describeReset } from "#traces/logs/parse/reset.ts";
 import { groupToMap } from "#traces/util/group.ts";

@@ -4,7 +4,7 @@ import type { Analysis } from "#checker/incident/explain/analysis.ts";
 import type { PendingDisruption } from "#checker/incident/explain/disruption.ts";
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import { listStalls } from "#checker/incident/explain/outage.ts";
-import type { Statement } from "#checker/incident/report/schema.ts";
+import type { Statement } from "#checker/incident/schema.ts";
 import { formatTimesOccurred } from "#traces/util/format.ts";
 import { describeStalls } from "./circumstances.ts";
 import { citeFacts, formatMembers } from "./statement.ts";

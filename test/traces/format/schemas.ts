@@ -10,7 +10,7 @@ import { variantFileSchema, scenarioFileSchema } from "#traces/format/input-file
 import { sweepPlanSchema, sweepReportSchema } from "#checker/cli/sweep/schema.ts";
 import { logValidationReportSchema } from "#traces/logs/validation-report.ts";
 import { linearizabilityReportSchema } from "#checker/jepsen/schema.ts";
-import { incidentReportSchema } from "#checker/incident/report/schema.ts";
+import { incidentReportSchema } from "#checker/incident/schema.ts";
 
 export const schemasByFormat: Record<string, DocumentSchema> = {
   "quorate-trace": traceSchema,
