@@ -3,21 +3,21 @@
 import { expect, test } from "vitest";
 
 import { replay, type VariantModule } from "#checker/api.ts";
+import type { ModelOptions } from "#checker/check/options/schema.ts";
 import { buildModel } from "#checker/check/options/setup.ts";
-import { resolvePlan } from "#checker/plan/plan.ts";
 import { findDeclarationProblem } from "#checker/variants/declarations.ts";
 import { deliverToSelf, ignore, send, stepDown, update } from "#checker/variants/helpers.ts";
 import { lint } from "#checker/variants/lint.ts";
-import { parseCode } from "#checker/variants/syntax.ts";
 import { listModuleStatements } from "#checker/variants/load.ts";
+import { parseCode } from "#checker/variants/syntax.ts";
 import { listUncoveredFeatures } from "#model/cluster/features.ts";
 import { mapOwnNumbers } from "#model/cluster/numbered-fields.ts";
-import type { ScenarioFile } from "#traces/format/input-files.ts";
-import type { ModelOptions } from "#checker/check/options/schema.ts";
-import { check } from "#test/support/api.ts";
-import { writeFile } from "./modules.support.ts";
 import { declaresNotices, listOwnInputs } from "#model/cluster/own-inputs.ts";
 import { resolveSetupRules } from "#model/cluster/setup.ts";
+import { check } from "#test/support/api.ts";
+import { planFor } from "#test/support/plan.ts";
+import type { ScenarioFile } from "#traces/format/input-files.ts";
+import { writeFile } from "./modules.support.ts";
 
 test.for<[object, RegExp]>([
   [{ own: { nextIndex: 1 } }, /^own.nextIndex: expected 0 at first.* an index/],
@@ -65,7 +65,7 @@ test.for([
 
 const toSource = (declared: object, step = "base(node, input, rules)"): string =>
   `import { send, update } from "quorate";
-  export const variant = { ...${JSON.stringify(declared)}, step: (node, input, rules, base) => ${step} };`;
+  export const variant = { ...${JSON.stringify(declared)}, init: () => ({}), step: (node, input, rules, base) => ${step} };`;
 
 /** Returns a cluster whose followers have the leader a. */
 const createCluster = (first: object, size = 3): ScenarioFile => ({
@@ -160,7 +160,7 @@ test("a notice can be mistaken, within the budget of inputs", async () => {
 test("an option that concerns inputs takes effect or is an error", async () => {
   await expect(check({ variant: "etcd-3.6", inputs: 1 })).rejects.toThrow("declares none");
   await expect(decide(trustLeader("down", dropLeader), leaderDown, "RecoveryTime")).rejects.toThrow(
-    "no probabilities for when",
+    "no probabilities",
   );
 });
 
@@ -189,9 +189,9 @@ test("a function that maps the draws may have variables of its own", () => {
 test("empty inputs let a module remove a member, but leave nothing for their budget", () => {
   const variant = writeFile(toSource({ extends: "etcd-3.6", inputs: {} }));
   const scenario = { ...createCluster({}), removedMembers: "keep-running" } as const;
-  expect(() => resolvePlan(variant, { scenario })).not.toThrow();
-  expect(() => resolvePlan("etcd-3.6", { scenario })).toThrow("the membership never changes");
-  expect(() => resolvePlan(variant, { inputs: 1 })).toThrow("declares none");
+  expect(() => planFor(variant, { scenario })).not.toThrow();
+  expect(() => planFor("etcd-3.6", { scenario })).toThrow("the membership never changes");
+  expect(() => planFor(variant, { inputs: 1 })).toThrow("declares none");
 });
 
 test("of the operands in a map, only the unchanged item need not run", () => {

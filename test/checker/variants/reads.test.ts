@@ -1,15 +1,22 @@
-/** Tests which of a module's answers to reads are judged. */
+/** Tests which of a module's answers to reads are judged, and which are demanded. */
 
 import { describe, expect, test } from "vitest";
 
 import { resolveModelOptions } from "#checker/check/options/setup.ts";
+import { Dice } from "#checker/methods/dice.ts";
+import { attemptRecovery } from "#checker/methods/recovery/attempt.ts";
+import { RandomRun } from "#checker/methods/recovery/random-run.ts";
+import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
+import { loadVariantSteps } from "#checker/variants/load.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import type { Member } from "#model/cluster/member.ts";
 import { advanceReadLoop } from "#model/cluster/reads.ts";
 import { asLogIndex, asNodeId } from "#model/raft/ids.ts";
 import { findCase } from "#test/support/corpus.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
 import { slowTest } from "#test/support/suite.ts";
 import { checkPart, createScenario } from "./designs.support.ts";
+import { writeModule } from "./modules.support.ts";
 
 const property = "LinearizableReads";
 
@@ -70,10 +77,53 @@ test.for([
 });
 
 slowTest.for(["held-read", "two-answers", "second-read"])(
-  "a quick check finds the stale read of %s",
+  "a random search finds the stale read of %s",
   async (name) => {
-    const { results } = await checkPart(findCase(name), { quick: true });
+    const { results } = await checkPart(findCase(name), { row: "random-faults" });
     const violated = results.filter(({ verdict }) => verdict === "violated");
     expect(violated.map((result) => result.property)).toContain(property);
   },
 );
+
+describe("an attempt to recover", () => {
+  const atFollower = 'input.kind === "readIndex" && node.role !== "leader"';
+  const dropped = "{ node, sent: [] }";
+
+  test.for([
+    [
+      "a follower returns an error",
+      "nothing",
+      atFollower,
+      '{ ...r, sent: [], error: "ask the leader" }',
+    ],
+    ["a follower ignores a read", "nothing", atFollower, dropped],
+    [
+      "a follower keeps a read forever",
+      "followerRead",
+      atFollower,
+      "{ ...set({ own: { held: 1 } }), sent: [] }",
+    ],
+    [
+      "the leader ignores a forwarded read",
+      "followerRead",
+      'input.message?.type === "MsgReadIndex"',
+      dropped,
+    ],
+    ["the leader refuses too", "read", 'input.kind === "readIndex"', dropped],
+  ])("in which %s misses %s", ([, missed, condition, result]) => {
+    const file = writeModule(`if (${condition}) return ${result}`);
+    const setup = resolveModelOptions(file, { scenario: createScenario("Lff"), reads: 1 });
+    const runner = new ScheduleRunner(
+      { setup, draw: 0 },
+      loadVariantSteps(setup.variant).unchecked,
+      [],
+    );
+    const goal = attemptRecovery(new RandomRun(runner, new Dice(1), runner.initial));
+    expect(goal?.name ?? "nothing").toBe(missed);
+  });
+});
+
+slowTest("a design in which only the leader serves reads recovers", async (context) => {
+  const part = { row: "after-faults", scale: 0.1, seed: getTestSeed(context) };
+  expect((await checkPart(findCase("leader-reads"), part)).found).toBe("pass");
+});
