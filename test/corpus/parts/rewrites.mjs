@@ -53,6 +53,11 @@ export const sendingIndex = carry("lastIndex", (node) => lastEntry(node).index);
 export const storingTerm = (inner) => ({
   ...inner,
   own: { ...inner.own, commitTerm: 0 },
+  init(node, rules) {
+    const start = inner.init?.(node, rules) ?? {};
+    const own = { ...node.own, ...start.own, commitTerm: termAt(node, node.commit) };
+    return { ...start, own };
+  },
   step(node, input, rules, base) {
     const result = stepOf(inner)(node, input, rules, base);
     return update(result, {
