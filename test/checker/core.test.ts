@@ -3,10 +3,8 @@ import { posix } from "node:path";
 import { expect, test } from "vitest";
 
 import { readDocument } from "#test/documents/markdown.ts";
-import { checkModel } from "#checker/core/check.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
-import { buildModel } from "#checker/check/options/setup.ts";
-import { resolveProperties } from "#checker/check/options/property-files.ts";
+import { checkCore } from "#test/support/core.ts";
 
 /** Lists the files of the repository that a source imports, also for their types. */
 const listImports = (path: string, source: string): string[] =>
@@ -19,17 +17,11 @@ test("the tour loads the core and nothing above it", () => {
   for (const path of files)
     for (const imported of listImports(path, readDocument(path))) files.add(imported);
   expect(files.has("model/raft/step.ts")).toBe(true);
-  for (const path of files) expect(path).not.toMatch(/^checker\/(?!core|reports|examples)/);
+  for (const path of files) expect(path).not.toMatch(/^checker\/(?!core|examples)/);
 });
 
-async function listVerdicts(variant: string, names: string[], limits?: Limits) {
-  const setup = buildModel(variant, { electionTick: 3 });
-  const task = {
-    scope: { kind: "scenario" },
-    setup,
-    properties: resolveProperties(names),
-  } as const;
-  return (await checkModel(task, limits)).findings.map(({ verdict }) => verdict);
+async function listVerdicts(variant: string, names: string[], limits = new Limits()) {
+  return (await checkCore({ variant, electionTick: 3 }, names, { limits })).verdicts;
 }
 
 test("the core refutes a write by a livelock, although nobody asked for a stable leader", async () => {

@@ -3,10 +3,10 @@
 import { memoize } from "es-toolkit";
 import { expect } from "vitest";
 
-import type { VariantModule } from "#checker/api.ts";
 import { resolveVariant } from "#checker/check/options/setup.ts";
 import { ignore, send, update } from "#checker/variants/helpers.ts";
 import { loadVariantModuleObject } from "#checker/variants/load.ts";
+import type { VariantModule } from "#checker/variants/types.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
 import { startPath } from "#model/cluster/path.ts";

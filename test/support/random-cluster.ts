@@ -6,7 +6,7 @@
 import { range, uniq } from "es-toolkit";
 import fc from "fast-check";
 
-import type { ScenarioFile } from "#checker/api.ts";
+import type { ScenarioFile } from "#traces/format/input-files.ts";
 
 export type InitialMember = NonNullable<ScenarioFile["cluster"]>[number];
 

@@ -6,9 +6,10 @@
 import fc from "fast-check";
 import type { TestContext } from "vitest";
 
-import type { ModelConfig, ScenarioFile, VariantFile } from "#checker/api.ts";
 import { resolveModelOptions } from "#checker/check/options/setup.ts";
+import type { ModelConfig } from "#checker/library/arguments.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ScenarioFile, VariantFile } from "#traces/format/input-files.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { overrideSearchConfig, type SearchConfigOverrides } from "#model/cluster/config.ts";
 import { etcdVariants, withSetting } from "#model/cluster/variants.ts";

@@ -10,7 +10,6 @@
 import { uniq } from "es-toolkit";
 import { describe, expect, test } from "vitest";
 
-import type { ScenarioFile } from "#checker/api.ts";
 import { clusterStateKey } from "#model/cluster/cluster.ts";
 import { overrideSearchConfig, type SearchConfigOverrides } from "#model/cluster/config.ts";
 import type { ModelMemberTransition } from "#model/cluster/member-transition.ts";
@@ -28,6 +27,7 @@ import { computeSuccessors, listCanonicalForms } from "#model/system/successors.
 import { createScenario } from "#test/checker/variants/designs.support.ts";
 import { buildModelSetup, type ModelSetupOptions } from "#test/support/model.ts";
 import { selectBySuite } from "#test/support/suite.ts";
+import type { ScenarioFile } from "#traces/format/input-files.ts";
 
 const networks = {
   synchronous: { delay: "sync" },

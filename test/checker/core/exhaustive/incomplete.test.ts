@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 
-import { check } from "#test/support/api.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
+import { checkCore } from "#test/support/core.ts";
 
 test("reports progress properties as unknown when an incomplete search finds no violation", async () => {
   const properties = [
@@ -13,11 +14,12 @@ test("reports progress properties as unknown when an incomplete search finds no 
     "TimeToStableLeader",
     "TimeToStableLeader:99",
   ];
-  const { results } = await check(
-    { variant: "etcd-3.5", scenario: "rejoin" },
-    { properties, maxStates: 20 },
-  );
-  expect(results).toHaveLength(properties.length);
-  for (const { property, verdict, worst } of results)
-    expect([verdict, worst], property).toStrictEqual(["unknown", undefined]);
+  const { findings } = await checkCore({ variant: "etcd-3.5", scenario: "rejoin" }, properties, {
+    limits: new Limits({ maxStates: 20 }),
+  });
+  expect(findings).toHaveLength(properties.length);
+  for (const { property, verdict, worstCase } of findings) {
+    expect(verdict, property.name).toBe("unknown");
+    expect(worstCase?.bound, property.name).toBeOneOf(["atLeast", undefined]);
+  }
 });

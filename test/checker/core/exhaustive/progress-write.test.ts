@@ -3,17 +3,25 @@
 import { expect, test, vi } from "vitest";
 
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
-import { leaveUnknown } from "#checker/core/findings/finding.ts";
-import { checkPart, createScenario } from "#test/checker/variants/designs.support.ts";
+import { leaveUnknown, isSuspected, isViolated } from "#checker/core/findings/finding.ts";
+import { replay } from "#checker/library/traces.ts";
+import { createScenario } from "#test/checker/variants/designs.support.ts";
 import { writeFile } from "#test/checker/variants/modules.support.ts";
+import { checkCore, explainFinding } from "#test/support/core.ts";
 import { findCase } from "#test/support/corpus.ts";
 
-const part = { scenario: createScenario("xff"), property: "EventuallyCommitted" };
-
-async function listViolated(variant: string): Promise<string[]> {
-  const { results } = await checkPart(variant, part);
-  return results.filter(({ verdict }) => verdict === "violated").map(({ property }) => property);
+/** Returns the finding about the write, and those about the invariants that it has met. */
+async function checkWrite(variant: string) {
+  const { runs } = await checkCore({ variant, scenario: createScenario("xff") }, [
+    "EventuallyCommitted",
+  ]);
+  const findings = runs.flatMap((run) => run.findings);
+  for (const { trace } of findings) expect(trace === undefined || replay(trace).ok).toBe(true);
+  return findings;
 }
+
+const listViolated = async (variant: string): Promise<string[]> =>
+  (await checkWrite(variant)).filter(isViolated).map(({ property }) => property.name);
 
 /**
  * Writes a module with an invariant that compares the leader's log with that of the member that is down.
@@ -53,7 +61,8 @@ test("a false violation does not hide a real one of the same invariant", async (
 });
 
 test("a false violation alone does not prevent a pass", async () => {
-  expect((await checkPart(writeComparingModule(100), part)).verdict).toBe("pass");
+  const findings = await checkWrite(writeComparingModule(100));
+  expect(findings.map(({ verdict }) => verdict)).toEqual(["holds", "holds"]);
 });
 
 test("a violation that can be neither confirmed nor dismissed is no pass", async ({
@@ -64,7 +73,7 @@ test("a violation that can be neither confirmed nor dismissed is no pass", async
     return Promise.resolve({ findings, searches: [] });
   });
   onTestFinished(() => exactSearch.mockRestore());
-  const { verdict, results } = await checkPart(writeComparingModule(100), part);
-  expect(verdict).toBe("unknown");
-  expect(results[0]!.reason).toContain("a write seems to violate ExtendsOldLog");
+  const suspected = (await checkWrite(writeComparingModule(100))).find(isSuspected);
+  expect(suspected?.property.name).toBe("EventuallyCommitted");
+  expect(explainFinding(suspected!)).toContain("a write seems to violate ExtendsOldLog");
 });

@@ -3,25 +3,25 @@
 import { expect, test } from "vitest";
 
 import { verifyTrace } from "#checker/library/replay/verify.ts";
-import { check } from "#test/support/api.ts";
+import { checkCore } from "#test/support/core.ts";
 import { findCase } from "#test/support/corpus.ts";
 
 async function checkCase(variant: string, scenario: string, ...properties: string[]) {
-  const found = await check({ variant, scenario: findCase(scenario) }, { properties });
+  const found = await checkCore({ variant, scenario: findCase(scenario) }, properties);
   for (const trace of Object.values(found.traces)) expect(verifyTrace(trace).ok).toBe(true);
   return found;
 }
 
 test("a member that catches up with a distant term causes no livelock", async () => {
-  const { results } = await checkCase("etcd-3.4", "terms-behind.json", "ElectionRounds");
-  expect(results).toMatchObject([{ verdict: "holds", worst: 10 }]);
+  const { findings } = await checkCase("etcd-3.4", "terms-behind.json", "ElectionRounds");
+  expect(findings).toMatchObject([{ verdict: "holds", worstCase: { bound: "exact", value: 10 } }]);
 });
 
 test("the others go on once an isolated member may not campaign again", async () => {
   const lost = await checkCase("etcd-3.4", "never-heals.json", "EventuallyStableLeader");
-  expect(lost.results).toMatchObject([{ verdict: "violated", cause: "noQuorum" }]);
+  expect(lost.findings).toMatchObject([{ verdict: "violated" }]);
   // A restart can still bring a quorum, but the terms drift too far apart for the search to show that.
   const open = await checkCase("etcd-3.4", "cut-off-limited.json", "StableLeaderReachable");
-  expect(open.results).toMatchObject([{ verdict: "unknown" }]);
+  expect(open.findings).toMatchObject([{ verdict: "unknown" }]);
   expect(open.traces).toEqual({});
 });

@@ -3,13 +3,12 @@
 import { expect, test } from "vitest";
 
 import { writeModule } from "#test/checker/variants/modules.support.ts";
-import { runCheckAndParseReport } from "#test/checker/variants/support.ts";
+import { checkCore } from "#test/support/core.ts";
 import { findCase } from "#test/support/corpus.ts";
 
 async function decide(variant: string, scenario: string, property: string): Promise<string> {
-  const options = `--property ${property} --scenario`;
-  const { result } = await runCheckAndParseReport(variant, options, findCase(scenario));
-  return result(property).verdict;
+  const { verdicts } = await checkCore({ variant, scenario: findCase(scenario) }, [property]);
+  return verdicts[0]!;
 }
 
 test("a round counts if its winner resigns in the same step", async () => {

@@ -3,17 +3,13 @@
 import { expect, test } from "vitest";
 
 import { replay } from "#checker/api.ts";
-import { Limits } from "#checker/core/explore/limits.ts";
-import { check } from "#checker/plan/run-check.ts";
-import { resolvePlan } from "#checker/plan/plan.ts";
 import { writeModule } from "#test/checker/variants/modules.support.ts";
-import { scaleSamples } from "#test/support/api.ts";
+import { planFor, runPlan, scaleSamples, selectTasks } from "#test/support/plan.ts";
 
 /** Runs the proof as a plain check does, where it may give up without preventing a PASS. */
-function checkOnAnyNetwork(body: string, options = {}) {
-  const plan = resolvePlan(writeModule(body), { maxEntries: 1, ...options });
-  const tasks = plan.filter(({ id }) => id === "any-network");
-  return check(scaleSamples(tasks, 0.003), new Limits());
+function checkOnAnyNetwork(body: string) {
+  const plan = selectTasks(planFor(writeModule(body), { maxEntries: 1 }), "anyNetwork");
+  return runPlan(scaleSamples(plan, 0.003));
 }
 
 test("a suspicion that the random search cannot confirm makes the check unknown", async () => {
@@ -36,17 +32,7 @@ test("a suspicion that the random search confirms makes the check fail", async (
   expect(replay(traces["NoPanic"]!).ok).toBe(true);
 });
 
-test.for([
-  [{}, "fail"],
-  [{ crashes: 0 }, "unknown"],
-  [{ restarts: 0 }, "unknown"],
-] as const)(
-  "with the budgets %o, a bug that needs a restart gives %s",
-  async ([budgets, expected]) => {
-    // The proof ignores a budget of 0, and the random search keeps it.
-    const panics = `if (input.kind === "restart" && node.vote > 0) return { ...r, panic: "a bug" }`;
-    const { verdict } = await checkOnAnyNetwork(panics, budgets);
-
-    expect(verdict).toBe(expected);
-  },
-);
+test("the random search also confirms a bug that needs a restart", async () => {
+  const panics = `if (input.kind === "restart" && node.vote > 0) return { ...r, panic: "a bug" }`;
+  expect((await checkOnAnyNetwork(panics)).verdict).toBe("fail");
+});

@@ -3,39 +3,43 @@
 import { expect } from "vitest";
 
 import { replay } from "#checker/api.ts";
+import { buildModel } from "#checker/check/options/setup.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
-import type { Method } from "#checker/core/findings/method.ts";
+import type { Method, Task } from "#checker/core/findings/method.ts";
 import { termByTermProof } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";
 import { untimedProof } from "#checker/methods/proofs/untimed/untimed-proof.ts";
 import { randomSearch } from "#checker/methods/sampling/safety-sample.ts";
 import type { ModelOptions } from "#checker/check/options/schema.ts";
 import { resolveProperties } from "#checker/check/options/property-files.ts";
-import { resolvePlan } from "#checker/plan/plan.ts";
 import { writeModule } from "#test/checker/variants/modules.support.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { tryProof } from "#test/support/proofs.ts";
+import { askAnyNetwork } from "#test/support/samples.ts";
 import { slowTest } from "#test/support/suite.ts";
 
 const volatileCommit = findCase("volatile-commit.variant.mjs");
 
 /** Runs one method, and returns its verdict on each property with the sizes of its searches. */
-async function decide(method: Method, variant: string, names: string, options: ModelOptions = {}) {
-  const properties = resolveProperties(names.split(","));
-  const [task] = resolvePlan(variant, options, properties);
-  const scope = {
-    ...task!.scope,
-    ...(options.scenario === undefined && { maxEntries: options.maxEntries ?? 1, effort: 0.2 }),
-  };
-  const outcome = await tryProof(method.run({ ...task!, scope }, new Limits()));
+async function decide(method: Method, task: Task) {
+  const outcome = await tryProof(method.run(task, new Limits()));
   for (const { trace } of outcome?.findings ?? [])
     expect(trace === undefined || replay(trace).ok).toBe(true);
-  const verdicts = properties.map((asked) => {
+  const verdicts = task.properties.map((asked) => {
     const finding = outcome?.findings.find(({ property }) => property === asked);
     return finding === undefined ? "unknown" : finding.verdict;
   });
   return { verdicts: [...new Set(verdicts)].join(), searches: outcome?.searches.length };
 }
+
+const inScenario = (variant: string, names: string, options: ModelOptions): Task => ({
+  scope: { kind: "scenario" },
+  setup: buildModel(variant, options),
+  properties: resolveProperties(names.split(",")),
+});
+
+const onAnyNetwork = (variant: string, names: string, maxEntries = 1): Task =>
+  askAnyNetwork(variant, names.split(","), { maxEntries, effort: 0.2 });
 
 const leaderCrash = { scenario: "leader-crash", electionTick: 3, proposals: 0 };
 const commitProperties = "StateMachineSafety,LeaderCompleteness,CommittedEntriesSurvive";
@@ -52,11 +56,12 @@ const brokenModules: [string, string, ModelOptions][] = [
 for (const [name, properties, options] of brokenModules) {
   slowTest(`the exact search refutes ${name}, and no proof accepts it`, async () => {
     const variant = findCase(name);
-    expect((await decide(invariantSearch, variant, properties, options)).verdicts).toBe("violated");
-    expect((await decide(untimedProof, variant, properties, options)).verdicts).toBe("unknown");
+    const task = inScenario(variant, properties, options);
+    expect((await decide(invariantSearch, task)).verdicts).toBe("violated");
+    expect((await decide(untimedProof, task)).verdicts).toBe("unknown");
     // That module loses nothing from a log of one entry.
     const maxEntries = name === "amnesia.mjs" ? 2 : 1;
-    const proof = await decide(termByTermProof, variant, properties, { maxEntries });
+    const proof = await decide(termByTermProof, onAnyNetwork(variant, properties, maxEntries));
     expect(proof.verdicts).not.toMatch(/holds/);
   });
 }
@@ -67,7 +72,8 @@ slowTest.for([
   ["rewrite.mjs", "LogMatching"],
   ["unrecorded-vote.mjs", "VoteOncePerTerm"],
 ] as const)("a sample refutes %s for %s", async ([name, property]) => {
-  expect((await decide(randomSearch, findCase(name), property)).verdicts).toBe("violated");
+  const task = onAnyNetwork(findCase(name), property);
+  expect((await decide(randomSearch, task)).verdicts).toBe("violated");
 });
 
 slowTest(
@@ -79,11 +85,12 @@ slowTest(
       crashes: 1,
       restarts: 1,
     };
-    for (const method of [invariantSearch, termByTermProof]) {
-      const scope = method === termByTermProof ? {} : options;
-      const outcome = await decide(method, volatileCommit, commitProperties, scope);
-      expect(outcome, method.name).toStrictEqual({ verdicts: "holds", searches: 1 });
-    }
+    const outcomes = [
+      await decide(invariantSearch, inScenario(volatileCommit, commitProperties, options)),
+      await decide(termByTermProof, onAnyNetwork(volatileCommit, commitProperties)),
+    ];
+    for (const outcome of outcomes)
+      expect(outcome).toStrictEqual({ verdicts: "holds", searches: 1 });
   },
 );
 
@@ -98,6 +105,6 @@ slowTest("a rule that is broken without harm is no violation", async () => {
     restarts: 0,
     preVote: true,
   };
-  const outcome = await decide(invariantSearch, variant, "VoteOncePerTerm", options);
+  const outcome = await decide(invariantSearch, inScenario(variant, "VoteOncePerTerm", options));
   expect(outcome).toStrictEqual({ verdicts: "holds", searches: 2 });
 });

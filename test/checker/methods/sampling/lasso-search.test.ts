@@ -2,16 +2,20 @@
 
 import { expect, test } from "vitest";
 
-import { replay, type ModelConfig } from "#checker/api.ts";
-import { check } from "#test/support/api.ts";
+import type { ModelConfig } from "#checker/library/arguments.ts";
+import { replay } from "#checker/library/traces.ts";
+import { faultFreeLassoSearch, faultyLassoSearch } from "#checker/methods/sampling/lasso-search.ts";
+import { checkCore } from "#test/support/core.ts";
 import { slowTest } from "#test/support/suite.ts";
 
 async function assertReplayableLasso(
   config: ModelConfig,
-  method = "fixed-timeouts",
+  method = faultFreeLassoSearch,
 ): Promise<void> {
-  const { results, traces } = await check(config, { properties: ["EventuallyStableLeader"] });
-  expect([results[0]!.verdict, results[0]!.method]).toStrictEqual(["violated", method]);
+  const { verdicts, traces } = await checkCore(config, ["EventuallyStableLeader"], {
+    methods: [method],
+  });
+  expect(verdicts).toStrictEqual(["violated"]);
   const trace = traces["EventuallyStableLeader"]!;
   expect(trace.claim.kind).toBe("lasso");
   expect(replay(trace).ok).toBe(true);
@@ -27,6 +31,6 @@ slowTest("finds the livelock without PreVote with seven members and etcd's defau
 slowTest("finds a livelock that needs a fault", () =>
   assertReplayableLasso(
     { variant: "etcd-3.1.4", scenario: "partition", members: 5 },
-    "fixed-timeouts-faults",
+    faultyLassoSearch,
   ),
 );

@@ -1,0 +1,54 @@
+/** Tests that a violation is reported, although the command was asked about another property. */
+
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { expect } from "vitest";
+
+import { runQuorate } from "./in-process.ts";
+import { findCase } from "#test/support/corpus.ts";
+import { slowTest } from "#test/support/suite.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
+import type { Trace } from "#traces/format/documents.ts";
+
+const run = (line: string, ...more: string[]) =>
+  runQuorate(
+    ...line.split(" ").map((word) => (/\.(mjs|json)$/.test(word) ? findCase(word) : word)),
+    ...more,
+  );
+
+slowTest("a write that fails is found although the livelock of the base is skipped", async () => {
+  const { code, out } = await run(
+    "check drop-writes-34.mjs --election-tick 3 --skip EventuallyStableLeader",
+  );
+  expect(code).toBe(1);
+  expect(out).toMatch(/^FAIL .* violates EventuallyRecovers/);
+});
+
+slowTest(
+  "replay --on fails a change that causes another violation, and rejects a forged budget",
+  async (context) => {
+    const directory = createTempDirectory(context);
+    const check = "check amnesia.mjs --scenario committed-pair.json --property StateMachineSafety";
+    await run(check, "--out", directory);
+    const path = join(
+      directory,
+      readdirSync(directory).find((name) => name.endsWith(".json"))!,
+    );
+    const mended = await run("replay --on panics-after-restart.mjs", path);
+    expect(mended.out).toMatch(/^FAIL .* violates NoPanic instead of\s+StateMachineSafety/);
+
+    const trace = JSON.parse(readFileSync(path, "utf8")) as Trace;
+    Object.assign(trace.scenarioSettings.budgets, { crashes: 0 });
+    writeFileSync(path, JSON.stringify(trace));
+    for (const variant of ["amnesia.mjs", "etcd-3.6"])
+      expect((await run(`replay --on ${variant}`, path)).code).toBe(2);
+  },
+);
+
+slowTest("an invariant that the trace of a worst case violates fails the check", async () => {
+  const { out } = await run(
+    "check late-bug.mjs --scenario terms-behind.json --property TimeToStableLeader",
+  );
+  expect(out).toMatch(/^FAIL (.+\n)*.*violates\s+VoteOncePerTerm/);
+});

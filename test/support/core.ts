@@ -1,0 +1,48 @@
+/** Checks one scenario with the core's exhaustive searches: no plan, no proof, no sample and no time limit. */
+
+import { isString } from "es-toolkit";
+
+import { findProperties, parseUserProperty } from "#checker/check/options/property-files.ts";
+import { buildModel } from "#checker/check/options/setup.ts";
+import { checkModel } from "#checker/core/check.ts";
+import type { Limits } from "#checker/core/explore/limits.ts";
+import { isViolated, listReasons, type Finding } from "#checker/core/findings/finding.ts";
+import type { Method } from "#checker/core/findings/method.ts";
+import { describeReason } from "#checker/core/findings/reasons.ts";
+import type { UserProperty } from "#checker/core/properties/user-property.ts";
+import { listAllInvariants } from "#checker/core/variant-steps/loaded-module.ts";
+import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
+import { ensureVariantModuleLoaded } from "#checker/variants/load.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { Trace } from "#traces/format/documents.ts";
+
+interface CoreOptions {
+  readonly limits?: Limits;
+  /** Takes the place of the exhaustive searches. */
+  readonly methods?: readonly Method[];
+  readonly foldsStates?: boolean;
+}
+
+/** Returns a finding and a verdict for each property, in order, and the traces by the names of the properties. */
+export async function checkCore(
+  model: ModelConfig | ModelSetup,
+  asked: readonly (string | UserProperty)[],
+  { limits, foldsStates = false, ...strategy }: CoreOptions = {},
+) {
+  const setup = "searchConfig" in model ? model : buildModel(toVariant(model.variant), model);
+  ensureVariantModuleLoaded(setup.variant);
+  const properties = asked.flatMap((each) =>
+    isString(each) ? findProperties([each], setup.variant) : parseUserProperty(each, each.name),
+  );
+  const writeInvariants = listAllInvariants(setup.variant).map(({ name }) => name);
+  const task = { scope: { kind: "scenario" }, setup, properties, writeInvariants, foldsStates };
+  const { findings, runs } = await checkModel(task, limits, strategy);
+
+  const traces: Record<string, Trace> = {};
+  for (const { property, trace } of findings) if (trace) traces[property.name] = trace;
+  return { findings, verdicts: findings.map(({ verdict }) => verdict), traces, runs };
+}
+
+/** Describes a violation, or says why there is no answer. */
+export const explainFinding = (finding: Finding): string =>
+  isViolated(finding) ? finding.violation : listReasons(finding).map(describeReason).join("; ");
