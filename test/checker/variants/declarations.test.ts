@@ -16,6 +16,7 @@ import { declaresNotices, listOwnInputs } from "#model/cluster/own-inputs.ts";
 import { resolveSetupRules } from "#model/cluster/setup.ts";
 import { check } from "#test/support/api.ts";
 import { planFor } from "#test/support/plan.ts";
+import { slowTest } from "#test/support/suite.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 import { writeFile } from "./modules.support.ts";
 
@@ -126,7 +127,7 @@ async function decide(variant: Module, options: ModelOptions, property = "Eventu
 
 const leaderDown = { scenario: createCluster({ condition: "down" }) };
 
-test.for<[string, ModelOptions]>([
+slowTest.for<[string, ModelOptions]>([
   ["is down", leaderDown],
   ["starts cut off", { scenario: createCluster({ role: "leader", condition: "isolated" }) }],
   ["is cut off", { scenario: createCluster({ role: "leader" }), partitions: 1, targets: ["a"] }],
@@ -148,7 +149,7 @@ test.for<[string, NonNullable<Module["step"]>]>([
   expect(await decide(trustLeader("down", react), leaderDown)).toBe("violated");
 });
 
-test("a notice can be mistaken, within the budget of inputs", async () => {
+slowTest("a notice can be mistaken, within the budget of inputs", async () => {
   const variant = trustLeader("down", (node, input, rules, base) =>
     deliverToSelf(ignore(node), { type: "MsgTimeoutNow" }, input, rules, base),
   );
