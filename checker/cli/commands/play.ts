@@ -5,6 +5,7 @@ import { basename, dirname, join } from "node:path";
 import type { Command } from "commander";
 
 import { saveReportFiles } from "#traces/format/write.ts";
+import { loadWithTimeout } from "#checker/check/executors/endless-calls.ts";
 import { resolveVariant } from "#checker/check/options/setup.ts";
 import { findModuleScript } from "#checker/variants/load.ts";
 import { saveExport } from "./export.ts";
@@ -29,7 +30,12 @@ export function addPlayCommand(program: Command, { out }: CommandContext): void 
 
       const { out: file = join("traces-out", "play", "index.html"), ...model } = flags;
       const starts =
-        name === undefined ? listIncidentStarts(model) : listStarts(resolveVariant(name), model);
+        name === undefined
+          ? listIncidentStarts(model)
+          : listStarts(
+              loadWithTimeout(() => resolveVariant(name)),
+              model,
+            );
       const { trace } = starts[0]!;
       const script = findModuleScript(trace.rules.module);
       const page = await renderTracePage(trace, { starts }, script);

@@ -8,6 +8,7 @@
 import { existsSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 
+import { loadWithTimeout } from "#checker/check/executors/endless-calls.ts";
 import { resolveVariant } from "#checker/check/options/setup.ts";
 import { loadUserProperties } from "#checker/check/options/property-files.ts";
 import { readTextFile } from "#checker/check/options/user-files.ts";
@@ -52,7 +53,9 @@ export function selectTraceOptions(
   if (traceCount === 1) return { property, variant };
 
   const { claim, rules } = readTraceFile(path);
-  const usesModule = variant !== undefined && resolveVariant(variant).rules.module === rules.module;
+  const usesModule =
+    variant !== undefined &&
+    loadWithTimeout(() => resolveVariant(variant)).rules.module === rules.module;
   return {
     property: claim.propertyFile === undefined ? undefined : property,
     variant: usesModule ? variant : undefined,
@@ -75,13 +78,17 @@ export function readTraceFile(path: string, variant?: string): Trace {
     throw new UsageError(`${path}: expected a trace, got a log of etcd. Use "quorate incident".`);
 
   const trace = unwrapOrThrowUsageError(parseTraceDocument(text), path);
-  if (variant !== undefined) assertTraceUsesVariantModule(trace, resolveVariant(variant));
+  if (variant !== undefined)
+    assertTraceUsesVariantModule(
+      trace,
+      loadWithTimeout(() => resolveVariant(variant)),
+    );
   return trace;
 }
 
 /** Loads the property that a trace claims to violate from a user's file. */
 export function loadClaimedProperty({ claim: { property: name } }: Trace, file: string) {
-  const properties = loadUserProperties(file);
+  const properties = loadWithTimeout(() => loadUserProperties(file));
   const found = properties.find((property) => property.name === name);
   if (found !== undefined) return found;
 

@@ -1,238 +1,259 @@
-/** Tests sweeps that are distributed through a real Redis server. */
+/** Tests `check --queue` and `worker` with a real Redis server. */
 
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 
+import { noop } from "es-toolkit";
 import { Redis } from "ioredis";
 import { expect, test, type TestContext } from "vitest";
 
-import { runQuorate } from "#test/checker/cli/in-process.ts";
+import { parseTrace, replay } from "#checker/api.ts";
+import { runCheck } from "#checker/check/check.ts";
+import { connectToRedis, nameJob } from "#checker/check/executors/queue-connection.ts";
+import { TaskQueue } from "#checker/check/executors/queue.ts";
+import type { Task } from "#checker/check/task.ts";
+import { decideAnswer } from "#checker/check/verdict.ts";
+import { writeModule } from "#test/checker/variants/modules.support.ts";
+import { planFor } from "#test/support/plan.ts";
 import {
   findFreePort,
+  pollUntil,
   spawnQuorate,
   startRedisServer,
-  pollUntil,
 } from "#test/support/processes.ts";
 import { requireProgram } from "#test/support/programs.ts";
 import { extendedTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
-import { repositoryRoot } from "#test/support/repository.ts";
 
 requireProgram("redis-server", "redis-server");
 
-extendedTest(
-  "survives a Redis restart, and stops a disconnected worker on SIGTERM",
-  async (context) => {
-    const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-    context.onTestFinished(() => rmSync(directory, { recursive: true }));
-    const redis = await startRedisServer(directory, ["--requirepass", "sesame"]);
-    context.onTestFinished(redis.kill);
-    const plan = join(directory, "plan.json");
-    const matrix = { variant: ["etcd-3.4"], electionTick: ["3..4"], property: ["RecoveryTime"] };
-    writeFileSync(
-      plan,
-      JSON.stringify({ format: "quorate-sweep-plan", version: 2, name: "tiny", matrix }),
-    );
-    const env = { QUORATE_QUEUE: redis.url.replace("//", "//:sesame@") };
+const small = "--scenario rejoin --election-tick 3 --max-seconds 1h --quiet".split(" ");
+const options = { scenario: "rejoin", electionTick: 3, maxSeconds: 3600 };
+const planTask = (variant: string, property = "ElectionRounds") =>
+  planFor(variant, { ...options, properties: [property] }).tasks[0]!;
 
-    const sweep = spawnQuorate(
-      ["sweep", plan, "--store", join(directory, "store"), "--format", "csv"],
-      env,
-    );
-    await pollUntil("the sweep to request a worker", 60, () =>
-      sweep.err().includes("waiting for a worker"),
-    );
-    await redis.kill();
-    await pollUntil("the sweep to lose Redis", 60, () =>
-      sweep.err().includes("Redis is unreachable"),
-    );
-    await redis.start();
-    const worker = spawnQuorate(["sweep", "--worker", "--jobs", "1"], env);
-    context.onTestFinished(() => void worker.child.kill("SIGKILL"));
-    expect(await sweep.ended, sweep.err()).toBe(0);
-    expect(sweep.out()).toMatch(/^electionTick,mean s.*\n3,.*\n4,.*\n$/);
-    await pollUntil(
-      "the worker to log both jobs",
-      60,
-      () => worker.err().split("finished").length === 3,
-    );
-    expect(worker.err()).toMatch(
-      /^quorate: connected to 127\.0\.0\.1:\d+; .*\nquorate: started: (check etcd-3\.4 .*)\nquorate: finished \(pass\): \1\n/,
-    );
+const recovery = planTask("etcd-3.6", "RecoveryTime");
+/** Takes hours, in little memory. */
+const endless = {
+  ...recovery,
+  search: { ...recovery.search, kind: "randomFaults" },
+  role: "attempt",
+  scope: { ...recovery.scope, effort: 1e5 },
+} as Task;
 
-    await redis.kill();
-    await pollUntil("the worker to lose Redis", 60, () =>
-      worker.err().includes("Redis is unreachable"),
-    );
-    await sleep(2_500);
-    worker.child.kill("SIGTERM");
-    expect(await worker.ended).toBe(0);
-    expect(worker.err().match(/Redis/g)?.length, worker.err()).toBe(1);
-    expect(worker.err() + sweep.err()).not.toMatch(/sesame|\n {4}at /);
-  },
-);
+const awaitText = (read: () => string, text: string) =>
+  pollUntil(text, 600, () => read().includes(text));
 
-test("omits the password from the error message when the connection to Redis fails", async () => {
-  const port = await findFreePort();
-  const { code, err } = await runQuorate(
-    "sweep",
-    "--worker",
-    "--queue",
-    `redis://:secret@127.0.0.1:${port}`,
-  );
-  expect(code).toBe(2);
-  const expected =
-    /^quorate: --queue redis:\/\/127\.0\.0\.1:\d+: cannot connect to Redis \(.*ECONNREFUSED.*\n$/;
-  expect(err).toMatch(expected);
-});
-
-test("does not reuse a timed-out result in the next sweep", async (context) => {
-  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.onTestFinished(() => rmSync(directory, { recursive: true }));
-  const redis = await startRedisServer(directory, []);
-  context.onTestFinished(redis.kill);
-  const plan = join(directory, "plan.json");
-  const matrix = {
-    variant: ["etcd-3.4+prevote"],
-    members: [5],
-    delay: [1],
-    property: ["TimeToStableLeader"],
-  };
-  writeFileSync(
-    plan,
-    JSON.stringify({
-      format: "quorate-sweep-plan",
-      version: 2,
-      name: "large",
-      matrix,
-      limits: { maxSeconds: 1 },
-    }),
-  );
-  const env = { QUORATE_QUEUE: redis.url };
-  const startSweep = () => spawnQuorate(["sweep", plan, "--store", join(directory, "store")], env);
-
-  const worker = spawnQuorate(["sweep", "--worker", "--jobs", "1"], env);
-  context.onTestFinished(() => void worker.child.kill("SIGKILL"));
-  expect(await startSweep().ended).toBe(3);
-  worker.child.kill("SIGTERM");
-  await worker.ended;
-
-  const second = startSweep();
-  context.onTestFinished(() => void second.child.kill("SIGKILL"));
-  await pollUntil("the second sweep to request a worker", 120, () =>
-    second.err().includes("waiting for a worker"),
-  );
-});
-
-extendedTest("reassigns the job of a worker that is killed", async (context) => {
-  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
-  context.onTestFinished(() => rmSync(directory, { recursive: true }));
-  const redis = await startRedisServer(directory, []);
-  const client = new Redis(redis.url);
-  context.onTestFinished(() => client.disconnect());
-  context.onTestFinished(redis.kill);
-  const plan = join(directory, "plan.json");
-  // This search is too large to finish, so the job runs until its time limit.
-  const matrix = {
-    variant: ["etcd-3.4+prevote"],
-    members: [5],
-    delay: [1],
-    property: ["TimeToStableLeader"],
-  };
-  const limits = { maxSeconds: 3 };
-  writeFileSync(
-    plan,
-    JSON.stringify({ format: "quorate-sweep-plan", version: 2, name: "large", matrix, limits }),
-  );
-  const env = { QUORATE_QUEUE: redis.url };
-  const start = (...args: readonly string[]) => {
-    const process = spawnQuorate(["sweep", ...args], env);
-    context.onTestFinished(() => void process.child.kill("SIGKILL"));
-    return process;
-  };
-
-  const sweep = start(plan, "--store", join(directory, "store"), "--format", "csv");
-  const first = start("--worker", "--jobs", "1");
-  await pollUntil(
-    "the job to start",
-    60,
-    async () => (await client.keys("quorate:*:active")).length > 0,
-  );
-  first.child.kill("SIGKILL");
-  start("--worker", "--jobs", "1");
-  expect(await sweep.ended, sweep.err()).toBe(3);
-  expect(sweep.out()).toMatch(
-    /^TimeToStableLeader,states,quorateVersion\nunknown,\d+ \(incomplete\),\S+\n$/,
-  );
-});
-
-/** Starts Redis, and returns functions that start workers and sweeps of small jobs. */
-async function startQueue(context: TestContext) {
+/** Starts Redis. All that is started through the result ends with the test. */
+async function startFleet(context: TestContext) {
   const directory = createTempDirectory(context);
-  const redis = await startRedisServer(directory, []);
-  const client = new Redis(redis.url);
-  context.onTestFinished(redis.kill);
-  context.onTestFinished(() => client.disconnect());
-  function start(...args: readonly string[]) {
-    const process = spawnQuorate(["sweep", ...args], { QUORATE_QUEUE: redis.url });
-    context.onTestFinished(() => void process.child.kill("SIGKILL"));
-    return process;
+  const server = await startRedisServer(directory, ["--requirepass", "sesame"]);
+  context.onTestFinished(server.kill);
+  const url = server.url.replace("//", "//:sesame@");
+  const redis = new Redis(url).on("error", noop);
+  context.onTestFinished(() => redis.disconnect());
+
+  function spawn(...args: string[]) {
+    const started = spawnQuorate([...args, "--queue", url]);
+    context.onTestFinished(() => void started.child.kill("SIGKILL"));
+    return started;
   }
-  function startSweep(variant: string, ticks: string) {
-    const store = createTempDirectory(context);
-    const matrix = { variant: [variant], electionTick: [ticks], property: ["ElectionRounds"] };
-    writeFileSync(join(store, "plan.json"), JSON.stringify({ matrix, limits: { maxStates: 200 } }));
-    return start(join(store, "plan.json"), "--store", store);
+
+  /** Does in this process what a command does. */
+  async function connect() {
+    const notes: string[] = [];
+    const log = (text: string) => void notes.push(text);
+    const interruption = new AbortController();
+    const queue = new TaskQueue(await connectToRedis(url, log), {
+      log,
+      signal: interruption.signal,
+    });
+    context.onTestFinished(() => queue.close());
+    const ask = (task: Task) => queue.execute(task, new AbortController().signal);
+    return { queue, ask, interruption, err: () => notes.join("\n") };
   }
-  const startWorker = (...args: string[]) => start("--worker", "--jobs", "1", ...args);
-  return { client, startSweep, startWorker };
+
+  const startWorker = (...args: string[]) => spawn("worker", "--jobs", "2", ...args);
+  const findKey = async (ending: string) => (await redis.keys(`*:${ending}`))[0]!;
+  return { directory, server, redis, spawn, connect, startWorker, findKey };
 }
 
-extendedTest(
-  "a full Redis gets one message, and hands over the jobs that have finished",
-  async (context) => {
-    const { client, startSweep, startWorker } = await startQueue(context);
-    startWorker();
-    await startSweep("etcd-3.6", "2..3").ended;
-    await client.config("SET", "maxmemory", "1");
-    const { ended, out, err } = startSweep("etcd-3.6", "2..5");
-    expect(await ended, err()).toBe(2);
-    expect((out() + err()).match(/Redis is out of memory/g)?.length).toBe(1);
-    expect(out().match(/\d(?=;$|: the job failed)/gm)).toStrictEqual(["4", "5"]);
+test("a check prints and saves what it does on threads, and a second one reuses its tasks", async (context) => {
+  const { directory, spawn, startWorker } = await startFleet(context);
+  const args = ["check", "etcd-3.4", "etcd-3.6", ...small, "--out", join(directory, "trace.json")];
+  const finish = async ({ ended, out }: ReturnType<typeof spawn>) => ({
+    code: await ended,
+    screen: out().replace(/\bin\s+[\d.]+\s+m?s\b/, ""),
+    trace: readFileSync(join(directory, "trace.json"), "utf8"),
+  });
+
+  const first = spawn(...args);
+  await awaitText(first.err, "no worker runs this version");
+  const worker = startWorker();
+  const queued = await finish(first);
+  expect([queued.code, replay(parseTrace(queued.trace)).ok]).toEqual([1, true]);
+  expect(await finish(spawnQuorate(args))).toEqual(queued);
+
+  worker.child.kill("SIGTERM");
+  expect(await worker.ended).toBe(0);
+  const second = spawn(...args);
+  expect(await finish(second)).toEqual(queued);
+  expect(second.err()).toMatch(/^quorate: reused \d+ tasks/);
+  expect(first.err() + worker.err()).not.toContain("sesame");
+});
+
+test("a module's task waits for a worker that was started with it", async (context) => {
+  const { connect, startWorker } = await startFleet(context);
+  const module = writeModule("");
+  const [without, command] = [startWorker(), await connect()];
+  const answer = command.ask(planTask(module));
+  await awaitText(command.err, "no worker has the module");
+  startWorker("--variant", module);
+  expect(await answer).toMatchObject([{ verdict: "violated" }]);
+  expect(without.err()).not.toContain("started");
+});
+
+test("a violation cancels a running task, which stops once no command waits for it", async (context) => {
+  const { connect, startWorker, redis, findKey } = await startFleet(context);
+  const [worker, patient, failing] = [startWorker(), await connect(), await connect()];
+  const answer = patient.ask(endless);
+  await awaitText(worker.err, "started");
+
+  const plan = { ...planFor("etcd-3.4", options), tasks: [planTask("etcd-3.4"), endless] };
+  expect(decideAnswer(await runCheck(plan, failing.queue.execute))).toBe("fail");
+  const waiting = await findKey(`waiting:${nameJob(endless)}`);
+  await pollUntil("one command to wait", 600, async () => (await redis.scard(waiting)) === 1);
+  expect(worker.err().match(/\w+(?=: etcd-3\.6)/g)).toEqual(["started"]);
+
+  patient.interruption.abort();
+  expect(await answer).toMatchObject([{ verdict: "unknown", cause: "interrupted" }]);
+  await awaitText(worker.err, "stopped: etcd-3.6");
+
+  void failing.ask(endless);
+  await awaitText(() => worker.err().split("stopped")[1]!, "started: etcd-3.6");
+});
+
+test("a task runs again if it ran out of time, or if its result is invalid", async (context) => {
+  const { connect, startWorker, redis, findKey } = await startFleet(context);
+  const [worker, { ask }] = [startWorker(), await connect()];
+  const late = { ...endless, maxSeconds: 0.001 };
+  expect([await ask(late), await ask(late)]).toMatchObject([
+    [{ cause: "time" }],
+    [{ cause: "time" }],
+  ]);
+
+  const task = planTask("etcd-3.6");
+  const real = await ask(task);
+  await redis.hset(await findKey(`built-in:${nameJob(task)}`), "returnvalue", "[]");
+  expect(await ask(task)).toEqual(real);
+  await pollUntil("four runs", 600, () => worker.err().match(/finished/g)?.length === 4);
+});
+
+test("a malformed task fails, loads no code, and leaves the worker running", async (context) => {
+  const { connect, startWorker, directory } = await startFleet(context);
+  const [worker, { ask }] = [startWorker(), await connect()];
+  const task = planTask("etcd-3.6");
+  const path = join(directory, "property.mjs");
+  writeFileSync(path, 'console.log("loaded");');
+
+  for (const change of [{ properties: [path] }, { scope: null as never }])
+    expect(await ask({ ...task, ...change })).toMatchObject([
+      { verdict: "unknown", cause: "error" },
+    ]);
+  expect(await ask(task)).toMatchObject([{ verdict: "holds" }]);
+  expect(worker.err()).not.toContain("loaded");
+});
+
+extendedTest.for(["SIGKILL", "SIGTERM"] as const)(
+  "after %s, another worker repeats the task",
+  async (signal, context) => {
+    const { connect, startWorker } = await startFleet(context);
+    const [victim, command] = [startWorker(), await connect()];
+    void command.ask(endless);
+    await awaitText(victim.err, "started");
+    victim.child.kill(signal);
+
+    await awaitText(startWorker().err, "started");
+    await awaitText(command.err, "its task is repeated: etcd-3.6");
+    expect(await victim.ended).toBe(signal === "SIGTERM" ? 0 : null);
   },
 );
 
+extendedTest("Ctrl-C keeps a counterexample of a task that is still running", async (context) => {
+  const { connect, startWorker, redis, findKey } = await startFleet(context);
+  const module = writeModule('while (input.kind === "propose" && node.term > 0);');
+  writeFileSync(module, readFileSync(module, "utf8").replace("etcd-3.4", "etcd-3.6"));
+  const [worker, command] = [startWorker("--variant", module), await connect()];
+  const task = { ...planTask(module), properties: ["ElectionRounds:0", "EventuallyCommitted"] };
+  const answer = command.ask(task);
+  await awaitText(worker.err, "started");
+
+  const key = await findKey(`${task.setup.variant.rules.module}:${nameJob(task)}`);
+  await pollUntil("a violation", 600, async () =>
+    /"violated"/.test(`${await redis.hget(key, "progress")}`),
+  );
+  // The command has read that by the time it has twice said that it still waits.
+  const waiting = await findKey(`waiting:${nameJob(task)}`);
+  for (let polls = 0; polls < 3; polls++)
+    await pollUntil("a poll", 600, async () => (await redis.persist(waiting)) === 1);
+  command.interruption.abort();
+  expect(await answer).toMatchObject([{ verdict: "violated" }, { cause: "interrupted" }]);
+});
+
 extendedTest(
-  "a sweep does not wait forever if Redis fills up after its jobs were queued",
+  "a check outlasts a Redis that loses its data, and obeys Ctrl-C without one",
   async (context) => {
-    const { client, startSweep } = await startQueue(context);
-    const { ended, out, err } = startSweep("etcd-3.6", "2..3");
-    await pollUntil("the jobs to be queued", 120, () => err().includes("waiting for a worker"));
-    await client.config("SET", "maxmemory", "1");
-    expect(await ended).toBe(2);
-    expect(out()).toMatch(/Redis is out of memory/);
+    const { server, redis, spawn, startWorker } = await startFleet(context);
+    const check = () =>
+      spawn("check", "etcd-3.6", ...small, "--property", "ElectionRounds", "--no-out");
+    const [patient, impatient] = [check(), check()];
+    for (const { err } of [patient, impatient]) await awaitText(err, "no worker");
+    await server.kill();
+    for (const { err } of [patient, impatient]) await awaitText(err, "is unreachable");
+    impatient.child.kill("SIGINT");
+    expect(await impatient.ended).toBe(3);
+
+    await server.start();
+    await redis.flushall();
+    const worker = startWorker();
+    expect(await patient.ended).toBe(0);
+
+    await server.kill();
+    await awaitText(worker.err, "is unreachable");
+    worker.child.kill("SIGTERM");
+    expect(await worker.ended).toBe(0);
   },
 );
 
-extendedTest(
-  "a module's jobs go to the worker that has it, and fail only if none does",
-  async (context) => {
-    const { client, startSweep, startWorker } = await startQueue(context);
-    const module = join(repositoryRoot, "checker/examples/variants/keep-timer.variant.ts");
-    startWorker();
-    const unserved = startSweep(module, "2..3");
-    expect(await unserved.ended).toBe(2);
-    expect(unserved.out()).toMatch(/is not loaded/);
-    startWorker("--variant", module);
-    await pollUntil(
-      "both workers",
-      120,
-      async () => String(await client.client("LIST")).split(":w:").length > 2,
-    );
-    const { ended, out } = startSweep(module, "3..8");
-    expect(await ended).toBe(3);
-    expect(out()).not.toMatch(/failed/);
-  },
-);
+test("a full Redis gives an error", async (context) => {
+  const { connect, redis } = await startFleet(context);
+  await redis.config("SET", "maxmemory", "1");
+  const [result] = await (await connect()).ask(recovery);
+  expect(`${result!.cause} ${result!.reason}`).toMatch(/^error .*maxmemory/);
+});
+
+test("a failure to connect is explained without the password", async (context) => {
+  const { server } = await startFleet(context);
+  for (const [url, problem] of [
+    [server.url.replace("//", "//:secret@"), "WRONGPASS"],
+    [server.url, "NOAUTH"],
+    [`redis://:secret@127.0.0.1:${await findFreePort()}`, "ECONNREFUSED"],
+    ["redis://secret:1/2@host", "expected a URL"],
+    ["http://:secret@host", "expected a URL"],
+  ] as const) {
+    const message = await connectToRedis(url, noop).then(() => "connected", String);
+    expect(message).toContain(problem);
+    expect(message).not.toContain("secret");
+  }
+});
+
+test.for([
+  ["check --jobs 2", "--jobs has no effect"],
+  ["check --max-memory 1GB", "--max-memory has no effect"],
+  ["check --property mine.ts", "carries no code"],
+  ["check --queue redis://other", "--queue URL conflicts with --queue URL"],
+  ["worker --variant etcd-3.6", "expected a .ts or .mjs module"],
+] as const)("%s is an error with a queue", async ([command, problem]) => {
+  const { ended, err } = spawnQuorate([...command.split(" "), "--queue", "redis://:secret@host"]);
+  expect([await ended, err()]).toEqual([2, expect.stringContaining(problem)]);
+});

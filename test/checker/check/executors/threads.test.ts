@@ -1,0 +1,59 @@
+/** Tests that it does not matter where a task runs. */
+
+import { once } from "node:events";
+import type { Worker } from "node:worker_threads";
+
+import { expect, test } from "vitest";
+
+import { runCheck, runChecks } from "#checker/check/check.ts";
+import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
+import { ThreadPool } from "#checker/check/executors/threads.ts";
+import { buildReport } from "#checker/check/report/json.ts";
+import { leaveOpen, type Executor } from "#checker/check/task.ts";
+import { decideAnswer } from "#checker/check/verdict.ts";
+import { planFor, scaleSamples } from "#test/support/plan.ts";
+import { slowTest } from "#test/support/suite.ts";
+
+const small = { scenario: "rejoin", members: 2, electionTick: 3, properties: ["ElectionSafety"] };
+
+slowTest.for([
+  ["etcd-3.4", "fail"],
+  ["mutant:minority-quorum", "fail"],
+  ["etcd-3.6", "pass"],
+] as const)(
+  "the report about %s is the same on one thread and on three",
+  async ([name, verdict], context) => {
+    const plan = scaleSamples(planFor(name, { maxEntries: 1, electionTick: 3 }), 0.1);
+    const report = async (execute: Executor) => buildReport([await runCheck(plan, execute)]);
+    const pool = new ThreadPool({ threads: 3 });
+    context.onTestFinished(() => pool.close());
+
+    const alone = await report(createLocalExecutor());
+    expect(alone.verdict).toBe(verdict);
+    expect(await report(pool.execute)).toEqual(alone);
+  },
+);
+
+slowTest("a thread that dies while it is idle is replaced, and fails no task", async (context) => {
+  const pool = new ThreadPool({ threads: 1 });
+  context.onTestFinished(() => pool.close());
+  const check = async () => decideAnswer(await runCheck(planFor("etcd-3.6", small), pool.execute));
+  const [[worker]] = await Promise.all([once(process, "worker") as Promise<[Worker]>, check()]);
+
+  // The thread cannot handle this request, so it dies of an uncaught error.
+  worker.postMessage(null);
+  await new Promise((resolve) => worker.on("exit", resolve));
+  expect(await check()).toBe("pass");
+});
+
+test("an executor's error is thrown, unless that would hide a violation", async () => {
+  const plans = ["etcd-3.5", "etcd-3.6"].map((name) => planFor(name, small));
+  const run = (verdict: "holds" | "violated") =>
+    runChecks(plans, (task) =>
+      task.setup.variant.name === "etcd-3.5"
+        ? Promise.reject(new Error("broken"))
+        : Promise.resolve(leaveOpen(task, { verdict })),
+    );
+  await expect(run("holds")).rejects.toThrow("broken");
+  expect((await run("violated")).map((row) => decideAnswer(row))).toEqual(["unknown", "fail"]);
+});
