@@ -13,7 +13,7 @@ const introduction = `# Commands and options
 
 This page has the full help of every command. The [guide](README.md) explains when to use what.
 
-A [script](api.md) and a [sweep plan](sweeps-and-ci.md) spell the options of a model in camel case: \`--election-tick\` becomes \`electionTick\`.
+A [script](api.md) spells the options of a model in camel case: \`--election-tick\` becomes \`electionTick\`.
 `;
 
 async function readHelp(...command: readonly string[]): Promise<string> {

@@ -54,8 +54,7 @@ export function selectTraceOptions(
 
   const { claim, rules } = readTraceFile(path);
   const usesModule =
-    variant !== undefined &&
-    loadWithTimeout(() => resolveVariant(variant)).rules.module === rules.module;
+    variant !== undefined && loadNamedVariant(variant).rules.module === rules.module;
   return {
     property: claim.propertyFile === undefined ? undefined : property,
     variant: usesModule ? variant : undefined,
@@ -78,13 +77,11 @@ export function readTraceFile(path: string, variant?: string): Trace {
     throw new UsageError(`${path}: expected a trace, got a log of etcd. Use "quorate incident".`);
 
   const trace = unwrapOrThrowUsageError(parseTraceDocument(text), path);
-  if (variant !== undefined)
-    assertTraceUsesVariantModule(
-      trace,
-      loadWithTimeout(() => resolveVariant(variant)),
-    );
+  if (variant !== undefined) assertTraceUsesVariantModule(trace, loadNamedVariant(variant));
   return trace;
 }
+
+const loadNamedVariant = (name: string) => loadWithTimeout(() => resolveVariant(name));
 
 /** Loads the property that a trace claims to violate from a user's file. */
 export function loadClaimedProperty({ claim: { property: name } }: Trace, file: string) {

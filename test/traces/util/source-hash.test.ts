@@ -1,4 +1,4 @@
-/** Specifies which edits make a build, and the cached results of a sweep, outdated. */
+/** Specifies which edits make a build, and the results in a queue, outdated. */
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
