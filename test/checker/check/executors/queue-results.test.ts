@@ -27,7 +27,7 @@ test("JSON loses nothing of a task", () => {
   const plans = [
     planFor(writeModule("")),
     planFor("etcd-3.6"),
-    planFor("etcd-3.6", { delay: "async" }),
+    planFor("etcd-3.6", { delay: "async", properties: ["safety"] }),
   ];
   const tasks = plans.flatMap(listTasks);
   expect(throughJson(tasks)).toEqual(structuredClone(tasks));
