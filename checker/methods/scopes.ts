@@ -6,7 +6,6 @@
  * method lists the kinds of scope that it accepts, and the report prints the scope as the verdict's bounds.
  */
 
-import type { BudgetName } from "#model/cluster/budgets.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import type { ScenarioScope, Task } from "#checker/core/findings/method.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
@@ -40,8 +39,6 @@ export interface Sampling {
   readonly isTimed?: boolean;
   /** Whether new leaders often transfer the leadership at once. */
   readonly handsOver?: boolean;
-  /** The budgets that the user has set to 0. */
-  readonly excluded?: readonly BudgetName[];
 }
 
 /** The executions from any state that has the size, timing and network of the task's `setup`. */
@@ -82,7 +79,7 @@ export interface SampleScope extends Sampling {
 }
 
 /** All executions without faults from some generated initial states, with the timing of `setup`. */
-export interface StartsScope extends Pick<Sampling, "seed" | "effort" | "excluded"> {
+export interface StartsScope extends Pick<Sampling, "seed" | "effort"> {
   readonly kind: "starts";
   /** The number of members of every state, including learners and outsiders. Default: 2 to 5. */
   readonly members?: number;

@@ -53,7 +53,7 @@ function mayElectAgain(cluster: Cluster, isQuorum: QuorumTest): boolean {
 }
 
 /** Tests whether a member that has not reached a term may still win an election in it, or before it. */
-export function mayElectInTerm(term: number, cluster: Cluster, isQuorum: QuorumTest): boolean {
+function mayElectInTerm(term: number, cluster: Cluster, isQuorum: QuorumTest): boolean {
   const isBehind = (member: MemberSpec): boolean => member.term < term;
   const mayGrant = (voter: MemberSpec): boolean =>
     isBehind(voter) ||

@@ -141,7 +141,7 @@ export function selectParallelFsync({ release }: RaftVariant): Pick<VersionRules
 }
 
 /** Splits a name such as "etcd-3.4.41+prevote" or "3.5". `minor` is empty if it is no release. */
-export function parseRelease(name: string) {
+function parseRelease(name: string) {
   const [, minor = "", patch, options = ""] =
     /^(?:etcd-|v)?(3\.\d+)(?:\.(\d+))?([+-].+)?$/.exec(name) ?? [];
   return { minor, patch, options };

@@ -14,7 +14,7 @@ import { findModule } from "./variant-modules.ts";
 export const findDeclaredTiming = (rules: VersionRules) => findModule(rules)?.timing;
 
 /** Tests whether a variant promises a property only within its `timing`. */
-export const assumesTiming = (rules: VersionRules, property: string): boolean =>
+const assumesTiming = (rules: VersionRules, property: string): boolean =>
   findDeclaredTiming(rules)?.properties.includes(property) === true;
 
 /** Says how a model exceeds the bounds that a property assumes, or returns null if it does not. */

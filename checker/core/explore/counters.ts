@@ -22,9 +22,3 @@ export class NamedCounters {
     return counts;
   }
 }
-
-/** Returns `counts` in the order of `names`, with a zero for each name that it lacks. */
-export const withZeroCounts = (
-  names: readonly string[],
-  counts: Readonly<Record<string, number>>,
-): Record<string, number> => ({ ...Object.fromEntries(names.map((name) => [name, 0])), ...counts });

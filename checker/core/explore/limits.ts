@@ -110,7 +110,7 @@ export class Limits {
     if (stopReason !== null) throw new LimitReachedError(stopReason);
   }
 
-  /** From time to time, reports progress and yields to the event loop, where other threads report. */
+  /** From time to time, reports progress and yields to the event loop, where a request to stop may wait. */
   async yieldIfDue(states?: number): Promise<void> {
     if (this.options.nowMs() - this.#yieldedMs < msBetweenYields) return;
     if (states !== undefined && states > 1)

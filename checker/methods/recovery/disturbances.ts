@@ -13,7 +13,6 @@ import { listMembers, type RandomRun } from "./random-run.ts";
 /** Usually crashes as many members as it can while recovery can still be demanded, and otherwise none. */
 export function crashMinority(run: RandomRun): void {
   const { dice, runner } = run;
-  if (!runner.allows("crash")) return;
 
   const victims = dice.happens(rarely) ? [] : dice.shuffle(run.listRunning());
   const countLeader = ({ role }: NodeState): number => Number(role === "leader");

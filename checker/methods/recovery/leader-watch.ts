@@ -93,12 +93,10 @@ export class LeaderWatch {
     );
     const { searchAroundStart } = await loadStartSearch();
     for (const electionTick of new Set([shortest, scenario.electionTick])) {
-      const excluded = origin.excluded ?? [];
       const setup = {
         variant,
         scenario: { ...scenario, electionTick },
         members: this.members,
-        excluded,
       };
       const checker = new StartChecker(setup, [eventuallyStableLeader], this.limits);
       const livelock = await searchAroundStart(checker, start);

@@ -38,9 +38,6 @@ import { isReadyForTransfer, type Suspect } from "./suspects.ts";
 const maxMovesAfterResuming = 3;
 
 export class SuspectFinder {
-  /** The number of executions with faults so far. */
-  executions = 0;
-
   /** Decides what happens once faults stop. The executions before that use the dice of their source. */
   readonly #dice: Dice;
   readonly #rarity = new RarityFilter();
@@ -80,7 +77,6 @@ export class SuspectFinder {
 
   #runWithFaults(): RandomExecution {
     const { source } = this;
-    this.executions += 1;
     source.switchToLoadIfDue();
 
     const { dice, unusualStates } = source;

@@ -4,8 +4,6 @@
  * search or a longer attempt shows, or a trap, for which the user needs a short trace.
  */
 
-import { without } from "es-toolkit";
-
 import type { Trace } from "#traces/format/documents.ts";
 import { searchWayOut } from "#checker/core/exhaustive/progress/trap.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
@@ -46,10 +44,7 @@ export async function prolongAttempt(
   steps: VariantSteps,
   limits: Limits,
 ): Promise<Reason | null> {
-  // A true notice that a peer is down comes even if the user has excluded the module's inputs.
-  const { start } = run.runner;
-  const excluded = without(start.excluded ?? [], "inputs");
-  const runner = new ScheduleRunner({ ...start, excluded }, steps.unchecked, []);
+  const runner = new ScheduleRunner(run.runner.start, steps.unchecked, []);
   const longer = new RandomRun(runner, run.dice, run.execution, run.down);
 
   let timeouts = 0;

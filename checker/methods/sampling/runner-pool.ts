@@ -8,12 +8,6 @@ import { isStartAllowed, NoStartError } from "#checker/variants/design.ts";
 import type { ScheduleRunner } from "./runner.ts";
 import type { ScheduleStart } from "./schedule.ts";
 
-/** The report says how many of the drawn starts a module has excluded with `allowsStart`. */
-export interface StartCounts {
-  drawnStarts: number;
-  excludedStarts: number;
-}
-
 const maxRunners = 300;
 
 /** The number of draws in which to find those, if a module excludes some. */
@@ -23,12 +17,10 @@ export class RunnerPool {
   readonly #runners: ScheduleRunner[] = [];
   #drawsLeft = maxDraws;
 
-  /** @param counts - The pool adds to these. */
   constructor(
     readonly drawStart: () => ScheduleStart,
     readonly createRunner: (start: ScheduleStart) => ScheduleRunner,
     readonly dice: Dice,
-    readonly counts: StartCounts,
   ) {}
 
   /**
@@ -40,13 +32,11 @@ export class RunnerPool {
     while (this.#runners.length < maxRunners && this.#drawsLeft > 0) {
       const start = this.drawStart();
       this.#drawsLeft -= 1;
-      this.counts.drawnStarts += 1;
       if (isStartAllowed(start.setup)) {
         const runner = this.createRunner(start);
         this.#runners.push(runner);
         return runner;
       }
-      this.counts.excludedStarts += 1;
     }
     if (this.#runners.length === 0) throw new NoStartError();
     return this.dice.pick(this.#runners);

@@ -31,7 +31,7 @@ const negligibleFraction = 0.02;
 /** A recovery is slow if it takes longer than this fraction of the runs of both variants. */
 const slowQuantile = 0.95;
 
-/** Compares the figures that reports/base-comparison.ts defines. */
+/** Compares the figures that compared-figures.ts defines. */
 export function compareFigures(pairs: readonly Pair[]) {
   const recovered = pairs.filter(({ changed, base }) => Math.max(changed.ms, base.ms) < Infinity);
   const times = recovered.flatMap(({ changed, base }) => [changed.ms, base.ms]);

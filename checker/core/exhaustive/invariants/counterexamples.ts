@@ -13,7 +13,6 @@ import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/syste
 import { stepNode } from "#model/raft/step.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import { labelSearch } from "#checker/core/exhaustive/finished-search.ts";
 import {
   explainIncompleteSearch,
   withinCampaignBound,
@@ -119,10 +118,9 @@ export function recordFindings(
 
 /**
  * Returns a function that reports the violations of a running search, each one once. The search goes on
- * for the other invariants, and the user should not have to wait for that.
+ * for the other invariants, and its thread may not survive that.
  */
 export function createAnnouncer(model: InvariantModel): (soFar: ClusterSearchResult) => void {
-  const { setup, limits, announce } = model;
   const announced = new Set<ClusterInvariant>();
   return (soFar) => {
     for (const [property, met] of listViolations(model, soFar)) {
@@ -130,10 +128,7 @@ export function createAnnouncer(model: InvariantModel): (soFar: ClusterSearchRes
       announced.add(property);
       const recording = recordCounterexample(model, met, property);
       if (recording.kind !== "recorded") continue;
-      announce?.({ findings: [claimViolation(property, recording.trace)], searches: [] });
-      limits.progress.print(
-        `${labelSearch(setup)}: ${property.name} is violated. Still searching; press Ctrl-C to stop and print the report.`,
-      );
+      model.announce?.({ findings: [claimViolation(property, recording.trace)], searches: [] });
     }
   };
 }

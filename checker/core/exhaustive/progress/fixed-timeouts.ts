@@ -54,13 +54,12 @@ export function listTimeoutAssignments(
  * Returns the restricted cluster. The original must draw its timeouts lazily, so that each tick of a
  * follower comes in two versions: one on which its timeout `fires`, and one on which it does not.
  *
- * @param timeouts - One for each member, in ticks. If it is null, they stay random, and only the order
- *   of steps is fixed.
+ * @param timeouts - One for each member, in ticks.
  * @param hasFaults - Whether faults and client requests remain possible between rounds of ticks.
  */
 export function withFixedTimeouts(
   cluster: ClusterTransitionSystem,
-  timeouts: readonly number[] | null,
+  timeouts: readonly number[],
   hasFaults: boolean,
 ): ClusterTransitionSystem {
   return {
@@ -68,7 +67,7 @@ export function withFixedTimeouts(
 
     transitions(processIndex, member) {
       const enabled = cluster.transitions(processIndex, member);
-      const ticks = selectTicks(member, enabled.transitions, timeouts?.[processIndex]);
+      const ticks = selectTicks(member, enabled.transitions, timeouts[processIndex]!);
       const transitions = enabled.transitions.filter(({ action }) => {
         if ("fires" in action) return action.fires ? ticks.mayFire : ticks.mayWait;
         return hasFaults || faultFreeKinds.includes(action.kind);
@@ -106,10 +105,8 @@ type Transitions = ReturnType<ClusterTransitionSystem["transitions"]>["transitio
 function selectTicks(
   { node }: Member,
   enabled: Transitions,
-  timeout: number | undefined,
+  timeout: number,
 ): { mayFire: boolean; mayWait: boolean } {
-  if (timeout === undefined) return { mayFire: true, mayWait: true };
-
   const canFire = enabled.some(({ action }) => "fires" in action && action.fires);
   const isDue = canFire && node.electionElapsed + 1 >= timeout;
   // The budget for an isolated member's campaigns may refuse this one. Time must then pass without it.

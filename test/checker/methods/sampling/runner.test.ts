@@ -53,8 +53,3 @@ test("a timed schedule cannot deliver an overdue message", () => {
   expect(runner.extend(runner.run([tick], sent), delivery)).not.toBeNull();
   expect(runner.extend(runner.run([tick, tick], sent), delivery)).toBeNull();
 });
-
-test.for(["crashes", "restarts"] as const)("a budget of 0 for %s rules out a restart", (name) => {
-  expect(createRunner().run([act("restart", 1)]).length).toBe(1);
-  expect(createRunner({ excluded: [name] }).run([act("restart", 1)]).length).toBe(0);
-});
