@@ -28,7 +28,6 @@ const weights: Readonly<Record<FuzzTargetName, number>> = {
   trace: 3,
   variant: 1,
   scenario: 1,
-  plan: 1,
   report: 1,
 };
 

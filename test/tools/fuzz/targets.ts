@@ -8,7 +8,10 @@ import { gzipSync } from "node:zlib";
 
 import fc from "fast-check";
 
-import { runIncidentCommand } from "#checker/cli/commands/incident.ts";
+import { resolveVariant } from "#checker/check/options/setup.ts";
+import { createQuestion } from "#checker/check/question.ts";
+import { runIncident } from "#checker/cli/commands/incident-run.ts";
+import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
 import { traceExporters, verifyAndExportTrace } from "#checker/library/export-trace.ts";
 import { runReplayCommand } from "#checker/cli/commands/replay.ts";
 import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
@@ -17,14 +20,10 @@ import { escapeControlCharacters } from "#checker/cli/output/terminal.ts";
 import { readScenarioFile } from "#checker/check/options/scenario-files.ts";
 import { readVariantFile } from "#checker/check/options/variant-files.ts";
 import type { SeededRandom } from "#test/support/random-walks.ts";
-import { readSweepPlan } from "#checker/cli/sweep/plan.ts";
-import { formatGithubAnnotations } from "#checker/cli/output/github.ts";
 import { formatJunitReport } from "#checker/cli/output/junit.ts";
-import type { CheckReport } from "#checker/check/report/schema.ts";
 import { findCliOutcomeProblem, captureCommandOutcome } from "./oracle.ts";
 import { mutateBytes, mutateJson, pickRandomElement, injectionStrings } from "./mutate.ts";
 import * as seeds from "./seeds.ts";
-import { formatCheckReport } from "#checker/cli/output/check-report.ts";
 
 /**
  * Writes an input to `directory` and runs a command on it. Returns a description of the failure, or
@@ -62,8 +61,6 @@ export const fuzzTargets = {
     fuzzScenarioFile(
       writeInput(directory, "a.json", mutateDocument(seeds.fuzzSeedScenario, random)),
     ),
-  plan: (random: SeededRandom, directory: string) =>
-    fuzzSweepPlan(writeInput(directory, "a.json", mutateDocument(seeds.fuzzSeedSweepPlan, random))),
   report: (random: SeededRandom) => fuzzReport(random),
 } as const satisfies Readonly<Record<string, FuzzTarget>>;
 
@@ -167,7 +164,7 @@ const mutateDocument = (text: string, random: SeededRandom): Buffer | string =>
 async function fuzzIncident(path: string, random: SeededRandom): Promise<string | null> {
   const format = pickRandomElement(random, ["text", "text", "json"] as const);
   const options = { format, member: [], out: false, quiet: true, maxSeconds: 0.02 } as const;
-  const outcome = await captureCommandOutcome((out) => runIncidentCommand([path], options, out));
+  const outcome = await captureCommandOutcome((out) => runIncident([path], options, out));
   return findCliOutcomeProblem(outcome, [0, 1, 3], format === "text" ? "terminal" : "json");
 }
 
@@ -219,13 +216,6 @@ const fuzzScenarioFile = async (path: string): Promise<string | null> =>
     "terminal",
   );
 
-const fuzzSweepPlan = async (path: string): Promise<string | null> =>
-  findCliOutcomeProblem(
-    await captureCommandOutcome((out) => out(`${readSweepPlan(path).cells.length} cells`)),
-    [0],
-    "terminal",
-  );
-
 /**
  * Checks that every report format escapes untrusted text, which can come from user properties and
  * file names.
@@ -233,39 +223,26 @@ const fuzzSweepPlan = async (path: string): Promise<string | null> =>
 async function fuzzReport(random: SeededRandom): Promise<string | null> {
   const text = (): string =>
     pickRandomElement(random, injectionStrings) + pickRandomElement(random, injectionStrings);
+  const search = { kind: "scenario", id: text(), where: text() } as const;
   const result = {
-    variant: text(),
-    scope: text(),
+    search,
     property: text(),
+    verdict: "unknown",
     reason: text(),
-    verdict: "violated",
-    status: { kind: "violated" },
-    trace: text(),
-    depth: 3,
     notes: [text()],
-  };
-  const report = {
-    format: "quorate-report",
-    version: 4,
-    summary: [],
-    traceDirectory: text(),
-    tasks: [],
-    explorations: [],
-    results: [result],
-  } as unknown as CheckReport;
-  const github = formatGithubAnnotations(report);
-  const rows = github.split(/[\r\n]/);
-  const commands = rows.filter((row) => !/^::(?:error|warning|notice) title=[^,:]*::/.test(row));
-  if (commands.length > 0)
-    return `the report contains an injected workflow command: ${JSON.stringify(commands)}`;
+    bounds: { scenario: text() },
+  } as const;
+  const question = { ...createQuestion(resolveVariant("etcd-3.6")), label: text() };
+  const rows = [{ question, results: [result], besideBase: [] }];
+
   const xml = findCliOutcomeProblem(
-    { exit: 0, out: escapeControlCharacters(formatJunitReport(report)), error: "" },
+    { exit: 0, out: escapeControlCharacters(formatJunitReport(rows)), error: "" },
     [0],
     "xml",
   );
   const plain = {
     exit: 0,
-    out: escapeControlCharacters(formatCheckReport(report, () => undefined, false).join("\n")),
+    out: escapeControlCharacters(formatCheckScreen(rows, { elapsedMs: 0, verbose: true })),
     error: "",
   };
   return xml ?? findCliOutcomeProblem(plain, [0], "terminal");

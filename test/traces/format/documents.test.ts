@@ -7,9 +7,9 @@ import fc from "fast-check";
 import { expect, test, type TestContext } from "vitest";
 
 import { replay } from "#checker/api.ts";
+import { searchKinds, verdicts } from "#checker/check/result.ts";
 import { etcdVariants } from "#model/cluster/variants.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
-import type { ResultStatus } from "#checker/reports/check-schema.ts";
 import type { CheckReport } from "#checker/check/report/schema.ts";
 import type { VariantFile } from "#traces/format/input-files.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";
@@ -21,13 +21,11 @@ import { quorateVersion } from "#traces/util/version.ts";
 const count = fc.maxSafeNat();
 /** Generates names. It excludes "__proto__", which the parser rejects as a key. */
 const name = fc.stringMatching(/^[\w.+: -]{1,20}$/).filter((text) => text !== "__proto__");
-const verdict = fc.constantFrom("holds", "violated", "unknown");
+const verdict = fc.constantFrom(...verdicts);
 const worst = fc.oneof(count, fc.constant("unbounded"));
 const orNull = <T>(arbitrary: fc.Arbitrary<T>): fc.Arbitrary<T | null> => fc.option(arbitrary);
 const amount = fc.double({ min: 0, max: 1e9, noNaN: true });
 const probability = fc.double({ min: 0, max: 1, noNaN: true });
-const counts = fc.dictionary(name, count, { maxKeys: 4 });
-const method = fc.constantFrom("exact-progress", "term-by-term", "simulation");
 
 const estimate = fc.record({ value: amount, low: amount, high: amount });
 const recovery: fc.Arbitrary<RecoveryTimeEstimate> = fc.record({
@@ -46,56 +44,44 @@ const recovery: fc.Arbitrary<RecoveryTimeEstimate> = fc.record({
   horizonMs: count,
 });
 
+const propertyFields = {
+  verdict,
+  scope: name,
+  reason: name,
+  states: count,
+  bounds: name,
+  counterexample: name,
+  worst,
+  atLeast: count,
+  recovery,
+};
+
 const result = fc.record(
   {
-    variant: name,
-    taskId: name,
-    role: fc.constantFrom("asked", "default", "added"),
-    scope: name,
-    method,
+    label: name,
+    kind: fc.constantFrom(...searchKinds),
+    search: name,
     property: name,
-    verdict,
-    status: fc.constantFrom<ResultStatus>(
-      { kind: "holds" },
-      { kind: "vacuous", excusedBy: "anyAnswer" },
-      { kind: "notChecked", cause: "quick", isRequired: false },
-    ),
-    worst,
-    atLeast: count,
-    recovery,
-    depth: count,
-    trace: name,
-    reason: name,
     notes: fc.array(name, { maxLength: 2 }),
+    ...propertyFields,
   },
-  { requiredKeys: ["variant", "taskId", "role", "scope", "property", "verdict", "status"] },
+  { requiredKeys: ["label", "kind", "search", "property", "verdict", "scope"] },
 );
 
-const exploration = fc.record(
-  {
-    variant: name,
-    taskId: name,
-    scope: name,
-    method,
-    states: count,
-    transitions: count,
-    depth: count,
-    boundHits: counts,
-    actions: counts,
-    frontier: count,
-    stopReason: fc.constantFrom("states", "time", null),
-  },
-  { requiredKeys: ["variant", "taskId", "scope", "method", "states", "stopReason"] },
-);
+const answer = fc.constantFrom("pass", "fail", "unknown");
+const row = fc.record({
+  label: name,
+  verdict: answer,
+  states: count,
+  properties: fc.dictionary(name, fc.record(propertyFields), { maxKeys: 2 }),
+});
 
 const report: fc.Arbitrary<CheckReport> = fc.record({
   format: fc.constant("quorate-report"),
-  version: fc.constant(4),
-  summary: fc.constant([]),
-  verdict: fc.constantFrom("pass", "fail", "unknown"),
-  tasks: fc.constant([]),
+  version: fc.constant(5),
+  verdict: answer,
+  summary: fc.array(row, { maxLength: 2 }),
   results: fc.array(result, { maxLength: 3 }),
-  explorations: fc.array(exploration, { maxLength: 3 }),
 });
 
 const ruleOverrides = fc

@@ -11,12 +11,7 @@ import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 import { variantFileSchema } from "#traces/format/input-files.ts";
 import { parseByFormat } from "./schemas.ts";
 
-const formats = [
-  "quorate-trace",
-  "quorate-report",
-  "quorate-variant",
-  "quorate-sweep-plan",
-] as const;
+const formats = ["quorate-trace", "quorate-report", "quorate-variant", "quorate-scenario"] as const;
 
 const variant = {
   format: "quorate-variant",

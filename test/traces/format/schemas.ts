@@ -7,7 +7,6 @@ import { parseDocument, parseTraceDocument, type DocumentSchema } from "#traces/
 import type { Result } from "#traces/util/result.ts";
 import { checkReportSchema } from "#checker/check/report/schema.ts";
 import { variantFileSchema, scenarioFileSchema } from "#traces/format/input-files.ts";
-import { sweepPlanSchema, sweepReportSchema } from "#checker/cli/sweep/schema.ts";
 import { logValidationReportSchema } from "#traces/logs/validation-report.ts";
 import { linearizabilityReportSchema } from "#checker/jepsen/schema.ts";
 import { incidentReportSchema } from "#checker/incident/schema.ts";
@@ -17,8 +16,6 @@ export const schemasByFormat: Record<string, DocumentSchema> = {
   "quorate-report": checkReportSchema,
   "quorate-variant": variantFileSchema,
   "quorate-scenario": scenarioFileSchema,
-  "quorate-sweep-plan": sweepPlanSchema,
-  "quorate-sweep": sweepReportSchema,
   "quorate-validation": logValidationReportSchema,
   "quorate-linearizability": linearizabilityReportSchema,
   "quorate-incident": incidentReportSchema,
