@@ -24,24 +24,6 @@ export function formatEstimate(
 }
 
 /**
- * Formats an estimate of milliseconds with up to two significant digits, such as "3.6 s". One that has
- * no significant digit is given as a bound, such as "< 5 s".
- *
- * Tables use this too, although their rows may then differ in their decimals. If a column had one
- * precision, the "1.8 s" of a single check would become "2 s" beside another variant's "12 s".
- */
-export function formatEstimatedTime(ms: Estimate | null): string {
-  if (ms === null) return "unknown";
-  const seconds = formatEstimate(ms, 1000, 2);
-  const [, upperBound] = seconds.split(" to ");
-  return upperBound === undefined ? `${seconds} s` : `< ${upperBound} s`;
-}
-
-/** Formats a percentile of a time. Many are known only to the second, so "3.0 s" is written "3 s" too. */
-export const formatPercentile = (ms: Estimate | null): string =>
-  formatEstimatedTime(ms).replace(".0 s", " s");
-
-/**
  * Formats a chance as "1.4 %", or as "1 in 6,000" if it is below 1 %. If it is not known within a
  * factor of 1.5, as when the event was never seen, only its upper bound is given.
  */

@@ -12,7 +12,14 @@ import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { renderDocument } from "#traces/render/html/page.tsx";
 import { stateAnswer, stateComparison } from "./answer.ts";
 import { describeDifferences } from "./differences.ts";
-import { describeAssumptions, describeScenarioBounds, listDetails, listNotes } from "./remarks.ts";
+import {
+  describeAssumptions,
+  describeScenarioBounds,
+  introduceDefaultScenario,
+  listDetails,
+  listNotes,
+  recommendPlainCheck,
+} from "./remarks.ts";
 import { listSearchLines } from "./search-lines.ts";
 import { describeCell, tabulate } from "./table.ts";
 
@@ -23,15 +30,17 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
   const title =
     rows.length > 1
       ? stateComparison(rows)
-      : `${decideAnswer(...rows).toUpperCase()}: ${stateAnswer(rows[0]!)}`;
+      : `${decideAnswer(...rows).toUpperCase()} · ${stateAnswer(rows[0]!)}`;
   const figures = rows.map((row) => ({
     label: row.question.label,
     recovery: row.results.find(({ recovery }) => recovery)?.recovery,
     stateSpace: linkLoops(row, pages),
   }));
   const remarks = compact([
+    introduceDefaultScenario(rows),
     ...describeDifferences(rows),
     ...rows.flatMap(listNotes),
+    rows.length > 1 && recommendPlainCheck(rows),
     describeAssumptions(rows.flatMap(({ results }) => results)),
   ]);
 
@@ -126,7 +135,9 @@ function SearchLines({ row }: { readonly row: Row }) {
         <>
           <dt>{title}</dt>
           <dd>
-            <strong>{status}</strong> <Prose text={text} />
+            <strong>{status}</strong>
+            {text && " · "}
+            <Prose text={text} />
           </dd>
         </>
       ))}
