@@ -62,6 +62,15 @@ const readRoles = (page: Page) =>
 
 afterAll(closeBrowser);
 
+extendedTest("without a variant, the page opens on the cluster of the incident", async () => {
+  await withPage(await writePage(""), {}, async ({ page }) => {
+    await waitForText(page, "h1", /etcd-3\.1\.4/);
+    expect(await page.innerText("body")).toContain("(mn-1) has just rebooted");
+    await chooseStart(page, "A first election");
+    await waitForText(page, "body", /raft-basic/);
+  });
+});
+
 describe("time runs", () => {
   // All pages of a browser share the stopped clock.
   afterEach(closeBrowser);
@@ -85,37 +94,41 @@ describe("time runs", () => {
   ] as const)(
     "a crashed leader is replaced without another click, at %i × %i",
     async ([width, height]) => {
-      await withPage(await writePage(""), { width, height, hasMotion: true }, async ({ page }) => {
-        await page.clock.runFor(2000);
-        expect(await page.locator(".packet").count()).toBeGreaterThan(0);
-        expect((await page.locator(".timeline").boundingBox())!.height).toBeGreaterThan(
-          0.6 * height,
-        );
-        const beforeCrash = await readShownStep(page);
-        await page.getByLabel("Moves of S1").click();
-        await page.getByRole("button", { name: "crashes" }).click();
-        await page.clock.runFor(2500);
-        expect(await page.locator(".timer").nth(1).innerText()).toMatch(/^[4-7]/);
-        await playUntil(page, /is elected/);
-        expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(width);
+      await withPage(
+        await writePage("raft-basic"),
+        { width, height, hasMotion: true },
+        async ({ page }) => {
+          await page.clock.runFor(2000);
+          expect(await page.locator(".packet").count()).toBeGreaterThan(0);
+          expect((await page.locator(".timeline").boundingBox())!.height).toBeGreaterThan(
+            0.6 * height,
+          );
+          const beforeCrash = await readShownStep(page);
+          await page.getByLabel("Moves of S1").click();
+          await page.getByRole("button", { name: "crashes" }).click();
+          await page.clock.runFor(2500);
+          expect(await page.locator(".timer").nth(1).innerText()).toMatch(/^[4-7]/);
+          await playUntil(page, /is elected/);
+          expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(width);
 
-        const saved = await saveFile(page, "Save trace");
-        const { steps } = JSON.parse(readFileSync(saved, "utf8")) as Trace;
-        expect(steps).toHaveLength(await readShownStep(page));
-        expect((await runQuorate("replay", saved)).code).toBe(0);
+          const saved = await saveFile(page, "Save trace");
+          const { steps } = JSON.parse(readFileSync(saved, "utf8")) as Trace;
+          expect(steps).toHaveLength(await readShownStep(page));
+          expect((await runQuorate("replay", saved)).code).toBe(0);
 
-        await pressButton(page, "Undo");
-        await page.clock.runFor(2000);
-        expect(await readShownStep(page)).toBe(beforeCrash);
-        expect(await readRoles(page)).toStrictEqual(["leader", "follower", "follower"]);
-      });
+          await pressButton(page, "Undo");
+          await page.clock.runFor(2000);
+          expect(await readShownStep(page)).toBe(beforeCrash);
+          expect(await readRoles(page)).toStrictEqual(["leader", "follower", "follower"]);
+        },
+      );
     },
   );
 
   extendedTest(
     "the speed scales time, and a move is shown step by step even while it is paused",
     async () => {
-      await withPage(await writePage(""), { hasMotion: true }, async ({ page }) => {
+      await withPage(await writePage("raft-basic"), { hasMotion: true }, async ({ page }) => {
         const readTick = async () =>
           Number(/tick (\d+)/.exec(await page.innerText(".step-time"))![1]);
         await page.clock.runFor(4000);
@@ -134,7 +147,7 @@ describe("time runs", () => {
   extendedTest(
     "with reduced motion it starts paused, and Play still advances the model",
     async () => {
-      await withPage(await writePage(""), {}, async ({ page }) => {
+      await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
         expect([await page.innerText(".play"), await readShownStep(page)]).toStrictEqual([
           "Play",
           0,
@@ -149,23 +162,29 @@ describe("time runs", () => {
   extendedTest(
     "a page that is left running pauses at its limit, says so, and still saves",
     async () => {
-      await withPage(await writePage("--members 7"), { hasMotion: true }, async ({ page }) => {
-        // Each selection beyond the last step makes Play compute its next stretch.
-        while ((await page.innerText("[role=status]")) === "") {
-          await page.evaluate(() => {
-            history.replaceState(null, "", "#step=99999");
-            dispatchEvent(new Event("hashchange"));
-          });
-          await pressKeys(page, "P");
-        }
-        expect(await page.innerText("[role=status]")).toMatch(/^Paused\..* limit of 10,000 steps/);
-        expect(await page.locator("*").count()).toBeLessThan(2000);
-        await pressKeys(page, "1c");
-        expect((await readRoles(page))[0]).toBe("down");
-        await saveAndReplay(page);
-        await pressButton(page, "Start over");
-        expect(await readShownStep(page)).toBe(0);
-      });
+      await withPage(
+        await writePage("raft-basic --members 7"),
+        { hasMotion: true },
+        async ({ page }) => {
+          // Each selection beyond the last step makes Play compute its next stretch.
+          while ((await page.innerText("[role=status]")) === "") {
+            await page.evaluate(() => {
+              history.replaceState(null, "", "#step=99999");
+              dispatchEvent(new Event("hashchange"));
+            });
+            await pressKeys(page, "P");
+          }
+          expect(await page.innerText("[role=status]")).toMatch(
+            /^Paused\..* limit of 10,000 steps/,
+          );
+          expect(await page.locator("*").count()).toBeLessThan(2000);
+          await pressKeys(page, "1c");
+          expect((await readRoles(page))[0]).toBe("down");
+          await saveAndReplay(page);
+          await pressButton(page, "Start over");
+          expect(await readShownStep(page)).toBe(0);
+        },
+      );
     },
   );
 
@@ -186,7 +205,7 @@ describe("time runs", () => {
   extendedTest(
     "Next plays a step of a lesson and waits, and Undo returns to the step before",
     async () => {
-      await withPage(await writePage(""), { hasMotion: true }, async ({ page }) => {
+      await withPage(await writePage("raft-basic"), { hasMotion: true }, async ({ page }) => {
         await chooseStart(page, "7. Figure 8, with the bug");
         await pressKeys(page, "nnn");
         expect(await page.innerText("header")).not.toMatch(/violates/);
@@ -256,31 +275,35 @@ describe("a teacher's lessons", () => {
   }
 
   test("the incident's lesson shows the log's two loops, and then PreVote", async () => {
-    await withPage(await writePage(""), { width: 1366, height: 768 }, async ({ page }) => {
-      await chooseStart(page, "5. The incident");
-      await pressKeys(page, "nn");
-      await waitForText(page, ".row", /ignore it \(lease\)/);
-      await assertInView(page, ".row:has-text('of term 154 deposes sn-2') .description");
-      await pressKeys(page, "n");
-      expect(await page.locator(".reset").count()).toBe(2);
-      const conclusion = await conclude(page);
-      expect(conclusion).toMatch(
-        /In etcd-3.1.4, .* 9 election rounds[^]*prevote, .* 1 election round/,
-      );
-      await page.waitForSelector(".tail-plot");
-      const samples = await page.locator(".spread > div").allInnerTexts();
-      const [without, withPreVote] = samples.map((text) =>
-        Number(/longest ([\d.]+)\ss/.exec(text)![1]),
-      );
-      expect(2 * withPreVote!).toBeLessThan(without!);
-      // Both curves share an axis, and each ends at its longest run.
-      const [long, short] = await page.$$eval("polyline.curve", (all) =>
-        all.map((each) => (each as SVGPolylineElement).getBBox().width),
-      );
-      expect(Math.abs(short! / long! - withPreVote! / without!)).toBeLessThan(0.02);
-      await assertAccessible(page);
-      await saveAndReplay(page);
-    });
+    await withPage(
+      await writePage("raft-basic"),
+      { width: 1366, height: 768 },
+      async ({ page }) => {
+        await chooseStart(page, "5. The incident");
+        await pressKeys(page, "nn");
+        await waitForText(page, ".row", /ignore it \(lease\)/);
+        await assertInView(page, ".row:has-text('of term 154 deposes sn-2') .description");
+        await pressKeys(page, "n");
+        expect(await page.locator(".reset").count()).toBe(2);
+        const conclusion = await conclude(page);
+        expect(conclusion).toMatch(
+          /In etcd-3.1.4, .* 9 election rounds[^]*prevote, .* 1 election round/,
+        );
+        await page.waitForSelector(".tail-plot");
+        const samples = await page.locator(".spread > div").allInnerTexts();
+        const [without, withPreVote] = samples.map((text) =>
+          Number(/longest ([\d.]+)\ss/.exec(text)![1]),
+        );
+        expect(2 * withPreVote!).toBeLessThan(without!);
+        // Both curves share an axis, and each ends at its longest run.
+        const [long, short] = await page.$$eval("polyline.curve", (all) =>
+          all.map((each) => (each as SVGPolylineElement).getBBox().width),
+        );
+        expect(Math.abs(short! / long! - withPreVote! / without!)).toBeLessThan(0.02);
+        await assertAccessible(page);
+        await saveAndReplay(page);
+      },
+    );
   });
 
   extendedTest.for([
@@ -301,7 +324,7 @@ describe("a teacher's lessons", () => {
   extendedTest(
     "Undo returns from a run of the incident's lesson's sample to its conclusion",
     async () => {
-      await withPage(await writePage(""), {}, async ({ page }) => {
+      await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
         await chooseStart(page, "5. The incident");
         const [conclusion, end] = [await conclude(page), await readShownStep(page)];
         for (const [i, variant] of ["etcd-3.1.4", "etcd-3.4+prevote"].entries()) {
@@ -321,7 +344,7 @@ describe("a teacher's lessons", () => {
   ] as const)(
     "the incident's lesson keeps its events in view at %i × %i",
     async ([width, height]) => {
-      await withPage(await writePage(""), { width, height }, async ({ page }) => {
+      await withPage(await writePage("raft-basic"), { width, height }, async ({ page }) => {
         await chooseStart(page, "5. The incident");
         await pressKeys(page, "nnnn");
         expect(await page.innerText("[aria-current]")).toMatch(/is elected/);
@@ -441,13 +464,17 @@ describe("a teacher's lessons", () => {
 
 describe("the playground", () => {
   test("the first screen has large logs, and a folded table that stays open once opened", async () => {
-    await withPage(await writePage(""), { width: 1366, height: 768 }, async ({ page }) => {
-      expect(await page.isVisible(".state")).toBe(false);
-      expect((await page.locator(".entry").first().boundingBox())!.height).toBeGreaterThan(30);
-      await page.getByText("State of each member").click();
-      await pressKeys(page, "1c");
-      expect(await page.isVisible(".state")).toBe(true);
-    });
+    await withPage(
+      await writePage("raft-basic"),
+      { width: 1366, height: 768 },
+      async ({ page }) => {
+        expect(await page.isVisible(".state")).toBe(false);
+        expect((await page.locator(".entry").first().boundingBox())!.height).toBeGreaterThan(30);
+        await page.getByText("State of each member").click();
+        await pressKeys(page, "1c");
+        expect(await page.isVisible(".state")).toBe(true);
+      },
+    );
   });
 
   extendedTest(
@@ -463,7 +490,7 @@ describe("the playground", () => {
   );
 
   test("replay tells the events of a saved run, and no budgets", async () => {
-    await withPage(await writePage(""), {}, async ({ page }) => {
+    await withPage(await writePage("raft-basic"), {}, async ({ page }) => {
       await pressKeys(page, "1c 2t d");
       const out = await saveAndReplay(page);
       expect(out).toMatch(/S1 crashes[^]*S2 campaigns/);

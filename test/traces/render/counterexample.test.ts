@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 
-import { omit } from "es-toolkit";
+import { omit, range } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { runReplayCommand } from "#checker/cli/commands/replay.ts";
@@ -17,34 +17,51 @@ import { findCounterexample } from "./traces.ts";
 const path = "traces/examples/livelock.trace.json";
 const livelock = readTraceFile(path);
 
-test("a cycle appears once, without its earlier repetitions", () => {
-  const lines = formatCounterexample(livelock);
-  expect(lines.pop()).toBe("  (lease) means that a member believes that it still has a leader.");
-  expect(lines.length <= 19 && lines.every(({ length }) => length <= 80), lines.join("\n")).toBe(
-    true,
-  );
-  expect(lines.join("\n")).toMatch(/repeats every 3.0 s, 2 terms higher/);
-  expect(lines.filter((line) => line.includes("is elected"))).toHaveLength(2);
+test("a livelock is told from its first lap, with the terms of the incident", () => {
+  expect(formatCounterexample(livelock).join("\n")).toMatchInlineSnapshot();
 });
 
-test("the table, replay, the page and the file give a cycle one position", async () => {
+test("the file has every event, and all after the first lap repeat it", () => {
+  const events = withEvents(livelock).events!;
+  expect(events.map(({ number }) => number)).toEqual(range(1, events.length + 1));
+  expect(events.filter(({ repeats }) => repeats).map(({ number }) => number)).toEqual(range(2, 8));
+  for (const { stepNumber, steps } of events) expect(steps.at(-1)).toBe(stepNumber - 1);
+
+  const elections = livelock.steps.filter(({ changes }) => changes.leader?.[1]);
+  expect(events.filter(({ text }) => text.includes("is elected"))).toHaveLength(elections.length);
+  // The trace may end within its last event.
+  for (const i of range(7, events.length - 1)) {
+    const { text, timeMs } = events[i - 6]!;
+    expect(events[i]).toMatchObject({ text, timeMs: timeMs! + 3000 });
+  }
+});
+
+test("an event that does not recur at the pace of the cycle is not part of the lap", () => {
+  const end = withEvents(livelock).events![3]!.stepNumber;
+  const steps = livelock.steps.map((step) =>
+    step.index < end ? { ...step, timeMs: step.timeMs! / 2 } : step,
+  );
+  expect(formatCounterexample({ ...livelock, steps }).join()).toContain(
+    "events 5 to 10 repeat forever",
+  );
+});
+
+test("replay, the page and the file give a cycle one position", async () => {
   const { start, end } = livelock.claim.cycle!;
   const lines: string[] = [];
   runReplayCommand(path, (line) => lines.push(line));
   const positions = [...lines, await renderTracePage(livelock)]
     .join()
     .match(/cycle of steps \d+ to \d+/g);
-  expect(positions).toStrictEqual(Array(3).fill(`cycle of steps ${start + 1} to ${end}`));
+  expect(positions).toStrictEqual(Array(2).fill(`cycle of steps ${start + 1} to ${end}`));
   expect(getTraceTimeline(livelock).loop).toStrictEqual({ from: start, length: end - start });
-  for (const { stepNumber, repeats = false } of withEvents(livelock).events!)
-    expect(repeats).toBe(stepNumber > start && stepNumber <= end);
 });
 
 test("a cycle that ends within a campaign shows that campaign", async () => {
   const trace = await findCounterexample("etcd-3.1.4+no-lease", "EventuallyStableLeader");
   const repeated = withEvents(trace).events!.filter(({ repeats }) => repeats);
   expect(repeated.map(({ text }) => text).join()).toContain("mn-1 campaigns");
-  expect(formatCounterexample(trace).join()).toMatch(/1 term higher.*mn-1 campaigns/);
+  expect(formatCounterexample(trace).join()).toMatch(/repeats? forever.*1 term higher/);
 });
 
 test("the legend says what a cell holds", () => {

@@ -1,0 +1,113 @@
+/** Tests the first line of a check and of a comparison. */
+
+import { expect, test } from "vitest";
+
+import type { CheckOptions } from "#checker/check/options/check-options.ts";
+import { stateAnswer, stateComparison } from "#checker/check/report/answer.ts";
+import type { Result } from "#checker/check/result.ts";
+import {
+  buildRow,
+  compare,
+  livelock,
+  livelocking,
+  mine,
+  moveTo,
+  oneRound,
+  panic,
+  passing,
+  safe,
+  sampled,
+  searched,
+  simulated,
+  skipped,
+  stable,
+  undecided,
+} from "./rows.ts";
+
+test.for<[string, Result[], CheckOptions?]>([
+  ["mine: no violation found.", [safe, sampled]],
+  ["mine with members=5: no violation found.", [safe, sampled], { members: 5 }],
+  ["mine: no violation found in a quick check.", [safe, sampled], { quick: true }],
+  [
+    "mine: no violation found in the scenario partition with crashes=2.",
+    [safe],
+    { scenario: "partition", crashes: 2 },
+  ],
+  [
+    "mine: no violation of ElectionRounds found in the scenario rejoin.",
+    [oneRound, simulated(1)],
+    { properties: ["ElectionRounds", "RecoveryTime"] },
+  ],
+  [
+    "mine: no violation found. Skipped: EventuallyStableLeader, ElectionRounds.",
+    [sampled, skipped("EventuallyStableLeader"), skipped("ElectionRounds")],
+    { skip: ["EventuallyStableLeader"] },
+  ],
+  [
+    "mine: no violation found. Skipped: StepDowns.",
+    [sampled, skipped("StepDowns:0")],
+    { skip: ["StepDowns"] },
+  ],
+  [
+    "mine: the recovery time in the scenario rejoin was estimated. Nothing else was checked.",
+    [simulated(1)],
+    { properties: ["RecoveryTime"] },
+  ],
+  ["mine can livelock in the scenario rejoin: no leader becomes stable.", [sampled, livelock]],
+  [
+    "mine can livelock with one member down: no leader becomes stable.",
+    [moveTo("generatedStarts", { ...livelock, start: "one member down" })],
+  ],
+  ["mine violates NoPanic: mn-1 panics.", [livelock, moveTo("randomFaults", panic)]],
+  [
+    "mine leaves safety undecided in the scenario rejoin: it is too large.",
+    [sampled, undecided("NoPanic")],
+  ],
+  [
+    "mine may violate NoPanic in the scenario rejoin: it is too large.",
+    [undecided("NoPanic", { cause: "suspicion" })],
+  ],
+  [
+    "mine never puts StepDowns to the test in the scenario rejoin: nobody leads.",
+    [searched("StepDowns", "vacuous", { reason: "nobody leads" })],
+  ],
+  [
+    "mine has a change that was not tested: line 7 never ran.",
+    [sampled, moveTo("wholeCheck", undecided("CodeCoverage", { reason: "line 7 never ran" }))],
+  ],
+])("%s", ([expected, results, options]) => {
+  expect(stateAnswer(buildRow(mine, results, options))).toBe(expected);
+});
+
+test.for<[string, ...Result[][]]>([
+  ["only b always elects a stable leader", livelocking, passing],
+  ["only a and c always elect a stable leader", passing, livelocking, passing],
+  ["every row passes", passing, passing],
+  ["every row can livelock", livelocking, livelocking],
+  ["a can livelock; b passes", livelocking, [safe]],
+  ["a can livelock; b violates NoPanic", livelocking, [stable, panic]],
+  [
+    "a can livelock; b passes; c leaves StepDowns undecided",
+    livelocking,
+    passing,
+    [undecided("StepDowns")],
+  ],
+  ["each of a and b passes; c violates NoPanic", passing, passing, [panic]],
+])("a comparison finds that %s", ([expected, ...results]) => {
+  const rows = results.map((each, i) => buildRow({ ...mine, name: "abc"[i]! }, each));
+  expect(stateComparison(compare(...rows))).toBe(`In the scenario rejoin, ${expected}.`);
+});
+
+test("a comparison of estimates claims no verdict, and names every scenario", () => {
+  const rows = ["rejoin", "bootstrap"].map((scenario) =>
+    buildRow(mine, [simulated(1)], { scenario }),
+  );
+  expect(stateComparison(compare(...rows))).toBe(
+    "Estimated time until a leader is stable in the scenarios rejoin and bootstrap.",
+  );
+});
+
+test("a comparison names what was skipped", () => {
+  const row = buildRow(mine, [safe], { skip: ["liveness"] });
+  expect(stateComparison(compare(row, row))).toMatch(/passes\. Skipped: liveness\.$/);
+});

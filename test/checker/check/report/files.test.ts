@@ -1,0 +1,142 @@
+/** Tests the files, the page and the JSON of a check. */
+
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { expect, test } from "vitest";
+
+import {
+  nameDirectory,
+  saveDirectory,
+  saveTrace,
+  selectTrace,
+} from "#checker/check/report/files.ts";
+import { buildReport, summarizeResult } from "#checker/check/report/json.ts";
+import { renderResultPage } from "#checker/check/report/page.tsx";
+import { checkReportSchema } from "#checker/check/report/schema.ts";
+import type { Result } from "#checker/check/result.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { parseDocument } from "#traces/format/read.ts";
+import {
+  buildRow,
+  compare,
+  endlessRounds,
+  livelock,
+  livelocking,
+  mine,
+  moveTo,
+  oneRound,
+  panic,
+  passing,
+  safe,
+  sampled,
+  undecided,
+} from "./rows.ts";
+
+const rows = compare(
+  buildRow("etcd-3.5", passing),
+  buildRow("etcd-3.4", livelocking),
+  buildRow(mine, [panic]),
+);
+const renderTrace = async ({ claim }: Trace) => `a page of a ${claim.kind}`;
+
+test("the directory is named after the variants", () => {
+  expect(nameDirectory([...rows, ...rows])).toBe(
+    join("traces-out", "etcd-3.5-vs-etcd-3.4-vs-mine"),
+  );
+});
+
+test("the trace is the first counterexample, or else a worst case, but never the base's", () => {
+  expect(selectTrace(rows)).toBe(livelock.trace);
+  expect(selectTrace(rows.slice(0, 1))).toBe(oneRound.trace);
+  expect(
+    selectTrace([{ ...buildRow(mine, [safe]), besideBase: [moveTo("base", livelock)] }]),
+  ).toBeUndefined();
+});
+
+test("the page of a failing check is its counterexample", async (context) => {
+  const directory = createTempDirectory(context);
+  await saveDirectory([buildRow(mine, livelocking)], directory, renderTrace);
+  expect(readdirSync(directory)).toEqual(["index.html", "trace.json"]);
+  expect(readFileSync(join(directory, "index.html"), "utf8")).toBe("a page of a lasso");
+});
+
+test("the page and the JSON of a comparison lead to each row's own counterexample", async (context) => {
+  const directory = createTempDirectory(context);
+  const read = (name: string) => readFileSync(join(directory, name), "utf8");
+  const report = buildReport(rows, await saveDirectory(rows, directory, renderTrace));
+
+  expect(readdirSync(directory)).toEqual([
+    "index.html",
+    "row-2.html",
+    "row-3.html",
+    "row-3.json",
+    "trace.json",
+  ]);
+  expect(read("index.html")).toMatch(
+    /class="fail"><a href="row-2.html">violated.*class="fail"><a href="row-3.html">violated/s,
+  );
+  expect(JSON.parse(read("row-3.json"))).toMatchObject({ claim: panic.trace!.claim });
+  expect(report).toMatchObject({
+    verdict: "fail",
+    traceDirectory: directory,
+    summary: [
+      { label: "etcd-3.5", verdict: "pass", states: 1000 },
+      { verdict: "fail", properties: { EventuallyStableLeader: { counterexample: "trace.json" } } },
+      {
+        verdict: "fail",
+        culprit: "NoPanic",
+        properties: { NoPanic: { counterexample: "row-3.json" } },
+      },
+    ],
+  });
+  expect(parseDocument(checkReportSchema, JSON.stringify(report))).toMatchObject({ ok: true });
+});
+
+test("a trace replaces an earlier one, but no other file", (context) => {
+  const path = join(createTempDirectory(context), "mine.json");
+  saveTrace(livelock.trace!, path);
+  saveTrace(oneRound.trace!, path);
+  expect(JSON.parse(readFileSync(path, "utf8"))).toMatchObject({ claim: { kind: "witness" } });
+
+  writeFileSync(path, "{}");
+  expect(() => saveTrace(oneRound.trace!, path)).toThrow("was not written by quorate");
+  expect(readFileSync(path, "utf8")).toBe("{}");
+});
+
+test("a page has the answer, every search, the assumptions and all bounds, and no name is markup", async () => {
+  const results = [
+    { ...safe, assumes: ["it is pure"], notes: ["a trifle"] },
+    sampled,
+    undecided("StepDowns"),
+  ];
+  const html = await renderResultPage([buildRow({ ...mine, name: "<u>" }, results)], new Map());
+  expect(html).not.toContain("<u>");
+  expect(html.replaceAll(/<[^>]*>/g, "").replaceAll(/\s/g, " ")).toMatch(
+    /UNKNOWN.*holds\*unknown.*3 members.*Random faults.*a trifle.*If it is pure.*5 ticks/,
+  );
+});
+
+test.for<[object, Result]>([
+  [{ verdict: "holds", basis: "exhaustive", states: 1000, worst: 1 }, oneRound],
+  [{ verdict: "violated", worst: "unbounded" }, endlessRounds],
+  [
+    { upperBound: 2, withoutCollisions: true },
+    { ...oneRound, worstCase: { value: 2, bound: "atMost", withoutCollisions: true } },
+  ],
+  [
+    { atLeast: 2, reason: "it is too large" },
+    undecided("ElectionRounds", { worstCase: { value: 2, bound: "atLeast" } }),
+  ],
+  [
+    { bounds: "3 members; if it is pure, which was only tested" },
+    { ...safe, bounds: { members: [3] }, assumes: ["it is pure"] },
+  ],
+])("the JSON of a result has %j", ([expected, result]) => {
+  expect(summarizeResult(result)).toMatchObject(expected);
+});
+
+test("the JSON does not count a sample's steps as states", () => {
+  expect(summarizeResult(sampled)).not.toHaveProperty("states");
+});

@@ -1,0 +1,96 @@
+/** Tests the line that each kind of search has on the screen. */
+
+import { expect, test } from "vitest";
+
+import { listSearchLines } from "#checker/check/report/search-lines.ts";
+import type { Result } from "#checker/check/result.ts";
+import { afterEnd, afterLimit } from "#checker/check/verdict.ts";
+import type {
+  ComparedEvent,
+  ComparedFigure,
+} from "#checker/methods/simulation/compared-figures.ts";
+import {
+  buildRow,
+  mine,
+  moveTo,
+  notRun,
+  safe,
+  sampled,
+  searched,
+  simulated,
+  skipped,
+  stable,
+} from "./rows.ts";
+
+const everyday = (...results: Result[]) =>
+  results.map((result, i) => moveTo("everydayFault", result, `fault-${i}`));
+const proof = moveTo("anyNetwork", { ...safe, bounds: { members: [3], maxEntries: 2 } });
+
+function afterDeadLeader(change: ComparedFigure["change"]): ComparedEvent {
+  const same = { value: 0, base: 0, change: null };
+  const figures = {
+    meanMs: { value: 3100, base: 2100, change },
+    slow: same,
+    stepDowns: same,
+    unrecovered: same,
+  };
+  return { event: "deadLeader", runs: 100, hasChangeRun: true, slowMs: 1, horizonMs: 1, figures };
+}
+const omitted = { event: "coldStart", omitted: "it never boots" } as const;
+const outages = (...compared: ComparedEvent[]) => [
+  moveTo("otherOutages", { ...simulated(1), compared }),
+];
+
+test.for<[string, Result[]]>([
+  [
+    "Everyday faults | hold* | in every interleaving of 2 small scenarios",
+    everyday(stable, { ...stable, assumes: ["it is pure"] }),
+  ],
+  [
+    "Everyday faults | none found | in 2 small scenarios; 1 not searched completely",
+    everyday(stable, searched("StepDowns", "none found")),
+  ],
+  [
+    "Everyday faults | hold | in every interleaving of 1 small scenario; 1 left out, because it needs all members",
+    everyday(
+      stable,
+      notRun("StepDowns", { verdict: "not checked", reason: "it needs all members" }),
+    ),
+  ],
+  [
+    "Everyday faults | hold | in every interleaving of 1 small scenario; the change never ran there",
+    everyday({ ...stable, coverage: { differs: false, isExact: true, unreached: [] } }),
+  ],
+  [
+    "Everyday faults | unknown | the search reached the time limit",
+    everyday(stable, notRun("StepDowns", afterLimit("time"))),
+  ],
+  ["", everyday(skipped("StepDowns"), notRun("NoPanic", afterEnd))],
+  [
+    "Other scenarios | hold | in every interleaving of reads",
+    [moveTo("otherScenario", safe, "reads")],
+  ],
+  [
+    "Random faults | none found | in 100,000 steps with 3 to 5 members",
+    [sampled, { ...sampled, property: "NoPanic" }, moveTo("randomFaults", sampled, "second")],
+  ],
+  ["Any network | safe | proved for 3 members and logs of up to 2 entries", [proof]],
+  [
+    "Any network | not proved | ",
+    [proof, { ...proof, property: "NoPanic", verdict: "not checked" }],
+  ],
+  [
+    "Other outages | slower | after a dead leader, a mean of 3.1 s instead of 2.1 s (simulated)",
+    outages(afterDeadLeader("worse")),
+  ],
+  [
+    "Other outages | no slower | after a dead leader (simulated)",
+    outages(afterDeadLeader(null), omitted),
+  ],
+  ["Other outages | not compared | it never boots", outages(omitted)],
+])("the line is '%s'", ([expected, results]) => {
+  const lines = listSearchLines(buildRow(mine, [safe, ...results]));
+  expect(lines.map(({ title, status, text }) => `${title} | ${status} | ${text}`).join()).toBe(
+    expected,
+  );
+});
