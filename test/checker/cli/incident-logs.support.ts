@@ -5,12 +5,10 @@ import type { TestContext } from "vitest";
 
 import { unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
 import { parseDocument } from "#traces/format/read.ts";
-import { readIncidentCorpus, type RecordedLogFile } from "#test/tools/incidents/recording.ts";
+import type { RecordedLogFile } from "#test/tools/incidents/recording.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 import { incidentReportSchema } from "#checker/incident/schema.ts";
-
-export const corpus = readIncidentCorpus();
 
 export function runIncident(
   context: TestContext,

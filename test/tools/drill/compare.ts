@@ -10,7 +10,9 @@ import { selectVariantForEtcdVersion } from "#traces/logs/history/versions.ts";
 import { memberNames, type EtcdServerSettings } from "./cluster.ts";
 import { runKsTest, type TickDistribution } from "./ks-test.ts";
 import type { RejoinBatch, RejoinRun } from "./rejoin.ts";
-import { readLogHistoryOrThrow, reproduceOutage } from "#test/checker/incident/helpers.ts";
+import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
+import { explainIncident } from "#checker/incident/incident.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
 import { validateLogs } from "#checker/incident/invariants/validate.ts";
 
 interface Comparison {
@@ -179,11 +181,14 @@ async function findLogProblem(
   );
   const report = validateLogs(history);
   if (report.verdict !== "consistent") return JSON.stringify(report);
-  const reproduction = await reproduceOutage(history);
-  if (reproduction === null)
+  const {
+    report: { match: search },
+    match,
+  } = await explainIncident(history, {}, new Limits());
+  if (search === null)
     return runs.some((run) => run.stepDowns > 0) ? "no outage was found for a step-down" : null;
-  const { trace, message } = reproduction;
   // A trace must also match the timestamps, which an overloaded machine delays.
-  if (trace === null) return runs.some((run) => run.wasOverloaded) ? null : message;
+  if (match === null) return runs.some((run) => run.wasOverloaded) ? null : search.text;
+  const { trace } = match;
   return trace.variant === variant ? null : `the logs identify ${trace.variant}, not ${variant}`;
 }

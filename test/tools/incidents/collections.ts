@@ -22,8 +22,8 @@ const clockOffsetsSeconds = [3, -3, 45, -45, 3600];
 const clockStepMs = 30;
 
 /**
- * Yields one copy of the logs for each transformation: rotation, concatenation, duplication,
- * reversal, interleaving, conversion to journald's format, and several clock offsets.
+ * Yields one copy of the logs for each transformation: rotation, concatenation,
+ * interleaving, conversion to journald's format, and several clock offsets.
  */
 export function* generateRearrangedLogs({
   logs,
@@ -46,17 +46,6 @@ export function* generateRearrangedLogs({
   yield {
     label: "concatenated",
     logs: [{ name: "all.log", text: logs.map(({ text }) => text).join("") }],
-  };
-  yield {
-    label: "overlapping copies",
-    logs: files.flatMap(({ host, lines }) => [
-      joinIntoLog(`${host}.log`, lines),
-      joinIntoLog(`${host}.log.old`, lines.slice(0, Math.floor(lines.length * 0.7))),
-    ]),
-  };
-  yield {
-    label: "newest first",
-    logs: files.map(({ host, lines }) => joinIntoLog(`${host}.log`, lines.toReversed())),
   };
   const interleaved = files
     .flatMap(({ host, lines }) =>

@@ -12,7 +12,7 @@ import { runValidateLogsCommand } from "#checker/cli/commands/validate.ts";
 import type { ValidateLogsCommandOptions } from "#checker/cli/commands/validate-run.ts";
 import { parseDocument } from "#traces/format/read.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
-import { findRecording } from "#test/checker/incident/diagnosis/incidents.support.ts";
+import { findRecording } from "#test/checker/incident/helpers.ts";
 import { logValidationReportSchema } from "#traces/logs/validation-report.ts";
 
 const incident = join(dirname(fileURLToPath(import.meta.url)), "incident.txt");
@@ -79,5 +79,7 @@ test("does not exit 0 if a log of another cluster is left unchecked", async (con
     );
   const { code, out } = await run([directory], {});
   expect(code).toBe(3);
-  expect(out).toMatch(/belongs to another cluster/);
+  expect(out.replaceAll(/\s+/g, " ")).toMatch(
+    /the check stopped at .* started in a second cluster/,
+  );
 });

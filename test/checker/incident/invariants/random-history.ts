@@ -100,7 +100,14 @@ function runCluster(cluster: SimulatedCluster, steps: number, next: () => void):
   const members = cluster.lines.map((lines, processIndex) =>
     toMemberHistory(ids[processIndex] ?? "", lines),
   );
-  return { members, absent: [], clusterSize: members.length, sources: [] };
+  return {
+    members,
+    absent: [],
+    clusterSize: members.length,
+    reset: null,
+    sources: [],
+    skipped: [],
+  };
 }
 
 const toMemberHistory = (
@@ -112,7 +119,6 @@ const toMemberHistory = (
   version: null,
   versionFrom: null,
   settings: { heartbeatMs: null, electionMs: null, preVote: null, tickAdvance: null },
-  origins: [],
   processes: Array.from({ length: (raft.at(-1)?.process ?? 0) + 1 }, () => ({
     pid: null,
     first: { file: id, line: 1 },

@@ -2,9 +2,8 @@
 
 import { expect, test } from "vitest";
 
-import { splitIntoEpisodes } from "#checker/incident/reproduction/split-episodes.ts";
+import { listEpisodes } from "#test/checker/incident/helpers.ts";
 import { formatCapnslogLines, readHistoryFromTexts } from "#test/traces/logs/parse/fixtures.ts";
-import { collectLogObservations } from "#traces/logs/history/observations.ts";
 
 test("a member that the logs never mention does not get the ID of another", async () => {
   const history = await readHistoryFromTexts({
@@ -13,6 +12,6 @@ test("a member that the logs never mention does not get the ID of another", asyn
       [1, "3 is starting a new election at term 4"],
     ),
   });
-  const [episode] = splitIntoEpisodes(collectLogObservations(history));
+  const [episode] = listEpisodes(history);
   expect(new Set(episode!.members.map(({ id }) => id)).size).toBe(3);
 });

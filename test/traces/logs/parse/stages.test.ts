@@ -19,20 +19,6 @@ function listLineNumbers({ members }: LogHistory): Record<string, number[]> {
 
 const readOne = (text: string) => readHistoryFromTexts({ "all.log": text });
 
-test("a line between the excerpts of two members belongs to neither", async () => {
-  const history = await readOne(
-    log(
-      [0, `${a} became follower at term 7`],
-      [1, signal],
-      [2, `${b} became follower at term 7`],
-      [3, signal],
-      [4, "etcd Version: 3.4.23"],
-    ),
-  );
-  expect(listLineNumbers(history)).toEqual({ [a]: [1], [b]: [3, 4, 5] });
-  expect(history.unattributed?.line).toBe(2);
-});
-
 test("in interleaved logs, a line without an ID belongs to nobody", async () => {
   const history = await readOne(
     log(
@@ -43,13 +29,7 @@ test("in interleaved logs, a line without an ID belongs to nobody", async () => 
     ),
   );
   expect(listLineNumbers(history)).toEqual({ [a]: [1, 3], [b]: [2] });
-});
-
-test("a member does not report on itself as a peer", async () => {
-  const history = await readOne(
-    log([0, `${a} became follower at term 7`], [1, `peer ${a} became inactive`], [2, signal]),
-  );
-  expect(listLineNumbers(history)).toEqual({ [a]: [1] });
+  expect(history.unattributedStop?.location.line).toBe(4);
 });
 
 test("an ID that was cut at the beginning of a log is no further member", async () => {
@@ -57,12 +37,37 @@ test("an ID that was cut at the beginning of a log is no further member", async 
   expect(listLineNumbers(await readOne(text))).toEqual({ [a]: [2] });
 });
 
-test("lines that a shipper delivered late are sorted if their terms demand it", async () => {
-  const follow = (term: number) => `${a} became follower at term ${term}`;
-  const late = await readOne(log([0.1, follow(1)], [0.3, follow(3)], [0.2, follow(2)]));
-  expect(listLineNumbers(late)).toEqual({ [a]: [1, 3, 2] });
-  const clockSetBack = await readOne(log([0.1, follow(1)], [0.3, follow(2)], [0.2, follow(3)]));
-  expect(listLineNumbers(clockSetBack)).toEqual({ [a]: [1, 2, 3] });
+const campaign = (seconds: number, term: number) =>
+  [seconds, `${a} became candidate at term ${term}`] as const;
+
+test.for([
+  [
+    /a\.log:1: the newest line comes first/,
+    { "a.log": log(campaign(3, 3), campaign(2, 2), campaign(1, 1)) },
+  ],
+  [
+    /a\.log:3: this line is older/,
+    { "a.log": log(campaign(2, 2), campaign(3, 3), campaign(1, 1)) },
+  ],
+  [/a\.log:2: this line appears twice/, { "a.log": log(campaign(1, 1), campaign(1, 1)) }],
+  [
+    /b\.log:1: .*a\.log has lines of the same member/,
+    { "a.log": log(campaign(1, 1), campaign(3, 3)), "b.log": log(campaign(2, 2)) },
+  ],
+  [
+    /a\.log:2: this line is of another member/,
+    { "a.log": log(campaign(1, 1), [2, `peer ${a} became inactive`]) },
+  ],
+] as const)("refuses with %s", async ([error, files]) => {
+  await expect(readHistoryFromTexts(files)).rejects.toThrow(error);
+});
+
+test("accepts a clock that was set back, and rotated files in any order", async () => {
+  const { members } = await readHistoryFromTexts({
+    "a.log": log(campaign(9, 4)),
+    "a.log.1": log(campaign(1, 1), campaign(3, 2), campaign(2, 3)),
+  });
+  expect(members[0]!.raft.map(({ text }) => text.at(-1)).join()).toBe("1,2,3,4");
 });
 
 test.for<[string, [pid: number, text: string][], number[]]>([
@@ -109,28 +114,15 @@ test.for<[string, [pid: number, text: string][], number[]]>([
 test("capnslog's level E is no error, since healthy servers log at it", async () => {
   const line = "2026-01-05 10:00:01.000000 E | etcdmain: forgot to set Type=notify in systemd";
   const { sources } = await readOne(`${log([0, `${a} became follower at term 7`])}\n${line}`);
-  expect(sources[0]?.serverWarnings).toMatchObject([{ severity: "warning" }]);
-});
-
-test("a file is divided between members whether its newest or its oldest line is first", async () => {
-  const peerIsActive = (seconds: number) => [seconds, `peer ${b} became active`] as const;
-  const own = log([0, `${a} became follower at term 2`], ...[10, 20, 30, 37].map(peerIsActive));
-  const ofAnotherMember = log(...[25, 35, 45].map(peerIsActive), [55, signal]);
-  const lines = `${own}\n${ofAnotherMember}`.split("\n");
-
-  for (const ordered of [lines, lines.toReversed()]) {
-    const { members, unattributed } = await readOne(ordered.join("\n"));
-    expect(members.map(({ server }) => server.length)).toEqual([4]);
-    expect(ordered[unattributed!.line - 1]).toContain(signal);
-  }
+  expect(sources[0]?.problems).toEqual([]);
 });
 
 test("a log that begins in the new year begins after one that begins in the old", async () => {
-  const { sources } = await readHistoryFromTexts({
+  const { members } = await readHistoryFromTexts({
     "a.log": `Dec 31 23:59:59 h1 etcd[1]: I | raft: ${a} became follower at term 2`,
     "b.log": `Jan 01 00:00:01 h2 etcd[1]: I | raft: ${b} became follower at term 2`,
   });
-  const [oldYear, newYear] = sources.map(({ firstInfoTimes }) => firstInfoTimes![0]!.ms);
+  const [oldYear, newYear] = members.map(({ raft }) => raft[0]!.timestamp!.ms);
   expect(newYear! - oldYear!).toBe(2000);
 });
 
@@ -148,9 +140,8 @@ test.for([
 
 test("a long warning keeps the reason at its end", async () => {
   const line = `2026-01-05 10:00:00.000000 W | wal: cannot write ${"/directory".repeat(40)}: no space left on device`;
-  const [warning] = (await readOne(line)).sources[0]!.serverWarnings;
+  const [warning] = (await readOne(line)).sources[0]!.problems;
   expect(warning?.text).toMatch(/^cannot write .{40,50}….*: no space left on device$/);
-  expect(warning?.severity).toBe("serious");
 });
 
 test.for([

@@ -1,0 +1,173 @@
+/** Tests each rule by which lines become outages, causes and advice, on the shortest logs that show it. */
+
+import { describe, expect, test } from "vitest";
+
+import { judgeIncident } from "#checker/incident/incident.ts";
+import { explainLogs } from "#test/checker/incident/helpers.ts";
+import {
+  bootstrap,
+  campaign,
+  depose,
+  elect,
+  hear,
+  refusedBy,
+  start,
+  stop,
+  writeLogs,
+  type Step,
+} from "#test/checker/incident/script.ts";
+
+const explain = (...steps: Step[]) => explainLogs(writeLogs(...bootstrap, ...steps));
+
+/** c is cut off from second 10 on, and campaigns for the terms 3 to 5. */
+const lonelyCampaigns = [campaign(10, "c", 3), campaign(11.5, "c", 4), campaign(13, "c", 5)];
+const rejoin: Step[] = [...lonelyCampaigns, [14, "a", depose("c", 2, 5)]];
+
+describe("outages", () => {
+  test("the first election of a new cluster is none", async () => {
+    const report = await explain();
+    expect([report.title, judgeIncident(report)]).toEqual([
+      "etcd 3.4.23: no line shows the loss of a leader.",
+      "pass",
+    ]);
+  });
+
+  test("a leader that was told to stop serves until its last line", async () => {
+    const { outages } = await explain(
+      [10, "a", stop],
+      [17, "a", ["peer $b became inactive"]],
+      ...elect(18.5, "b", 3, "c"),
+    );
+    expect(outages).toMatchObject([
+      { time: "10:00:17", length: { ms: 1520 }, cause: { kind: "leaderExited" } },
+    ]);
+  });
+
+  test("a silent leader may have served for two ticks of the timeout", async () => {
+    const { outages } = await explain(...elect(10, "b", 3, "c"));
+    expect(outages).toMatchObject([{ isClusterWide: true, length: { ms: 810, isExact: false } }]);
+  });
+
+  test("a log that ends early does not show that its member stayed without a leader", async () => {
+    const { outages } = await explain(
+      campaign(9.9, "b", 3),
+      ...lonelyCampaigns,
+      campaign(14.5, "c", 6),
+    );
+    expect(outages).toMatchObject([{ members: ["c"], isClusterWide: false, isOngoing: true }]);
+  });
+
+  test("a leader that is deposed at once does not end one", async () => {
+    const { outages } = await explain(
+      ...rejoin,
+      ...elect(15, "a", 6, "c"),
+      campaign(16.2, "c", 7),
+      [16.3, "a", depose("c", 6, 7)],
+      ...elect(18, "a", 8, "c"),
+    );
+    expect(outages).toMatchObject([{ length: { ms: 4020, isExact: true } }]);
+  });
+
+  test("a guessed size of the cluster is stated as an assumption", async () => {
+    const { assumed } = await explainLogs(writeLogs([1, "a", depose("c", 2, 5)]));
+    expect(assumed).toContain("The cluster has 3 voters (no line lists them).");
+  });
+});
+
+describe("causes", () => {
+  test("a rejoin gets PreVote as its advice, without any trace", async () => {
+    const { title, fixes } = await explain(...rejoin, ...elect(15, "a", 6, "c"));
+    expect(title).toMatch(/no stable leader for 1\.0 s after c rejoined$/);
+    expect(fixes.join()).toMatch(/^Enable PreVote.*Set --pre-vote on every member\.$/);
+  });
+
+  test("a reply that deposes a stalled leader is no rejoin", async () => {
+    const stall: Step = [13.9, "a", ["sync duration of 5s, expected less than 1s"]];
+    const { outages, fixes } = await explain(stall, ...rejoin, ...elect(15, "a", 6, "c"));
+    expect(outages.map(({ cause }) => cause.kind)).toEqual(["timeout", "higherTerm"]);
+    expect(fixes).toEqual([]);
+  });
+
+  test.for([
+    [1, false],
+    [2, true],
+  ] as const)("%i lost elections keep the others from leading: %s", async ([count, isSaid]) => {
+    const lose = (term: number): Step[] => [
+      campaign(9 + term, "c", term),
+      [
+        9.01 + term,
+        "a",
+        [
+          ...hear("MsgVote", "c", term - 1, term),
+          `$ [logterm: 2, index: 9, vote: 0] rejected MsgVote from $c [logterm: 1, index: 3] at term ${term}`,
+        ],
+      ],
+    ];
+    const { outages } = await explain(
+      ...rejoin,
+      ...[6, 7].slice(0, count).flatMap(lose),
+      ...elect(17, "a", 6 + count, "c"),
+    );
+    expect(outages[0]!.cause.text.includes("kept the others from leading")).toBe(isSaid);
+  });
+
+  test("an exit and a refusal leave no quorum", async () => {
+    const { outages, warnings } = await explain(
+      [5, "b", stop],
+      [9, "c", refusedBy("a")],
+      ...lonelyCampaigns,
+    );
+    expect(outages[0]!.cause.text).toBe(
+      "b had exited, and a closed or refused connections, which left c without a quorum.",
+    );
+    expect(warnings).toEqual([]);
+  });
+
+  test("a probe's outdated result takes no member away", async () => {
+    const probe = "health check for peer $a could not connect: dial tcp: connection refused";
+    const { outages } = await explain(
+      [5, "b", stop],
+      [6, "c", ["peer $a became active", probe]],
+      ...lonelyCampaigns,
+    );
+    expect(outages[0]!.cause.kind).toBe("timeout");
+  });
+
+  test("a member that still raises its term gets a warning", async () => {
+    const { warnings, fixes } = await explain(...lonelyCampaigns);
+    expect(warnings[0]!.text).toMatch(/^c runs without PreVote, and has raised its term 3 times/);
+    expect(fixes.join()).toMatch(/^Enable PreVote/);
+  });
+
+  test("an upgrade names the patch releases without the stale read", async () => {
+    const { fixes } = await explain([8, "c", start(2, "3.3.15")], ...lonelyCampaigns);
+    expect(fixes.join()).toMatch(/3\.4\.42.*3\.5\.28.*3\.6\.9/);
+  });
+});
+
+describe("more than an election problem", () => {
+  test.for([
+    [["panic: out of cheese"], 'etcd exited: "out of cheese"'],
+    [["alarm NOSPACE raised by peer 1"], 'etcd warned: "alarm NOSPACE raised by peer 1"'],
+    [start(0), "c started again without its data"],
+    [["$ became leader at term 2"], "These lines conflict with Raft"],
+    [["removed member $b from cluster 5f"], "b was removed from the cluster"],
+  ] as const)("%s is quoted", async ([lines, text]) => {
+    const report = await explain([10, "c", lines]);
+    expect(report.title).toBe("etcd 3.4.23: these logs show more than an election problem.");
+    expect(report.unexplained).toMatchObject([{ text: expect.stringContaining(text) as string }]);
+    expect(report.unexplained[0]!.lines.at(-1)!.file).toBe("c.log");
+    expect([report.fixes, judgeIncident(report)]).toEqual([[], "unknown"]);
+  });
+
+  test.for([
+    ["an unreadable log", [...writeLogs(...bootstrap), { name: "d.log", text: "?" }]],
+    ["the end of an election", writeLogs([1, "a", ["raft.node: $ elected leader $b at term 9"]])],
+  ] as const)("%s prevents an all-clear", async ([, logs]) => {
+    const report = await explainLogs(logs);
+    expect([report.title, judgeIncident(report)]).toEqual([
+      expect.stringContaining("too incomplete"),
+      "unknown",
+    ]);
+  });
+});

@@ -1,0 +1,38 @@
+/** Tests what the results of the remedies mean for the screen and the exit code. */
+
+import { expect, test } from "vitest";
+
+import type { Result, Verdict } from "#checker/check/result.ts";
+import { judgeIncident } from "#checker/incident/incident.ts";
+import { describeRemedies } from "#checker/incident/wording/remedies.ts";
+import { builtInScenarios } from "#model/cluster/scenarios.ts";
+import { explainLogs, getVariantByName } from "#test/checker/incident/helpers.ts";
+import { bootstrap, writeLogs } from "#test/checker/incident/script.ts";
+
+const search = { kind: "scenario", id: "scenario", where: "in the scenario" } as const;
+const toResult = (property: string, verdict: Verdict): Result => ({ search, property, verdict });
+
+test.for<[Verdict, Verdict[], RegExp, string]>([
+  ["holds", ["holds", "vacuous"], /^Every interleaving.*Safety holds/, "pass"],
+  ["violated", ["holds"], /^Some interleavings.*livelock/, "pass"],
+  ["unknown", ["holds"], /^Some interleavings/, "unknown"],
+  ["holds", ["vacuous"], /No execution puts safety to the test/, "unknown"],
+  ["holds", ["holds", "none found"], /Safety is unknown/, "unknown"],
+  ["not checked", ["unknown", "violated"], /ElectionSafety is violated/, "fail"],
+])("liveness %s with safety %j", async ([liveness, safety, text, answer]) => {
+  const report = await explainLogs(writeLogs(...bootstrap));
+  const remedy = {
+    id: "none",
+    label: "as it was",
+    variant: getVariantByName("etcd-3.4"),
+    scenario: builtInScenarios[0]!,
+    stableLeader: toResult("EventuallyStableLeader", liveness),
+    safety: safety.map((verdict) => toResult("ElectionSafety", verdict)),
+    rounds: undefined,
+    slowest: undefined,
+    recovery: undefined,
+  } as const;
+  const remedies = describeRemedies([remedy], report);
+  expect(remedies.checked.join(" ")).toMatch(text);
+  expect(judgeIncident({ ...report, remedies })).toBe(answer);
+});

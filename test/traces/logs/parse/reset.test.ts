@@ -1,0 +1,40 @@
+/** Tests where the logs end because a member has left the history of its cluster. */
+
+import { expect, test } from "vitest";
+
+import { bootstrap, elect, start, writeLogs, type Step } from "#test/checker/incident/script.ts";
+import { readLogs } from "#traces/logs/parse/read-logs.ts";
+
+test.for([
+  ["forced", ["forcing restart of member $ in cluster 5f at commit index 7"]],
+  [
+    "restored",
+    ["newRaft $ [peers: [$a,$b,$c], term: 1, commit: 3, applied: 3, lastindex: 3, lastterm: 1]"],
+  ],
+  ["emptied", start(0)],
+  ["otherCluster", ["restarting member $ in cluster 7e at commit index 7"]],
+] as const)("every log ends before a start that is %s", async ([kind, lines]) => {
+  const ordinary: Step = [5, "b", ["restarting member $ in cluster 5f at commit index 7"]];
+  const { reset, members } = await readLogs(
+    writeLogs(...bootstrap, ordinary, [10, "c", lines], ...elect(12, "b", 3, "c")),
+  );
+  expect(reset).toMatchObject({ kind, member: "c" });
+  expect(members.flatMap(({ raft }) => raft).filter(({ text }) => text.includes("term 3"))).toEqual(
+    [],
+  );
+});
+
+test("a peer's log shows that a member with an empty disk has run before", async () => {
+  const ofPeers = bootstrap.filter(([, member]) => member !== "a");
+  const { reset } = await readLogs(writeLogs(...ofPeers, [20, "a", start(0)]));
+  expect(reset).toMatchObject({ kind: "seemsEmptied", member: "a" });
+});
+
+test("without time zones, a first start that seems hours late is no reset", async () => {
+  const [a, ...others] = writeLogs(...bootstrap);
+  const { reset } = await readLogs([
+    { ...a!, text: a!.text.replaceAll(" 10:", " 18:") },
+    ...others,
+  ]);
+  expect(reset).toBeNull();
+});
