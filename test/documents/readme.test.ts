@@ -1,6 +1,6 @@
 /** Runs the README's three uses from end to end. The slow suite compares their whole output. */
 
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { expect, test } from "vitest";
@@ -19,10 +19,7 @@ test("the README's variant fails, and its counterexample is saved as JSON that r
   expect(out).toMatch(/^FAIL {2}forget-vote violates ElectionSafety/);
   expect(code).toBe(1);
 
-  const file = join(
-    directory,
-    readdirSync(directory).find((name) => /ElectionSafety.*json$/.test(name))!,
-  );
+  const file = join(directory, "trace.json");
   expect(parseTrace(readFileSync(file, "utf8")).steps.some(({ changes }) => changes.leader)).toBe(
     true,
   );
@@ -34,11 +31,12 @@ test("PreVote fixes liveness", async () => {
   const { code, out } = await runQuorate(
     "check",
     "etcd-3.4+prevote",
+    "--scenario",
+    "rejoin",
     "--property",
     "EventuallyStableLeader,ElectionRounds",
     "--quiet",
   );
-  expect(out).toMatch(/EventuallyStableLeader +holds +proved in every interleaving of rejoin/);
-  expect(out).toMatch(/ElectionRounds +at most 1 /);
+  expect(out).toMatch(/etcd-3.4\+prevote +holds +at most 1\n +Every interleaving of rejoin/);
   expect(code).toBe(0);
 });
