@@ -3,8 +3,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { Dice, rarely, usually } from "#checker/methods/dice.ts";
 import { resolveModelOptions } from "#checker/check/options/setup.ts";
+import { Dice, rarely, usually } from "#checker/methods/dice.ts";
 import {
   compare,
   listDisagreements,
@@ -56,7 +56,7 @@ function generatePair(dice: Dice, directory: string): Pair {
 
 /**
  * Runs the case that a seed and a number determine, in a new directory under `root`. If it fails,
- * the directory keeps the files that the failure's commands name.
+ * the directory keeps the files that the failure's calls name.
  */
 export async function runVerdictCase(
   seed: number,
