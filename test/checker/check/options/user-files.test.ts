@@ -131,22 +131,25 @@ test("a user property has a task of its own, so that built-in ones keep their re
   ]);
 });
 
-test("replay verifies the violation of a user property only if that property is provided", async () => {
-  const { traces } = await check(syncRejoin, { properties: [termsBelow153] });
-  const trace = parseTrace(JSON.stringify(traces["TermsBelow153"]));
-  expect(trace.claim.propertyFile).toBe("TermsBelow153");
-  expect(replay(trace).ok).toBe(true);
-  expect(replay(trace, termsBelow153).ok).toBe(true);
-  const other = replay(
-    trace,
-    createUserProperty("TermsBelow153", () => false),
-  );
-  expect(other).toStrictEqual({
-    ok: false,
-    step: -1,
-    error: "all steps are valid, but none violates TermsBelow153.",
-  });
-});
+slowTest(
+  "replay verifies the violation of a user property only if that property is provided",
+  async () => {
+    const { traces } = await check(syncRejoin, { properties: [termsBelow153] });
+    const trace = parseTrace(JSON.stringify(traces["TermsBelow153"]));
+    expect(trace.claim.propertyFile).toBe("TermsBelow153");
+    expect(replay(trace).ok).toBe(true);
+    expect(replay(trace, termsBelow153).ok).toBe(true);
+    const other = replay(
+      trace,
+      createUserProperty("TermsBelow153", () => false),
+    );
+    expect(other).toStrictEqual({
+      ok: false,
+      step: -1,
+      error: "all steps are valid, but none violates TermsBelow153.",
+    });
+  },
+);
 
 test("reports a user property that throws or returns an invalid value", async () => {
   const candidate = (members: readonly MemberView[]): boolean =>
@@ -314,33 +317,36 @@ test("rejects an invalid scenario file and identifies the problem", async () => 
   );
 });
 
-test("accepts a custom variant only if it has an unused name and extends a known variant", async () => {
-  const variant = {
-    format: "quorate-variant",
-    version: 2,
-    name: "mine",
-    extends: "etcd-3.4",
-  } as const;
-  const rules = { preVote: true };
-  const { traces } = await check(
-    { ...syncRejoin, variant: { ...variant, rules } },
-    { properties: ["TimeToStableLeader"] },
-  );
-  const trace = parseTrace(JSON.stringify(traces["TimeToStableLeader"]));
-  expect([trace.variant, trace.rules.preVote]).toStrictEqual(["mine", true]);
-  expect(replay(trace).ok).toBe(true);
-  const rejected: readonly (readonly [object, RegExp])[] = [
-    [{ name: "etcd-3.4" }, /"etcd-3\.4" is a built-in variant/],
-    [{ extends: "etcd-3.9" }, /unknown variant "etcd-3\.9"\. Did you mean etcd-3\.4/],
-    [{ extends: undefined }, /missing required field "extends"/],
-    [{ rules: { prevote: true } }, /unknown field "prevote"; did you mean "preVote"/],
-  ];
-  for (const [change, expected] of rejected) {
-    await expect(
-      check({ ...syncRejoin, variant: { ...variant, rules, ...change } }),
-    ).rejects.toThrow(expected);
-  }
-});
+slowTest(
+  "accepts a custom variant only if it has an unused name and extends a known variant",
+  async () => {
+    const variant = {
+      format: "quorate-variant",
+      version: 2,
+      name: "mine",
+      extends: "etcd-3.4",
+    } as const;
+    const rules = { preVote: true };
+    const { traces } = await check(
+      { ...syncRejoin, variant: { ...variant, rules } },
+      { properties: ["TimeToStableLeader"] },
+    );
+    const trace = parseTrace(JSON.stringify(traces["TimeToStableLeader"]));
+    expect([trace.variant, trace.rules.preVote]).toStrictEqual(["mine", true]);
+    expect(replay(trace).ok).toBe(true);
+    const rejected: readonly (readonly [object, RegExp])[] = [
+      [{ name: "etcd-3.4" }, /"etcd-3\.4" is a built-in variant/],
+      [{ extends: "etcd-3.9" }, /unknown variant "etcd-3\.9"\. Did you mean etcd-3\.4/],
+      [{ extends: undefined }, /missing required field "extends"/],
+      [{ rules: { prevote: true } }, /unknown field "prevote"; did you mean "preVote"/],
+    ];
+    for (const [change, expected] of rejected) {
+      await expect(
+        check({ ...syncRejoin, variant: { ...variant, rules, ...change } }),
+      ).rejects.toThrow(expected);
+    }
+  },
+);
 
 slowTest(
   "a scenario file that copies the built-in rejoin scenario gives the same state count and results",

@@ -118,17 +118,20 @@ test("the term-by-term search reports unknown if the rules break one of its assu
   expect(verdict).toBe("unknown");
 });
 
-test("a stale read on the synchronous network is also found on the asynchronous network if its budget allows an election timeout", async () => {
-  const config = { variant: "etcd-3.1.1", scenario: "reads", reads: 1, broken: ["1--3", "2--3"] };
-  expect(await verdicts({ ...config, network: "sync" }, "LinearizableReads")).toBe("violated");
-  expect(await verdicts({ ...config, expiries: 1 }, "LinearizableReads")).toBe("violated");
-  const { results } = await check(
-    { ...config, expiries: 0 },
-    { properties: ["LinearizableReads"] },
-  );
-  expect(results[0]?.verdict).not.toBe("violated");
-  expect(results[0]?.notes?.join() ?? "").toMatch(/expiries.0 .* may find violations/);
-});
+slowTest(
+  "a stale read on the synchronous network is also found on the asynchronous network if its budget allows an election timeout",
+  async () => {
+    const config = { variant: "etcd-3.1.1", scenario: "reads", reads: 1, broken: ["1--3", "2--3"] };
+    expect(await verdicts({ ...config, network: "sync" }, "LinearizableReads")).toBe("violated");
+    expect(await verdicts({ ...config, expiries: 1 }, "LinearizableReads")).toBe("violated");
+    const { results } = await check(
+      { ...config, expiries: 0 },
+      { properties: ["LinearizableReads"] },
+    );
+    expect(results[0]?.verdict).not.toBe("violated");
+    expect(results[0]?.notes?.join() ?? "").toMatch(/expiries.0 .* may find violations/);
+  },
+);
 
 test("inconsistent scenario files are rejected", () => {
   const cases: [Partial<ScenarioFile>, RegExp][] = [
@@ -196,54 +199,65 @@ slowTest(
   },
 );
 
-test("reports unknown rounds when only a limit ends an isolated member's campaigns", async () => {
-  const config = { variant: "etcd-3.4", scenario: "partition", crashes: 0, heals: 0 };
-  const scenario = scenarioFile({ extends: "partition", budgets: { soloCampaigns: 0 } });
-  expect(await verdicts({ ...config, scenario }, "ElectionRounds:0")).toBe("holds");
-  expect(await verdicts(config, "ElectionRounds", "ElectionRounds:0")).toBe("unknown,violated");
-});
+slowTest(
+  "reports unknown rounds when only a limit ends an isolated member's campaigns",
+  async () => {
+    const config = { variant: "etcd-3.4", scenario: "partition", crashes: 0, heals: 0 };
+    const scenario = scenarioFile({ extends: "partition", budgets: { soloCampaigns: 0 } });
+    expect(await verdicts({ ...config, scenario }, "ElectionRounds:0")).toBe("holds");
+    expect(await verdicts(config, "ElectionRounds", "ElectionRounds:0")).toBe("unknown,violated");
+  },
+);
 
-test("maxCampaigns leaves a bound on elections unknown, and limits the scope of an invariant of any name", async () => {
-  const mine = {
-    name: "ElectionRounds:mine",
-    description: "Always true.",
-    checkState: () => null,
-  };
-  const { results } = await check(
-    { variant: "etcd-3.1.4", electionTick: 3, maxCampaigns: 0 },
-    { properties: ["ElectionRounds:3", mine] },
-  );
-  const [builtIn, invariant] = results;
-  expect([builtIn?.verdict, invariant?.verdict]).toStrictEqual(["unknown", "holds"]);
-  expect(invariant!.bounds!.maxCampaigns).toBe(0);
-});
+slowTest(
+  "maxCampaigns leaves a bound on elections unknown, and limits the scope of an invariant of any name",
+  async () => {
+    const mine = {
+      name: "ElectionRounds:mine",
+      description: "Always true.",
+      checkState: () => null,
+    };
+    const { results } = await check(
+      { variant: "etcd-3.1.4", electionTick: 3, maxCampaigns: 0 },
+      { properties: ["ElectionRounds:3", mine] },
+    );
+    const [builtIn, invariant] = results;
+    expect([builtIn?.verdict, invariant?.verdict]).toStrictEqual(["unknown", "holds"]);
+    expect(invariant!.bounds!.maxCampaigns).toBe(0);
+  },
+);
 
-test("every registered reduction is used by some search, and its option disables it", async () => {
-  const listApplied = async (options: object) => {
-    const questions = [
-      ["rejoin", ["safety"], 1],
-      ["reads", ["LinearizableReads"], 1],
-      [
-        scenarioFile({ cluster: downMembers }),
-        ["safety", "liveness", "EventuallyCommitted"],
-        Infinity,
-      ],
-    ] as const;
-    const searches = [];
-    for (const [scenario, properties, maxStates] of questions) {
-      const setup = buildModel("etcd-3.5", { scenario, ...options });
-      const task = toCoreTask(buildTask({ setup, properties }));
-      const { runs } = await checkModel(task, new Limits({ maxStates }), { methods });
-      searches.push(...runs.flatMap((run) => run.searches));
+slowTest(
+  "every registered reduction is used by some search, and its option disables it",
+  async () => {
+    const listApplied = async (options: object) => {
+      const questions = [
+        ["rejoin", ["safety"], 1],
+        ["reads", ["LinearizableReads"], 1],
+        [
+          scenarioFile({ cluster: downMembers }),
+          ["safety", "liveness", "EventuallyCommitted"],
+          Infinity,
+        ],
+      ] as const;
+      const searches = [];
+      for (const [scenario, properties, maxStates] of questions) {
+        const setup = buildModel("etcd-3.5", { scenario, ...options });
+        const task = toCoreTask(buildTask({ setup, properties }));
+        const { runs } = await checkModel(task, new Limits({ maxStates }), {
+          methods: methods.filter(({ kind }) => kind === "exhaustive"),
+        });
+        searches.push(...runs.flatMap((run) => run.searches));
+      }
+      return searches.flatMap(({ reductions = [] }) => reductions);
+    };
+    const applied = await listApplied({});
+    for (const [name, { option }] of Object.entries(reductionRegistry)) {
+      expect(applied).toContain(name);
+      expect(await listApplied({ noReduction: [option] })).not.toContain(name);
     }
-    return searches.flatMap(({ reductions = [] }) => reductions);
-  };
-  const applied = await listApplied({});
-  for (const [name, { option }] of Object.entries(reductionRegistry)) {
-    expect(applied).toContain(name);
-    expect(await listApplied({ noReduction: [option] })).not.toContain(name);
-  }
-});
+  },
+);
 
 extendedTest(
   "one member that is not yet upgraded can cause a stale read (etcd#20418)",

@@ -28,7 +28,7 @@ import {
   type RandomModelConfig,
 } from "#test/support/random-config.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
-import { extendedTest, selectBySuite } from "#test/support/suite.ts";
+import { extendedTest, selectBySuite, slowTest } from "#test/support/suite.ts";
 import { createReducedVsUnreducedOracle, oraclePropertyGroups } from "./oracles.ts";
 
 const scale = selectBySuite({ fast: 1, slow: 8 });
@@ -275,35 +275,38 @@ extendedTest(
   },
 );
 
-test("no default and no goal depends on the order of the members, even with two leaders", (context) => {
-  const bases = [{ extends: "partition" }, { extends: "leader-crash" }];
-  const clusters = arbitraryCluster(three, ["forcedLeader"]).filter(
-    (cluster) => cluster.filter(({ role }) => role === "leader").length === 2,
-  );
-  return assertForAll(
-    context,
-    withPermutation(arbitraryConfig(clusters, withPreVote, bases)),
-    60,
-    async (pair) => {
-      const [listed, permuted] = pair.map((config) => {
-        const setup = tryResolveModel(config)!;
-        const {
-          members,
-          initial: [{ localStates }],
-        } = createUnreducedCluster(setup);
-        const nameOf = (id: number) => members[id - 1]?.name;
-        return {
-          targets: new Set(setup.scenario.targets.map(nameOf)),
-          leads: new Map(localStates.map(({ node }) => [nameOf(node.id), nameOf(node.lead)])),
-          goals: progressProperties.map(
-            (property) => "goal" in property && property.goal(localStates),
-          ),
-        };
-      });
-      expect(permuted).toStrictEqual(listed);
-    },
-  );
-});
+slowTest(
+  "no default and no goal depends on the order of the members, even with two leaders",
+  (context) => {
+    const bases = [{ extends: "partition" }, { extends: "leader-crash" }];
+    const clusters = arbitraryCluster(three, ["forcedLeader"]).filter(
+      (cluster) => cluster.filter(({ role }) => role === "leader").length === 2,
+    );
+    return assertForAll(
+      context,
+      withPermutation(arbitraryConfig(clusters, withPreVote, bases)),
+      60,
+      async (pair) => {
+        const [listed, permuted] = pair.map((config) => {
+          const setup = tryResolveModel(config)!;
+          const {
+            members,
+            initial: [{ localStates }],
+          } = createUnreducedCluster(setup);
+          const nameOf = (id: number) => members[id - 1]?.name;
+          return {
+            targets: new Set(setup.scenario.targets.map(nameOf)),
+            leads: new Map(localStates.map(({ node }) => [nameOf(node.id), nameOf(node.lead)])),
+            goals: progressProperties.map(
+              (property) => "goal" in property && property.goal(localStates),
+            ),
+          };
+        });
+        expect(permuted).toStrictEqual(listed);
+      },
+    );
+  },
+);
 
 test("no estimate depends on the order of the members, even if a leader is cut off", (context) => {
   const clusters = arbitraryCluster(five, ["campaigned"])

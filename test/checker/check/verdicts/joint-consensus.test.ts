@@ -4,7 +4,6 @@ import { expect, test } from "vitest";
 
 import { exportTrace, replay, type UserProperty } from "#checker/api.ts";
 import { resolveModelOptions, resolveVariant } from "#checker/check/options/setup.ts";
-import { adaptUserProperty } from "#checker/core/properties/user-property.ts";
 import { planForVariant } from "#checker/library/replay/other-variant.ts";
 import { getTip, openBranch } from "#checker/playground/branch.ts";
 import { makeMove } from "#checker/playground/moves.ts";
@@ -49,8 +48,8 @@ for (const [variant, changes] of [
     const itf = await exportTrace(trace, "itf");
     expect(itf).toMatch(/enterJoint\(remove mn-0, addLearner mn-1/);
     expect(itf).toMatch(/"voters":\["sn-2"\],"learners":\[\],"outgoing":\["mn-0","mn-1","sn-2"\]/);
-    const asked = adaptUserProperty(property, property.name);
-    expect(() => planForVariant(trace, resolveVariant("etcd-3.6"), asked)).toThrow(/3\.6 does not/);
+
+    expect(() => planForVariant(trace, resolveVariant("etcd-3.6"))).toThrow(/3\.6 does not/);
 
     const switchTo = (argument: string) =>
       makeMove({ branch: openBranch(trace), moves: [] }, { after: 1, kind: "release", argument });

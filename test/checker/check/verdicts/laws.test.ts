@@ -97,9 +97,9 @@ const passes = ({ verdict }: Result): boolean =>
   verdict === "holds" || verdict === "vacuous" || verdict === "none found";
 
 /** Such a cluster violates everything, on any network. */
-function lacksMajority({ variant, ...options }: SmallModel): boolean {
+function lacksMajority(variant: string, options: ModelOptions): boolean {
   const { initial } = createUnreducedCluster(buildModel(variant, options));
-  return !mustRecover(initial[0].localStates);
+  return !mustRecover(initial[0].localStates, undefined);
 }
 
 /** Pairs of options, of which the second allows every execution that the first does. */
@@ -133,7 +133,7 @@ stateLaw(
     risky: 8,
   },
   async ([model, [fewer, more], property], maxStates) => {
-    if (lacksMajority({ ...model, ...fewer })) return false;
+    if (lacksMajority(model.variant, { ...model, ...fewer })) return false;
     const [before] = await ask({ ...model, ...fewer }, [property], maxStates);
 
     if (before!.verdict !== "violated") return false;

@@ -54,21 +54,24 @@ slowTest("a follower cut off from the leader campaigns forever, but cannot depos
   });
 });
 
-test("one-way link failures toward and away from the leader have different outcomes", async () => {
-  const properties = ["ElectionRounds"];
-  const inboundBroken = await checkWithOverrides(
-    "etcd-3.4+prevote",
-    { broken: ["mn-0->sn-2", "mn-1->sn-2"] },
-    properties,
-  );
-  const outboundBroken = await checkWithOverrides(
-    "etcd-3.4+prevote",
-    { broken: ["sn-2->mn-0"] },
-    properties,
-  );
-  expect(inboundBroken).not.toStrictEqual(outboundBroken);
-  expect(outboundBroken).toStrictEqual({ ElectionRounds: 0 });
-});
+slowTest(
+  "one-way link failures toward and away from the leader have different outcomes",
+  async () => {
+    const properties = ["ElectionRounds"];
+    const inboundBroken = await checkWithOverrides(
+      "etcd-3.4+prevote",
+      { broken: ["mn-0->sn-2", "mn-1->sn-2"] },
+      properties,
+    );
+    const outboundBroken = await checkWithOverrides(
+      "etcd-3.4+prevote",
+      { broken: ["sn-2->mn-0"] },
+      properties,
+    );
+    expect(inboundBroken).not.toStrictEqual(outboundBroken);
+    expect(outboundBroken).toStrictEqual({ ElectionRounds: 0 });
+  },
+);
 
 slowTest(
   "with an election timeout of 5 ticks, a pause of 3 ticks can depose the leader but a pause of 2 cannot",

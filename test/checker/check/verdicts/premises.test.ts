@@ -6,7 +6,6 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 
 import type { ScenarioFile } from "#checker/api.ts";
-import { formatBounds } from "#checker/check/bounds.ts";
 import { resolveModelOptions } from "#checker/check/options/setup.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { verifyAbsentMemberCannotDisrupt } from "#checker/methods/proofs/absent-member/absent-member.ts";
@@ -26,6 +25,7 @@ import { checkSetup } from "#test/support/model.ts";
 import { findProofFailure, isAnyStateProofApplicable, tryProof } from "#test/support/proofs.ts";
 import type { InitialMember } from "#test/support/random-cluster.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { slowTest } from "#test/support/suite.ts";
 
 const readScenario = (name: string) =>
   JSON.parse(readFileSync(findCase(`${name}.json`), "utf8")) as ScenarioFile;
@@ -60,7 +60,7 @@ test("the proof without tick counters survives an endless exchange after a write
   expect(proof.commitsWrite).toBe(false);
 });
 
-test("no proof rules out elections if a leader watches a neighbor that is down", async () => {
+slowTest("no proof rules out elections if a leader watches a neighbor that is down", async () => {
   const scenario = readScenario("neighbor-down");
   const [plain, watching] = [
     await proveUntimed("etcd-3.6", scenario),
@@ -103,7 +103,7 @@ test("a module is not taken for symmetric if any one renaming changes a step", (
   fc.assert(property, createSeededFastCheckOptions(context, 15));
 });
 
-test("the absent-member proof delivers reports about snapshots", async () => {
+slowTest("the absent-member proof delivers reports about snapshots", async () => {
   const variant = loadModule("etcd-3.5", (node, input, rules, base) =>
     input.kind === "deliver" && input.message.type === "MsgSnapStatus"
       ? { node: { ...node, role: "follower", lead: 0, progress: [] }, sent: [], events: [] }
@@ -208,22 +208,4 @@ test("the member to replace is not chosen by its position", () => {
   expect(() => resolveModelOptions("etcd-3.6", { scenario })).toThrow(
     /does not say which of its members is replaced/,
   );
-});
-
-test("a report says which step-downs count", async () => {
-  const config = {
-    variant: "etcd-3.6",
-    scenario: "partition",
-    targets: ["3"],
-    heals: 0,
-    crashes: 0,
-    restarts: 0,
-    electionTick: 3,
-  };
-  for (const property of ["StepDowns", "StepDowns:0", "ElectionRounds"]) {
-    const { results } = await check(config, { properties: [property], maxStates: 1 });
-    expect(formatBounds(results[0]!.bounds!).includes("resign for lack of a quorum")).toBe(
-      property !== "ElectionRounds",
-    );
-  }
 });

@@ -94,7 +94,7 @@ slowTest("if that search is too large, the answer is unknown", async () => {
   expect(verdict).toBe("unknown");
 });
 
-test("a search that passes names the panic that it saw", async () => {
+slowTest("a search that passes names the panic that it saw", async () => {
   const options = { scenario: findCase("down3.json"), electionTick: 4 };
   const { verdict, first } = await ask(findCase("quiet-assert.mjs"), options, "ElectionSafety");
   expect(verdict).toBe("pass");
@@ -117,21 +117,24 @@ test("a sole voter commits the entry that it starts with", async () => {
   expect((await ask("etcd-3.6", options, "EventuallyCommitted")).first.verdict).toBe("holds");
 });
 
-test("a module object is checked as it is now, not as it was when it was first loaded", async () => {
-  const claim = { name: "Claim", description: "", checkState: (): string | null => null };
-  const invariants: (typeof claim)[] = [];
-  const variant: VariantModule = {
-    extends: "etcd-3.6",
-    step: (node, input, rules, base) => base(node, input, rules),
-    invariants,
-  };
-  const listPlanned = () =>
-    planFor(variant, { scenario: "rejoin" }).tasks.flatMap((task) => task.properties);
-  expect(listPlanned()).not.toContain("Claim");
-  invariants.push(claim);
-  expect(listPlanned()).toContain("Claim");
-  claim.checkState = () => "it is false";
-  const config = { variant, scenario: findCase("sole-alone.json") };
-  const { results } = await check(config);
-  expect(results.find(({ property }) => property === "Claim")!.verdict).toBe("violated");
-});
+slowTest(
+  "a module object is checked as it is now, not as it was when it was first loaded",
+  async () => {
+    const claim = { name: "Claim", description: "", checkState: (): string | null => null };
+    const invariants: (typeof claim)[] = [];
+    const variant: VariantModule = {
+      extends: "etcd-3.6",
+      step: (node, input, rules, base) => base(node, input, rules),
+      invariants,
+    };
+    const listPlanned = () =>
+      planFor(variant, { scenario: "rejoin" }).tasks.flatMap((task) => task.properties);
+    expect(listPlanned()).not.toContain("Claim");
+    invariants.push(claim);
+    expect(listPlanned()).toContain("Claim");
+    claim.checkState = () => "it is false";
+    const config = { variant, scenario: findCase("sole-alone.json") };
+    const { results } = await check(config);
+    expect(results.find(({ property }) => property === "Claim")!.verdict).toBe("violated");
+  },
+);

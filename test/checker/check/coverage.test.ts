@@ -1,0 +1,91 @@
+/** Specifies which runs count as a check of a module's code. */
+
+import { expect, test, vi } from "vitest";
+
+import { CoverageMeter } from "#checker/check/coverage.ts";
+import type { Finding } from "#checker/core/findings/finding.ts";
+import type { MethodKind, MethodSearch } from "#checker/core/findings/search-statistics.ts";
+import * as recording from "#checker/variants/coverage.ts";
+import * as load from "#checker/variants/load.ts";
+import { defineChange, defineModule } from "#test/checker/check/support.ts";
+import { buildSearch, holds, unknown, vacuous, violated } from "#test/support/findings.ts";
+import { planFor, type AnyVariant } from "#test/support/plan.ts";
+import { specify } from "#test/support/specify.ts";
+
+const createMeter = (variant: AnyVariant) =>
+  new CoverageMeter(planFor(variant, { scenario: "rejoin" }).question.variant);
+
+/** A method, the bits of the statements that it runs, and what it finds. */
+type Run = [MethodKind, bigint, ...Finding[]];
+
+/** Measures a module of three lines. The first changes a step, and the last reports a failed assertion. */
+async function measure(...runs: Run[]) {
+  const meter = createMeter(defineModule());
+  vi.spyOn(load, "listModuleStatements").mockReturnValue(
+    [1n, 2n, 4n].map((bit, i) => ({ file: "mine.ts", line: i + 1, bit, isAssertion: i === 2 })),
+  );
+  const outcomes = [];
+  for (const [kind, statements, ...findings] of runs) {
+    vi.spyOn(recording, "recordCoverage").mockImplementation((run) => [
+      run(),
+      { statements, differs: (statements & 1n) > 0 },
+    ]);
+    outcomes.push(await meter.measure(kind, () => Promise.resolve({ findings, searches: [] })));
+  }
+  return { ...meter.read()!, outcomes };
+}
+
+async function listUnreached(run: Run): Promise<string> {
+  const { unreached } = await measure(["sample", 0b001n, unknown()], run);
+  return unreached.map(({ location }) => location).join() || "nothing";
+}
+
+specify("what is unreached after a second method has run the second line", listUnreached, {
+  nothing: {
+    "it is a sample": ["sample", 0b010n, unknown()],
+    "it is a complete search": ["exhaustive", 0b010n, holds(), unknown()],
+    "that search was vacuous": ["exhaustive", 0b010n, vacuous()],
+    "it is a proof that was rejected only for other code": ["proof", 0b010n, holds()],
+  },
+  "mine.ts:2": {
+    "it is an unfinished search": ["exhaustive", 0b010n, unknown()],
+    "it is a proof that failed": ["proof", 0b010n, unknown()],
+  },
+});
+
+test("a proof must itself run every statement, but keeps what it has found", async () => {
+  const { outcomes } = await measure(
+    ["proof", 0b111n, holds()],
+    ["exhaustive", 0b001n, holds()],
+    ["proof", 0b001n, holds(), violated()],
+  );
+  expect(outcomes.map(({ findings }) => findings)).toEqual([[holds()], [holds()], [violated()]]);
+  expect(outcomes[2]!.searches[0]!.failure).toBe(
+    "it never ran the code at mine.ts:2 and mine.ts:3",
+  );
+});
+
+test("a module differs from its base if it does so in any run", async () => {
+  expect(await measure(["sample", 0b010n])).toMatchObject({ differs: false, isExact: true });
+  expect(await measure(["sample", 0b001n], ["sample", 0b010n])).toMatchObject({ differs: true });
+});
+
+test.for<[Partial<MethodSearch>, object]>([
+  [{}, { differs: false, isExact: false }],
+  [{ differingSteps: 0 }, { differs: false, isExact: true }],
+  [{ differingSteps: 1 }, { differs: true, isExact: true }],
+])("for a JSON variant, a search with %j gives %j", async ([search, expected]) => {
+  const meter = createMeter(defineChange("etcd-3.6", { preVote: false }));
+  for (const each of [search, {}])
+    await meter.measure("sample", () =>
+      Promise.resolve({ findings: [], searches: [buildSearch(each)] }),
+    );
+  expect(meter.read()).toEqual({ unreached: [], ...expected });
+});
+
+test("a rule of the server differs without any step, and a release has no coverage", () => {
+  expect(createMeter(defineChange("etcd-3.6", { repeatedRead: "sameId" })).read()!.differs).toBe(
+    true,
+  );
+  expect(createMeter("etcd-3.6").read()).toBeUndefined();
+});

@@ -1,0 +1,242 @@
+/** Tests how options select and change the tasks of a check. Nothing is searched. */
+
+import { difference, uniq } from "es-toolkit";
+import { expect, test } from "vitest";
+
+import type { CheckOptions } from "#checker/check/options/check-options.ts";
+import { resolveVariant } from "#checker/check/options/setup.ts";
+import { planCheck, type Plan } from "#checker/check/plan.ts";
+import { listQuestions } from "#checker/check/question.ts";
+import type { Task } from "#checker/check/task.ts";
+import { safetyProperties } from "#checker/core/properties/properties.ts";
+import { defineChange, defineModule } from "#test/checker/check/support.ts";
+import { matchUsageError } from "#test/support/assertions.ts";
+import { listTasks, planFor, type AnyVariant } from "#test/support/plan.ts";
+import { specify } from "#test/support/specify.ts";
+
+const [rounds, write, stable] = ["ElectionRounds", "EventuallyCommitted", "EventuallyStableLeader"];
+const reads = "LinearizableReads";
+const safety = safetyProperties.map(({ name }) => name);
+const change = defineChange();
+const claim = { name: "Claim", description: "", checkState: () => null };
+
+const listIds = (tasks: readonly Task[]): string[] => uniq(tasks.map(({ search }) => search.id));
+const listNames = (tasks: readonly Task[]): string[] =>
+  uniq(tasks.flatMap(({ properties }) => properties));
+const listAsked = ({ tasks }: Plan): Task[] => tasks.filter(({ role }) => role === "asked");
+
+// One scenario
+
+test.for<CheckOptions>([
+  { scenario: "rejoin" },
+  { set: ["mn-1.term=151"] },
+  { crashes: 1 },
+  { crashes: 0 },
+  { delay: 1 },
+  { set: ["dup=1"] },
+  { broken: ["1--2"] },
+])("%j limits a check to one scenario, which must decide all the usual properties", (options) => {
+  const plan = planFor(change, options);
+  expect(difference(listIds(listTasks(plan)), ["simulation"])).toEqual([
+    expect.stringMatching(/^rejoin/),
+  ]);
+  expect(listNames(listAsked(plan))).toEqual([...safety, stable, rounds, write]);
+});
+
+test.for<[CheckOptions, object]>([
+  [{ scenario: "partition", members: 4 }, { scenario: { name: "partition", members: 4 } }],
+  [{ scenario: "rejoin", preVote: false }, { variant: { rules: { preVote: false } } }],
+  [{ scenario: "rejoin", electionTimeout: 1000 }, { scenario: { electionTick: 5, tickMs: 200 } }],
+  [
+    { crashes: 2, restarts: 1, proposals: 3, targets: ["1"] },
+    { scenario: { budgets: { crashes: 2, restarts: 1, proposals: 3 }, targets: [1] } },
+  ],
+  [
+    { set: ["partitions=2", "transfers=3", "pauseTicks=4"] },
+    { scenario: { budgets: { partitions: 2, transfers: 3 }, pauseTicks: 4 } },
+  ],
+  [
+    { delay: 2, loss: 1, dup: 3, skew: 4, order: "any", fairTimeouts: false },
+    {
+      searchConfig: {
+        network: { delay: 2, loss: 1, dup: 3, skew: 4, order: "any", fairTimeouts: false },
+      },
+    },
+  ],
+  [
+    { capacity: 5, maxCampaigns: 3 },
+    { searchConfig: { bounds: { capacity: 5, maxCampaigns: 3 } } },
+  ],
+  [
+    { broken: ["1--2"], flapping: ["1--3"] },
+    { scenario: { broken: [{ to: 2 }], flappingLinks: [{ to: 3 }] } },
+  ],
+  [{ scenario: "replace-member", changes: ["add"] }, { scenario: { steps: ["add"] } }],
+])("%j reaches every task", ([options, expected]) => {
+  for (const { setup } of planFor(change, options).tasks) expect(setup).toMatchObject(expected);
+});
+
+test("a scenario's own list of properties switches off neither its reads nor a module's invariants", () => {
+  const scenario = { format: "quorate-scenario", version: 2, properties: ["NoPanic"] } as const;
+  const plan = planFor(defineModule({ invariants: [claim] }), { scenario, reads: 1 });
+  expect(listNames(plan.tasks)).toEqual(["NoPanic", reads, "Claim"]);
+});
+
+specify(
+  "a scenario is simulated",
+  (options: CheckOptions) => listIds(planFor(change, options).tasks).includes("simulation"),
+  {
+    yes: { "it has no faults": { scenario: "rejoin" } },
+    no: {
+      "a member may crash": { crashes: 1 },
+      "a link flaps": { flapping: ["1--2"] },
+      "a client writes": { proposals: 1 },
+      "messages are late": { delay: 1 },
+      "a message may be lost": { loss: 1 },
+      "another property is named": { scenario: "rejoin", properties: [stable] },
+    },
+  },
+);
+
+specify(
+  "the timeouts for safety and for progress",
+  (options: CheckOptions) =>
+    planFor("etcd-3.6", { ...options, properties: ["NoPanic", stable] })
+      .tasks.map(({ setup }) => setup.scenario.electionTick)
+      .join(" and "),
+  {
+    "2 and 3": {
+      "etcd would livelock in a built-in scenario": { scenario: "bootstrap" },
+      "a member has a rule of its own": { scenario: "bootstrap", set: ["mn-0.checkQuorum=false"] },
+    },
+    "3 and 5": { "messages are late": { scenario: "replace-member", delay: 1 } },
+    "2 and 2": {
+      "the user has chosen it": { scenario: "bootstrap", electionTick: 2 },
+      "the user has chosen a member's": { scenario: "bootstrap", set: ["mn-0.election-tick=4"] },
+      "a file has chosen it": {
+        scenario: { format: "quorate-scenario", version: 2, electionTick: 2 },
+      },
+    },
+    "5 and 5": { "etcd accepts it": { scenario: "rejoin", delay: 2 } },
+  },
+);
+
+test.for<[CheckOptions, RegExp, AnyVariant?]>([
+  [{ delay: "async" }, /progress needs a bound/],
+  [{ skew: "async", properties: ["TimeToStableLeader:0"] }, /progress needs a bound/],
+  [{ scenario: "rejoin", properties: [reads] }, /it has no reads/],
+  [{ crashes: 1, properties: ["RecoveryTime"] }, /no probabilities/],
+  [{ powerLosses: 1, restarts: 1 }, /only safety is checked/, "etcd-3.6+no-fsync"],
+  [{ scenario: "rejoin" }, /allowsStart excludes/, defineModule({ allowsStart: () => false })],
+  [
+    { scenario: "reads", skew: 3, delay: 1, properties: [reads] },
+    /cannot be checked/,
+    defineModule({ timing: { skew: 1 } }),
+  ],
+  [{ electionTick: 2 }, /at least 3 ticks/],
+])("%j is refused, and not softened", ([options, error, variant = "etcd-3.6"]) => {
+  expect(() => planFor(variant, options)).toThrow(matchUsageError(error));
+});
+
+test("invariants need no time", () => {
+  const plan = planFor("etcd-3.6", {
+    delay: "async",
+    properties: ["NoPanic", claim],
+    maxRounds: 1,
+  });
+  expect(listNames(plan.tasks)).toEqual(["NoPanic", "ElectionRounds:1", "Claim"]);
+});
+
+// Comparisons
+
+test("each row of a comparison has its label and its options, and searches only rejoin", () => {
+  const variants = ["etcd-3.4", "etcd-3.6"].map(resolveVariant);
+  const questions = listQuestions(variants, { electionTick: 4 }, [{ members: 3 }, { members: 5 }]);
+  expect(questions.map(({ label }) => label)).toEqual([
+    "etcd-3.4 / members=3",
+    "etcd-3.4 / members=5",
+    "etcd-3.6 / members=3",
+    "etcd-3.6 / members=5",
+  ]);
+  expect(questions[1]!.changes).toEqual(["election-tick=4"]);
+
+  const { tasks } = planCheck(questions[1]!);
+  expect(tasks[0]!.setup.scenario).toMatchObject({ name: "rejoin", members: 5, electionTick: 4 });
+  expect(tasks.map(({ foldsStates }) => foldsStates)).toEqual([undefined, true, undefined]);
+});
+
+test("one row is no comparison, and two equal rows are an error", () => {
+  const variant = resolveVariant("etcd-3.6");
+  expect(listQuestions([variant], {})).toMatchObject([{ isCompared: false }]);
+  expect(() => listQuestions([variant, variant], {})).toThrow(/listed twice/);
+});
+
+// Named properties and limits
+
+test.for([
+  ["NoPanic", "any-network"],
+  [reads, "reads"],
+  [stable, "rejoin"],
+  [write, "rejoin"],
+  ["StepDowns:0", "rejoin"],
+  ["RecoveryTime", "simulation"],
+] as const)("if %s is named, it keeps its searches, and must be decided in %s", ([name, id]) => {
+  const plan = planFor(change, { properties: [name] });
+  const usual = planFor(change).tasks.filter(({ properties }) => properties.includes(name));
+  expect(listNames(plan.tasks)).toEqual([name]);
+  expect(listIds(listAsked(plan))).toEqual([id]);
+  expect(plan.tasks.map(({ search }) => search.id)).toEqual(uniq([id, ...listIds(usual)]));
+});
+
+test("only an asked task has a limit on time, or the user's limit on states", () => {
+  const [asked, ...others] = planFor(change, { properties: [stable], maxStates: 7 }).tasks;
+  expect(asked).toMatchObject({ maxStates: 7, maxSeconds: 60 });
+  expect(others.filter(({ maxStates, maxSeconds }) => maxStates === 7 || maxSeconds)).toEqual([]);
+
+  const [timed] = planFor(change, { properties: [stable], maxSeconds: 600 }).tasks;
+  expect([timed!.maxStates, timed!.maxSeconds]).toEqual([undefined, undefined]);
+});
+
+test("an effort repeats each sample under a new name and seed, and nothing else", () => {
+  const usual = planFor(change).tasks;
+  const { tasks } = planFor(change, { effort: 3 });
+  expect(tasks.slice(0, usual.length)).toEqual(usual);
+
+  const isSample = ({ scope }: Task) => scope.kind === "sample" || scope.kind === "starts";
+  const count = usual.filter(isSample).length;
+  expect(tasks).toHaveLength(usual.length + 2 * count);
+  expect(listIds(tasks.filter(isSample))).toHaveLength(3 * count);
+  expect(uniq(tasks.filter(isSample).map(({ scope }) => JSON.stringify(scope)))).toHaveLength(
+    3 * count,
+  );
+});
+
+test("an effort and a latency reach the simulation that was asked for", () => {
+  const [task] = planFor("etcd-3.6", { properties: ["RecoveryTime"], effort: 3, latency: 7 }).tasks;
+  expect(task!.scope).toMatchObject({ effort: 3, latencyMs: 7 });
+});
+
+test.for<[string[], string[]]>([
+  [[stable], [stable, rounds, write, "StepDowns:0"]],
+  [[rounds], [rounds]],
+  [["StepDowns"], ["StepDowns:0"]],
+  [
+    ["RecoveryTime", "EventuallyRecovers"],
+    ["RecoveryTime", "EventuallyRecovers"],
+  ],
+  [["safety"], safety],
+])("to skip %j takes out %j, and nothing else", ([skip, expected]) => {
+  const plan = planFor("etcd-3.6", { skip });
+  const skipped = plan.omitted.filter(({ cause }) => cause === "skipped");
+  expect(new Set(skipped.map(({ property }) => property))).toEqual(new Set(expected));
+  expect(listNames(listTasks(plan))).toEqual(
+    difference(listNames(listTasks(planFor("etcd-3.6"))), expected),
+  );
+  expect(listTasks(plan).filter(({ properties }) => properties.length === 0)).toEqual([]);
+});
+
+test("a task knows what is skipped, even if it does not ask for that", () => {
+  expect(planFor("etcd-3.6", { properties: [write], skip: ["safety"] }).tasks[0]!.skipped).toEqual(
+    safety,
+  );
+});

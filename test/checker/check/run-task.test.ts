@@ -1,0 +1,351 @@
+/** Tests how the findings of methods become the results of a task. Made-up methods replace the searches. */
+
+import { readFileSync } from "node:fs";
+
+import { difference, pick } from "es-toolkit";
+import { expect, test, vi } from "vitest";
+
+import { listBounds } from "#checker/check/bounds.ts";
+import { methods } from "#checker/check/methods.ts";
+import { summarizeResult } from "#checker/check/report/json.ts";
+import type { Result } from "#checker/check/result.ts";
+import { runTask } from "#checker/check/run-task.ts";
+import type { Task } from "#checker/check/task.ts";
+import * as confirm from "#checker/core/confirm.ts";
+import * as askedSettings from "#checker/core/exhaustive/traces/asked-settings.ts";
+import { LimitReachedError, Limits } from "#checker/core/explore/limits.ts";
+import type { Finding } from "#checker/core/findings/finding.ts";
+import { ProofFailure, type Method, type MethodOutcome } from "#checker/core/findings/method.ts";
+import { safetyProperties } from "#checker/core/properties/properties.ts";
+import { UnsupportedModuleError } from "#checker/core/variant-steps/step-call.ts";
+import { NoStartError } from "#checker/variants/design.ts";
+import { defineModule } from "#test/checker/check/support.ts";
+import { buildFixtureSetup } from "#test/support/builders.ts";
+import {
+  buildSearch,
+  buildTask,
+  buildTrace,
+  holds,
+  nameSearch,
+  suspicion,
+  unknown,
+  violated,
+} from "#test/support/findings.ts";
+import { planFor } from "#test/support/plan.ts";
+import { specify } from "#test/support/specify.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+
+const [rounds, write, stable] = ["ElectionRounds", "EventuallyCommitted", "EventuallyStableLeader"];
+
+type Fake = (...args: Required<Parameters<Method["run"]>>) => Partial<MethodOutcome>;
+const finds =
+  (...findings: Finding[]): Fake =>
+  () => ({ findings });
+const throws =
+  (error: Error): Fake =>
+  () => {
+    throw error;
+  };
+
+const untimedProof = methods.find(({ name }) => name === "untimed")!;
+const lastSearch = methods.findLast(({ name }) => name === "exact-progress")!;
+
+interface Case extends Partial<Task> {
+  /** These stand in for a proof, and for the exhaustive search that follows it. */
+  readonly proof?: Fake;
+  readonly exact?: Fake;
+  /** Whether the judge sees the traces. It rejects every made-up one. */
+  readonly isJudged?: true;
+}
+
+function run(
+  { proof, exact, isJudged, ...fields }: Case,
+  context: Partial<Parameters<typeof runTask>[1]> = {},
+) {
+  const fakes = new Map([
+    [untimedProof, proof],
+    [lastSearch, exact],
+  ]);
+  for (const method of methods) {
+    const fake = fakes.get(method);
+    vi.spyOn(method, "plan").mockImplementation(({ properties }) => (fake ? [properties] : []));
+    vi.spyOn(method, "run").mockImplementation(async (task, limits, announce) => ({
+      findings: [],
+      searches: [buildSearch()],
+      ...fake!(task, limits, announce!),
+    }));
+  }
+
+  if (!isJudged) {
+    vi.spyOn(confirm, "confirmFinding").mockImplementation((finding) => finding);
+    vi.spyOn(confirm, "confirmRun").mockImplementation(async ({ method, task }, outcome) => ({
+      ...outcome,
+      method: method.name,
+      kind: method.kind,
+      examined: task.properties.map(({ name }) => name),
+    }));
+  }
+  vi.spyOn(askedSettings, "noteAskedSettings").mockImplementation((finding) => finding);
+  return runTask(buildTask(fields), { limits: new Limits(), ...context });
+}
+
+const format = (results: readonly Result[]): string =>
+  results.map(({ property, verdict, cause }) => `${property} ${cause ?? verdict}`).join(", ");
+
+const livelock = violated(stable, {
+  trace: buildTrace(stable, {
+    claim: { property: stable, cycle: { start: 0 } },
+    steps: [{ leader: null, members: [] }],
+  }),
+});
+const both = { properties: ["NoPanic", "LogMatching"] };
+const alongside = (name: string) => holds("NoPanic", { alsoViolates: [buildTrace(name)] });
+const announces =
+  (finding: Finding, then: Fake): Fake =>
+  (task, limits, announce) => {
+    announce({ findings: [finding], searches: [] });
+    return then(task, limits, announce);
+  };
+
+specify("the results of a task", async (given: Case) => format(await run(given)), {
+  "NoPanic holds": {
+    "a search follows a proof that gives up": {
+      proof: throws(new ProofFailure("no")),
+      exact: finds(holds()),
+    },
+    "or one that runs out of time": {
+      proof: throws(new LimitReachedError("time")),
+      exact: finds(holds()),
+    },
+    "a skipped invariant ends nothing": {
+      skipped: ["LogMatching"],
+      proof: finds(violated("LogMatching")),
+      exact: finds(holds()),
+    },
+    "a trace also exceeds a count": { exact: finds(alongside("StepDowns:0")) },
+  },
+  "NoPanic holds, LogMatching violated": {
+    "a search meets another violation": { exact: finds(holds(), violated("LogMatching")) },
+    "the judge sees one on a trace": { exact: finds(alongside("LogMatching")) },
+    "that overrules a search": {
+      ...both,
+      exact: finds(alongside("LogMatching"), holds("LogMatching")),
+    },
+  },
+  "NoPanic holds, LogMatching suspicion": {
+    "a search suspects another": { exact: finds(holds(), unknown("LogMatching", suspicion)) },
+  },
+  "NoPanic violated, LogMatching ended": {
+    "unsafety ends it": { ...both, proof: finds(violated()), exact: finds(holds("LogMatching")) },
+    "also if that is only announced": {
+      ...both,
+      proof: announces(violated(), finds()),
+      exact: finds(holds("LogMatching")),
+    },
+  },
+  "NoPanic violated, LogMatching error": {
+    "a counterexample survives an error": {
+      ...both,
+      exact: announces(violated(), throws(new UsageError("bad"))),
+    },
+  },
+  "NoPanic error, LogMatching error": {
+    "a proof does not": { ...both, proof: finds(holds()), exact: throws(new UsageError("bad")) },
+  },
+  "NoPanic time": {
+    "an attempt runs out of time": {
+      role: "attempt",
+      exact: throws(new LimitReachedError("time")),
+    },
+  },
+  "NoPanic unknown": {
+    "a module excludes every start": { role: "attempt", exact: throws(new NoStartError()) },
+    "it is not supported": {
+      role: "attempt",
+      exact: throws(new UnsupportedModuleError("cannotHost")),
+    },
+  },
+});
+
+test("in the suite, a livelock ends a task only if it refutes what that asks", async () => {
+  const task = {
+    role: "attempt",
+    search: nameSearch("everydayFault"),
+    proof: finds(livelock),
+    exact: finds(holds()),
+  } as const;
+  expect(format(await run(task))).toBe("NoPanic holds");
+  for (const name of [stable, rounds])
+    expect(format(await run({ ...task, properties: ["NoPanic", name] }))).toBe(
+      `NoPanic ended, ${name} violated`,
+    );
+});
+
+test("a counterexample counts only once the judge has confirmed it", async () => {
+  const real = JSON.parse(readFileSync("traces/examples/prevote.trace.json", "utf8")) as Trace;
+  const claim = { kind: "counterexample", property: "NoPanic", step: 0 } as const;
+  const forged = violated("NoPanic", { trace: { ...real, claim, steps: real.steps.slice(0, 1) } });
+  for (const exact of [finds(forged), announces(forged, finds())])
+    expect(format(await run({ exact, isJudged: true }))).toBe("NoPanic suspicion");
+});
+
+test("a bug in a method is not taken for an answer", async () => {
+  await expect(
+    run({ exact: throws(Object.assign(new TypeError("bug"), { stack: "" })) }),
+  ).rejects.toThrow("bug");
+});
+
+test("what is decided is passed on at once, and a violation interrupts the search", async () => {
+  const reports: string[] = [];
+  const exact: Fake = (_, limits, announce) => {
+    expect([reports, limits.findStopReason()]).toEqual([["NoPanic holds"], null]);
+    announce({ findings: [violated("LogMatching")], searches: [] });
+    expect(limits.findStopReason()).toBe("interrupted");
+    return {};
+  };
+  await run(
+    { ...both, proof: finds(holds()), exact },
+    { onDecided: (results) => reports.push(format(results)) },
+  );
+  expect(reports).toEqual(["NoPanic holds", "NoPanic holds, LogMatching violated"]);
+});
+
+test("a method gets the task's size, and a proof leaves time for the search", async () => {
+  const seen: number[][] = [];
+  const watch: Fake = (_, { options, remainingMs }) => {
+    seen.push([options.maxStates, remainingMs]);
+    return {};
+  };
+  await run(
+    { maxStates: 7, proof: watch, exact: watch },
+    { limits: new Limits({ deadlineMs: 900, nowMs: () => 0 }) },
+  );
+  expect(seen).toEqual([
+    [7, 600],
+    [7, 900],
+  ]);
+});
+
+test("no method starts after an interrupt", async () => {
+  const limits = new Limits({ isInterrupted: () => true });
+  expect(format(await run({ exact: finds(holds()) }, { limits }))).toBe("NoPanic interrupted");
+});
+
+const invariants = [{ name: "Claim", description: "", checkState: () => null }];
+const ofModule = planFor(defineModule({ invariants }), { scenario: "rejoin" }).tasks[0]!.setup;
+
+test.for([
+  ["asked", ["Claim"]],
+  ["required", []],
+] as const)(
+  "the write of a task that is %s is tested for safety and %j, unless skipped",
+  async ([role, own]) => {
+    const exact = vi.fn(finds());
+    await run({ role, setup: ofModule, skipped: ["NoPanic"], properties: [write], exact });
+    const safety = safetyProperties.map(({ name }) => name);
+    expect(exact.mock.lastCall![0].writeInvariants).toEqual(
+      difference([...safety, ...own], ["NoPanic"]),
+    );
+  },
+);
+
+test("a result says what it rests on", async () => {
+  const finding = violated("NoPanic", { start: "two members", notes: ["a note"] });
+  const { scope, setup, search } = buildTask();
+  expect(await run({ proof: finds(), exact: finds(finding) })).toEqual([
+    {
+      search,
+      property: "NoPanic",
+      verdict: "violated",
+      reason: "NoPanic fails",
+      method: "exact-progress",
+      basis: "exhaustive",
+      states: 10,
+      bounds: listBounds(scope, setup),
+      ...pick(finding, ["trace", "start", "notes"]),
+    },
+  ]);
+});
+
+test("only a write counts the searches that follow it, and only the leader has the picture", async () => {
+  const folded = {} as NonNullable<MethodOutcome["folded"]>;
+  const exact = () => ({
+    findings: [holds(stable), holds(write)],
+    searches: [buildSearch(), buildSearch()],
+    folded,
+  });
+  const results = await run({ properties: [stable, write], exact });
+  expect(results.map(({ states, picture }) => [states, picture])).toEqual([
+    [10, folded],
+    [20, undefined],
+  ]);
+});
+
+test("a search names a panic that it saw and, if it is complete, a budget that it never used", async () => {
+  const setup = buildFixtureSetup({}, { budgets: { transfers: 1, proposals: 1 } });
+  const searches = [buildSearch({ panic: "oh", actions: { propose: 1 } })];
+  const results = await run({
+    ...both,
+    setup,
+    exact: () => ({ findings: [holds("LogMatching"), unknown()], searches }),
+  });
+  expect(results[0]!.notes).toEqual(['a member can panic, which violates NoPanic: "oh"']);
+  expect(results[1]!.notes!.slice(1).join()).toMatch(
+    /^\S+ allows leader transfers, but no execution has any$/,
+  );
+});
+
+test('only "holds" for a module rests on a tested assumption', async () => {
+  const searches = [buildSearch({ reductions: ["term normalization"] })];
+  const task = {
+    ...both,
+    exact: () => ({ findings: [holds(), violated("LogMatching")], searches }),
+  };
+  const results = [...(await run({ ...task, setup: ofModule })), ...(await run(task))];
+  expect(results.map(({ assumes }) => assumes?.length)).toEqual([
+    1,
+    undefined,
+    undefined,
+    undefined,
+  ]);
+  expect(results.map(({ coverage }) => coverage?.isExact)).toEqual([
+    true,
+    true,
+    undefined,
+    undefined,
+  ]);
+});
+
+const worst = <const Bound>(bound: Bound, value: number | "unbounded" = 3, fields = {}) => ({
+  worstCase: { bound, value, ...fields },
+});
+const collisions = { withoutCollisions: true } as const;
+
+test.for<[string, Finding[], object]>([
+  [
+    "a complete search",
+    [holds(rounds, worst("exact", 3, collisions))],
+    { worst: 3, ...collisions },
+  ],
+  ["a proof", [holds(rounds, worst("atMost"))], { upperBound: 3 }],
+  [
+    "a search after a proof",
+    [holds(rounds, worst("atMost", 5)), holds(rounds, worst("exact"))],
+    { worst: 3 },
+  ],
+  ["a partial search", [{ ...unknown(rounds), ...worst("atLeast", 1) } as Finding], { atLeast: 1 }],
+  ["a cycle", [violated(rounds, worst("atLeast", "unbounded")), livelock], { worst: "unbounded" }],
+  [
+    "an exceeded limit",
+    [violated(rounds, worst("atLeast", 2)), violated(rounds, worst("exact"))],
+    { worst: 3 },
+  ],
+  ["a search with a livelock", [holds(rounds, worst("exact")), livelock], {}],
+  ["a proof with a livelock", [holds(rounds, worst("atMost")), livelock], {}],
+])("the worst case from %s claims no more than was shown", async ([, findings, expected]) => {
+  const [result] = await run({ properties: [rounds], exact: finds(holds(stable), ...findings) });
+  expect(
+    pick(summarizeResult(result!), ["worst", "upperBound", "atLeast", "withoutCollisions"]),
+  ).toEqual(expected);
+});

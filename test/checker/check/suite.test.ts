@@ -1,0 +1,138 @@
+/** Tests which searches a plain check has. Nothing is searched. */
+
+import { compact, omit, uniq } from "es-toolkit";
+import { expect, test } from "vitest";
+
+import { formatBounds, listBounds } from "#checker/check/bounds.ts";
+import type { CheckOptions } from "#checker/check/options/check-options.ts";
+import { isAboutSafety, type Result } from "#checker/check/result.ts";
+import type { Task } from "#checker/check/task.ts";
+import { defineChange, defineModule } from "#test/checker/check/support.ts";
+import { listTasks, planFor, selectTasks, type AnyVariant } from "#test/support/plan.ts";
+import { specify } from "#test/support/specify.ts";
+
+const change = defineChange();
+
+function describeTask({ search, properties, role, scope, setup, maxStates }: Task): string {
+  const names = uniq(
+    properties.map((property) => (isAboutSafety({ property }) ? "safety" : property)),
+  );
+  const bounds = formatBounds(
+    omit(listBounds(scope, setup), ["scenario", "conditions", "release"]),
+  );
+  const size = JSON.stringify({ ...scope, maxStates }).replaceAll('"', "");
+  return `${search.id} of ${setup.variant.name}, ${role}: ${names.join(", ")}\n  ${bounds}\n  ${size}\n`;
+}
+
+const design = defineModule({
+  extends: "etcd-3.6+joint",
+  timing: { skew: 2, delay: 1 },
+  invariants: [{ name: "Claim", description: "", checkState: () => null }],
+});
+
+// A search that is lost or shrinks lets some bug pass, which only a run of the whole corpus would show.
+test.for([
+  ["release", "etcd-3.6"],
+  ["module", design],
+] as const)("the suite of a %s is as reviewed", async ([name, variant]) => {
+  const { tasks, fallbacks } = planFor(variant);
+  const quick = name === "module" ? planFor(variant, { quick: true }).tasks : [];
+  expect(tasks.slice(0, quick.length).map(describeTask)).toEqual(quick.map(describeTask));
+
+  const lines = [
+    ...tasks.map((task, i) => (i < quick.length ? "[quick] " : "") + describeTask(task)),
+    ...fallbacks.map(({ proof, task }) => `[unless ${proof}] ${describeTask(task)}`),
+  ];
+  await expect(lines.join("")).toMatchFileSnapshot(`../../golden/suite-of-${name}.txt`);
+});
+
+test("every kind of change gets the same searches", () => {
+  const listSearches = (variant: AnyVariant) =>
+    planFor(variant, { preVote: true }).tasks.map((task) => omit(task, ["setup"]));
+  expect(listSearches(defineModule())).toEqual(listSearches(change));
+  expect(listSearches("mutant:pre-vote-changes-term")).toEqual(listSearches(change));
+});
+
+test.for(["etcd-3.1.4", "etcd-3.3.14+prevote", "etcd-3.5.20"])(
+  "%s gets the searches for a livelock that its rules would get as a change",
+  (release) => {
+    const listIds = (variant: AnyVariant) =>
+      listTasks(planFor(variant, { properties: ["EventuallyStableLeader", "StepDowns:0"] }))
+        .filter(({ search }) => search.kind !== "base")
+        .map(({ search }) => search.id)
+        .sort();
+    expect(listIds(release)).toEqual(listIds(defineChange(release)));
+  },
+);
+
+function describeSearch([id, variant, options]: [string, AnyVariant, CheckOptions?]): string {
+  const plan = planFor(variant, options);
+  const isWanted = ({ search }: Task | Result) => search.id === id;
+  return listTasks(plan).find(isWanted)?.role ?? plan.omitted.find(isWanted)?.verdict ?? "absent";
+}
+
+const withoutStarts = defineModule({ allowsStart: () => false });
+
+specify("a search", describeSearch, {
+  attempt: {
+    "a release answers reads early": ["reads", "etcd-3.1.1"],
+    "it repeats their IDs": ["reads", "etcd-3.5.20"],
+    "it serves them from a lease": ["reads", "etcd-3.6+lease-reads"],
+    "it can lose writes": ["power-loss", "etcd-3.6+no-fsync"],
+    "a sample chooses its own starts": ["random-faults/3", withoutStarts],
+    "a large cluster loses a member": ["member-down/mn-0", change, { members: 5 }],
+  },
+  absent: {
+    "a module has no joint changes": ["joint-removal/sn-2", defineModule()],
+    "it declares no timing": ["timed-faults/1", defineModule()],
+    "terms would grow without end": ["power-loss", "etcd-3.4+no-fsync"],
+    "no leader promises to resign": ["deaf-leader", defineChange("etcd-3.6+no-check-quorum")],
+  },
+  "not checked": {
+    "etcd itself would fail": ["tied-votes", change, { electionTick: 4 }],
+    "the module excludes rejoin": ["rejoin", withoutStarts],
+    "it needs every member": [
+      "member-down/mn-0",
+      defineModule({ quorum: ({ ids, voters }) => ids.length === voters.length }),
+    ],
+  },
+  unknown: { "the module excludes an everyday fault": ["member-down/mn-0", withoutStarts] },
+});
+
+test.for(["etcd-3.4", "etcd-3.6+no-check-quorum"])(
+  "%s does not promise that no leader is deposed",
+  (release) => {
+    const [task] = selectTasks(planFor(release), "follower-returns").tasks;
+    expect(task!.properties).toEqual(["EventuallyStableLeader"]);
+  },
+);
+
+test("the samples of a variant that can lose writes have power losses", () => {
+  for (const { setup } of selectTasks(planFor("etcd-3.6+no-fsync"), "random-faults").tasks)
+    expect(setup.scenario.budgets.powerLosses).toBe(1);
+});
+
+test("a size, timers and a setting reach every search, also of the base", () => {
+  const options = { members: 4, electionTimeout: 350, heartbeatInterval: 50, preVote: false };
+  for (const { search, scope, setup } of planFor(design, options).tasks) {
+    expect(listBounds(scope, setup).members, search.id).toEqual([4]);
+    expect(setup.scenario, search.id).toMatchObject({ electionTick: 7, tickMs: 50 });
+    expect(setup.variant.rules.preVote, search.id).toBe(false);
+    if ("electionTicks" in scope) expect(scope.electionTicks, search.id).toEqual([7]);
+  }
+});
+
+test("a seed reaches every random search", () => {
+  const listSeeds = (seed: number) =>
+    compact(planFor(design, { seed }).tasks.map(({ scope }) => "seed" in scope && scope.seed));
+  expect(listSeeds(9)).toEqual(listSeeds(1).map((seed) => seed + 8));
+});
+
+test.for([
+  [{ members: 6 }, 2],
+  [{ members: 7 }, 1],
+  [{ maxEntries: 3 }, 3],
+] as const)("with %j, the proof covers %i entries", ([options, maxEntries]) => {
+  const [task] = selectTasks(planFor("etcd-3.6", options), "any-network").tasks;
+  expect(task!.scope).toMatchObject({ maxEntries });
+});

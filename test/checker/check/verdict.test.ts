@@ -1,0 +1,439 @@
+/** Specifies every rule of a verdict. Made-up findings and results replace the searches. */
+
+import { expect, test } from "vitest";
+
+import type { Coverage, Result, SearchKind } from "#checker/check/result.ts";
+import type { Task } from "#checker/check/task.ts";
+import {
+  assessCoverage,
+  decideAnswer,
+  decideOmission,
+  decideVerdict,
+  exitCodes,
+  findCulprit,
+  isEndedBy,
+  listCulprits,
+  listInvariantsAtRisk,
+  type Decision,
+  type Obstacle,
+} from "#checker/check/verdict.ts";
+import type { Finding } from "#checker/core/findings/finding.ts";
+import type { MethodRun } from "#checker/core/findings/method.ts";
+import { describeReason, type Reason } from "#checker/core/findings/reasons.ts";
+import type { MethodSearch } from "#checker/core/findings/search-statistics.ts";
+import { findProperty } from "#checker/core/properties/properties.ts";
+import { buildRow } from "#test/checker/check/support.ts";
+import { buildFixtureSetup } from "#test/support/builders.ts";
+import {
+  buildResult,
+  buildRun,
+  buildSearch,
+  buildTask,
+  buildTrace,
+  holds,
+  nameSearch,
+  omission,
+  shortfall,
+  suspicion,
+  unknown,
+  vacuous,
+  violated,
+} from "#test/support/findings.ts";
+import { specify } from "#test/support/specify.ts";
+
+const [rounds, write, stable] = ["ElectionRounds", "EventuallyCommitted", "EventuallyStableLeader"];
+
+// The answer of a check
+
+const safe = buildResult("NoPanic", "holds");
+const unsafe = buildResult("NoPanic", "violated");
+const undecided = buildResult("NoPanic", "unknown");
+const unexercised = buildResult("LogMatching", "vacuous");
+const estimate = buildResult("RecoveryTime", "estimated");
+const leftOut = buildResult(stable, "not checked");
+
+specify("a check", (results: Result[]) => decideAnswer(buildRow(results)), {
+  pass: {
+    "everything holds or is estimated": [safe, estimate],
+    "there are only samples": [buildResult("NoPanic", "none found")],
+    "a scenario does not exercise a safety invariant": [safe, unexercised],
+    "a module's invariant is exercised in another search": [
+      buildResult("Mine", "vacuous"),
+      buildResult("Mine", "holds"),
+    ],
+    "a search was left out": [safe, leftOut],
+  },
+  fail: {
+    "a property is violated in one search": [safe, unsafe, safe],
+    "it is unknown in another": [undecided, unsafe],
+    "another property is unknown": [undecided, buildResult("Mine", "violated")],
+  },
+  unknown: {
+    "a property is unknown in one search": [safe, undecided, safe],
+    "one part of a sample is unknown": [buildResult("NoPanic", "none found"), undecided],
+    "everything is vacuous": [unexercised],
+    "nothing was checked": [leftOut],
+    "there is only an estimate besides": [unexercised, leftOut, estimate],
+    "no read is exercised": [safe, buildResult("LinearizableReads", "vacuous")],
+    "no search is known to exercise a module's invariant": [
+      safe,
+      buildResult("Mine", "none found"),
+      buildResult("Mine", "vacuous"),
+    ],
+  },
+});
+
+specify(
+  "a check in which the user has named the first property",
+  (results: Result[]) => decideAnswer(buildRow(results, results[0]!.property)),
+  {
+    pass: {
+      "it is an estimate": [estimate, unexercised],
+      "it is also skipped": [{ ...leftOut, cause: "skipped" }, safe],
+      "one of its searches was left out": [leftOut, buildResult(stable, "holds")],
+    },
+    unknown: { "it is vacuous": [unexercised, safe], "it was left out": [leftOut, safe] },
+  },
+);
+
+specify(
+  "a comparison",
+  (results: Result[]) => decideAnswer(...results.map((each) => buildRow([each]))),
+  {
+    pass: { "every row passes": [safe, safe] },
+    fail: { "one row fails": [undecided, unsafe, safe] },
+    unknown: {
+      "one row is unknown": [safe, undecided],
+      "one row shows nothing": [safe, unexercised],
+    },
+  },
+);
+
+test("a base neither excuses a violation nor adds one", () => {
+  expect(decideAnswer({ ...buildRow([unsafe]), besideBase: [unsafe] })).toBe("fail");
+  expect(decideAnswer({ ...buildRow([safe]), besideBase: [unsafe] })).toBe("pass");
+});
+
+test("each answer has its exit code", () => {
+  expect(exitCodes).toEqual({ pass: 0, fail: 1, unknown: 3 });
+});
+
+test("the result that best explains an answer comes first", () => {
+  const names = [
+    "ElectionSafety",
+    "StateMachineSafety",
+    "LogMatching",
+    "TermMonotonic",
+    stable,
+    "StepDowns:0",
+  ];
+  const ordered = [
+    ...names.map((name) => buildResult(name, "violated")),
+    buildResult("Suspected", "unknown", { cause: "suspicion" }),
+    buildResult("Searched", "unknown", { basis: "exhaustive" }),
+    buildResult("Sampled", "unknown", { basis: "sample", search: nameSearch("randomFaults") }),
+    undecided,
+    buildResult("Mine", "vacuous"),
+  ];
+  const row = buildRow([safe, ...ordered.toReversed()]);
+  expect(listCulprits(row)).toEqual(ordered);
+  expect(findCulprit(row)).toBe(ordered[0]);
+});
+
+// The coverage of a change
+
+/** Builds a result of a search that has run all of a change but these lines. */
+function measured(
+  kind: SearchKind,
+  lines: number[],
+  fields: Partial<Coverage> = {},
+  property = "NoPanic",
+) {
+  const unreached = lines.map((id) => ({ id, location: `mine.ts:${id}`, isAssertion: false }));
+  const coverage = { unreached, differs: true, isExact: true, ...fields };
+  return buildResult(property, "holds", { search: nameSearch(kind), coverage });
+}
+
+function describeCoverage(results: Result[]): string {
+  const [result] = assessCoverage(buildRow(results));
+  return result === undefined ? "no objection" : `${result.verdict}, as ${result.reason}`;
+}
+
+const same = { differs: false };
+const neverRan = "a statement, branch or operand at mine.ts:2 never ran";
+
+specify("the coverage of a change", describeCoverage, {
+  "no objection": {
+    "a sample has run all of it": [measured("randomFaults", [])],
+    "a scenario has run the rest": [measured("randomFaults", [1], same), measured("scenario", [2])],
+    "a search of reads has": [
+      measured("randomFaults", [1]),
+      measured("scenario", [], {}, "LinearizableReads"),
+    ],
+    "no search has compared its steps": [measured("scenario", [], { ...same, isExact: false })],
+    "in one scenario, only progress differs": [
+      measured("scenario", [2], same),
+      measured("scenario", [], {}, stable),
+    ],
+    "a limit has ended the check": [measured("randomFaults", [2]), undecided],
+    "a violation has": [measured("randomFaults", [], same), unsafe],
+    "nothing was measured": [safe],
+  },
+  [`unknown, as ${neverRan}`]: {
+    "no search has run it": [measured("randomFaults", [1, 2]), measured("scenario", [2, 3])],
+    "only a search for progress has": [
+      measured("randomFaults", [2]),
+      measured("everydayFault", [], {}, stable),
+    ],
+  },
+  [`not checked, as ${neverRan}`]: {
+    "only a scenario was searched": [measured("scenario", [2])],
+    "only progress was sampled": [measured("randomFaults", [2], {}, stable)],
+  },
+  "unknown, as it behaved exactly as etcd-3.6 in every checked step": {
+    "in a scenario": [measured("scenario", [], same)],
+    "in a sample of progress": [measured("randomFaults", [], same, stable)],
+    "only a sample has compared steps": [
+      measured("randomFaults", [], same),
+      measured("scenario", [], { ...same, isExact: false }),
+    ],
+  },
+  "unknown, as it behaved exactly as etcd-3.6 in every step that was checked for safety": {
+    "only progress differs": [
+      measured("randomFaults", [], same),
+      measured("everydayFault", [], {}, stable),
+    ],
+  },
+});
+
+// One property in one task
+
+/** A task and its runs. A finding stands for a complete search that has made it. */
+type Case = [Partial<Task>, ...(MethodRun | Finding)[]];
+
+function decide([fields, ...found]: Case, hasEnded = false): Decision {
+  const task = buildTask(fields);
+  const runs = found.map((each) => ("verdict" in each ? buildRun([each]) : each));
+  return decideVerdict(task, findProperty(task.properties[0]!)!, runs, hasEnded);
+}
+
+const format = ({ verdict, cause }: Decision): string =>
+  cause ? `${verdict} (${cause})` : verdict;
+const conclude = (given: Case): string => format(decide(given));
+
+const stopped = (...limits: MethodSearch["stopReason"][]) =>
+  buildRun([unknown()], { searches: limits.map((stopReason) => buildSearch({ stopReason })) });
+const sampled = (finding: Finding) =>
+  buildRun([finding], { method: "random-search", kind: "sample" });
+const proved = (...findings: Finding[]) =>
+  buildRun(findings, { method: "untimed", kind: "proof", examined: ["NoPanic"] });
+const rejected = unknown("NoPanic", shortfall, suspicion);
+const attempt = { role: "attempt" } as const;
+
+for (const role of ["asked", "required"] as const)
+  specify(
+    `a task that is ${role}`,
+    (runs: (MethodRun | Finding)[]) => conclude([{ role }, ...runs]),
+    {
+      holds: {
+        "a later method decides": [proved(), stopped("time"), holds()],
+        "an earlier method has decided": [holds(), unknown()],
+        "a complete search clears a suspicion": [sampled(rejected), holds()],
+      },
+      violated: {
+        "a violation follows a proof": [proved(holds()), violated()],
+        "a proof follows a violation": [violated(), proved(holds())],
+      },
+      estimated: { "it is simulated": [{ ...holds(), verdict: "estimated" } as Finding] },
+      vacuous: { "nothing exercises the property": [vacuous()] },
+      unknown: {
+        "no network exercises it": [{ ...vacuous(), vacuity: "onAnyNetwork" } as Finding],
+        "a sample finds nothing": [sampled(unknown())],
+        "a search reaches its size": [stopped("states")],
+        "every method gives up": [proved()],
+      },
+    },
+  );
+
+specify("an attempt", conclude, {
+  "none found": {
+    "a whole sample finds nothing": [attempt, sampled(unknown())],
+    "a search reaches its size": [attempt, stopped("frontier"), stopped(null, "states")],
+    "only another property is suspected": [attempt, unknown(stable, suspicion), unknown()],
+  },
+  "not checked": {
+    "a proof fails": [attempt, proved()],
+    "a simulation has no estimate": [
+      { ...attempt, scope: { kind: "latency", latencyMs: 1, seed: 1, effort: 1 } },
+      sampled(unknown()),
+    ],
+  },
+  violated: { "it finds a counterexample": [attempt, sampled(violated())] },
+  unknown: {
+    "one of its reasons is an omission": [attempt, unknown("NoPanic", shortfall, omission)],
+    "no method has run": [attempt],
+  },
+  "unknown (suspicion)": {
+    "the judge rejects a counterexample": [attempt, rejected],
+    "an earlier method had a suspicion": [attempt, proved(rejected), sampled(unknown())],
+    "time then runs out": [attempt, sampled(rejected), stopped("time")],
+    "its premise was suspected": [
+      { ...attempt, properties: [rounds] },
+      sampled(unknown(stable, suspicion)),
+      unknown(stable),
+      unknown(rounds),
+    ],
+  },
+});
+
+test.for(["time", "interrupted", "memory"] as const)(
+  "no attempt may give up at the limit %s",
+  (limit) => {
+    expect(conclude([attempt, stopped(null, limit), stopped("states")])).toBe(`unknown (${limit})`);
+  },
+);
+
+test.for<Reason>([
+  { kind: "notRuledOut", hazard: "" },
+  { kind: "notNormalized", cause: "" },
+  { kind: "noAnsweredRead" },
+  { kind: "unconfirmedSample" },
+  { kind: "keptLosingLeader", members: 3, down: 0 },
+  { kind: "unsettledStart", start: "", timeouts: 1 },
+  { kind: "unrecordedTrap" },
+  { kind: "trapTooLarge" },
+  { kind: "undecidedTrap", members: 5, task: "", timeouts: 1 },
+  { kind: "timeDeadlock" },
+  { kind: "timelessCycle" },
+  { kind: "spuriousPath" },
+  { kind: "spuriousWrite" },
+  { kind: "unrecordedWrite", invariant: "" },
+  { kind: "unconfirmedLasso" },
+  { kind: "unconfirmedState" },
+])("no attempt may give up for the reason $kind", (reason) => {
+  expect(decide([attempt, unknown("NoPanic", shortfall, reason)])).toMatchObject({
+    verdict: "unknown",
+    reason: describeReason(reason),
+  });
+});
+
+specify(
+  "a property of a task that a violation has ended",
+  (given: Case) => format(decide(given, true)),
+  {
+    holds: { "it was decided before": [{}, holds()] },
+    "unknown (suspicion)": { "it is suspected": [{}, rejected] },
+    "not checked (ended)": {
+      "its search was stopped": [{}, stopped("interrupted")],
+      "none began": [{}],
+    },
+  },
+);
+
+const timeless = unknown("NoPanic", { kind: "timelessCycle" });
+const changing = { ...attempt, setup: buildFixtureSetup({}, { steps: [{ kind: "leaveJoint" }] }) };
+const everyday = { search: nameSearch("everydayFault") };
+
+specify("time can stop, as when a module refuses a planned change", conclude, {
+  "none found": { "the suite has planned that change": [{ ...changing, ...everyday }, timeless] },
+  unknown: {
+    "the user has planned it": [changing, timeless],
+    "no change is planned": [{ ...attempt, ...everyday }, timeless],
+    "there is another omission": [
+      { ...changing, ...everyday },
+      unknown("NoPanic", { kind: "timelessCycle" }, omission),
+    ],
+  },
+});
+
+const asking = (...properties: string[]) => ({ properties });
+const cycling = (...leaders: (string | null)[]) =>
+  violated(stable, {
+    trace: buildTrace(stable, {
+      claim: { property: stable, cycle: { start: 0 } },
+      steps: leaders.map((leader) => ({ leader, members: [leader] })),
+    }),
+  });
+
+specify("a property that presupposes a stable leader", conclude, {
+  holds: {
+    "both hold": [asking(rounds), holds(rounds), holds(stable)],
+    "its own search has shown both": [asking(rounds), holds(rounds, { includesPremise: true })],
+    "an invariant presupposes none": [{}, holds(), cycling("a", "b")],
+  },
+  violated: {
+    "it is violated under a stable leader": [asking(rounds), violated(rounds), holds(stable)],
+    "it holds in a livelock": [asking(write), holds(write), cycling("a", "b")],
+    "only the leader was searched": [asking(write), cycling(null, null)],
+    "a count holds under a leader without a majority": [
+      asking(rounds),
+      holds(rounds),
+      cycling("a", "a"),
+    ],
+  },
+  unknown: {
+    "the leader is unknown": [asking(rounds), holds(rounds), unknown(stable)],
+    "the leader was not examined": [asking(rounds), holds(rounds)],
+    "only the leader is shown": [asking(rounds), holds(stable)],
+    "no write was followed under a leader without a majority": [
+      asking(write),
+      holds(write),
+      cycling("a", "a"),
+    ],
+  },
+});
+
+specify(
+  "a finding that nobody has asked for gets a result",
+  (findings: Finding[]) =>
+    listInvariantsAtRisk(buildTask({ skipped: ["LogMatching"] }), [buildRun(findings)]).length > 0,
+  {
+    yes: { "an invariant is violated": [violated()], "it is suspected": [rejected] },
+    no: {
+      "it is merely unknown": [unknown()],
+      "the suspicion was cleared": [rejected, holds()],
+      "it is skipped": [violated("LogMatching")],
+      "it is a premise": [violated(stable)],
+    },
+  },
+);
+
+// A task that did not run to its end
+
+specify(
+  "a violation ends a task",
+  ([property, role, kind]: [string, Task["role"], SearchKind]) =>
+    isEndedBy(buildTask({ role, search: nameSearch(kind) }), { property }),
+  {
+    yes: {
+      "safety is violated": ["NoPanic", "asked", "scenario"],
+      "the task is one of the suite": [stable, "required", "everydayFault"],
+    },
+    no: {
+      "the user has asked for the task": ["LinearizableReads", "asked", "anyNetwork"],
+      "it fills in the table of the scenario": [stable, "attempt", "scenario"],
+      "it fills in the row of the base": [stable, "attempt", "base"],
+    },
+  },
+);
+
+specify(
+  "a task that cannot run",
+  ([kind, fields]: [Obstacle["kind"], Partial<Task>]) =>
+    format(decideOmission(buildTask({ role: "required", ...fields }), { kind, reason: "" })),
+  {
+    "not checked (skipped)": { "the user has skipped it": ["skipped", {}] },
+    "not checked": {
+      "the variant does not promise it": ["notPromised", everyday],
+      "the module excludes the start of rejoin": ["excludedStart", {}],
+      "no method can decide an attempt": ["undecidable", attempt],
+    },
+    unknown: {
+      "the module excludes the start of an everyday fault": [
+        "excludedStart",
+        { ...attempt, ...everyday },
+      ],
+      "no method can decide a required task": ["undecidable", {}],
+    },
+  },
+);
