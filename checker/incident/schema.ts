@@ -46,7 +46,7 @@ const outage = strictObject({
   /** Whether no line shows its end. */
   isOngoing: Type.Boolean(),
   /** A lower bound, unless lines mark both ends. It is null if lines or their times are missing. */
-  length: orNull(strictObject({ ms: countSchema, isExact: Type.Boolean() })),
+  length: orNull(strictObject({ ms: countSchema, isExact: Type.Boolean(), text })),
   cause: strictObject({ kind: causeKind, ...statementFields }),
 });
 export type OutageSummary = InferReadonly<typeof outage>;

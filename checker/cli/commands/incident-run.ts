@@ -1,6 +1,6 @@
 /** Runs `quorate incident`. It prints the explanation and saves the trace before it checks the remedies. */
 
-import { readFileSync } from "node:fs";
+import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { attempt } from "es-toolkit";
@@ -19,13 +19,19 @@ import {
   judgeIncident,
   type Incident,
 } from "#checker/incident/incident.ts";
-import { fileNames, listTraces, traceNames } from "#checker/incident/report/traces.ts";
+import {
+  fileNames,
+  isReportFileName,
+  listTraces,
+  traceNames,
+} from "#checker/incident/report/traces.ts";
 import { exitCodes } from "#checker/check/verdict.ts";
 import { saveReportFiles, serializeQuorateDocument } from "#traces/format/write.ts";
 import type { LogSource } from "#traces/logs/files/sources.ts";
 import { parseMemberAlias } from "#traces/logs/parse/member-names.ts";
 import { readLogs } from "#traces/logs/parse/read-logs.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
+import { formatList } from "#traces/util/format.ts";
 import { resolvePackageFile } from "#traces/util/package-files.ts";
 import { unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
 
@@ -48,6 +54,7 @@ export async function runIncident(
   paths: readonly string[],
   options: IncidentCommandOptions,
   out: (text: string) => void,
+  note = out,
 ): Promise<number> {
   const { out: directory, format } = options;
   const { history, limits } = await readInput(paths, options);
@@ -63,8 +70,10 @@ export async function runIncident(
 
   if (writeError !== null) throw writeError;
   if (directory !== false) {
-    await savePages(incident, directory);
+    const stale = await savePages(incident, directory);
     if (format === "text") out(`\n${formatPaths(incident, directory)}`);
+    if (stale.length > 0)
+      note(`${directory} also has files of an earlier report: ${formatList(stale)}.`);
   }
   return exitCodes[judgeIncident(report)];
 }
@@ -117,11 +126,17 @@ function saveTrace(incident: Incident, directory: string | false): void {
   );
 }
 
-async function savePages(incident: Incident, directory: string): Promise<void> {
+/** Nothing is deleted, so this returns the files that could be mistaken for a part of the new report. */
+async function savePages(incident: Incident, directory: string): Promise<string[]> {
   // The explanation should not have to wait until the pages' code is loaded.
   const { renderReportFiles } = await import("#checker/incident/report/files.tsx");
   const { renderTracePage } = await import("#checker/playground/page.ts");
-  saveReportFiles(directory, await renderReportFiles(incident, renderTracePage));
+  const files = await renderReportFiles(incident, renderTracePage);
+  saveReportFiles(directory, files);
+
+  const isCurrent = (name: string) =>
+    files.has(name) || (name === fileNames.trace && incident.match !== null);
+  return readdirSync(directory).filter((name) => isReportFileName(name) && !isCurrent(name));
 }
 
 function formatPaths({ match }: Incident, directory: string): string {

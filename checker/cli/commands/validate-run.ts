@@ -72,11 +72,11 @@ export async function validateFiles(request: ValidationRequest): Promise<number>
   );
   if (!hasHistories) {
     const isText = options.format === "text";
-    out(isText ? formatValidationReport(report) : serializeQuorateDocument(shareable).trimEnd());
+    out(isText ? formatValidationReport(shareable) : serializeQuorateDocument(shareable).trimEnd());
     return exitCodeOf[report.verdict];
   }
   // As JSON, the report on the logs becomes a part of that on the histories.
-  if (options.format === "text") out(`${formatValidationReport(report)}\n`);
+  if (options.format === "text") out(`${formatValidationReport(shareable)}\n`);
   return validateClientHistories(nonLogs, options, out, shareable);
 }
 

@@ -9,7 +9,7 @@
  */
 
 import type { LogHistory } from "#traces/logs/history/history.ts";
-import type { TimerOptions } from "#traces/logs/history/timers.ts";
+import { resolveTimers, type TimerOptions } from "#traces/logs/history/timers.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { findPendingDisruptions, type PendingDisruption } from "./disruption.ts";
@@ -33,13 +33,14 @@ export interface Analysis {
   readonly pending: readonly PendingDisruption[];
 }
 
-/** @throws UsageError if the selected outage does not exist. */
+/** @throws UsageError if the selected outage does not exist, or an option contradicts the logs. */
 export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}): Analysis {
   const logs = prepareLogs(history, options);
   const outages = findOutages(logs);
   const outage = selectOutage(outages, options.outage);
 
   const settings = resolveSettings(outage?.last.timeMs ?? Infinity, logs);
+  rejectContradictingTimers(options, settings);
   const differences = outage === null ? [] : findDifferences(outage.cause, outage, settings);
 
   // A higher term does no harm where there is no leader to depose.
@@ -59,5 +60,20 @@ function selectOutage(
   if (number <= outages.length) return outages[number - 1]!;
   throw new UsageError(
     `--outage ${number}: the logs contain ${formatCountWithNoun(outages.length, "outage")}. Omit the option to list them.`,
+  );
+}
+
+function rejectContradictingTimers(
+  { heartbeatInterval, electionTick }: TimerOptions,
+  { processes }: Settings,
+): void {
+  const { source, tickMs, electionTick: ticks } = resolveTimers(processes, [], {});
+  if (
+    source !== "logs" ||
+    ((heartbeatInterval ?? tickMs) === tickMs && (electionTick ?? ticks) === ticks)
+  )
+    return;
+  throw new UsageError(
+    `the logs state a heartbeat interval of ${tickMs} ms and an election timeout of ${ticks} ticks. Omit --heartbeat-interval and --election-tick.`,
   );
 }

@@ -93,8 +93,14 @@ export function beganWithTimeout({ trigger, facts }: Outage): boolean {
   return selectFacts(leadIn, "campaign", "preCampaign").some(({ by }) => by === "timeout");
 }
 
-/** Returns how long an outage lasted at least, and whether lines mark both of its ends. */
-export function measureOutage(outage: Outage, logs: Logs): { ms: number; isExact: boolean } {
+export interface Length {
+  readonly ms: number;
+  /** Whether lines mark both ends. Otherwise `ms` is a lower bound. */
+  readonly isExact: boolean;
+}
+
+/** Returns how long an outage lasted, or null if the clocks cannot be trusted. */
+export function measureOutage(outage: Outage, logs: Logs): Length | null {
   const { trigger, last, isClusterWide, timeoutMs } = outage;
   // A leader that is deposed may have been replaced long before, unless the other logs rule that out.
   const beganWithDeposal =
@@ -103,6 +109,8 @@ export function measureOutage(outage: Outage, logs: Logs): { ms: number; isExact
     wasAtWork(trigger, trigger.timeMs - timeoutMs, logs);
   const isExact =
     (beganWithDeposal && leaderOf(last) !== null) || findHandover(outage, logs) !== null;
+
+  if (isExact && hasClockJump(outage)) return null;
 
   const resolutionMs = trigger.source.line.timestamp?.resolutionMs ?? 1;
   if (isExact)
@@ -118,4 +126,15 @@ function measureMinWaitMs({ source }: Fact): number {
   return electionMs === null || heartbeatMs === null
     ? 0
     : Math.max(0, electionMs - 2 * heartbeatMs);
+}
+
+/** Where no line states the election timeout, it is taken to be at most this. */
+const longTimeoutMs = 10_000;
+
+/** Members without a leader keep campaigning. If none does for long, a clock may have been set forward. */
+function hasClockJump({ facts }: Outage): boolean {
+  return facts.slice(1).some(({ timeMs, source }, i) => {
+    const timeoutMs = processOf(source).settings.electionMs ?? longTimeoutMs;
+    return timeMs - facts[i]!.timeMs > maxQuietTimeouts * timeoutMs;
+  });
 }

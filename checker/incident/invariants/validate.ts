@@ -68,5 +68,5 @@ export function validateLogs(history: LogHistory): LogValidationReport {
 
 function describeStop(reset: Reset): string {
   const { file, line } = reset.line.location;
-  return `the check stopped at ${file}:${line}, where ${describeReset(reset)}. Raft promises nothing across that, so the later lines need a check of their own`;
+  return `the check stopped at ${file}:${line}, where ${describeReset(reset)}. Raft promises nothing across that. To check the later lines, give only those`;
 }

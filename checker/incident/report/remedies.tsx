@@ -6,7 +6,6 @@ import type { Incident } from "#checker/incident/incident.ts";
 import type { CheckedRemedy } from "#checker/incident/remedies/check-remedies.ts";
 import type { Chapter } from "#checker/incident/wording/story.ts";
 import { CommandBlock } from "#traces/render/html/page-helpers.tsx";
-import { formatDuration } from "#traces/util/format.ts";
 import { TableHead } from "./parts.tsx";
 import type { RemedyRow } from "#checker/incident/schema.ts";
 import { fileNames, nameLivelock, traceNames } from "./traces.ts";
@@ -16,7 +15,7 @@ export function Remedies({ incident: { report, remedies } }: { incident: Inciden
   const { rows, safety, chance, checked, assumed } = report.remedies;
   const { length } = report.outages[report.explained!]!;
   const mark = length?.isExact
-    ? { ms: length.ms, label: `this outage: ${formatDuration(length.ms)}` }
+    ? { ms: length.ms, label: `this outage: ${length.text}` }
     : undefined;
   return (
     <div class="beside">

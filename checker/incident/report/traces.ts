@@ -19,6 +19,11 @@ export const fileNames = { page: "index.html", trace: "trace.json", scenario: "s
 export const nameLivelock = (id: CheckedRemedy["id"], index: number): string =>
   `livelock-${id}-${index + 1}`;
 
+export const isReportFileName = (name: string): boolean =>
+  Object.values(fileNames).includes(name) ||
+  Object.values(traceNames).some((trace) => name === `${trace}.html`) ||
+  /^livelock-[a-z]+-\d+\.html$/.test(name);
+
 /** Returns the traces by name. A report is meant to be shared, so they have no local paths. */
 export function listTraces({ match, remedies, analysis }: Incident): Map<string, Trace> {
   const traces = new Map<string, Trace>();

@@ -80,7 +80,7 @@ function describeDisruption(disruption: Disruption): Statement {
   const rise =
     selectFacts(before, "campaign", "enteredTerm").find(({ term }) => term === deposal.term) ??
     before.at(-1)!;
-  const verb = hasRejoined ? "rejoined with" : "timed out and got";
+  const verb = hasRejoined ? "rejoined with" : "reached";
   const start = `${member} ${verb} a higher term (${deposal.term} > ${deposal.oldTerm})`;
   const deposed = `${start}, which deposed the leader, ${deposal.member}.`;
   if (obstruction === null) return citeFacts(deposed, [rise, deposal]);

@@ -3,16 +3,17 @@
  * names a leader, or the loss of one. So with a gap, no all-clear is given.
  */
 
+import { leaveNoQuorum, type Logs } from "#checker/incident/explain/logs.ts";
 import { readFormerLeader } from "#checker/incident/explain/read-facts.ts";
 import type { Statement } from "#checker/incident/schema.ts";
-import type { LogHistory } from "#traces/logs/history/history.ts";
+import type { LogHistory, MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
 import {
   detectFilter,
   findTermJumps,
   findUnloggedMessages,
 } from "#traces/logs/history/missing-lines.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
-import { citeLines } from "./statement.ts";
+import { citeFacts, citeLines, formatMembers } from "./statement.ts";
 
 /** Lists the files, and the parts of files, that were not read. What the other lines show still holds. */
 export function listUnreadInput({ sources, skipped, unattributedStop }: LogHistory): Statement[] {
@@ -49,10 +50,24 @@ export function listMissingLines(history: LogHistory): Statement[] {
   if (jump !== undefined)
     gaps.push(citeLines("A term jumps, so lines are missing before this one.", [jump]));
 
+  const [stepDown] = members.flatMap(listUnexplainedStepDowns);
+  if (stepDown !== undefined)
+    gaps.push(
+      citeLines("A leader steps down, but the line with the reason is missing.", [stepDown]),
+    );
+
   const [unsent] = findUnloggedMessages(members).keys();
   if (unsent !== undefined)
     gaps.push(citeLines("The log of this message's sender ends too early.", [unsent]));
   return gaps;
+}
+
+/** The reason is followed by "became follower" and perhaps a vote. A leader that is removed logs none. */
+function listUnexplainedStepDowns({ id, raft }: MemberHistory): RaftLogLine[] {
+  const reasons = ["higherTerm", "quorumNotActive", "switchedConfiguration"];
+  const hasReason = (i: number) =>
+    raft.slice(Math.max(0, i - 3), i).some(({ parsed }) => reasons.includes(parsed.kind));
+  return raft.filter(({ parsed }, i) => readFormerLeader(parsed) === id && !hasReason(i));
 }
 
 /** No whole log begins with one of these. */
@@ -66,8 +81,46 @@ const midElectionKinds = [
   "electedLeader",
 ];
 
-/** Finds a sign of an election in logs that show no outage. The rest of that election must be missing. */
-export function findPartialElection({ members }: LogHistory): Statement[] {
+/** For logs that show no outage, lists the signs that there was one all the same. */
+export const listSignsOfUnseenOutage = (logs: Logs): Statement[] =>
+  logs.history.reset === null
+    ? [
+        ...findPartialElection(logs.history),
+        ...findMissingQuorum(logs),
+        ...findDoubtfulStarts(logs),
+      ]
+    : [];
+
+/** A quiet leader's log need not say that it leads, so its exit opens no outage. */
+function findMissingQuorum(logs: Logs): Statement[] {
+  const gone = logs.absences.filter(({ endMs }) => endMs === Infinity);
+  if (
+    !leaveNoQuorum(
+      gone.map(({ member }) => member),
+      Infinity,
+      logs,
+    )
+  )
+    return [];
+  const text = `${formatMembers(gone)} exited or refused connections, but no line shows what became of the leader.`;
+  return [
+    citeFacts(
+      text,
+      gone.map(({ evidence }) => evidence),
+    ),
+  ];
+}
+
+/** Members that have lost their disks look like a new cluster, until the log of another shows the old one. */
+function findDoubtfulStarts({ history, listFacts }: Logs): Statement[] {
+  const starts = listFacts("started").filter(({ term }) => term === 0);
+  if (starts.length === 0 || starts.length >= history.members.length + history.absent.length)
+    return [];
+  const text = `${formatMembers(starts)} started without data. The logs of the others do not show whether that was a first start.`;
+  return [citeFacts(text, starts)];
+}
+
+function findPartialElection({ members }: LogHistory): Statement[] {
   const signs = members.flatMap(({ raft }) =>
     raft.filter(
       ({ parsed }, i) =>

@@ -2,7 +2,12 @@
 
 import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import type { Logs } from "#checker/incident/explain/logs.ts";
-import { beganWithTimeout, measureOutage, type Outage } from "#checker/incident/explain/outage.ts";
+import {
+  beganWithTimeout,
+  measureOutage,
+  type Length,
+  type Outage,
+} from "#checker/incident/explain/outage.ts";
 import type { OutageSummary } from "#checker/incident/schema.ts";
 import { formatDuration, formatList, toPlainLine } from "#traces/util/format.ts";
 import { describeCause } from "./cause.ts";
@@ -16,12 +21,18 @@ export function summarizeOutage(
 ): OutageSummary {
   const { trigger, cause, members, isClusterWide, isOngoing } = outage;
   const isMeasurable = !lacksLines && trigger.source.ms !== null;
-  const length = isMeasurable ? measureOutage(outage, logs) : null;
+  const measured = isMeasurable ? measureOutage(outage, logs) : null;
+  const length = measured && {
+    ...measured,
+    ms: Math.round(measured.ms),
+    text: describeLength(measured, outage),
+  };
 
   let text = isClusterWide ? "no stable leader" : `${formatList(members.toSorted())} had no leader`;
-  text += ` for ${length === null ? "an unknown time" : describeLength(length, outage)}`;
+  text += ` for ${length?.text ?? "an unknown time"}`;
   if (cause.kind === "disruption" && cause.hasRejoined) text += ` after ${cause.member} rejoined`;
-  if (isOngoing && logs.history.reset === null) text += ", until the logs end";
+  if (isOngoing && logs.history.reset === null)
+    text += isClusterWide || members.length > 1 ? ", until the logs end" : ", until its log ends";
 
   return {
     text: toPlainLine(text),
@@ -29,7 +40,7 @@ export function summarizeOutage(
     members: members.toSorted(),
     isClusterWide,
     isOngoing,
-    length: length && { ...length, ms: Math.round(length.ms) },
+    length,
     cause: { kind: cause.kind, ...describeCause(outage) },
   };
 }
@@ -38,10 +49,7 @@ export function summarizeOutage(
 const maxFractionalMs = 20_000;
 
 /** A length has no more precision than the timestamps. */
-function describeLength(
-  { ms, isExact }: NonNullable<OutageSummary["length"]>,
-  outage: Outage,
-): string {
+function describeLength({ ms, isExact }: Length, outage: Outage): string {
   if (!isExact) {
     if (ms >= outage.timeoutMs / 2) return `at least ${formatDuration(ms)}`;
     return beganWithTimeout(outage) ? "about an election timeout or more" : "an unknown time";

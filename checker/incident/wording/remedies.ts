@@ -8,7 +8,6 @@ import type { CheckedRemedy } from "#checker/incident/remedies/check-remedies.ts
 import type { IncidentReport, RemedyRow, RemedyTable } from "#checker/incident/schema.ts";
 import {
   formatCountWithNoun,
-  formatDuration,
   formatWithThousandsSeparators,
   toPlainLine,
 } from "#traces/util/format.ts";
@@ -110,7 +109,7 @@ function explainUnknownRows(remedies: readonly CheckedRemedy[]): string[] {
 function describeChance({ recovery }: CheckedRemedy): string | null {
   const tail = recovery?.atLeast[0];
   if (tail === undefined) return null;
-  return `The simulated chance of an outage of ${formatDuration(tail.ms)} or more was ${formatChance(tail.chance)}.`;
+  return `The simulated chance of so long an outage was ${formatChance(tail.chance)}.`;
 }
 
 /** A change counts as helpful if it cuts the mean outage to at most this fraction. */

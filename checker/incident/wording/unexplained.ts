@@ -33,7 +33,7 @@ export const listUnexplained = (logs: Logs): Statement[] => [
 
 function quoteReset({ reset }: LogHistory): Statement[] {
   if (reset === null) return [];
-  const text = `${describeReset(reset)}. No later election was analyzed.`;
+  const text = `${describeReset(reset)}. Nothing later was analyzed; for that, give only the later lines.`;
   return [citeLines(text, compact([reset.line, reset.earlier]))];
 }
 

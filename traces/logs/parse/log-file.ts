@@ -34,9 +34,11 @@ interface FileReading {
   readonly parser: LineParser;
   readonly rows: number;
   readonly cutLines: number;
-  readonly encodingProblems: readonly string[];
+  readonly warnings: readonly string[];
   readonly readFailure: ReadFailure | null;
 }
+
+const suppressionNotice = /Suppressed \d+ messages from \S{0,100}(?:etcd|k3s|rke2)/;
 
 async function readFile(
   { chunks }: StreamedLogFile,
@@ -44,21 +46,23 @@ async function readFile(
   timeout: AbortSignal,
 ): Promise<FileReading> {
   const restorer = new LineRestorer((text, line) => parser.parse(text, line));
+  const warnings: string[] = [];
   let rows = 0;
   function readRow(row: string): void {
     if (rows < maxHeaderRows) rejectOwnDocument(row);
+    if (suppressionNotice.test(row))
+      warnings[0] ??= `the journal has dropped messages at line ${rows + 1}`;
     restorer.add(row);
     rows += 1;
     timeout.throwIfAborted();
   }
 
-  const encodingProblems: string[] = [];
-  const readFailure = await readLines(chunks, readRow, encodingProblems).then(
+  const readFailure = await readLines(chunks, readRow, warnings).then(
     () => null,
     (error: unknown) => toReadFailure(timeout.aborted ? "the time limit was reached" : error),
   );
   restorer.finish();
-  return { parser, rows, cutLines: restorer.cutLines, encodingProblems, readFailure };
+  return { parser, rows, cutLines: restorer.cutLines, warnings, readFailure };
 }
 
 /** Our JSON documents state their format within this many rows. */
@@ -78,13 +82,13 @@ const toReadFailure = (error: unknown): ReadFailure => ({
 });
 
 function finishFile(reading: FileReading): ParsedLogFile {
-  const { parser, rows, cutLines, encodingProblems, readFailure } = reading;
+  const { parser, rows, cutLines, readFailure } = reading;
   const { records, showsEtcd, droppedLines, statistics } = parser.finish();
 
   const warnings: string[] = [];
   if (readFailure !== null)
     warnings.push(`reading stopped before the end of the file (${readFailure.reason})`);
-  warnings.push(...encodingProblems);
+  warnings.push(...reading.warnings);
   if (droppedLines > 0) {
     const lines = formatCountWithNoun(droppedLines, "line");
     warnings.push(`dropped ${lines} to stay within the memory limit, so counts may be too low`);

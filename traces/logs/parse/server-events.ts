@@ -259,7 +259,7 @@ const exitRules: readonly ServerEventRule[] = [
     create: () => ({ kind: "exitReport" }),
     patterns: [
       // From systemd.
-      /^etcd(?:\d|-member|@\S+)?\.service: (?:[Mm]ain process exited|Failed with result 'oom-kill'|A process of this unit has been killed by the OOM killer)/,
+      /^etcd(?:\d|-member|@\S+)?\.service: (?:[Mm]ain process exited(?!.*status=0\/)|Failed with result 'oom-kill'|A process of this unit has been killed by the OOM killer)/,
       // From the kernel.
       /^(?:\[ *\d+\.\d+\] )?(?:(?:Memory cgroup o|O)ut of memory[^:]{0,40}: )?Kill(?:ed)? process \d+ \(etcd\)/,
     ],

@@ -107,7 +107,7 @@ function parseContent(message: string, fields: StructuredLogFields | null): Warn
 /** Matches the known threats to the data or the service: of resources, data, disks, and peers. */
 const threats = new RegExp(
   [
-    "no ?space|space exceeded|exceeded backend quota|too many open files|cannot allocate memory",
+    "\\bno ?space\\b|space exceeded|exceeded backend quota|too many open files|cannot allocate memory",
     "corrupt(?!ion check)|(?:hash|crc|checksum) mismatch|different hash|data inconsistency",
     "input/output error|read-only file system",
     "cluster ID mismatch|x509: |tls: .{0,80}(?:certificate|does not match any)",
@@ -116,9 +116,10 @@ const threats = new RegExp(
 );
 
 function findThreat(text: string): string | null {
-  if (text.includes("on client endpoint")) return null;
+  // Any client or port scanner can cause these.
+  if (/on client endpoint|didn't provide a certificate/.test(text)) return null;
   // A warning about a request quotes its keys, which may contain any word, such as "corrupt".
-  const withoutKeys = text.replaceAll(/(?:key|range_end):\S+/g, "");
+  const withoutKeys = text.replaceAll(/(?:key|range_end):(?:\\*"[^"]*|\S+)/g, "");
   return threats.exec(withoutKeys)?.[0] ?? null;
 }
 

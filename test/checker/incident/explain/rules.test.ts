@@ -68,6 +68,11 @@ describe("outages", () => {
     expect(outages).toMatchObject([{ length: { ms: 4020, isExact: true } }]);
   });
 
+  test("a silence that no timeout explains voids an exact length", async () => {
+    const { outages } = await explain(...rejoin, ...elect(50, "a", 6, "c"));
+    expect(outages).toMatchObject([{ length: null }]);
+  });
+
   test("a guessed size of the cluster is stated as an assumption", async () => {
     const { assumed } = await explainLogs(writeLogs([1, "a", depose("c", 2, 5)]));
     expect(assumed).toContain("The cluster has 3 voters (no line lists them).");
@@ -79,6 +84,15 @@ describe("causes", () => {
     const { title, fixes } = await explain(...rejoin, ...elect(15, "a", 6, "c"));
     expect(title).toMatch(/no stable leader for 1\.0 s after c rejoined$/);
     expect(fixes.join()).toMatch(/^Enable PreVote.*Set --pre-vote on every member\.$/);
+  });
+
+  test("so does a loop whose beginning is missing", async () => {
+    const logs = writeLogs([1, "a", depose("c", 2, 3)], ...elect(2, "a", 4, "b"), [
+      3,
+      "a",
+      depose("c", 4, 5),
+    ]);
+    expect((await explainLogs(logs)).fixes.join()).toMatch(/^Enable PreVote/);
   });
 
   test("a reply that deposes a stalled leader is no rejoin", async () => {
@@ -135,7 +149,9 @@ describe("causes", () => {
 
   test("a member that still raises its term gets a warning", async () => {
     const { warnings, fixes } = await explain(...lonelyCampaigns);
-    expect(warnings[0]!.text).toMatch(/^c runs without PreVote, and has raised its term 3 times/);
+    expect(warnings[0]!.text).toMatch(
+      /^c runs without PreVote, and has raised its term at least 3 times/,
+    );
     expect(fixes.join()).toMatch(/^Enable PreVote/);
   });
 
@@ -146,6 +162,15 @@ describe("causes", () => {
 });
 
 describe("more than an election problem", () => {
+  test.for([
+    `rejected connection from "10.0.0.9:4" (error "tls: client didn't provide a certificate")`,
+    "health check for peer $b could not connect: lookup db1.technospace.io",
+    'failed to apply request "key:\\"/jobs/fix corrupt images\\""',
+    "etcd.service: Main process exited, code=exited, status=0/SUCCESS",
+  ])("%s is harmless", async (line) => {
+    expect((await explain([10, "c", [line]])).unexplained).toEqual([]);
+  });
+
   test.for([
     [["panic: out of cheese"], 'etcd exited: "out of cheese"'],
     [["alarm NOSPACE raised by peer 1"], 'etcd warned: "alarm NOSPACE raised by peer 1"'],
@@ -162,6 +187,12 @@ describe("more than an election problem", () => {
 
   test.for([
     ["an unreadable log", [...writeLogs(...bootstrap), { name: "d.log", text: "?" }]],
+    ["the exit of a quorum", writeLogs(...bootstrap, [5, "b", stop], [6, "c", stop])],
+    ["an empty start in the only log", writeLogs(...bootstrap).slice(0, 1)],
+    [
+      "the journal's rate limit",
+      writeLogs(...bootstrap, [5, "b", ["Suppressed 42 messages from etcd.service"]]),
+    ],
     ["the end of an election", writeLogs([1, "a", ["raft.node: $ elected leader $b at term 9"]])],
   ] as const)("%s prevents an all-clear", async ([, logs]) => {
     const report = await explainLogs(logs);

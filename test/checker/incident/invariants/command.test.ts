@@ -79,7 +79,5 @@ test("does not exit 0 if a log of another cluster is left unchecked", async (con
     );
   const { code, out } = await run([directory], {});
   expect(code).toBe(3);
-  expect(out.replaceAll(/\s+/g, " ")).toMatch(
-    /the check stopped at .* started in a second cluster/,
-  );
+  expect(out.replaceAll(/\s+/g, " ")).toMatch(/the check stopped at .* ran in a second cluster/);
 });

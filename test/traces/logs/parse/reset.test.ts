@@ -31,10 +31,32 @@ test("a peer's log shows that a member with an empty disk has run before", async
 });
 
 test("without time zones, a first start that seems hours late is no reset", async () => {
-  const [a, ...others] = writeLogs(...bootstrap);
+  const [a, ...others] = writeLogs(...bootstrap, [
+    0.5,
+    "a",
+    ["peer $b became active", "peer $c became active"],
+  ]);
   const { reset } = await readLogs([
     { ...a!, text: a!.text.replaceAll(" 10:", " 18:") },
     ...others,
   ]);
   expect(reset).toBeNull();
+});
+
+test("a member that founds a cluster beside an older one has lost its data", async () => {
+  const founding: Step = [20, "a", [...start(0), "$ became follower at term 1"]];
+  const { reset } = await readLogs(writeLogs([1, "b", start(7)], founding));
+  expect(reset).toMatchObject({ kind: "seemsEmptied", member: "a" });
+});
+
+test("a copy in another format is an error, and no restart", async () => {
+  const [log] = writeLogs(...bootstrap);
+  const copy = { name: "a.journal", text: log!.text.replaceAll("2026-01-05", "Jan 05") };
+  await expect(readLogs([log!, copy])).rejects.toThrow(/has lines of the same member/);
+});
+
+test("voters that the others never mention are a second cluster", async () => {
+  const [log] = writeLogs(...elect(1, "a", 7));
+  const other = { name: "other.log", text: log!.text.replaceAll(/\b[abc](?=[abc]{15})/g, "d") };
+  expect((await readLogs([log!, other])).reset?.kind).toBe("otherCluster");
 });
