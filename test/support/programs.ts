@@ -12,16 +12,10 @@ export function requireProgram(program: string, debianPackage: string): void {
 }
 
 /** Returns the path of an etcd release that .ci/install-servers has installed. */
-export const findInstalledEtcd = (version: string): string => findInstalledProgram("etcd", version);
-
-/** Returns the path of etcd, or of one of its tools, that .ci/install-servers has installed. */
-export function findInstalledProgram(
-  name: "etcd" | "etcdctl" | "etcdutl",
-  version: string,
-): string {
+export function findInstalledEtcd(version: string): string {
   const root = process.env["QUORATE_SERVERS"] ?? join(homedir(), ".cache", "quorate", "servers");
-  const path = resolve(root, `${name}-${version}`, "bin", name);
+  const path = resolve(root, `etcd-${version}`, "bin", "etcd");
   if (!existsSync(path))
-    throw new Error(`${path}: not found; run .ci/install-servers ${name}=${version}`);
+    throw new Error(`${path}: not found; run .ci/install-servers etcd=${version}`);
   return path;
 }
