@@ -31,6 +31,7 @@ const writeComparingModule = (maxLastIndex: number): string =>
   writeFile(`
     export const variant = {
       extends: "etcd-3.6",
+      init: ({ timeout }) => ({ timeout: timeout + 1 }),
       step(node, input, rules, base) {
         return base(node, { ...input, draws: input.draws.map((draw) => draw + 1) }, rules);
       },
