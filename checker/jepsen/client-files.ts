@@ -41,13 +41,18 @@ const headBytes = 1 << 20;
 const maxHistoryBytes = 256 << 20;
 
 /** Lists the files of each source, without consuming them. The path "-" is standard input. */
-export async function classifyFiles(sources: readonly LogSource[]): Promise<ClassifiedFile[]> {
+export async function classifyFiles(
+  sources: readonly LogSource[],
+  timeout?: AbortSignal,
+): Promise<ClassifiedFile[]> {
   const files: ClassifiedFile[] = [];
   for (const source of sources) {
     try {
-      for (const file of openSource(source)) files.push(await classifyFile(file, source));
+      for (const file of openSource(source, timeout)) files.push(await classifyFile(file, source));
     } catch (error) {
-      const { path = nameOfSource(source) } = error as NodeJS.ErrnoException;
+      const { path = nameOfSource(source), code } = error as NodeJS.ErrnoException;
+      if (code === "ABORT_ERR")
+        throw new UsageError(`${path}: the input did not end within the time limit.`);
       throw new UsageError(describeUnreadablePath(path, error));
     }
   }

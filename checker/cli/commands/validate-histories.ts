@@ -92,6 +92,8 @@ interface FileOutcome {
 }
 
 async function checkFile(file: ClassifiedFile, options: HistoryOptions): Promise<FileOutcome> {
+  // The user's time limit includes the reading. The default one does not, since histories can be large.
+  const userLimits = options.maxSeconds === undefined ? null : startLimits(options);
   const history = await readClientHistory(file, options).catch(returnUsageError);
   if (history instanceof UsageError) {
     // The command line then shows an example of a valid history.
@@ -99,7 +101,7 @@ async function checkFile(file: ClassifiedFile, options: HistoryOptions): Promise
     return { checked: null, error: history };
   }
 
-  const result = checkLinearizability(history, startLimits(options));
+  const result = checkLinearizability(history, userLimits ?? startLimits(options));
   if (options.out === undefined) return { checked: { history, result }, error: null };
   const html = await saveTimeline(history, result, options.out).catch(returnUsageError);
   if (html instanceof UsageError) return { checked: { history, result }, error: html };

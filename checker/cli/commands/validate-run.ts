@@ -16,7 +16,7 @@ import { serializeQuorateDocument } from "#traces/format/write.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
 import { NoLogError } from "#traces/logs/parse/errors.ts";
 import { parseMemberAlias } from "#traces/logs/parse/member-names.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import { readLogs, startTimeout } from "#traces/logs/parse/read-logs.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
 import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";
 import { runReplayCommand, selectWorstCode } from "./replay.ts";
@@ -55,7 +55,7 @@ const exitCodeOf = {
 /** Returns the exit code. */
 export async function validateFiles(request: ValidationRequest): Promise<number> {
   const { options, out } = request;
-  const files = await classifyFiles(request.paths);
+  const files = await classifyFiles(request.paths, startTimeout(options.maxSeconds));
   if (isRequestToReplay(files, request))
     return selectWorstCode(files.map(({ name }) => runReplayCommand(name, out)));
 

@@ -14,7 +14,7 @@ import { TaskQueue } from "#checker/check/executors/queue.ts";
 import type { Task } from "#checker/check/task.ts";
 import { decideAnswer } from "#checker/check/verdict.ts";
 import { writeModule } from "#test/checker/variants/modules.support.ts";
-import { planFor } from "#test/support/plan.ts";
+import { planFor, scaleSamples, selectTasks } from "#test/support/plan.ts";
 import {
   findFreePort,
   pollUntil,
@@ -32,14 +32,8 @@ const options = { scenario: "rejoin", electionTick: 3, maxSeconds: 3600 };
 const planTask = (variant: string, property = "ElectionRounds") =>
   planFor(variant, { ...options, properties: [property] }).tasks[0]!;
 
-const recovery = planTask("etcd-3.6", "RecoveryTime");
-/** Takes hours, in little memory. */
-const endless = {
-  ...recovery,
-  search: { ...recovery.search, kind: "randomFaults" },
-  role: "attempt",
-  scope: { ...recovery.scope, effort: 1e5 },
-} as Task;
+/** A random search that would take hours. */
+const endless = scaleSamples(selectTasks(planFor("etcd-3.6"), "randomFaults"), 1e4).tasks[0]!;
 
 const awaitText = (read: () => string, text: string) =>
   pollUntil(text, 600, () => read().includes(text));
@@ -126,7 +120,7 @@ test("a violation cancels a running task, which stops once no command waits for 
   expect(worker.err().match(/\w+(?=: etcd-3\.6)/g)).toEqual(["started"]);
 
   patient.interruption.abort();
-  expect(await answer).toMatchObject([{ verdict: "unknown", cause: "interrupted" }]);
+  expect((await answer)[0]).toMatchObject({ verdict: "unknown", cause: "interrupted" });
   await awaitText(worker.err, "stopped: etcd-3.6");
 
   void failing.ask(endless);
@@ -136,7 +130,7 @@ test("a violation cancels a running task, which stops once no command waits for 
 test("a task runs again if it ran out of time, or if its result is invalid", async (context) => {
   const { connect, startWorker, redis, findKey } = await startFleet(context);
   const [worker, { ask }] = [startWorker(), await connect()];
-  const late = { ...endless, maxSeconds: 0.001 };
+  const late = { ...endless, properties: ["ElectionSafety"], maxSeconds: 0.001 };
   expect([await ask(late), await ask(late)]).toMatchObject([
     [{ cause: "time" }],
     [{ cause: "time" }],
@@ -192,7 +186,7 @@ extendedTest("Ctrl-C keeps a counterexample of a task that is still running", as
   await pollUntil("a violation", 600, async () =>
     /"violated"/.test(`${await redis.hget(key, "progress")}`),
   );
-  // The command has read that by the time it has twice said that it still waits.
+  // The command has read that after a few more polls, each of which sets an expiry.
   const waiting = await findKey(`waiting:${nameJob(task)}`);
   for (let polls = 0; polls < 3; polls++)
     await pollUntil("a poll", 600, async () => (await redis.persist(waiting)) === 1);
@@ -228,7 +222,7 @@ extendedTest(
 test("a full Redis gives an error", async (context) => {
   const { connect, redis } = await startFleet(context);
   await redis.config("SET", "maxmemory", "1");
-  const [result] = await (await connect()).ask(recovery);
+  const [result] = await (await connect()).ask(endless);
   expect(`${result!.cause} ${result!.reason}`).toMatch(/^error .*maxmemory/);
 });
 

@@ -49,6 +49,9 @@ const defaultMaxRecords = 40_000;
 /** Node's timers overflow beyond this. */
 const maxTimerMs = 2 ** 31 - 1;
 
+export const startTimeout = (seconds = Infinity): AbortSignal =>
+  AbortSignal.timeout(Math.min(Math.ceil(1000 * seconds), maxTimerMs));
+
 /**
  * Parses logs into a history. The path "-" is standard input.
  *
@@ -59,8 +62,8 @@ export async function readLogs(
   sources: readonly LogSource[],
   options: LogReadOptions = {},
 ): Promise<LogHistory> {
-  const { members: aliases = [], maxRecords = defaultMaxRecords, maxSeconds = Infinity } = options;
-  const timeout = AbortSignal.timeout(Math.min(Math.ceil(1000 * maxSeconds), maxTimerMs));
+  const { members: aliases = [], maxRecords = defaultMaxRecords, maxSeconds } = options;
+  const timeout = startTimeout(maxSeconds);
   const opened = sources.flatMap((source) => open(source, timeout));
   const { logs, skipped } = selectEtcdLogs(await parseLogFiles(opened, maxRecords, timeout));
 
