@@ -1,7 +1,7 @@
 /** Tests that every violation of a change counts, and that etcd passes the searches of the suite. */
 
 import { range } from "es-toolkit";
-import { expect } from "vitest";
+import { expect, vi } from "vitest";
 
 import type { CheckOptions } from "#checker/check/options/check-options.ts";
 import { buildModel } from "#checker/check/options/setup.ts";
@@ -203,16 +203,16 @@ extendedTest.for([
 extendedTest(
   "etcd recovers from each start that meets the premise, also after a later event",
   async (context) => {
-    const counts = { holds: 0, outOfScope: 0 };
+    const isInScope = vi.spyOn(StartChecker.prototype, "isInScope");
     for (const i of range(2)) {
       const setup = buildModel(`etcd-3.${6 + i}`, { electionTick: 3 });
       const checker = new StartChecker(setup, [eventuallyStableLeader], new Limits());
       for (const start of generateStarts(2 * getTestSeed(context) + i, 12, "plain"))
         expect((await searchAroundStart(checker, start))?.start).toBeUndefined();
-      counts.holds += checker.count("holds");
-      counts.outOfScope += checker.count("outOfScope");
     }
-    expect(counts.holds).toBeGreaterThan(20);
-    expect(counts.outOfScope).toBeGreaterThan(5);
+    const count = (value: boolean) =>
+      isInScope.mock.results.filter((each) => each.value === value).length;
+    expect(count(true)).toBeGreaterThan(20);
+    expect(count(false)).toBeGreaterThan(5);
   },
 );

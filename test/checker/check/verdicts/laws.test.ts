@@ -11,13 +11,12 @@ import { expect, type TestContext } from "vitest";
 import type { ModelConfig, ModelOptions } from "#checker/api.ts";
 import { methods } from "#checker/check/methods.ts";
 import type { CheckOptions } from "#checker/check/options/check-options.ts";
-import { buildModel, resolveModelOptions } from "#checker/check/options/setup.ts";
+import { resolveModelOptions } from "#checker/check/options/setup.ts";
 import type { Result } from "#checker/check/result.ts";
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import { progressSearch } from "#checker/core/exhaustive/progress/progress-search.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import type { Method, Task } from "#checker/core/findings/method.ts";
-import { mustRecover } from "#checker/core/properties/recovery-premise.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { edgeLabelFlags, faultOrRepairLabels } from "#model/cluster/edge-labels.ts";
 import { startPath } from "#model/cluster/path.ts";
@@ -97,9 +96,11 @@ const passes = ({ verdict }: Result): boolean =>
   verdict === "holds" || verdict === "vacuous" || verdict === "none found";
 
 /** Such a cluster violates everything, on any network. */
-function lacksMajority(variant: string, options: ModelOptions): boolean {
-  const { initial } = createUnreducedCluster(buildModel(variant, options));
-  return !mustRecover(initial[0].localStates, undefined);
+function lacksMajority({ cluster = [] }: SmallModel["scenario"]): boolean {
+  const absent = cluster.filter(
+    ({ condition }) => condition === "down" || condition === "isolated",
+  );
+  return 2 * absent.length >= cluster.length;
 }
 
 /** Pairs of options, of which the second allows every execution that the first does. */
@@ -133,7 +134,7 @@ stateLaw(
     risky: 8,
   },
   async ([model, [fewer, more], property], maxStates) => {
-    if (lacksMajority(model.variant, { ...model, ...fewer })) return false;
+    if (lacksMajority(model.scenario)) return false;
     const [before] = await ask({ ...model, ...fewer }, [property], maxStates);
 
     if (before!.verdict !== "violated") return false;
