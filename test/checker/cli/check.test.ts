@@ -66,7 +66,7 @@ test("each variant and each value makes a row", () => {
 /** Checks a cluster that is as small as can be. */
 const check = (args: string, ...more: string[]) =>
   runQuorate(
-    ...`check ${args} --scenario rejoin --members 2 --election-tick 3 --quiet`.split(" "),
+    ...`check --scenario rejoin --members 2 --election-tick 3 --quiet ${args}`.split(" "),
     ...more,
   );
 

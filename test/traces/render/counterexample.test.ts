@@ -18,7 +18,25 @@ const path = "traces/examples/livelock.trace.json";
 const livelock = readTraceFile(path);
 
 test("a livelock is told from its first lap, with the terms of the incident", () => {
-  expect(formatCounterexample(livelock).join("\n")).toMatchInlineSnapshot();
+  expect(formatCounterexample(livelock).join("\n")).toMatchInlineSnapshot(`
+    "   # time/s                                                  mn-0   mn-1   sn-2
+       0    0.0  start                                           F 151  F 152  L 151
+       1    0.3  mn-1's reply deposes sn-2, which mistakes mn-1  .      .      F 152
+                   for the leader
+       2    0.3  mn-1 campaigns; mn-0 and sn-2 ignore it         .      C 153  .
+                   (lease)
+       3    1.8  mn-0 campaigns, and is elected by sn-2          L 152  .      .
+       4    1.8  mn-1's reply deposes mn-0, which mistakes mn-1  F 153  .      .
+                   for the leader
+       5    1.8  mn-1 campaigns; mn-0 and sn-2 ignore it         .      C 154  .
+                   (lease)
+       6    3.3  sn-2 campaigns, and is elected by mn-0          .      .      L 153
+       7    3.3  mn-1's reply deposes sn-2, which mistakes mn-1  .      .      F 154
+                   for the leader
+    ----         events 2 to 7 repeat forever, every 3.0 s, 2 terms higher
+      Cells show role (Follower, Candidate, Leader) and term. A dot means no change.
+      (lease) means that a member believes that it still has a leader."
+  `);
 });
 
 test("the file has every event, and all after the first lap repeat it", () => {
