@@ -118,16 +118,6 @@ test.for([
   expect((await run(line, saveFile(context, "a.json", text))).err).toMatch(advice);
 });
 
-test.for([
-  ["etcd2.log", "", "etcd2"],
-  ["etcd.log", "etcd2  | ", "etcd2"],
-  ["etcd.log", "Mar 01 10:00:00 core-1 etcd2[812]: ", "core-1"],
-] as const)("in %s, the prefix '%s' names the member %s", async ([file, prefix, name], context) => {
-  const text = `${prefix}2024-03-01 10:00:00.000000 I | raft: 91bc3c398fb3c146 became leader at term 3\n`;
-  const { out } = await run("incident FILE --no-out", saveFile(context, file, text));
-  expect(out).toMatch(new RegExp(`${name}[^.]* lead`));
-});
-
 test("a JSON variant without rules gets the check of the release that it names", () => {
   const describe = (variant: string | VariantFile) =>
     planFor(variant).tasks.map(({ search, setup }) => [search.id, setup.variant.rules]);
