@@ -79,7 +79,7 @@ function run(
 
   if (!isJudged) {
     vi.spyOn(confirm, "confirmFinding").mockImplementation((finding) => finding);
-    vi.spyOn(confirm, "confirmRun").mockImplementation(async ({ method, task }, outcome) => ({
+    vi.spyOn(confirm, "confirmRun").mockImplementation(({ method, task }, outcome) => ({
       ...outcome,
       method: method.name,
       kind: method.kind,

@@ -11,12 +11,12 @@ import {
   decideVerdict,
   exitCodes,
   findCulprit,
-  isEndedBy,
   listCulprits,
   listInvariantsAtRisk,
   type Decision,
   type Obstacle,
 } from "#checker/check/verdict.ts";
+import { isEndedBy } from "#checker/check/stopping.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import type { MethodRun } from "#checker/core/findings/method.ts";
 import { describeReason, type Reason } from "#checker/core/findings/reasons.ts";
