@@ -36,7 +36,10 @@ test.for<[string, ModelOptions, string?]>([
     inFile({ unlimitedFaults: true, targets: ["mn-1"] }),
   ],
   ["the broken links mn-0->mn-1", { broken: ["1->2"] }],
-  ["instant messages; the flapping links mn-0--mn-1", { flapping: ["1--2"] }],
+  [
+    "instant messages; any number of link failures; the flapping links mn-0--mn-1",
+    { flapping: ["1--2"], targets: ["1"] },
+  ],
   ["pauses of 3 ticks", { partitions: 1, pauseTicks: 3 }],
   ["the membership changes add", { scenario: "replace-member", changes: ["add"] }],
   ["a removed member stops; no late application", { reconfigurations: 1 }],

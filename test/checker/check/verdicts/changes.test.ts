@@ -1,6 +1,6 @@
 /** Tests that every violation of a change counts, and that etcd passes the searches of the suite. */
 
-import { range } from "es-toolkit";
+import { range, uniq } from "es-toolkit";
 import { expect, vi } from "vitest";
 
 import type { CheckOptions } from "#checker/check/options/check-options.ts";
@@ -106,15 +106,10 @@ slowTest("the read that a scenario allows is checked", async () => {
 
 slowTest("a skipped property hides only itself", async () => {
   const run = (...skip: string[]) =>
-    search(
-      findCase("stale-and-livelock"),
-      { electionTick: 3, skip },
-      "random-faults/3",
-      "follower-returns",
-    );
+    search(findCase("stale-and-livelock"), { electionTick: 3, skip }, "random-faults/3", "rejoin");
   expect((await run()).culprit!.property).toBe(reads);
-  const { byProperty } = await run(reads);
-  expect(byProperty["ElectionSafety"]!.states).toBeGreaterThan(30_000);
+  const { byProperty, results } = await run(reads);
+  expect(results.find(({ basis }) => basis === "sample")!.states).toBeGreaterThan(30_000);
   expect(byProperty[stable]!.verdict).toBe("violated");
 });
 
@@ -203,16 +198,18 @@ extendedTest.for([
 extendedTest(
   "etcd recovers from each start that meets the premise, also after a later event",
   async (context) => {
-    const isInScope = vi.spyOn(StartChecker.prototype, "isInScope");
+    const check = vi.spyOn(StartChecker.prototype, "check");
     for (const i of range(2)) {
       const setup = buildModel(`etcd-3.${6 + i}`, { electionTick: 3 });
       const checker = new StartChecker(setup, [eventuallyStableLeader], new Limits());
       for (const start of generateStarts(2 * getTestSeed(context) + i, 12, "plain"))
         expect((await searchAroundStart(checker, start))?.start).toBeUndefined();
     }
-    const count = (value: boolean) =>
-      isInScope.mock.results.filter((each) => each.value === value).length;
-    expect(count(true)).toBeGreaterThan(20);
-    expect(count(false)).toBeGreaterThan(5);
+    const results = uniq(
+      check.mock.settledResults.flatMap((each) => (each.type === "fulfilled" ? each.value : [])),
+    );
+    const count = (wanted: string) => results.filter(({ outcome }) => outcome === wanted).length;
+    expect(count("holds")).toBeGreaterThan(20);
+    expect(count("outOfScope")).toBeGreaterThan(5);
   },
 );

@@ -29,10 +29,11 @@ slowDescribe("a module begins as it declares", () => {
   /** Three ways to write a protocol whose timeout is a function of etcd's. */
   const writeForms = (timeout: string): string[] =>
     [
-      `step: (node, input, rules, base) => base(node, { ...input, draws: input.draws.map(f) }, rules)`,
+      `init: ({ timeout }) => ({ timeout: f(timeout) }),
+      step: (node, input, rules, base) => base(node, { ...input, draws: input.draws.map(f) }, rules)`,
       `step: (node, input, rules, base) => wait(node, input, f(node.timeout)) ?? base(node, input, rules)`,
       `own: { deadline: 0 },
-      init: (node, { electionTick: length }) => Array.from({ length }, (_, i) => ({ own: { deadline: f(length + i) } })),
+      init: ({ timeout }) => ({ timeout: 1, own: { deadline: f(timeout) } }),
       step(node, input, rules, base) {
         const result = wait(node, input, node.own.deadline) ?? base({ ...node, timeout: 1 }, input, rules);
         const drawn = result.node.timeout;
@@ -89,7 +90,7 @@ slowDescribe("a module begins as it declares", () => {
 
   slowTest.for(["node.id", "node.term", "7"])("only a restart writes %s to own", (value) => {
     const file = writeFile(`import { update } from "quorate";
-      export const variant = { extends: "etcd-3.6", own: { value: 0 }, step(node, input, rules, base) {
+      export const variant = { extends: "etcd-3.6", own: { value: 0 }, init: () => ({}), step(node, input, rules, base) {
         const result = base(node, input, rules);
         return input.kind === "restart" ? update(result, { own: { value: ${value} } }) : result;
       } };`);
@@ -134,7 +135,7 @@ slowDescribe("a module begins as it declares", () => {
   );
 
   slowTest.for([
-    ["", /^UNKNOWN .*needs an init/],
+    ["", /^UsageError.*expected an init/],
     ["init: () => ({}),", /^FAIL .*the copy is wrong/],
     ["init: copy,", /malformed result: expected \{ own \}/],
     ["init: () => ({ own: { voted: 1 } }),", /expected the fields of variant.own/],
@@ -278,13 +279,16 @@ slowDescribe("asking differently never turns FAIL into PASS", () => {
 
 slowDescribe("to commit an entry that one lacks violates safety", () => {
   slowTest.for([
-    ["etcd-3.5", /violates NoPanic.*out of range/],
-    ["etcd-3.6", /violates StateMachineSafety.*terms (0 and|\d+ and 0)/],
-  ] as const)("a snapshot without a term fails as in the library of %s", async ([base, text]) => {
-    const file = edit("etcd-3.6", base, findCase("snapshot-term-zero"));
-    const options = { scenario: "rejoin-far-behind", electionTick: 3, maxStates: 3000 };
-    expect((await ask(file, "safety", options)).line).toMatch(text);
-  });
+    ["etcd-3.5", "NoPanic", /out of range/],
+    ["etcd-3.6", "StateMachineSafety", /terms (0 and|\d+ and 0)/],
+  ] as const)(
+    "a snapshot without a term fails as in the library of %s",
+    async ([base, property, text]) => {
+      const file = edit("etcd-3.6", base, findCase("snapshot-term-zero"));
+      const options = { scenario: "rejoin-far-behind", electionTick: 3, maxStates: 3000 };
+      expect((await ask(file, property, options)).byProperty[property]!.reason).toMatch(text);
+    },
+  );
 
   slowTest.for([{ scenario: "bootstrap", maxStates: 3000 }, { maxEntries: 1 }])(
     "a commit beyond the log is a violation with %j",
