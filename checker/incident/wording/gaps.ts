@@ -4,7 +4,7 @@
  */
 
 import { leaveNoQuorum, type Logs } from "#checker/incident/explain/logs.ts";
-import { readFormerLeader } from "#checker/incident/explain/read-facts.ts";
+import { maxLinesInStep, readFormerLeader } from "#checker/incident/explain/read-facts.ts";
 import type { Statement } from "#checker/incident/schema.ts";
 import type { LogHistory, MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
 import {
@@ -62,11 +62,13 @@ export function listMissingLines(history: LogHistory): Statement[] {
   return gaps;
 }
 
-/** The reason is followed by "became follower" and perhaps a vote. A leader that is removed logs none. */
+/** A leader steps down for a higher term, for lack of a quorum, or because it was removed. */
 function listUnexplainedStepDowns({ id, raft }: MemberHistory): RaftLogLine[] {
   const reasons = ["higherTerm", "quorumNotActive", "switchedConfiguration"];
   const hasReason = (i: number) =>
-    raft.slice(Math.max(0, i - 3), i).some(({ parsed }) => reasons.includes(parsed.kind));
+    raft
+      .slice(Math.max(0, i - maxLinesInStep), i)
+      .some(({ parsed }) => reasons.includes(parsed.kind));
   return raft.filter(({ parsed }, i) => readFormerLeader(parsed) === id && !hasReason(i));
 }
 

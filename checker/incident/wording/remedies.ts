@@ -34,6 +34,7 @@ export function describeRemedies(
       "Messages are instant, and there are no new faults or writes.",
       latencyMs !== undefined &&
         `Outage times come from a simulation with ${latencyMs} ms latency.`,
+      remedies.some(({ id }) => id === "prevention") && "The last row cuts off one follower.",
     ]),
   };
 }
@@ -90,6 +91,8 @@ function describeExtent({ stableLeader: { verdict, picture } }: CheckedRemedy): 
     );
     return `Every interleaving from the start of the outage (${states} states).`;
   }
+  if (verdict === "violated")
+    return "Interleavings from the start of the outage, up to the first livelock.";
   const extent = verdict === "holds" ? "Every interleaving" : "Some interleavings";
   return `${extent} from the start of the outage.`;
 }

@@ -73,6 +73,20 @@ describe("outages", () => {
     expect(outages).toMatchObject([{ length: null }]);
   });
 
+  test("a step-down counts even if lines about entries interrupt it", async () => {
+    const lines = [
+      ...hear("MsgApp", "b", 2, 3),
+      "found conflict at index 33 [existing term: 2, conflicting term: 3]",
+      "replace the unstable entries from index 33",
+      "raft.node: $ changed leader from $ to $b at term 3",
+    ];
+    const { outages, gaps } = await explainLogs(writeLogs([1, "a", lines]));
+    expect([outages[0]!.cause.text, gaps]).toEqual([
+      expect.stringContaining("deposed the leader, a"),
+      [],
+    ]);
+  });
+
   test("a guessed size of the cluster is stated as an assumption", async () => {
     const { assumed } = await explainLogs(writeLogs([1, "a", depose("c", 2, 5)]));
     expect(assumed).toContain("The cluster has 3 voters (no line lists them).");

@@ -14,7 +14,7 @@ const toResult = (property: string, verdict: Verdict): Result => ({ search, prop
 
 test.for<[Verdict, Verdict[], RegExp, string]>([
   ["holds", ["holds", "vacuous"], /^Every interleaving.*Safety holds/, "pass"],
-  ["violated", ["holds"], /^Some interleavings.*livelock/, "pass"],
+  ["violated", ["holds"], /up to the first livelock/, "pass"],
   ["unknown", ["holds"], /^Some interleavings/, "unknown"],
   ["holds", ["vacuous"], /No execution puts safety to the test/, "unknown"],
   ["holds", ["holds", "none found"], /Safety is unknown/, "unknown"],
