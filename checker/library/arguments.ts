@@ -8,10 +8,10 @@ import {
   modelOptionSchemas,
   nameOrDocumentSchema,
   type ModelOptions,
-} from "#checker/check/options/schema.ts";
-import { parseVariantDocument } from "#checker/check/options/variant-files.ts";
-import { resolveVariant } from "#checker/check/options/setup.ts";
-import { createOptionsValidator } from "#checker/check/options/options-validator.ts";
+} from "#checker/options/schema.ts";
+import { parseVariantDocument } from "#checker/options/variant-files.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
+import { createOptionsValidator } from "#checker/options/options-validator.ts";
 import { loadVariantModuleObject } from "#checker/variants/load.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
 

@@ -3,8 +3,8 @@
 import { runCheck } from "#checker/check/check.ts";
 import { computeDeadlineMs } from "#checker/check/executors/default-limits.ts";
 import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
-import { checkOptionSchemas, type CheckOptions } from "#checker/check/options/check-options.ts";
-import { nameOrDocumentSchema, type SearchLimitOptions } from "#checker/check/options/schema.ts";
+import { checkOptionSchemas, type CheckOptions } from "#checker/check/check-options.ts";
+import { nameOrDocumentSchema, type SearchLimitOptions } from "#checker/options/schema.ts";
 import { planCheck } from "#checker/check/plan.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import { summarizeRow } from "#checker/check/report/json.ts";

@@ -7,7 +7,7 @@ import {
   searchLimitOptionSchemas,
   modelOptionSchemas,
   type SearchLimitOptions,
-} from "#checker/check/options/schema.ts";
+} from "#checker/options/schema.ts";
 import type { IncidentReport } from "#checker/incident/schema.ts";
 import type { LogHistory, MemberAlias } from "#traces/logs/history/history.ts";
 import { dataTypeNames, type LinearizabilityReport } from "#checker/jepsen/schema.ts";
@@ -17,7 +17,7 @@ import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
 import { readLogs } from "#traces/logs/parse/read-logs.ts";
 import { defaultMaxSeconds, startLimits } from "#checker/check/executors/default-limits.ts";
 import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
-import { createOptionsValidator } from "#checker/check/options/options-validator.ts";
+import { createOptionsValidator } from "#checker/options/options-validator.ts";
 import type { AnalysisOptions } from "#checker/incident/explain/analysis.ts";
 import { compareRemedies, explainIncident } from "#checker/incident/incident.ts";
 import { listTraces } from "#checker/incident/report/traces.ts";

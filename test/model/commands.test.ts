@@ -7,7 +7,7 @@ import { range } from "es-toolkit";
 import fc from "fast-check";
 import { expect, test, type TestContext } from "vitest";
 
-import { resolveModelOptions } from "#checker/check/options/setup.ts";
+import { resolveModelOptions } from "#checker/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { asLogIndex } from "#model/raft/ids.ts";
 import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";

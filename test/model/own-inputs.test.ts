@@ -3,7 +3,7 @@
 import { memoize } from "es-toolkit";
 import { expect } from "vitest";
 
-import { resolveVariant } from "#checker/check/options/setup.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { ignore, send, update } from "#checker/variants/helpers.ts";
 import { loadVariantModuleObject } from "#checker/variants/load.ts";
 import type { VariantModule } from "#checker/variants/types.ts";

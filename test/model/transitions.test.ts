@@ -6,7 +6,7 @@
 import { uniq } from "es-toolkit";
 import { describe, expect, test } from "vitest";
 
-import { findBuiltInVariant } from "#checker/check/options/variant-files.ts";
+import { findBuiltInVariant } from "#checker/options/variant-files.ts";
 import { loadVariantModuleObject } from "#checker/variants/load.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";

@@ -24,6 +24,7 @@ import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Message, MessageType } from "#model/raft/message.ts";
 import type { RaftLog, NodeState, PeerProgress } from "#model/raft/node.ts";
 import type { RaftRules, VersionRules } from "#model/raft/rules.ts";
+import type { ScenarioFile } from "#traces/format/input-files.ts";
 
 /** A copy of type `T` that replaces branded terms, indexes and member IDs with plain numbers. */
 export type Unbranded<T> = T extends number ? number : { [Key in keyof T]: Unbranded<T[Key]> };
@@ -238,3 +239,14 @@ export const buildMemberSpecs = (list: readonly MemberSpecOverrides[]) =>
     ...fields,
     log: buildLog(log).runs,
   })) as InitialMemberSpec[];
+
+/** Returns members with equal logs. "L" leads, "f" follows the first, "x" is down, and "-" knows no leader. */
+export const createScenario = (members: string, electionTick = 3): ScenarioFile => ({
+  format: "quorate-scenario",
+  version: 2,
+  electionTick,
+  cluster: [...members].map((letter, i) => ({
+    ...{ name: "abcde"[i]!, term: 2, commit: 2, log: [{ term: 2, last: 2 }] },
+    ...({ L: { role: "leader" }, f: { lead: "a" }, x: { condition: "down" } } as const)[letter],
+  })),
+});

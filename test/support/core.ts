@@ -2,8 +2,8 @@
 
 import { isString } from "es-toolkit";
 
-import { findProperties, parseUserProperty } from "#checker/check/options/property-files.ts";
-import { buildModel } from "#checker/check/options/setup.ts";
+import { findProperties, parseUserProperty } from "#checker/options/property-files.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { checkModel } from "#checker/core/check.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import { isViolated, listReasons, type Finding } from "#checker/core/findings/finding.ts";

@@ -6,7 +6,7 @@
 import fc from "fast-check";
 import type { TestContext } from "vitest";
 
-import { resolveModelOptions } from "#checker/check/options/setup.ts";
+import { resolveModelOptions } from "#checker/options/setup.ts";
 import type { ModelConfig } from "#checker/library/arguments.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ScenarioFile, VariantFile } from "#traces/format/input-files.ts";

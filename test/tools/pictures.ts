@@ -8,7 +8,7 @@ import { join } from "node:path";
 
 import type { Page } from "playwright-core";
 
-import { resolveVariant } from "#checker/check/options/setup.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { listStarts } from "#checker/playground/starts.ts";
 import { renderTracePage } from "#checker/playground/page.ts";
 import { repositoryRoot } from "#test/support/repository.ts";

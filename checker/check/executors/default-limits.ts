@@ -3,7 +3,7 @@
 import { getHeapStatistics } from "node:v8";
 import { resourceLimits } from "node:worker_threads";
 
-import type { SearchLimitOptions } from "#checker/check/options/schema.ts";
+import type { SearchLimitOptions } from "#checker/options/schema.ts";
 import { Limits, type MemoryLimit } from "#checker/core/explore/limits.ts";
 import { bytesPerMb, collectGarbage, measureMemoryMb, readMemoryLimitMb } from "./memory-limit.ts";
 

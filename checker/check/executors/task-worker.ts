@@ -2,7 +2,7 @@
 
 import { parentPort, workerData } from "node:worker_threads";
 
-import { loadProperties } from "#checker/check/options/property-files.ts";
+import { loadProperties } from "#checker/options/property-files.ts";
 import type { Result } from "#checker/check/result.ts";
 import { runTask } from "#checker/check/run-task.ts";
 import { silentProgressReporter } from "#checker/core/explore/progress-reporter.ts";

@@ -6,7 +6,7 @@ import type { Command } from "commander";
 
 import { saveReportFiles } from "#traces/format/write.ts";
 import { loadWithTimeout } from "#checker/check/executors/endless-calls.ts";
-import { resolveVariant } from "#checker/check/options/setup.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { findModuleScript } from "#checker/variants/load.ts";
 import { saveExport } from "./export.ts";
 import { createIntegerParser, type CommandContext } from "./options.ts";

@@ -9,10 +9,10 @@ import { existsSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 
 import { loadWithTimeout } from "#checker/check/executors/endless-calls.ts";
-import { resolveVariant } from "#checker/check/options/setup.ts";
-import { loadUserProperties } from "#checker/check/options/property-files.ts";
-import { readTextFile } from "#checker/check/options/user-files.ts";
-import { findBuiltInVariant } from "#checker/check/options/variant-files.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
+import { loadUserProperties } from "#checker/options/property-files.ts";
+import { readTextFile } from "#checker/options/user-files.ts";
+import { findBuiltInVariant } from "#checker/options/variant-files.ts";
 import { assertTraceUsesVariantModule } from "#checker/library/replay/verify.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";

@@ -37,7 +37,7 @@ import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { formatTerminalTable } from "#checker/cli/output/table.ts";
 import { formatReportNote } from "#checker/cli/output/validation-report.ts";
-import type { SearchLimitOptions } from "#checker/check/options/schema.ts";
+import type { SearchLimitOptions } from "#checker/options/schema.ts";
 
 interface HistoryOptions extends HistoryReadingOptions, SearchLimitOptions {
   readonly format: "text" | "json";

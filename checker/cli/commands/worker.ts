@@ -5,7 +5,7 @@ import type { Command } from "commander";
 import { loadWithTimeout } from "#checker/check/executors/endless-calls.ts";
 import { connectToRedis } from "#checker/check/executors/queue-connection.ts";
 import { serveQueue } from "#checker/check/executors/queue-worker.ts";
-import { resolveVariant } from "#checker/check/options/setup.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { runInterruptibly } from "#checker/cli/interrupt.ts";
 import { hasUserModule } from "#checker/variants/mutants.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";

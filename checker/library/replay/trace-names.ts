@@ -6,7 +6,7 @@ import { findClosestVariant } from "#traces/render/configuration.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { findProperty } from "#checker/core/properties/properties.ts";
 import { hasUserModule, mutantVariants } from "#checker/variants/mutants.ts";
-import { findBuiltInVariant } from "#checker/check/options/variant-files.ts";
+import { findBuiltInVariant } from "#checker/options/variant-files.ts";
 
 /** What neither an option nor a search changes in a built-in scenario. A replay prints the rest. */
 const definingFields = ["start", "cluster", "memberOverrides", "voters", "learners"] as const;

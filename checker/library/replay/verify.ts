@@ -7,7 +7,7 @@ import { describeDifference, createMismatch, type ReplayMismatch } from "#traces
 import { UsageError } from "#traces/util/usage-error.ts";
 import type { Violation } from "#checker/core/judge/invariants.ts";
 import { judgeTrace } from "#checker/core/confirm.ts";
-import { variantSuffixes, withSuffix } from "#checker/check/options/suffixes.ts";
+import { variantSuffixes, withSuffix } from "#checker/options/suffixes.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import { findProperty } from "#checker/core/properties/properties.ts";
 import type { UserLivenessProperty } from "#checker/core/properties/user-property.ts";

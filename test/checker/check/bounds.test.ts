@@ -4,10 +4,11 @@ import { expect, test } from "vitest";
 
 import type { ModelOptions, ScenarioFile } from "#checker/api.ts";
 import { formatBounds, listBounds } from "#checker/check/bounds.ts";
-import { buildModel } from "#checker/check/options/setup.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { planFor, selectTasks, type AnyVariant } from "#test/support/plan.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
 
 const describeScenario = (options: ModelOptions, variant = "etcd-3.6"): string =>
   formatBounds(listBounds({ kind: "scenario" }, buildModel(variant, options)));
@@ -79,7 +80,7 @@ function describeSearch(variant: AnyVariant, name: string): string {
   return formatBounds(listBounds(scope, setup, properties));
 }
 
-test("each kind of search has its bounds", () => {
+test("each kind of search has its bounds", async () => {
   const names = [
     "rejoin",
     "simulation",
@@ -89,18 +90,8 @@ test("each kind of search has its bounds", () => {
     "random-faults",
     "after-faults",
   ];
-  expect(names.map((name) => `${name}: ${describeSearch("etcd-3.6", name)}`))
-    .toMatchInlineSnapshot(`
-    [
-      "rejoin: a follower (mn-1) has just rebooted and rejoins with a stale log and a higher term (etcd#9464); 3 members; an election timeout of 1.5 s (5 ticks); instant messages; no new faults or requests; the rules of etcd 3.6.9 or later; a client writes only for EventuallyCommitted",
-      "simulation: 3 members; an election timeout of 1.5 s (5 ticks); a latency of 5 to 15 ms; no new faults or requests; the rules of etcd 3.6.9 or later; a leader is stable once it has lasted 10 timeouts",
-      "any-state: 3 members; an election timeout of 1.5 s (5 ticks); a delay of up to 1 tick; the rules of etcd 3.6.9 or later; the faults stop, and leave a majority; split votes end if random timeouts can end them; a fixed membership",
-      "any-network: 3 members; logs of up to 2 entries; the rules of etcd 3.6.9 or later; any restarts, and any loss, duplication and reordering of messages; no membership change, snapshot, transfer, read or power loss",
-      "generated-starts: 2 to 5 members; an election timeout of 0.9 s (3 ticks); instant messages; the rules of etcd 3.6.9 or later; a majority can elect a leader",
-      "random-faults: 3 to 5 members; the rules of etcd 3.6.9 or later; any restarts, and any loss, duplication and reordering of messages; transfers, reads, snapshots and membership changes; no step triggers a known bug of etcd",
-      "after-faults: 3 to 5 members; the rules of etcd 3.6.9 or later; any restarts, and any loss, duplication and reordering of messages; transfers, reads, snapshots and membership changes; then the faults stop, and leave a majority; no step triggers a known bug of etcd",
-    ]
-  `);
+  const lines = names.map((name) => `${name}: ${describeSearch("etcd-3.6", name)}\n`);
+  await expect(lines.join("")).toMatchFileSnapshot(`${repositoryRoot}/test/golden/bounds.txt`);
 });
 
 test.for<[string, string, AnyVariant]>([

@@ -11,7 +11,7 @@ import type { Result, SearchKind } from "#checker/check/result.ts";
 import { leaveOpen, type Executor, type Task } from "#checker/check/task.ts";
 import { afterError, decideAnswer } from "#checker/check/verdict.ts";
 import { buildRow } from "#test/checker/check/support.ts";
-import { buildResult, buildTask, nameSearch } from "#test/support/findings.ts";
+import { nameSearch, buildTask, buildResult } from "#test/support/results.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 import { specify } from "#test/support/specify.ts";
 

@@ -7,7 +7,7 @@ import { camelCase, chunk } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
 import { methods } from "#checker/check/methods.ts";
-import type { CheckOptions } from "#checker/check/options/check-options.ts";
+import type { CheckOptions } from "#checker/check/check-options.ts";
 import { planFor, runPlan } from "#test/support/plan.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { extendedTest } from "#test/support/suite.ts";

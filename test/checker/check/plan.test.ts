@@ -3,8 +3,8 @@
 import { difference, uniq } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import type { CheckOptions } from "#checker/check/options/check-options.ts";
-import { resolveVariant } from "#checker/check/options/setup.ts";
+import type { CheckOptions } from "#checker/check/check-options.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { planCheck, type Plan } from "#checker/check/plan.ts";
 import { listQuestions } from "#checker/check/question.ts";
 import type { Task } from "#checker/check/task.ts";

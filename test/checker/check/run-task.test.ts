@@ -23,15 +23,14 @@ import { defineModule } from "#test/checker/check/support.ts";
 import { buildFixtureSetup } from "#test/support/builders.ts";
 import {
   buildSearch,
-  buildTask,
   buildTrace,
   holds,
-  nameSearch,
   suspicion,
   unknown,
   violated,
 } from "#test/support/findings.ts";
 import { planFor } from "#test/support/plan.ts";
+import { nameSearch, buildTask } from "#test/support/results.ts";
 import { specify } from "#test/support/specify.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { UsageError } from "#traces/util/usage-error.ts";

@@ -4,11 +4,12 @@ import { compact, omit, uniq } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { formatBounds, listBounds } from "#checker/check/bounds.ts";
-import type { CheckOptions } from "#checker/check/options/check-options.ts";
+import type { CheckOptions } from "#checker/check/check-options.ts";
 import { isAboutSafety, type Result } from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";
 import { listTasks, planFor, selectTasks, type AnyVariant } from "#test/support/plan.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
 import { specify } from "#test/support/specify.ts";
 
 const change = defineChange();
@@ -43,7 +44,9 @@ test.for([
     ...tasks.map((task, i) => (i < quick.length ? "[quick] " : "") + describeTask(task)),
     ...fallbacks.map(({ proof, task }) => `[unless ${proof}] ${describeTask(task)}`),
   ];
-  await expect(lines.join("")).toMatchFileSnapshot(`../../golden/suite-of-${name}.txt`);
+  await expect(lines.join("")).toMatchFileSnapshot(
+    `${repositoryRoot}/test/golden/suite-of-${name}.txt`,
+  );
 });
 
 test("every kind of change gets the same searches", () => {

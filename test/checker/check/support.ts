@@ -1,8 +1,8 @@
 /** Asks small questions, and builds the variants and rows that several of these tests need. */
 
 import type { VariantFile, VariantModule } from "#checker/api.ts";
-import type { CheckOptions } from "#checker/check/options/check-options.ts";
-import { buildModel } from "#checker/check/options/setup.ts";
+import type { CheckOptions } from "#checker/check/check-options.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import type { Plan } from "#checker/check/plan.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import { stateAnswer } from "#checker/check/report/answer.ts";

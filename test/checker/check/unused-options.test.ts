@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import type { CheckOptions } from "#checker/check/options/check-options.ts";
+import type { CheckOptions } from "#checker/check/check-options.ts";
 import { defineModule } from "#test/checker/check/support.ts";
 import { matchUsageError } from "#test/support/assertions.ts";
 import { planFor } from "#test/support/plan.ts";

@@ -25,13 +25,10 @@ import { findProperty } from "#checker/core/properties/properties.ts";
 import { buildRow } from "#test/checker/check/support.ts";
 import { buildFixtureSetup } from "#test/support/builders.ts";
 import {
-  buildResult,
   buildRun,
   buildSearch,
-  buildTask,
   buildTrace,
   holds,
-  nameSearch,
   omission,
   shortfall,
   suspicion,
@@ -39,6 +36,7 @@ import {
   vacuous,
   violated,
 } from "#test/support/findings.ts";
+import { nameSearch, buildTask, buildResult } from "#test/support/results.ts";
 import { specify } from "#test/support/specify.ts";
 
 const [rounds, write, stable] = ["ElectionRounds", "EventuallyCommitted", "EventuallyStableLeader"];

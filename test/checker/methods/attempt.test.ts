@@ -7,7 +7,7 @@ import { Dice } from "#checker/methods/dice.ts";
 import { attemptRecovery } from "#checker/methods/recovery/attempt.ts";
 import { RandomRun } from "#checker/methods/recovery/random-run.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
-import { resolveModelOptions } from "#checker/check/options/setup.ts";
+import { resolveModelOptions } from "#checker/options/setup.ts";
 import { loadVariantSteps } from "#checker/variants/load.ts";
 import { asNodeId } from "#model/raft/ids.ts";
 import { writeModule } from "#test/checker/variants/modules.support.ts";

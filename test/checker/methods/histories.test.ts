@@ -3,15 +3,15 @@
 import { expect } from "vitest";
 
 import { replay } from "#checker/api.ts";
-import { buildModel } from "#checker/check/options/setup.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import type { Method, Task } from "#checker/core/findings/method.ts";
 import { termByTermProof } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";
 import { untimedProof } from "#checker/methods/proofs/untimed/untimed-proof.ts";
 import { randomSearch } from "#checker/methods/sampling/safety-sample.ts";
-import type { ModelOptions } from "#checker/check/options/schema.ts";
-import { resolveProperties } from "#checker/check/options/property-files.ts";
+import type { ModelOptions } from "#checker/options/schema.ts";
+import { resolveProperties } from "#checker/options/property-files.ts";
 import { writeModule } from "#test/checker/variants/modules.support.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { tryProof } from "#test/support/proofs.ts";

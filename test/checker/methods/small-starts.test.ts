@@ -7,7 +7,7 @@ import type { SmallStart, StartMember } from "#checker/methods/recovery/small-st
 import { StartChecker } from "#checker/methods/recovery/start-checker.ts";
 import { isReachable } from "#checker/methods/recovery/start-reachability.ts";
 import { rankStarts, selectWithinBudget } from "#checker/methods/recovery/start-trials.ts";
-import { buildModel } from "#checker/check/options/setup.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { specify } from "#test/support/specify.ts";
 
 type Case = [members: Partial<StartMember>[], fields?: Partial<SmallStart>];

@@ -4,7 +4,7 @@ import { once } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { parseTrace } from "#checker/api.ts";
-import { resolveVariant } from "#checker/check/options/setup.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { cutBranch, getTip, openBranch } from "#checker/playground/branch.ts";
 import { runScript } from "#checker/playground/moves.ts";

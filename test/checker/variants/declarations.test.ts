@@ -3,8 +3,8 @@
 import { expect, test } from "vitest";
 
 import { replay, type VariantModule } from "#checker/api.ts";
-import type { ModelOptions } from "#checker/check/options/schema.ts";
-import { buildModel } from "#checker/check/options/setup.ts";
+import type { ModelOptions } from "#checker/options/schema.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { findDeclarationProblem } from "#checker/variants/declarations.ts";
 import { deliverToSelf, ignore, send, stepDown, update } from "#checker/variants/helpers.ts";
 import { lint } from "#checker/variants/lint.ts";

@@ -20,7 +20,7 @@ import {
   truncateLog,
   type VariantStepResult,
 } from "#checker/api.ts";
-import { resolveVariant } from "#checker/check/options/setup.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import { check } from "#test/support/api.ts";
 import { buildModelSetup } from "#test/support/model.ts";

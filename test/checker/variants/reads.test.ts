@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 
-import { resolveModelOptions } from "#checker/check/options/setup.ts";
+import { resolveModelOptions } from "#checker/options/setup.ts";
 import { Dice } from "#checker/methods/dice.ts";
 import { attemptRecovery } from "#checker/methods/recovery/attempt.ts";
 import { RandomRun } from "#checker/methods/recovery/random-run.ts";
@@ -12,10 +12,11 @@ import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import type { Member } from "#model/cluster/member.ts";
 import { advanceReadLoop } from "#model/cluster/reads.ts";
 import { asLogIndex, asNodeId } from "#model/raft/ids.ts";
+import { createScenario } from "#test/support/builders.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { slowTest } from "#test/support/suite.ts";
-import { checkPart, createScenario } from "./designs.support.ts";
+import { checkPart } from "./designs.support.ts";
 import { writeModule } from "./modules.support.ts";
 
 const property = "LinearizableReads";

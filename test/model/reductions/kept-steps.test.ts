@@ -24,7 +24,7 @@ import {
   type ReductionName,
 } from "#model/reductions/registry.ts";
 import { computeSuccessors, listCanonicalForms } from "#model/system/successors.ts";
-import { createScenario } from "#test/checker/variants/designs.support.ts";
+import { createScenario } from "#test/support/builders.ts";
 import { buildModelSetup, type ModelSetupOptions } from "#test/support/model.ts";
 import { selectBySuite } from "#test/support/suite.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";

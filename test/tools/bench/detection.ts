@@ -15,7 +15,7 @@ import { groupBy, isEqual, Mutex, sortBy, sumBy } from "es-toolkit";
 import { runCheck } from "#checker/check/check.ts";
 import { ThreadPool } from "#checker/check/executors/threads.ts";
 import { tuneCompiler } from "#checker/check/executors/tune-compiler.ts";
-import { resolveVariant } from "#checker/check/options/setup.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { planCheck } from "#checker/check/plan.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import { isViolation, sortResults, type Result } from "#checker/check/result.ts";

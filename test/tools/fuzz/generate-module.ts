@@ -119,7 +119,6 @@ export const variant = {
   extends: "${base}",
   own: { done: false },
   init: ({ timeout }) => ({ timeout }),
-  init: () => ({}),
   step(node, input, rules, base) {
     const result = base(node, input, rules);
     ${rules.join("\n    ")}

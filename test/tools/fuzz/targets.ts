@@ -8,7 +8,7 @@ import { gzipSync } from "node:zlib";
 
 import fc from "fast-check";
 
-import { resolveVariant } from "#checker/check/options/setup.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import { runIncident } from "#checker/cli/commands/incident-run.ts";
 import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
@@ -17,8 +17,8 @@ import { runReplayCommand } from "#checker/cli/commands/replay.ts";
 import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
 import { runValidateLogsCommand } from "#checker/cli/commands/validate.ts";
 import { escapeControlCharacters } from "#checker/cli/output/terminal.ts";
-import { readScenarioFile } from "#checker/check/options/scenario-files.ts";
-import { readVariantFile } from "#checker/check/options/variant-files.ts";
+import { readScenarioFile } from "#checker/options/scenario-files.ts";
+import { readVariantFile } from "#checker/options/variant-files.ts";
 import type { SeededRandom } from "#test/support/random-walks.ts";
 import { formatJunitReport } from "#checker/cli/output/junit.ts";
 import { findCliOutcomeProblem, captureCommandOutcome } from "./oracle.ts";

@@ -7,7 +7,8 @@ import { buildReport, summarizeResult, summarizeRow } from "#checker/check/repor
 import { checkReportSchema } from "#checker/check/report/schema.ts";
 import type { Result } from "#checker/check/result.ts";
 import { buildRow } from "#test/checker/check/support.ts";
-import { buildResult, buildTrace, nameSearch } from "#test/support/findings.ts";
+import { buildTrace } from "#test/support/findings.ts";
+import { nameSearch, buildResult } from "#test/support/results.ts";
 import { parseDocument } from "#traces/format/read.ts";
 
 const searched = {

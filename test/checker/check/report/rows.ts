@@ -1,14 +1,14 @@
 /** Builds the rows of a check by hand, so that their wording can be tested without a search. */
 
 import type { Bounds } from "#checker/check/bounds.ts";
-import type { CheckOptions } from "#checker/check/options/check-options.ts";
-import { resolveVariant } from "#checker/check/options/setup.ts";
+import type { CheckOptions } from "#checker/check/check-options.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import type { Result, Row, SearchKind, Verdict } from "#checker/check/result.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";
 import { readDocument } from "#test/documents/markdown.ts";
-import { nameSearch } from "#test/support/findings.ts";
+import { nameSearch } from "#test/support/results.ts";
 import type { Trace } from "#traces/format/documents.ts";
 
 export const readExample = (name: "livelock" | "prevote" | "incident") =>

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { resolveVariant } from "#checker/check/options/setup.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { describeDifferences } from "#checker/check/report/differences.ts";
 import { describeKnownBug, listKnownBugs } from "#checker/check/report/known-bugs.ts";
 import { planFor, runPlan } from "#test/support/plan.ts";

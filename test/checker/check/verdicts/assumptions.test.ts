@@ -4,8 +4,8 @@ import { join } from "node:path";
 
 import { expect, vi } from "vitest";
 
-import type { ModelOptions } from "#checker/check/options/schema.ts";
-import { buildModel } from "#checker/check/options/setup.ts";
+import type { ModelOptions } from "#checker/options/schema.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import * as explorer from "#checker/core/explore/explore.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import type { Method } from "#checker/core/findings/method.ts";
@@ -18,8 +18,7 @@ import { writeFile } from "#test/checker/variants/modules.support.ts";
 import { compare, isDecided, listDisagreements } from "#test/reference/compare.support.ts";
 import { check } from "#test/support/api.ts";
 import { findCase } from "#test/support/corpus.ts";
-import { checkSetup } from "#test/support/model.ts";
-import { planFor, runPlan, toCoreTask } from "#test/support/plan.ts";
+import { planFor, runPlan, toCoreTask, checkSetup } from "#test/support/plan.ts";
 import { tryProof } from "#test/support/proofs.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";

@@ -3,8 +3,8 @@
 import { range, uniq } from "es-toolkit";
 import { expect, vi } from "vitest";
 
-import type { CheckOptions } from "#checker/check/options/check-options.ts";
-import { buildModel } from "#checker/check/options/setup.ts";
+import type { CheckOptions } from "#checker/check/check-options.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { listSearchLines } from "#checker/check/report/search-lines.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";

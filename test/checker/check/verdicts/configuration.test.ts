@@ -8,15 +8,15 @@ import { expect, test } from "vitest";
 import type { CheckOptions, ModelConfig, ScenarioFile } from "#checker/api.ts";
 import { formatBounds } from "#checker/check/bounds.ts";
 import { methods } from "#checker/check/methods.ts";
-import { buildModel, resolveModelOptions, resolveVariant } from "#checker/check/options/setup.ts";
+import { buildModel, resolveModelOptions, resolveVariant } from "#checker/options/setup.ts";
 import { checkModel } from "#checker/core/check.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { reductionRegistry } from "#model/reductions/registry.ts";
 import { searchPart } from "#test/checker/check/support.ts";
 import { check } from "#test/support/api.ts";
 import { matchUsageError } from "#test/support/assertions.ts";
-import { buildTask } from "#test/support/findings.ts";
 import { planFor, toCoreTask } from "#test/support/plan.ts";
+import { buildTask } from "#test/support/results.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 

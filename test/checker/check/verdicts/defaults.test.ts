@@ -8,7 +8,7 @@ import fc from "fast-check";
 import { expect, test, type TestContext } from "vitest";
 
 import type { Bounds } from "#checker/check/bounds.ts";
-import { buildModel, resolveModelOptions } from "#checker/check/options/setup.ts";
+import { buildModel, resolveModelOptions } from "#checker/options/setup.ts";
 import { defaultMemberIdentities } from "#model/cluster/scenarios.ts";
 import { worstOf } from "#test/checker/check/support.ts";
 import { check } from "#test/support/api.ts";

@@ -19,7 +19,7 @@ import { mayBeDamaged } from "#model/cluster/damage.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { worstOf } from "#test/checker/check/support.ts";
 import { simulateRecovery } from "#test/checker/methods/simulation/simulate.support.ts";
-import { checkSetup } from "#test/support/model.ts";
+import { checkSetup } from "#test/support/plan.ts";
 import { tryProof } from "#test/support/proofs.ts";
 import { arbitraryCluster, type InitialMember } from "#test/support/random-cluster.ts";
 import {

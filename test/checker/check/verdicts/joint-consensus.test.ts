@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 
 import { exportTrace, replay, type UserProperty } from "#checker/api.ts";
-import { resolveModelOptions, resolveVariant } from "#checker/check/options/setup.ts";
+import { resolveModelOptions, resolveVariant } from "#checker/options/setup.ts";
 import { planForVariant } from "#checker/library/replay/other-variant.ts";
 import { getTip, openBranch } from "#checker/playground/branch.ts";
 import { makeMove } from "#checker/playground/moves.ts";

@@ -2,11 +2,10 @@
 
 import { expect, test } from "vitest";
 
-import { buildModel } from "#checker/check/options/setup.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { findCase } from "#test/support/corpus.ts";
-import { checkSetup } from "#test/support/model.ts";
-import { planFor } from "#test/support/plan.ts";
+import { planFor, checkSetup } from "#test/support/plan.ts";
 import { slowTest } from "#test/support/suite.ts";
 import type { ScenarioFile, ScenarioFileMember } from "#traces/format/input-files.ts";
 import { createReducedVsUnreducedOracle, oraclePropertyGroups } from "./oracles.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import fc from "fast-check";
 
 import type { ModelOptions } from "#checker/api.ts";
-import { buildModel } from "#checker/check/options/setup.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { Dice } from "#checker/methods/dice.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import type { InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";

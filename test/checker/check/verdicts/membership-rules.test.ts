@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { resolveModelOptions } from "#checker/check/options/setup.ts";
+import { resolveModelOptions } from "#checker/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { check } from "#test/support/api.ts";
 import { findCase } from "#test/support/corpus.ts";

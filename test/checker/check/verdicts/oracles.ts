@@ -12,7 +12,7 @@ import { zeroFaultBudgets } from "#model/cluster/budgets.ts";
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
 import { worstOf } from "#test/checker/check/support.ts";
 import { simulateRecovery } from "#test/checker/methods/simulation/simulate.support.ts";
-import { checkSetup } from "#test/support/model.ts";
+import { checkSetup } from "#test/support/plan.ts";
 import {
   tryResolveModel,
   withSearchOverrides,

@@ -6,7 +6,7 @@ import fc from "fast-check";
 import { expect, test } from "vitest";
 
 import type { ScenarioFile } from "#checker/api.ts";
-import { resolveModelOptions } from "#checker/check/options/setup.ts";
+import { resolveModelOptions } from "#checker/options/setup.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { verifyAbsentMemberCannotDisrupt } from "#checker/methods/proofs/absent-member/absent-member.ts";
 import { adaptModule } from "#checker/methods/proofs/untimed/module.ts";
@@ -21,7 +21,7 @@ import { loadModule } from "#test/checker/methods/proofs/untimed.support.ts";
 import { simulateRecovery } from "#test/checker/methods/simulation/simulate.support.ts";
 import { check } from "#test/support/api.ts";
 import { findCase } from "#test/support/corpus.ts";
-import { checkSetup } from "#test/support/model.ts";
+import { checkSetup } from "#test/support/plan.ts";
 import { findProofFailure, isAnyStateProofApplicable, tryProof } from "#test/support/proofs.ts";
 import type { InitialMember } from "#test/support/random-cluster.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 
 import type { ModelOptions, VariantModule } from "#checker/api.ts";
-import { resolveVariant } from "#checker/check/options/setup.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { listReasons } from "#checker/core/findings/finding.ts";
 import { termByTermProof } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";

@@ -2,7 +2,7 @@
 
 import { expect } from "vitest";
 
-import { buildModel } from "#checker/check/options/setup.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { formatEstimate } from "#checker/check/report/estimate.ts";
 import { isAboutSafety, sortResults } from "#checker/check/result.ts";
 import { etcdVariants } from "#model/cluster/variants.ts";

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 
 import { formatBounds, listBounds } from "#checker/check/bounds.ts";
-import { buildModel } from "#checker/check/options/setup.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { withProgressReductions } from "#checker/core/exhaustive/reductions.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { startPath } from "#model/cluster/path.ts";

@@ -5,8 +5,8 @@ import { expect, test, vi } from "vitest";
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import { leaveUnknown, isSuspected, isViolated } from "#checker/core/findings/finding.ts";
 import { replay } from "#checker/library/traces.ts";
-import { createScenario } from "#test/checker/variants/designs.support.ts";
 import { writeFile } from "#test/checker/variants/modules.support.ts";
+import { createScenario } from "#test/support/builders.ts";
 import { checkCore, explainFinding } from "#test/support/core.ts";
 import { findCase } from "#test/support/corpus.ts";
 

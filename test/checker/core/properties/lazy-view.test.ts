@@ -6,7 +6,7 @@ import { viewLazily } from "#checker/core/properties/lazy-view.ts";
 import { toStrictMemberView } from "#checker/core/properties/views.ts";
 import { Dice } from "#checker/methods/dice.ts";
 import { walkRandomly } from "#checker/methods/sampling/walks.ts";
-import { resolveModelOptions } from "#checker/check/options/setup.ts";
+import { resolveModelOptions } from "#checker/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { startPath } from "#model/cluster/path.ts";
 import { getTestSeed } from "#test/support/seeded.ts";

@@ -5,7 +5,7 @@ import { Dice } from "#checker/methods/dice.ts";
 import { LeaseDetector } from "#checker/methods/sampling/leases/lease-detector.ts";
 import { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
-import { buildModel } from "#checker/check/options/setup.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import type { LogIndex } from "#model/raft/ids.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
 

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import type { ScheduleStart } from "#checker/methods/sampling/schedule.ts";
-import { buildModel } from "#checker/check/options/setup.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { asNodeId } from "#model/raft/ids.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
 

@@ -12,7 +12,7 @@ import {
   type ScenarioFile,
   type UserProperty,
 } from "#checker/api.ts";
-import { loadUserProperties } from "#checker/check/options/property-files.ts";
+import { loadUserProperties } from "#checker/options/property-files.ts";
 import { withInvariantReductions } from "#checker/core/exhaustive/reductions.ts";
 import { exploreStateSpace } from "#checker/core/explore/explore.ts";
 import { Limits } from "#checker/core/explore/limits.ts";

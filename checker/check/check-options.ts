@@ -7,7 +7,7 @@ import type { UserProperty } from "#checker/core/properties/user-property.ts";
 import { createIntegerSchema, createRangeSchema } from "#traces/format/shared-types.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { createOptionsValidator } from "./options-validator.ts";
+import { createOptionsValidator } from "#checker/options/options-validator.ts";
 import {
   formatOptionName,
   modelOptionSchemas,
@@ -15,8 +15,8 @@ import {
   settingNames,
   type ModelOptions,
   type SearchLimitOptions,
-} from "./schema.ts";
-import { parseSettingValue } from "./set-option.ts";
+} from "#checker/options/schema.ts";
+import { parseSettingValue } from "#checker/options/set-option.ts";
 
 /** What to check, and in which model. A scenario, a fault or a delay limits the check to one scenario. */
 export interface CheckOptions extends Omit<ModelOptions, "noReduction">, SearchLimitOptions {

@@ -2,9 +2,9 @@
 
 import { expect, test } from "vitest";
 
-import type { CheckOptions } from "#checker/check/options/check-options.ts";
-import type { ModelOptions } from "#checker/check/options/schema.ts";
-import { buildModel, resolveModelOptions } from "#checker/check/options/setup.ts";
+import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { ModelOptions } from "#checker/options/schema.ts";
+import { buildModel, resolveModelOptions } from "#checker/options/setup.ts";
 import { ask } from "#test/checker/check/support.ts";
 import { planFor } from "#test/support/plan.ts";
 

@@ -1,0 +1,29 @@
+/** Builds the tasks and results of a check, without any search. */
+
+import type { Result, SearchKind, SearchName } from "#checker/check/result.ts";
+import type { Task } from "#checker/check/task.ts";
+import { buildFixtureSetup } from "./builders.ts";
+
+export const nameSearch = (kind: SearchKind, id: string = kind): SearchName => ({
+  kind,
+  id,
+  where: `in ${id}`,
+});
+
+/** By default, a task asks about NoPanic in a scenario. */
+export const buildTask = (fields: Partial<Task> = {}): Task => ({
+  search: nameSearch("scenario"),
+  scope: { kind: "scenario" },
+  setup: buildFixtureSetup(),
+  properties: ["NoPanic"],
+  role: "asked",
+  skipped: [],
+  ...fields,
+});
+
+/** By default, a result is one of a scenario. */
+export const buildResult = (
+  property: string,
+  verdict: Result["verdict"],
+  fields: Partial<Result> = {},
+): Result => ({ search: nameSearch("scenario"), property, verdict, ...fields });
