@@ -10,8 +10,8 @@ import { expect, type TestContext } from "vitest";
 
 import type { ModelConfig, ModelOptions } from "#checker/api.ts";
 import { methods } from "#checker/check/methods.ts";
-import type { CheckOptions } from "#checker/check/options/check-options.ts";
-import { resolveModelOptions } from "#checker/check/options/setup.ts";
+import type { CheckOptions } from "#checker/check/check-options.ts";
+import { resolveModelOptions } from "#checker/options/setup.ts";
 import type { Result } from "#checker/check/result.ts";
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import { progressSearch } from "#checker/core/exhaustive/progress/progress-search.ts";
