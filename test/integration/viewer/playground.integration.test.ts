@@ -66,7 +66,7 @@ extendedTest("without a variant, the page opens on the cluster of the incident",
   await withPage(await writePage(""), {}, async ({ page }) => {
     await waitForText(page, "h1", /etcd-3\.1\.4/);
     expect(await page.innerText("body")).toContain("(mn-1) has just rebooted");
-    await chooseStart(page, "A first election");
+    await chooseStart(page, "1. A first election");
     await waitForText(page, "body", /raft-basic/);
   });
 });
