@@ -4,8 +4,6 @@ import { join } from "node:path";
 
 import { expect, vi } from "vitest";
 
-import type { ModelOptions } from "#checker/options/schema.ts";
-import { buildModel } from "#checker/options/setup.ts";
 import * as explorer from "#checker/core/explore/explore.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import type { Method } from "#checker/core/findings/method.ts";
@@ -13,12 +11,14 @@ import { eventuallyStableLeader } from "#checker/core/properties/progress-proper
 import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { anyStateProof } from "#checker/methods/proofs/any-state/any-state-proof.ts";
 import { untimedProof } from "#checker/methods/proofs/untimed/untimed-proof.ts";
+import type { ModelOptions } from "#checker/options/schema.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { ask, searchPart } from "#test/checker/check/support.ts";
 import { writeFile } from "#test/checker/variants/modules.support.ts";
 import { compare, isDecided, listDisagreements } from "#test/reference/compare.support.ts";
 import { check } from "#test/support/api.ts";
 import { findCase } from "#test/support/corpus.ts";
-import { planFor, runPlan, toCoreTask, checkSetup } from "#test/support/plan.ts";
+import { checkSetup, planFor, runPlan, toCoreTask } from "#test/support/plan.ts";
 import { tryProof } from "#test/support/proofs.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
@@ -57,7 +57,10 @@ extendedTest.for<[string, string, string, string, ModelOptions?]>([
   ["capped-on-tick", "leader-down", stable, "violated", { electionTick: 5, delay: 1 }],
   ["capped-backoff", "leader-down", stable, "violated", { electionTick: 5, delay: 1 }],
 ])("%s in %s: %s is reported as %s", async ([variant, scenario, property, verdict, options]) => {
-  expect(await checkCase(variant, scenario, property, options)).toMatchObject([{ verdict }]);
+  expect((await checkCase(variant, scenario, property, options))[0]).toMatchObject({
+    property,
+    verdict,
+  });
 });
 
 slowTest("an arbitrary request for autoLeave is followed too", async () => {

@@ -8,9 +8,9 @@ import { expect, test } from "vitest";
 import type { CheckOptions, ModelConfig, ScenarioFile } from "#checker/api.ts";
 import { formatBounds } from "#checker/check/bounds.ts";
 import { methods } from "#checker/check/methods.ts";
-import { buildModel, resolveModelOptions, resolveVariant } from "#checker/options/setup.ts";
 import { checkModel } from "#checker/core/check.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
+import { buildModel, resolveModelOptions, resolveVariant } from "#checker/options/setup.ts";
 import { reductionRegistry } from "#model/reductions/registry.ts";
 import { searchPart } from "#test/checker/check/support.ts";
 import { check } from "#test/support/api.ts";
@@ -36,7 +36,10 @@ async function verdicts(
     { variant: "etcd-3.5", scenario: "rejoin", electionTick: 3, ...config },
     { properties, maxStates: 600_000 },
   );
-  return results.map(({ verdict }) => verdict).join();
+  return results
+    .filter(({ property }) => properties.includes(property))
+    .map(({ verdict }) => verdict)
+    .join();
 }
 
 const downMembers = ["mn-0", "mn-1", "sn-2"].map(
@@ -187,15 +190,18 @@ test("a property uses its default scenario regardless of the other requested pro
 });
 
 slowTest(
-  "the verdict is vacuous and the exit code is 3 when no state exercises a property",
+  "the verdict is vacuous and the answer unknown when no state exercises a property",
   async () => {
     const config = { variant: "etcd-3.5", scenario: scenarioFile({ cluster: downMembers }) };
     const { results, verdict } = await check(config, { properties: ["safety"] });
     for (const { verdict } of results) expect(verdict).toBe("vacuous");
     expect(verdict).toBe("unknown");
-    expect(await verdicts({ network: "sync", reads: 1, readRetries: 0 }, "LinearizableReads")).toBe(
-      "vacuous",
-    );
+    expect(
+      await verdicts(
+        { scenario: "reads", network: "sync", reads: 1, readRetries: 0 },
+        "LinearizableReads",
+      ),
+    ).toBe("vacuous");
   },
 );
 

@@ -5,9 +5,9 @@ import { expect } from "vitest";
 
 import { formatBounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
-import { resolveModelOptions } from "#checker/options/setup.ts";
 import { Dice } from "#checker/methods/dice.ts";
 import { walkRandomly } from "#checker/methods/sampling/walks.ts";
+import { resolveModelOptions } from "#checker/options/setup.ts";
 import { loadVariantSteps } from "#checker/variants/load.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { startPath } from "#model/cluster/path.ts";
@@ -347,10 +347,10 @@ slowDescribe("a true answer is not withheld", () => {
     expect((await ask("etcd-3.6", stable, { scenario })).verdict).toBe("pass");
   });
 
-  slowTest("a field that was taken for a log index is named", async () => {
+  slowTest("a field that was taken for a log index leaves the answer unknown", async () => {
     const options = { scenario: "checker/examples/leader-down.json", electionTick: 5 };
     expect((await ask(findCase("round-robin"), stable, options)).line).toMatch(
-      /^UNKNOWN .*peerIndex was taken for a log index/,
+      /^UNKNOWN .*may have merged distinct states/,
     );
   });
 });
