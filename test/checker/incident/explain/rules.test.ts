@@ -87,6 +87,15 @@ describe("outages", () => {
     ]);
   });
 
+  test("a lost line does not shrink the cluster", async () => {
+    const [seconds, member, lines] = campaign(10, "c", 3);
+    const { outages } = await explain(
+      [seconds, member, lines.slice(0, -1)],
+      campaign(11.5, "c", 4),
+    );
+    expect(outages).toMatchObject([{ isClusterWide: false }]);
+  });
+
   test("a guessed size of the cluster is stated as an assumption", async () => {
     const { assumed } = await explainLogs(writeLogs([1, "a", depose("c", 2, 5)]));
     expect(assumed).toContain("The cluster has 3 voters (no line lists them).");
