@@ -14,7 +14,7 @@ import { worstOf } from "#test/checker/check/support.ts";
 import { check } from "#test/support/api.ts";
 import { listExcesses, listTraceBounds } from "#test/support/fault-counts.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
-import { extendedTest, selectBySuite } from "#test/support/suite.ts";
+import { extendedTest } from "#test/support/suite.ts";
 import type { ScenarioFile, ScenarioFileMember } from "#traces/format/input-files.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { anySmallModel, type SmallModel } from "./laws.support.ts";
@@ -91,31 +91,36 @@ function isValid({ variant, ...options }: SmallModel): boolean {
 
 const properties = ["safety", "EventuallyStableLeader", "EventuallyCommitted", "ElectionRounds"];
 
-async function listVerdicts(model: SmallModel): Promise<string[]> {
+async function listVerdicts(model: SmallModel, maxStates: number): Promise<string[]> {
   const { results } = await check(model, {
     properties,
-    maxStates: selectBySuite({ fast: 200, slow: 1000 }),
+    maxStates,
   });
   return results.map((result) => `${result.property} ${result.verdict} ${worstOf(result)}`);
 }
 
-async function assertDefaultsChangeNothing(context: TestContext, numRuns: number): Promise<void> {
+async function assertDefaultsChangeNothing(
+  context: TestContext,
+  { numRuns = 1, maxStates = 200, hasModules = false } = {},
+): Promise<void> {
   const anyModel = anySmallModel.filter(
-    (model) =>
-      selectBySuite({ fast: model.variant.startsWith("etcd"), slow: true }) && isValid(model),
+    (model) => (hasModules || model.variant.startsWith("etcd")) && isValid(model),
   );
   let met = 0;
   const changed: string[] = [];
   for (const model of fc.sample(anyModel, { seed: getTestSeed(context), numRuns })) {
     const { variant, ...options } = model;
-    const [setup, getExpected] = [buildModel(variant, options), once(() => listVerdicts(model))];
+    const [setup, getExpected] = [
+      buildModel(variant, options),
+      once(() => listVerdicts(model, maxStates)),
+    ];
     for (const [field, scenario] of Object.entries(writeDefaults(model.scenario))) {
       met += 1;
       // The same model has the same verdicts.
       const isSame =
         isValid({ ...model, scenario }) &&
         (isEqual(buildModel(variant, { ...options, scenario }), setup) ||
-          isEqual(await listVerdicts({ ...model, scenario }), await getExpected()));
+          isEqual(await listVerdicts({ ...model, scenario }, maxStates), await getExpected()));
       if (!isSame) changed.push(`${field} in ${JSON.stringify(model)}`);
     }
   }
@@ -124,10 +129,10 @@ async function assertDefaultsChangeNothing(context: TestContext, numRuns: number
 }
 
 test("writing a field's default into a scenario changes no verdict", (context) =>
-  assertDefaultsChangeNothing(context, 1));
+  assertDefaultsChangeNothing(context));
 
 extendedTest("writing a field's default changes no verdict in five scenarios", (context) =>
-  assertDefaultsChangeNothing(context, 5),
+  assertDefaultsChangeNothing(context, { numRuns: 5, maxStates: 1000, hasModules: true }),
 );
 
 test("the count of faults notices each one that the bounds leave out", async () => {
