@@ -27,12 +27,12 @@ const comparison = generateFiles(["check", "etcd-3.1.4", "etcd-3.4", "etcd-3.4+p
 const pictures = [
   {
     file: "comparison.png",
-    html: comparison["comparison.html"],
+    html: comparison["index.html"],
     selector: ".state-spaces",
     width: 1180,
   },
   { file: "incident.png", html: report["index.html"], selector: ".comparison", width: 1060 },
-  { file: "livelock.png", html: report["livelock.html"], selector: ".shell", width: 1366 },
+  { file: "livelock.png", html: comparison["row-1.html"], selector: ".shell", width: 1366 },
   {
     file: "what-if.png",
     html: await renderTracePage(starts[0]!.trace, { starts }),
