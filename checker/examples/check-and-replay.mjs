@@ -6,7 +6,7 @@ const report = await check(
   { variant: "etcd-3.1.4", scenario: "rejoin", electionTick: 3, network: "sync" },
   { properties: ["ElectionSafety", "StepDowns"], maxSeconds: 60 },
 );
-for (const { property, verdict, worst } of report.results)
+for (const [property, { verdict, worst }] of Object.entries(report.summary.properties))
   console.log(property, verdict, worst ?? "");
 const lasso = report.traces["StepDowns"];
 if (lasso !== undefined) console.log(lasso.claim.kind, replay(lasso).ok);
