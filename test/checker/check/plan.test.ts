@@ -126,7 +126,11 @@ test.for<[CheckOptions, RegExp, AnyVariant?]>([
   [{ skew: "async", properties: ["TimeToStableLeader:0"] }, /progress needs a bound/],
   [{ scenario: "rejoin", properties: [reads] }, /it has no reads/],
   [{ crashes: 1, properties: ["RecoveryTime"] }, /no probabilities/],
-  [{ powerLosses: 1, restarts: 1 }, /only safety is checked/, "etcd-3.6+no-fsync"],
+  [
+    { powerLosses: 1, restarts: 1, properties: ["ElectionRounds"] },
+    /only safety is checked/,
+    "etcd-3.6+no-fsync",
+  ],
   [{ scenario: "rejoin" }, /allowsStart excludes/, defineModule({ allowsStart: () => false })],
   [
     { scenario: "reads", skew: 3, delay: 1, properties: [reads] },
