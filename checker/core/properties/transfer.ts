@@ -29,8 +29,8 @@ export const transferSucceeds: ClusterInvariant = {
 function findTimeout(before: ObservableMemberState, after: ObservableMemberState): Breach | null {
   const [old, now] = [getTransfer(before), getTransfer(after)];
   const staysLeader = after.role === "leader" && after.term === before.term;
-  // An operator may also cancel a transfer, which leaves the timer running.
-  const hasExpired = now.isTimerAtZero && !old.isTimerAtZero;
+  // A module may have any deadline. An operator may also cancel a transfer, but no time passes in that step.
+  const hasExpired = now.elapsedTicks !== old.elapsedTicks;
   if (old.target === noNode || now.target !== noNode || !staysLeader || !hasExpired) return null;
 
   return {
@@ -57,7 +57,7 @@ function findHopelessTarget(members: readonly ObservableMemberState[]): Breach |
 interface ObservedTransfer {
   /** The member to which this one is handing over, or `noNode`. */
   readonly target: NodeId;
-  readonly isTimerAtZero: boolean;
+  readonly elapsedTicks: number;
 }
 
 type Observation = ObservableMemberState & { readonly transfer?: ObservedTransfer };
@@ -72,7 +72,7 @@ export const withTransferObservation = (
     const leads = member.up && role === "leader";
     const transfer = {
       target: leads ? leadTransferee : noNode,
-      isTimerAtZero: leads && electionElapsed === 0,
+      elapsedTicks: leads ? electionElapsed : 0,
     };
     return { ...cluster.observe(processIndex, member), transfer };
   },
