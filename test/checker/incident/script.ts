@@ -78,5 +78,6 @@ export const refusedBy = (peer: string) => [
 /** A new cluster, which a leads from term 2 on. */
 export const bootstrap: readonly Step[] = [
   ...members.map((member): Step => [0, member, start(0)]),
+  [0.5, "a", ["peer $b became active", "peer $c became active"]],
   ...elect(1, "a", 2, "b", "c"),
 ];

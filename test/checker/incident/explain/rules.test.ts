@@ -118,6 +118,11 @@ describe("causes", () => {
     expect((await explainLogs(logs)).fixes.join()).toMatch(/^Enable PreVote/);
   });
 
+  test("a leader that needs the member for its quorum cannot have been at work without it", async () => {
+    const { title } = await explain([5, "b", stop], ...rejoin, ...elect(15, "a", 6, "c"));
+    expect(title).toMatch(/no stable leader for 1\.0 s$/);
+  });
+
   test("a reply that deposes a stalled leader is no rejoin", async () => {
     const stall: Step = [13.9, "a", ["sync duration of 5s, expected less than 1s"]];
     const { outages, fixes } = await explain(stall, ...rejoin, ...elect(15, "a", 6, "c"));

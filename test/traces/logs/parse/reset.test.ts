@@ -31,11 +31,7 @@ test("a peer's log shows that a member with an empty disk has run before", async
 });
 
 test("without time zones, a first start that seems hours late is no reset", async () => {
-  const [a, ...others] = writeLogs(...bootstrap, [
-    0.5,
-    "a",
-    ["peer $b became active", "peer $c became active"],
-  ]);
+  const [a, ...others] = writeLogs(...bootstrap);
   const { reset } = await readLogs([
     { ...a!, text: a!.text.replaceAll(" 10:", " 18:") },
     ...others,
