@@ -1,6 +1,6 @@
 // Like late-pong, but a prompt answer is noted in the follower's votes, so the ping looks like a poll.
 import { update, isMessage } from "quorate";
-import { variant as latePong } from "../fail/designs/late-pong.mjs";
+import { variant as latePong } from "./late-pong.mjs";
 
 export const variant = {
   ...latePong,
