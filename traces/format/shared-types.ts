@@ -114,13 +114,10 @@ export const stateHashSchema = Type.String({
   description: "12 hexadecimal digits",
   pattern: "^[0-9a-f]{12}$",
 });
-export const countsByNameSchema = Type.Record(Type.String(), countSchema);
 
 /** Creates a schema that accepts exactly the given strings. */
 export const stringEnum = <const Values extends readonly string[]>(...values: Values) =>
   Type.Unsafe<Values[number]>({ enum: values });
-
-export const verdictSchema = stringEnum("holds", "violated", "unknown", "vacuous", "estimated");
 
 /**
  * The schema of a report's timing statistics. They are kept in a separate field because they are

@@ -48,7 +48,7 @@ export const listOverrides = ({ memberOverrides = {} }: Trace["scenarioSettings"
     ([name, own]) => `${name} has ${listSettings(own).join(", ")}`,
   );
 
-export const listSettings = (settings: object): string[] =>
+const listSettings = (settings: object): string[] =>
   Object.entries(settings).map(([name, value]) => `${name}=${value}`);
 
 function describeRules({ variant, rules }: Trace): string {

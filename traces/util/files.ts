@@ -18,7 +18,7 @@ export function readInputFile(path: string): string {
 export const tryStat = (path: string) => attempt(() => statSync(path, { bigint: true }))[1];
 
 /** Tests whether the command has read this file, under any name. */
-export function isInputFile(path: string): boolean {
+function isInputFile(path: string): boolean {
   const [file, ...inputs] = [path, ...inputPaths].map(tryStat);
   return inputs.some((input) => file && input?.dev === file.dev && input.ino === file.ino);
 }
@@ -29,8 +29,7 @@ export function rejectInputAsOutput(path: string): void {
 }
 
 /** Tests whether a path leads through directories outside the current one, on any system. */
-export const isLocalPath = (path: string): boolean =>
-  win32.isAbsolute(path) || /^\.\.[/\\]/.test(path);
+const isLocalPath = (path: string): boolean => win32.isAbsolute(path) || /^\.\.[/\\]/.test(path);
 
 /**
  * Copies data that people may share, with each local path among `files` cut to its last components:

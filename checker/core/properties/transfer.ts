@@ -11,9 +11,12 @@
 
 import type { ObservableMemberState } from "#model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
-import { noNode, type NodeId } from "#model/raft/ids.ts";
+import type { NodeId } from "#model/raft/ids.ts";
 import { phrase, type Breach } from "./breach.ts";
 import { lastEntryIndexOfLog, type ClusterInvariant } from "./invariants.ts";
+
+/** As in etcd, the ID 0 stands for no member. */
+const noNode = 0 as NodeId;
 
 export const transferSucceeds: ClusterInvariant = {
   kind: "transfer",

@@ -103,7 +103,7 @@ export async function* decompress(chunks: FileChunks): AsyncGenerator<Uint8Array
 /** Reports a file that is of another kind, such as a picture, as opposed to a log in a wrong format. */
 export class NotALogError extends Error {}
 
-export const notText = "not a text file";
+const notText = "not a text file";
 
 /** Throws if the first chunk of a file is an archive, compressed, or binary. */
 function assertPlainText(chunk: Buffer): void {

@@ -31,7 +31,7 @@ export interface HistoryEvent {
 }
 
 /** The minimum difference between the `timeMs` of two events. */
-export const causalOrderTimeIncrementMs = 0.001;
+const causalOrderTimeIncrementMs = 0.001;
 
 export interface RaftHistoryEvent extends HistoryEvent {
   readonly line: RaftLogLine;

@@ -150,15 +150,3 @@ function identifyMessage(to: string, { type, term }: Receipt, { kind, fields }: 
   const isFromLeader = type === null || isLeaderMessageType(type);
   return isFromLeader ? messageKeys.anyAsLeader(term) : messageKeys.anyInTerm(term);
 }
-
-/** The kinds of line that only a leader writes: replication progress and leadership transfers. */
-export const leaderOnlyLineKinds: ReadonlySet<RaftLogLine["parsed"]["kind"]> = new Set([
-  "transferStarted",
-  "sentSnapshot",
-  "snapshotFailed",
-  "snapshotSucceeded",
-  "pausedForSnapshot",
-  "recoveredFromSnapshot",
-  "decreasedProgress",
-  "receivedAppendRejection",
-]);

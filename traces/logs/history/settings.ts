@@ -174,7 +174,7 @@ export function detectSettings({
 }
 
 /** Returns a member with the lines of one process up to `lastOrder`, and the settings that they show. */
-export function selectProcess(
+function selectProcess(
   member: MemberHistory,
   process: number,
   lastOrder = Infinity,
