@@ -10,6 +10,7 @@ import { isViolated, type Finding } from "#checker/core/findings/finding.ts";
 import { isRefutedBy } from "#checker/core/properties/implications.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
 import { isAboutSafety, isViolation, type Result } from "./result.ts";
+import { policyOf } from "./search-kinds.ts";
 import type { Task } from "./task.ts";
 import { isBesideBase } from "./verdict.ts";
 
@@ -21,7 +22,7 @@ export const isEndedBy = (task: Task, failure: Pick<Result, "property" | "cause"
   failure.cause === "error" || isAboutSafety(failure) || endsAtAnyFailure(task);
 
 export const endsAtAnyFailure = ({ role, search }: Task): boolean =>
-  role !== "asked" && search.kind !== "scenario" && search.kind !== "base";
+  role !== "asked" && !policyOf(search).fillsTable;
 
 /** Applies the same rule within a task, to a finding of one of its methods. */
 export function endsOwnTask(finding: Finding, task: Task, asked: readonly Property[]): boolean {

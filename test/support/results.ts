@@ -1,6 +1,7 @@
 /** Builds the tasks and results of a check, without any search. */
 
-import type { Result, SearchKind, SearchName } from "#checker/check/result.ts";
+import type { Result, SearchName } from "#checker/check/result.ts";
+import type { SearchKind } from "#checker/check/search-kinds.ts";
 import type { Task } from "#checker/check/task.ts";
 import { buildFixtureSetup } from "./builders.ts";
 

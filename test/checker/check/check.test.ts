@@ -7,7 +7,8 @@ import { expect, test } from "vitest";
 
 import { runCheck, runChecks } from "#checker/check/check.ts";
 import type { Plan } from "#checker/check/plan.ts";
-import type { Result, SearchKind } from "#checker/check/result.ts";
+import type { Result } from "#checker/check/result.ts";
+import type { SearchKind } from "#checker/check/search-kinds.ts";
 import { leaveOpen, type Executor, type Task } from "#checker/check/task.ts";
 import { afterError, decideAnswer } from "#checker/check/verdict.ts";
 import { buildRow } from "#test/checker/check/support.ts";

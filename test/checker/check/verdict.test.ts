@@ -2,7 +2,8 @@
 
 import { expect, test } from "vitest";
 
-import type { Coverage, Result, SearchKind } from "#checker/check/result.ts";
+import type { Coverage, Result } from "#checker/check/result.ts";
+import type { SearchKind } from "#checker/check/search-kinds.ts";
 import type { Task } from "#checker/check/task.ts";
 import {
   assessCoverage,
