@@ -109,7 +109,8 @@ specify(
       "etcd would livelock in a built-in scenario": { scenario: "bootstrap" },
       "a member has a rule of its own": { scenario: "bootstrap", set: ["mn-0.checkQuorum=false"] },
     },
-    "3 and 5": { "messages are late": { scenario: "replace-member", delay: 1 } },
+    "2 and 5": { "messages are late": { scenario: "bootstrap", delay: 1 } },
+    "3 and 7": { "more than three can split the vote": { scenario: "replace-member", delay: 1 } },
     "2 and 2": {
       "the user has chosen it": { scenario: "bootstrap", electionTick: 2 },
       "the user has chosen a member's": { scenario: "bootstrap", set: ["mn-0.election-tick=4"] },

@@ -36,7 +36,7 @@ slowTest(
       readdirSync(directory).find((name) => name.endsWith(".json"))!,
     );
     const mended = await run("replay --on panics-after-restart.mjs", path);
-    expect(mended.out).toMatch(/^FAIL .* violates NoPanic instead of\s+StateMachineSafety/);
+    expect(mended.out).toMatch(/^FAIL .* violates NoPanic with these actions/);
 
     const trace = JSON.parse(readFileSync(path, "utf8")) as Trace;
     Object.assign(trace.scenarioSettings.budgets, { crashes: 0 });

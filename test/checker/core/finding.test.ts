@@ -31,7 +31,6 @@ const common = {
   trace: buildTrace(name),
   alsoViolates: [buildTrace("NoPanic")],
   includesPremise: true,
-  base: { variant: "base", verdict: "holds" },
   notes: ["a note"],
 } as const;
 const doubted = unknown(name, omission);
