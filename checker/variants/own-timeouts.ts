@@ -59,7 +59,7 @@ function setsOwnTimeout({ node, input, result }: StepFunctionCall): boolean {
 function writesTimeouts(code: string): boolean {
   const parsed = attempt(() => parseCode(code))[1] ?? parseFunction(code);
   if (parsed === null) return false;
-  return findNodeAfter(parsed.program, 0, (_, node) => isWrite(node as AnyNode)) !== undefined;
+  return findNodeAfter(parsed.program, 0, (_, node) => isWrite(node)) !== undefined;
 }
 
 function isWrite(node: AnyNode): boolean {

@@ -102,10 +102,7 @@ export function readIncidentRecording(directory: string): IncidentRecording {
   };
 }
 
-const corpusFile = new URL(
-  "../../checker/incident/recordings/incidents.json.br",
-  import.meta.url,
-);
+const corpusFile = new URL("../../checker/incident/recordings/incidents.json.br", import.meta.url);
 
 /** Returns the recordings that are committed as regression tests. */
 export function readIncidentCorpus(): IncidentRecording[] {

@@ -183,9 +183,7 @@ slowTest("no proof passes a write that is lost only before the cluster has settl
   const variant = findCase("deletes-committed-write.mjs");
   const scenario = join(directory, "scenarios/older-entry.json");
   const plan = planFor(variant, { scenario, properties: [committed] });
-  const proof = await tryProof(
-    (untimedProof as Method).run(toCoreTask(plan.tasks[0]!), new Limits()),
-  );
+  const proof = await tryProof(untimedProof.run(toCoreTask(plan.tasks[0]!), new Limits()));
   expect(proof?.findings ?? []).toEqual([]);
   expect((await runPlan(plan)).results[0]!.verdict).toBe("violated");
 });

@@ -16,7 +16,13 @@ const timers = { heartbeatInterval: 100, electionTick: 5 };
 /** Runs a cluster whose members are cut off and return. Returns its logs, and the state after each line. */
 function runAtRandom(variant: string, seed: number) {
   const budgets = { partitions: 3, heals: 3, crashes: 0, restarts: 0 };
-  const scenario = { format: "quorate-scenario", version: 2, extends: "partition", targets: ["mn-0", "mn-1", "sn-2"], budgets } as const;
+  const scenario = {
+    format: "quorate-scenario",
+    version: 2,
+    extends: "partition",
+    targets: ["mn-0", "mn-1", "sn-2"],
+    budgets,
+  } as const;
   const cluster = createCluster({ variant, scenario, ...timers });
   const random = createSeededRandom(seed);
 
