@@ -1,5 +1,5 @@
 /**
- * Lists the kinds of search, and all the ways in which a check treats one kind differently from another.
+ * Lists the kinds of search, and how the rules of verdict.ts and stopping.ts treat each.
  * For example, a livelock of the base is shown in the table, but does not make the check of a module fail.
  */
 
@@ -7,7 +7,7 @@ export interface Policy {
   /** Its results compare a change with its base, and never affect the answer. */
   readonly isInformational?: true;
   /** It fills in the table of the scenario, so it still runs after a violation of liveness. */
-  readonly fillsTable?: true;
+  readonly outlastsViolation?: true;
   /** It tries every kind of step, so a check that has it must run all of a module's code. */
   readonly triesEveryStep?: true;
   /** It begins in an ordinary cluster, which a module's `allowsStart` must not rule out. */
@@ -19,7 +19,7 @@ export interface Policy {
 /** The screen lists the kinds in this order. */
 const policies = {
   /** The user's scenario or else rejoin, searched or simulated. */
-  scenario: { fillsTable: true },
+  scenario: { outlastsViolation: true },
   otherScenario: {},
   everydayFault: { needsItsStart: true, mayRefuseChange: true },
   randomFaults: { triesEveryStep: true },
@@ -31,7 +31,7 @@ const policies = {
   /** All searches together, which must have run all of a change. */
   wholeCheck: {},
   /** The built-in variant that a change extends, in rejoin. */
-  base: { isInformational: true, fillsTable: true },
+  base: { isInformational: true, outlastsViolation: true },
   /** A change and its base in simulated outages. */
   otherOutages: { isInformational: true },
 } satisfies Record<string, Policy>;

@@ -22,7 +22,7 @@ export const isEndedBy = (task: Task, failure: Pick<Result, "property" | "cause"
   failure.cause === "error" || isAboutSafety(failure) || endsAtAnyFailure(task);
 
 export const endsAtAnyFailure = ({ role, search }: Task): boolean =>
-  role !== "asked" && !policyOf(search).fillsTable;
+  role !== "asked" && !policyOf(search).outlastsViolation;
 
 /** Applies the same rule within a task, to a finding of one of its methods. */
 export function endsOwnTask(finding: Finding, task: Task, asked: readonly Property[]): boolean {

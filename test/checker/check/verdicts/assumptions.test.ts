@@ -6,7 +6,6 @@ import { expect, vi } from "vitest";
 
 import * as explorer from "#checker/core/explore/explore.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
-import type { Method } from "#checker/core/findings/method.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { anyStateProof } from "#checker/methods/proofs/any-state/any-state-proof.ts";
