@@ -1,4 +1,4 @@
-/** Turns the runs of the core into the results of a task. verdict.ts decides, and this file adds the evidence. */
+/** Turns the runs of the core into the results of a task. decision.ts decides, and this file adds the evidence. */
 
 import { sumBy, uniqBy } from "es-toolkit";
 
@@ -14,10 +14,10 @@ import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { listBounds } from "./bounds.ts";
-import type { Coverage, Result } from "./result.ts";
+import type { Coverage, Evidence, Provenance, Result } from "./result.ts";
 import { markCutShort, type Task } from "./task.ts";
-import { decideVerdict, listInvariantsAtRisk } from "./verdict.ts";
-import { endsOwnTask } from "./stopping.ts";
+import { decideVerdict, listInvariantsAtRisk } from "./decision.ts";
+import { isEndedByFinding } from "./policy.ts";
 
 /** Returns a result for each asked property, and for each other invariant that the runs found at risk. */
 export function toResults(
@@ -28,7 +28,7 @@ export function toResults(
 ): Result[] {
   const runs = judged.map(addIncidentalViolations);
   const hasEnded = runs.some(({ findings }) =>
-    findings.some((each) => endsOwnTask(each, task, asked)),
+    findings.some((each) => isEndedByFinding(task, asked, each)),
   );
   const bounds = listBounds(task.scope, task.setup, task.properties);
 
@@ -64,7 +64,7 @@ function collectEvidence(
   property: Property,
   runs: readonly MethodRun[],
   setup: ModelSetup,
-): Partial<Result> {
+): Partial<Provenance> & Evidence {
   const resolved = resolveFinding(property, runs);
   if (resolved === undefined) return {};
   const { run } = resolved;
@@ -72,7 +72,7 @@ function collectEvidence(
 
   // After the search of a scenario, the same run may follow a client's write in further searches.
   const searches = submitsWrite(property) ? run.searches : run.searches.slice(0, 1);
-  const evidence: Writable<Partial<Result>> = {
+  const evidence: Writable<Partial<Provenance> & Evidence> = {
     method: run.method,
     basis: run.kind,
     states: sumBy(searches, ({ states }) => states),

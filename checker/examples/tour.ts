@@ -1,6 +1,6 @@
 // Checks the incident's reboot with the core alone. In a clone: npx tsx checker/examples/tour.ts
 
-import { checkModel } from "#checker/core/check.ts";
+import { checkModel } from "#checker/core/check-model.ts";
 import { findProperty, safetyProperties } from "#checker/core/properties/properties.ts";
 import { defaultSearchConfig, overrideSearchConfig } from "#model/cluster/config.ts";
 import { builtInScenarios } from "#model/cluster/scenarios.ts";

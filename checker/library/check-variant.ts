@@ -1,6 +1,6 @@
 /** The library's counterpart of `quorate check`. */
 
-import { runCheck } from "#checker/check/check.ts";
+import { runCheck } from "#checker/check/run-plan.ts";
 import { computeDeadlineMs } from "#checker/check/executors/default-limits.ts";
 import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
 import { checkOptionSchemas, type CheckOptions } from "#checker/check/check-options.ts";
@@ -10,10 +10,9 @@ import { createQuestion } from "#checker/check/question.ts";
 import { summarizeRow } from "#checker/check/report/json.ts";
 import type { RowSummary } from "#checker/check/report/schema.ts";
 import type { Row } from "#checker/check/result.ts";
-import { selectForEachProperty, type Answer } from "#checker/check/verdict.ts";
+import { findFatalError, selectForEachProperty, type Answer } from "#checker/check/verdict.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
-import { UsageError } from "#traces/util/usage-error.ts";
 import { createArgumentReader, toVariant, type ModelConfig, type WithText } from "./arguments.ts";
 
 /** Limits on a check, and a way to stop it. */
@@ -49,7 +48,7 @@ const readCheckArguments = createArgumentReader<CheckConfig>({
  * @param config - A variant, or an object with the variant and any options.
  * @param options - Further options, which take precedence.
  * @returns The verdicts with their traces and bounds. A violation is a result, not an error.
- * @throws {@link UsageError} if an option is unknown, invalid or without effect, or if a module or a
+ * @throws UsageError if an option is unknown, invalid or without effect, or if a module or a
  *   property throws before a violation is found.
  * @example
  * ```ts
@@ -69,13 +68,11 @@ export async function check(
     question.customProperties,
   );
   const row = await runCheck(planCheck(question), execute);
+  const fatalError = findFatalError(row);
+  if (fatalError !== undefined) throw fatalError;
 
   const { results, besideBase } = row;
   const summary = summarizeRow(row);
-  const error = results.find(({ cause }) => cause === "error");
-  if (error !== undefined && summary.verdict !== "fail")
-    throw new UsageError(...error.reason!.split("\n"));
-
   const traces: Record<string, Trace> = {};
   for (const { property, trace } of selectForEachProperty(results))
     if (trace) traces[property] = withEvents(trace);

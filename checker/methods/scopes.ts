@@ -2,12 +2,12 @@
  * Defines the sets of executions that the methods outside the core can examine.
  *
  * The core knows one scope: all executions of a scenario. But "ElectionSafety holds" can also be said
- * of any network, and "no violation was found" of a million random steps. A task names its scope, each
- * method lists the kinds of scope that it accepts, and the report prints the scope as the verdict's bounds.
+ * of any network, and "no violation was found" of a million random steps. A problem names its scope,
+ * check/methods.ts lists the methods for each kind, and the report prints the scope as the verdict's bounds.
  */
 
 import type { Trace } from "#traces/format/documents.ts";
-import type { ScenarioScope, Task } from "#checker/core/findings/method.ts";
+import type { ScenarioScope, Problem } from "#checker/core/findings/method.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
 
 export type AnyScope =
@@ -15,13 +15,12 @@ export type AnyScope =
   | AnyStateScope
   | AnyNetworkScope
   | LatencyScope
-  | AgainstBaseScope
   | SampleScope
   | StartsScope
   | TraceScope;
 
-/** A task in any of these scopes. */
-export type AnyTask = Task<Property, AnyScope>;
+/** A problem in any of these scopes. */
+export type AnyProblem = Problem<Property, AnyScope>;
 
 /** Selects a set of random executions. */
 export interface Sampling {
@@ -35,20 +34,20 @@ export interface Sampling {
    * appends fills up, and members apply committed entries late.
    */
   readonly loadShare?: number;
-  /** Whether the executions keep the bounds of the task's network on skew and delay. */
+  /** Whether the executions keep the bounds of the problem's network on skew and delay. */
   readonly isTimed?: boolean;
   /** Whether new leaders often transfer the leadership at once. */
   readonly handsOver?: boolean;
 }
 
-/** The executions from any state that has the size, timing and network of the task's `setup`. */
+/** The executions from any state that has the size, timing and network of the problem's `setup`. */
 interface AnyStateScope {
   readonly kind: "anyState";
 }
 
 /**
  * The executions in which no log exceeds `maxEntries` entries, on any network and with any number of
- * faults. The task's `setup` is the model in which counterexamples are recorded.
+ * faults. The problem's `setup` is the model in which counterexamples are recorded.
  */
 export interface AnyNetworkScope extends Sampling {
   readonly kind: "anyNetwork";
@@ -57,14 +56,17 @@ export interface AnyNetworkScope extends Sampling {
   readonly maxProofStates?: number;
 }
 
-/** Random executions of the task's `setup`, with no further fault. They yield estimates of time. */
+/** Random executions of the problem's `setup`, with no further fault. They yield estimates of time. */
 export interface LatencyScope extends Pick<Sampling, "seed" | "effort"> {
   readonly kind: "latency";
   /** The mean one-way latency of a message. */
   readonly latencyMs: number;
 }
 
-/** Pairs of random outages, one of a change and one of its base, with the size and timers of `setup`. */
+/**
+ * Pairs of random outages, one of a change and one of its base, with the size and timers of `setup`. It
+ * concerns two models and decides no property, so it is not the scope of any method.
+ */
 export interface AgainstBaseScope extends Omit<LatencyScope, "kind"> {
   readonly kind: "againstBase";
 }
@@ -97,5 +99,5 @@ export interface TraceScope {
 export const isSampledScope = ({ kind }: { readonly kind: string }): boolean =>
   kind === "sample" || kind === "starts";
 
-export const stopsFaults = ({ scope }: AnyTask): boolean =>
+export const stopsFaults = ({ scope }: AnyProblem): boolean =>
   scope.kind === "sample" && scope.stopsFaults === true;

@@ -4,7 +4,7 @@ import { isString } from "es-toolkit";
 
 import { findProperties, parseUserProperty } from "#checker/options/property-files.ts";
 import { buildModel } from "#checker/options/setup.ts";
-import { checkModel } from "#checker/core/check.ts";
+import { checkModel } from "#checker/core/check-model.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import { isViolated, listReasons, type Finding } from "#checker/core/findings/finding.ts";
 import type { Method } from "#checker/core/findings/method.ts";

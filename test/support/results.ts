@@ -1,7 +1,7 @@
 /** Builds the tasks and results of a check, without any search. */
 
-import type { Result, SearchName } from "#checker/check/result.ts";
-import type { SearchKind } from "#checker/check/search-kinds.ts";
+import { policies } from "#checker/check/policy.ts";
+import type { Result, SearchName, SearchKind } from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";
 import { buildFixtureSetup } from "./builders.ts";
 
@@ -17,7 +17,8 @@ export const buildTask = (fields: Partial<Task> = {}): Task => ({
   scope: { kind: "scenario" },
   setup: buildFixtureSetup(),
   properties: ["NoPanic"],
-  role: "asked",
+  ...policies.main,
+  testsOwnInvariants: true,
   skipped: [],
   ...fields,
 });
@@ -27,4 +28,4 @@ export const buildResult = (
   property: string,
   verdict: Result["verdict"],
   fields: Partial<Result> = {},
-): Result => ({ search: nameSearch("scenario"), property, verdict, ...fields });
+): Result => ({ search: nameSearch("scenario"), property, verdict, ...fields }) as Result;

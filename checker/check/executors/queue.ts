@@ -8,9 +8,9 @@ import { randomUUID } from "node:crypto";
 import type { Queue } from "bullmq";
 import { attempt, delay, memoize, noop } from "es-toolkit";
 
-import { isViolation, type Result } from "#checker/check/result.ts";
+import type { Result } from "#checker/check/result.ts";
 import { leaveOpen, type Executor, type Task } from "#checker/check/task.ts";
-import { afterError, afterLimit } from "#checker/check/verdict.ts";
+import { afterError, afterLimit } from "#checker/check/decision.ts";
 import { formatCountWithNoun, toPlainLine } from "#traces/util/format.ts";
 import type { StopConditions } from "./default-limits.ts";
 import {
@@ -90,7 +90,7 @@ export class TaskQueue {
       );
     } catch (error) {
       const problem = `--queue: ${describeTask(task)}: ${toPlainLine((error as Error).message)}`;
-      return leaveOpen(task, afterError(problem), readProgress(request).filter(isViolation));
+      return leaveOpen(task, afterError(problem), readProgress(request));
     } finally {
       this.#withdraw(request);
     }

@@ -5,7 +5,7 @@
  */
 
 import { planCheck } from "#checker/check/plan.ts";
-import { runCheck } from "#checker/check/check.ts";
+import { runCheck } from "#checker/check/run-plan.ts";
 import { createQuestion, type Question } from "#checker/check/question.ts";
 import { isAboutSafety, type Result } from "#checker/check/result.ts";
 import type { Executor } from "#checker/check/task.ts";

@@ -45,7 +45,7 @@ export class SuspectFinder {
 
   /**
    * @param failures - Gets the violations of invariants.
-   * @param leaderWatch - Gets the clusters that have recovered, if the task asks for a stable leader.
+   * @param leaderWatch - Gets the clusters that have recovered, if the problem asks for a stable leader.
    */
   constructor(
     private readonly source: ExecutionSource,

@@ -37,13 +37,12 @@ const maxFruitlessSteps = 100_000;
 export const roundSearch: Method<ClusterInvariant> = {
   name: "random-search",
   kind: "sample",
-  scopes: ["scenario"],
 
-  plan(task) {
-    const hasBoundedDelay = typeof task.setup.searchConfig.network.delay === "number";
+  plan(problem) {
+    const hasBoundedDelay = typeof problem.setup.searchConfig.network.delay === "number";
     if (!hasBoundedDelay) return [];
     // Each limit on rounds gets a search of its own.
-    return selectProperties(task, "counter").map((property) =>
+    return selectProperties(problem, "counter").map((property) =>
       property.bound!.counter === "campaigns" ? [property] : [],
     );
   },

@@ -2,7 +2,7 @@
 
 import { expect, test, vi } from "vitest";
 
-import { CoverageMeter } from "#checker/check/coverage.ts";
+import { CoverageMeter, rejectPartialProof } from "#checker/check/coverage.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import type { MethodKind, MethodSearch } from "#checker/core/findings/search-statistics.ts";
 import * as recording from "#checker/variants/coverage.ts";
@@ -13,7 +13,7 @@ import { planFor, type AnyVariant } from "#test/support/plan.ts";
 import { specify } from "#test/support/specify.ts";
 
 const createMeter = (variant: AnyVariant) =>
-  new CoverageMeter(planFor(variant, { scenario: "rejoin" }).question.variant);
+  new CoverageMeter(planFor(variant, { scenario: "rejoin" }).question.variant, { kind: "sample" });
 
 /** A method, the bits of the statements that it runs, and what it finds. */
 type Run = [MethodKind, bigint, ...Finding[]];
@@ -30,7 +30,11 @@ async function measure(...runs: Run[]) {
       run(),
       { statements, differs: (statements & 1n) > 0 },
     ]);
-    outcomes.push(await meter.measure(kind, () => Promise.resolve({ findings, searches: [] })));
+    outcomes.push(
+      await meter
+        .measure(kind, () => Promise.resolve({ findings, searches: [] }))
+        .then(rejectPartialProof),
+    );
   }
   return { ...meter.read()!, outcomes };
 }
@@ -80,7 +84,7 @@ test.for<[Partial<MethodSearch>, object]>([
     await meter.measure("sample", () =>
       Promise.resolve({ findings: [], searches: [buildSearch(each)] }),
     );
-  expect(meter.read()).toEqual({ unreached: [], ...expected });
+  expect(meter.read()).toEqual({ unreached: [], triesEveryStep: true, ...expected });
 });
 
 test("a rule of the server differs without any step, and a release has no coverage", () => {

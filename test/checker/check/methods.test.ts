@@ -6,9 +6,8 @@ import { join } from "node:path";
 import { camelCase, chunk } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
-import { methods } from "#checker/check/methods.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
-import { planFor, runPlan } from "#test/support/plan.ts";
+import { methods, isAsked, planFor, runPlan } from "#test/support/plan.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { extendedTest } from "#test/support/suite.ts";
 
@@ -29,7 +28,7 @@ async function decide(question: string, maxStates?: number) {
   });
   const plan = planFor(variant!, Object.fromEntries(options) as CheckOptions);
   const asked = plan.tasks
-    .filter(({ role }) => role === "asked")
+    .filter(isAsked)
     .map((task) => (maxStates ? { ...task, maxStates } : task));
   const { results } = await runPlan(
     asked.length > 0 ? { ...plan, tasks: asked, fallbacks: [], omitted: [] } : plan,
@@ -38,7 +37,7 @@ async function decide(question: string, maxStates?: number) {
 }
 
 test("the table lists every method of check", () => {
-  const listed = methods.filter(({ scopes }) => !scopes.includes("trace"));
+  const listed = methods.filter(({ name }) => name !== "repetition");
   expect(new Set(rows.map(([, name]) => name))).toStrictEqual(
     new Set(listed.map(({ name }) => name)),
   );

@@ -11,7 +11,7 @@ import type { Task } from "#checker/check/task.ts";
 import { safetyProperties } from "#checker/core/properties/properties.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";
 import { matchUsageError } from "#test/support/assertions.ts";
-import { listTasks, planFor, type AnyVariant } from "#test/support/plan.ts";
+import { isAsked, listTasks, planFor, type AnyVariant } from "#test/support/plan.ts";
 import { specify } from "#test/support/specify.ts";
 
 const [rounds, write, stable] = ["ElectionRounds", "EventuallyCommitted", "EventuallyStableLeader"];
@@ -23,7 +23,7 @@ const claim = { name: "Claim", description: "", checkState: () => null };
 const listIds = (tasks: readonly Task[]): string[] => uniq(tasks.map(({ search }) => search.id));
 const listNames = (tasks: readonly Task[]): string[] =>
   uniq(tasks.flatMap(({ properties }) => properties));
-const listAsked = ({ tasks }: Plan): Task[] => tasks.filter(({ role }) => role === "asked");
+const listAsked = ({ tasks }: Plan): Task[] => tasks.filter(isAsked);
 
 // One scenario
 

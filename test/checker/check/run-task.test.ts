@@ -6,7 +6,7 @@ import { difference, pick } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
 import { listBounds } from "#checker/check/bounds.ts";
-import { methods } from "#checker/check/methods.ts";
+import { policies } from "#checker/check/policy.ts";
 import { summarizeResult } from "#checker/check/report/json.ts";
 import type { Result } from "#checker/check/result.ts";
 import { runTask } from "#checker/check/run-task.ts";
@@ -29,8 +29,8 @@ import {
   unknown,
   violated,
 } from "#test/support/findings.ts";
-import { planFor } from "#test/support/plan.ts";
-import { nameSearch, buildTask } from "#test/support/results.ts";
+import { methods, planFor } from "#test/support/plan.ts";
+import { buildTask } from "#test/support/results.ts";
 import { specify } from "#test/support/specify.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
@@ -78,11 +78,11 @@ function run(
 
   if (!isJudged) {
     vi.spyOn(confirm, "confirmFinding").mockImplementation((finding) => finding);
-    vi.spyOn(confirm, "confirmRun").mockImplementation(({ method, task }, outcome) => ({
+    vi.spyOn(confirm, "confirmRun").mockImplementation(({ method, problem }, outcome) => ({
       ...outcome,
       method: method.name,
       kind: method.kind,
-      examined: task.properties.map(({ name }) => name),
+      examined: problem.properties.map(({ name }) => name),
     }));
   }
   vi.spyOn(askedSettings, "noteAskedSettings").mockImplementation((finding) => finding);
@@ -154,14 +154,14 @@ specify("the results of a task", async (given: Case) => format(await run(given))
   },
   "NoPanic time": {
     "an attempt runs out of time": {
-      role: "attempt",
+      ...policies.extra,
       exact: throws(new LimitReachedError("time")),
     },
   },
   "NoPanic unknown": {
-    "a module excludes every start": { role: "attempt", exact: throws(new NoStartError()) },
+    "a module excludes every start": { ...policies.extra, exact: throws(new NoStartError()) },
     "it is not supported": {
-      role: "attempt",
+      ...policies.extra,
       exact: throws(new UnsupportedModuleError("cannotHost")),
     },
   },
@@ -169,8 +169,7 @@ specify("the results of a task", async (given: Case) => format(await run(given))
 
 test("in the suite, a livelock ends a task only if it refutes what that asks", async () => {
   const task = {
-    role: "attempt",
-    search: nameSearch("everydayFault"),
+    ...policies.attempt,
     proof: finds(livelock),
     exact: finds(holds()),
   } as const;
@@ -235,13 +234,19 @@ const invariants = [{ name: "Claim", description: "", checkState: () => null }];
 const ofModule = planFor(defineModule({ invariants }), { scenario: "rejoin" }).tasks[0]!.setup;
 
 test.for([
-  ["asked", ["Claim"]],
-  ["required", []],
+  [true, ["Claim"]],
+  [false, []],
 ] as const)(
-  "the write of a task that is %s is tested for safety and %j, unless skipped",
-  async ([role, own]) => {
+  "with testsOwnInvariants: %s, a write is tested for safety and %j, unless skipped",
+  async ([testsOwnInvariants, own]) => {
     const exact = vi.fn(finds());
-    await run({ role, setup: ofModule, skipped: ["NoPanic"], properties: [write], exact });
+    await run({
+      testsOwnInvariants,
+      setup: ofModule,
+      skipped: ["NoPanic"],
+      properties: [write],
+      exact,
+    });
     const safety = safetyProperties.map(({ name }) => name);
     expect(exact.mock.lastCall![0].writeInvariants).toEqual(
       difference([...safety, ...own], ["NoPanic"]),

@@ -3,14 +3,14 @@
 import { expect, test } from "vitest";
 
 import { generalScenarioNames } from "#test/support/builders.ts";
-import { planFor, runPlan } from "#test/support/plan.ts";
+import { isAsked, planFor, runPlan } from "#test/support/plan.ts";
 import { extendedTest } from "#test/support/suite.ts";
 
 test("a scenario may name its default properties", () => {
   function listAsked(...properties: string[]) {
     const scenario = { format: "quorate-scenario", version: 2, properties } as const;
     const { tasks } = planFor("etcd-3.5", { scenario });
-    return tasks.filter(({ role }) => role === "asked").flatMap((task) => task.properties);
+    return tasks.filter(isAsked).flatMap((task) => task.properties);
   }
   expect(listAsked("StepDowns:0")).toEqual(["StepDowns:0"]);
   expect(() => listAsked("Nonsense")).toThrow(/properties: "Nonsense"/);

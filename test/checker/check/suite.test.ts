@@ -1,8 +1,9 @@
 /** Tests which searches a plain check has. Nothing is searched. */
 
-import { compact, omit, uniq } from "es-toolkit";
+import { compact, findKey, isEqual, omit, uniq } from "es-toolkit";
 import { expect, test } from "vitest";
 
+import { policies } from "#checker/check/policy.ts";
 import { formatBounds, listBounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { isAboutSafety, type Result } from "#checker/check/result.ts";
@@ -14,7 +15,11 @@ import { specify } from "#test/support/specify.ts";
 
 const change = defineChange();
 
-function describeTask({ search, properties, role, scope, setup, maxStates }: Task): string {
+const namePolicy = (task: Task) =>
+  findKey(policies, (policy) => isEqual({ ...task, ...policy }, task))!;
+
+function describeTask(task: Task): string {
+  const { search, properties, scope, setup, maxStates } = task;
   const names = uniq(
     properties.map((property) => (isAboutSafety({ property }) ? "safety" : property)),
   );
@@ -22,7 +27,7 @@ function describeTask({ search, properties, role, scope, setup, maxStates }: Tas
     omit(listBounds(scope, setup), ["scenario", "conditions", "release"]),
   );
   const size = JSON.stringify({ ...scope, maxStates }).replaceAll('"', "");
-  return `${search.id} of ${setup.variant.name}, ${role}: ${names.join(", ")}\n  ${bounds}\n  ${size}\n`;
+  return `${search.id} of ${setup.variant.name}, ${namePolicy(task)}: ${names.join(", ")}\n  ${bounds}\n  ${size}\n`;
 }
 
 const design = defineModule({
@@ -71,7 +76,11 @@ test.for(["etcd-3.1.4", "etcd-3.3.14+prevote", "etcd-3.5.20"])(
 function describeSearch([id, variant, options]: [string, AnyVariant, CheckOptions?]): string {
   const plan = planFor(variant, options);
   const isWanted = ({ search }: Task | Result) => search.id === id;
-  return listTasks(plan).find(isWanted)?.role ?? plan.omitted.find(isWanted)?.verdict ?? "absent";
+  return (
+    listTasks(plan).filter(isWanted).map(namePolicy)[0] ??
+    plan.omitted.find(isWanted)?.verdict ??
+    "absent"
+  );
 }
 
 const withoutStarts = defineModule({ allowsStart: () => false });

@@ -2,22 +2,23 @@
 
 import { expect, test } from "vitest";
 
-import type { Coverage, Result } from "#checker/check/result.ts";
-import type { SearchKind } from "#checker/check/search-kinds.ts";
+import type { Coverage, Decision, Result, SearchKind } from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";
 import {
   assessCoverage,
   decideAnswer,
-  decideOmission,
-  decideVerdict,
   exitCodes,
   findCulprit,
+  findFatalError,
   listCulprits,
-  listInvariantsAtRisk,
-  type Decision,
-  type Obstacle,
 } from "#checker/check/verdict.ts";
-import { isEndedBy } from "#checker/check/stopping.ts";
+import {
+  decideOmission,
+  decideVerdict,
+  listInvariantsAtRisk,
+  type Obstacle,
+} from "#checker/check/decision.ts";
+import { isEndedBy, policies, type Policy } from "#checker/check/policy.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import type { MethodRun } from "#checker/core/findings/method.ts";
 import { describeReason, type Reason } from "#checker/core/findings/reasons.ts";
@@ -88,7 +89,7 @@ specify(
   {
     pass: {
       "it is an estimate": [estimate, unexercised],
-      "it is also skipped": [{ ...leftOut, cause: "skipped" }, safe],
+      "it is also skipped": [buildResult(stable, "not checked", { cause: "skipped" }), safe],
       "one of its searches was left out": [leftOut, buildResult(stable, "holds")],
     },
     unknown: { "it is vacuous": [unexercised, safe], "it was left out": [leftOut, safe] },
@@ -111,6 +112,13 @@ specify(
 test("a base neither excuses a violation nor adds one", () => {
   expect(decideAnswer({ ...buildRow([unsafe]), besideBase: [unsafe] })).toBe("fail");
   expect(decideAnswer({ ...buildRow([safe]), besideBase: [unsafe] })).toBe("pass");
+});
+
+test("an error takes the place of the answer, unless some row has a violation", () => {
+  const broken = buildRow([buildResult(stable, "unknown", { cause: "error", reason: "it threw" })]);
+  expect(findFatalError(buildRow([safe]), broken)?.message).toBe("it threw");
+  expect(findFatalError(broken, buildRow([unsafe]))).toBeUndefined();
+  expect(findFatalError(buildRow([undecided]))).toBeUndefined();
 });
 
 test("each answer has its exit code", () => {
@@ -149,7 +157,13 @@ function measured(
   property = "NoPanic",
 ) {
   const unreached = lines.map((id) => ({ id, location: `mine.ts:${id}`, isAssertion: false }));
-  const coverage = { unreached, differs: true, isExact: true, ...fields };
+  const coverage = {
+    unreached,
+    differs: true,
+    isExact: true,
+    triesEveryStep: kind === "randomFaults",
+    ...fields,
+  };
   return buildResult(property, "holds", { search: nameSearch(kind), coverage });
 }
 
@@ -227,12 +241,12 @@ const sampled = (finding: Finding) =>
 const proved = (...findings: Finding[]) =>
   buildRun(findings, { method: "untimed", kind: "proof", examined: ["NoPanic"] });
 const rejected = unknown("NoPanic", shortfall, suspicion);
-const attempt = { role: "attempt" } as const;
+const { attempt } = policies;
 
-for (const role of ["asked", "required"] as const)
+for (const role of ["main", "required"] as const)
   specify(
     `a task that is ${role}`,
-    (runs: (MethodRun | Finding)[]) => conclude([{ role }, ...runs]),
+    (runs: (MethodRun | Finding)[]) => conclude([policies[role], ...runs]),
     {
       holds: {
         "a later method decides": [proved(), stopped("time"), holds()],
@@ -331,13 +345,12 @@ specify(
 
 const timeless = unknown("NoPanic", { kind: "timelessCycle" });
 const changing = { ...attempt, setup: buildFixtureSetup({}, { steps: [{ kind: "leaveJoint" }] }) };
-const everyday = { search: nameSearch("everydayFault") };
+const everyday = { mayRefuseChange: true } as const;
 
 specify("time can stop, as when a module refuses a planned change", conclude, {
   "none found": { "the suite has planned that change": [{ ...changing, ...everyday }, timeless] },
   unknown: {
     "the user has planned it": [changing, timeless],
-    "no change is planned": [{ ...attempt, ...everyday }, timeless],
     "there is another omission": [
       { ...changing, ...everyday },
       unknown("NoPanic", { kind: "timelessCycle" }, omission),
@@ -401,17 +414,16 @@ specify(
 
 specify(
   "a violation ends a task",
-  ([property, role, kind]: [string, Task["role"], SearchKind]) =>
-    isEndedBy(buildTask({ role, search: nameSearch(kind) }), { property }),
+  ([property, policy]: [string, Policy]) => isEndedBy(policy, buildResult(property, "violated")),
   {
     yes: {
-      "safety is violated": ["NoPanic", "asked", "scenario"],
-      "the task is one of the suite": [stable, "required", "everydayFault"],
+      "safety is violated": ["NoPanic", policies.main],
+      "the task is one of the suite": [stable, policies.required],
     },
     no: {
-      "the user has asked for the task": ["LinearizableReads", "asked", "anyNetwork"],
-      "it fills in the table of the scenario": [stable, "attempt", "scenario"],
-      "it fills in the row of the base": [stable, "attempt", "base"],
+      "the user has asked for the task": ["LinearizableReads", policies.main],
+      "it fills in the table of the scenario": [stable, policies.extra],
+      "it fills in the row of the base": [stable, policies.baseline],
     },
   },
 );
@@ -419,19 +431,15 @@ specify(
 specify(
   "a task that cannot run",
   ([kind, fields]: [Obstacle["kind"], Partial<Task>]) =>
-    format(decideOmission(buildTask({ role: "required", ...fields }), { kind, reason: "" })),
+    format(decideOmission(buildTask({ ...policies.required, ...fields }), { kind, reason: "" })),
   {
     "not checked (skipped)": { "the user has skipped it": ["skipped", {}] },
     "not checked": {
       "the variant does not promise it": ["notPromised", everyday],
-      "the module excludes the start of rejoin": ["excludedStart", {}],
       "no method can decide an attempt": ["undecidable", attempt],
     },
     unknown: {
-      "the module excludes the start of an everyday fault": [
-        "excludedStart",
-        { ...attempt, ...everyday },
-      ],
+      "the module excludes the start of an everyday fault": ["evaded", { ...attempt, ...everyday }],
       "no method can decide a required task": ["undecidable", {}],
     },
   },

@@ -6,7 +6,7 @@ import { replay } from "#checker/api.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
-import type { Method, Task } from "#checker/core/findings/method.ts";
+import type { Method, Problem } from "#checker/core/findings/method.ts";
 import { termByTermProof } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";
 import { untimedProof } from "#checker/methods/proofs/untimed/untimed-proof.ts";
 import { randomSearch } from "#checker/methods/sampling/safety-sample.ts";
@@ -21,7 +21,7 @@ import { slowTest } from "#test/support/suite.ts";
 const volatileCommit = findCase("volatile-commit.variant.mjs");
 
 /** Runs one method, and returns its verdict on each property with the sizes of its searches. */
-async function decide(method: Method, task: Task) {
+async function decide(method: Method, task: Problem) {
   const outcome = await tryProof(method.run(task, new Limits()));
   for (const { trace } of outcome?.findings ?? [])
     expect(trace === undefined || replay(trace).ok).toBe(true);
@@ -32,13 +32,13 @@ async function decide(method: Method, task: Task) {
   return { verdicts: [...new Set(verdicts)].join(), searches: outcome?.searches.length };
 }
 
-const inScenario = (variant: string, names: string, options: ModelOptions): Task => ({
+const inScenario = (variant: string, names: string, options: ModelOptions): Problem => ({
   scope: { kind: "scenario" },
   setup: buildModel(variant, options),
   properties: resolveProperties(names.split(",")),
 });
 
-const onAnyNetwork = (variant: string, names: string, maxEntries = 1): Task =>
+const onAnyNetwork = (variant: string, names: string, maxEntries = 1): Problem =>
   askAnyNetwork(variant, names.split(","), { maxEntries, effort: 0.2 });
 
 const leaderCrash = { scenario: "leader-crash", electionTick: 3, proposals: 0 };

@@ -8,7 +8,7 @@ import { Redis } from "ioredis";
 import { expect, test, type TestContext } from "vitest";
 
 import { parseTrace, replay } from "#checker/api.ts";
-import { runCheck } from "#checker/check/check.ts";
+import { runCheck } from "#checker/check/run-plan.ts";
 import { connectToRedis, nameJob } from "#checker/check/executors/queue-connection.ts";
 import { TaskQueue } from "#checker/check/executors/queue.ts";
 import type { Task } from "#checker/check/task.ts";

@@ -12,7 +12,7 @@ import { join } from "node:path";
 
 import { groupBy, isEqual, Mutex, sortBy, sumBy } from "es-toolkit";
 
-import { runCheck } from "#checker/check/check.ts";
+import { runCheck } from "#checker/check/run-plan.ts";
 import { ThreadPool } from "#checker/check/executors/threads.ts";
 import { tuneCompiler } from "#checker/check/executors/tune-compiler.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
@@ -20,7 +20,8 @@ import { planCheck } from "#checker/check/plan.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import { isViolation, sortResults, type Result } from "#checker/check/result.ts";
 import { leaveOpen, type Executor, type Task } from "#checker/check/task.ts";
-import { afterEnd, decideAnswer, findCulprit } from "#checker/check/verdict.ts";
+import { afterEnd } from "#checker/check/decision.ts";
+import { decideAnswer, findCulprit } from "#checker/check/verdict.ts";
 import { isModulePath } from "#checker/variants/compile.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";

@@ -7,8 +7,7 @@ import fc from "fast-check";
 import { expect, test, type TestContext } from "vitest";
 
 import { replay } from "#checker/api.ts";
-import { verdicts } from "#checker/check/result.ts";
-import { searchKinds } from "#checker/check/search-kinds.ts";
+import { verdicts, searchKinds } from "#checker/check/result.ts";
 import { etcdVariants } from "#model/cluster/variants.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import type { CheckReport } from "#checker/check/report/schema.ts";

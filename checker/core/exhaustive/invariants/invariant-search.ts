@@ -42,16 +42,15 @@ import { createModel, type InvariantModel, type InvariantRequest } from "./reque
 export const invariantSearch: Method<ClusterInvariant, ScenarioScope> = {
   name: "exact-invariants",
   kind: "exhaustive",
-  scopes: ["scenario"],
 
   // Each kind of invariant allows different reductions. A counter multiplies the number of states,
   // so each invariant that needs one is checked in a separate search.
-  plan: (task) => [
-    selectProperties(task, "safety"),
-    selectProperties(task, "reads"),
-    selectProperties(task, "transfer"),
-    ...selectProperties(task, "counter").map((invariant) => [invariant]),
-    task.scope.isLarge ? [] : selectProperties(task, "user"),
+  plan: (problem) => [
+    selectProperties(problem, "safety"),
+    selectProperties(problem, "reads"),
+    selectProperties(problem, "transfer"),
+    ...selectProperties(problem, "counter").map((invariant) => [invariant]),
+    problem.scope.isLarge ? [] : selectProperties(problem, "user"),
   ],
 
   run({ setup, properties }, limits, announce) {
@@ -159,7 +158,7 @@ const maxReducedStates = 30_000;
 export const reducedInvariantSearch: Method<ClusterInvariant, ScenarioScope> = {
   ...invariantSearch,
   kind: "sample",
-  plan: (task) => [task.scope.isLarge ? selectProperties(task, "user") : []],
+  plan: (problem) => [problem.scope.isLarge ? selectProperties(problem, "user") : []],
 
   async run({ setup, properties }, limits, announce) {
     const { findings, searches } = await searchWithModuleSafeguards(setup, (model) =>

@@ -50,9 +50,8 @@ import { explainStoppedTime } from "./time-limits.ts";
 export const userLivenessSearch: Method<UserLivenessProperty> = {
   name: "exact-eventually",
   kind: "exhaustive",
-  scopes: ["scenario"],
 
-  plan: (task) => selectProperties(task, "eventually").map((one) => [one]),
+  plan: (problem) => selectProperties(problem, "eventually").map((one) => [one]),
 
   async run({ setup, properties: [property] }, limits) {
     const concrete = withoutStateSpaceReductions(setup.searchConfig);

@@ -1,6 +1,6 @@
 /**
- * A search may run with other settings than its task has: a network without delays, a bound on campaigns,
- * or one more write. Its trace keeps the settings of the task too, so that the same task can be put to
+ * A search may run with other settings than its problem has: a network without delays, a bound on campaigns,
+ * or one more write. Its trace keeps the settings of the problem too, so that the same problem can be put to
  * another variant.
  */
 

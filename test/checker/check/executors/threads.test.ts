@@ -3,13 +3,13 @@
 import { once } from "node:events";
 import type { Worker } from "node:worker_threads";
 
-import { expect, test } from "vitest";
+import { expect } from "vitest";
 
-import { runCheck, runChecks } from "#checker/check/check.ts";
+import { runCheck } from "#checker/check/run-plan.ts";
 import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
 import { ThreadPool } from "#checker/check/executors/threads.ts";
 import { buildReport } from "#checker/check/report/json.ts";
-import { leaveOpen, type Executor } from "#checker/check/task.ts";
+import { type Executor } from "#checker/check/task.ts";
 import { decideAnswer } from "#checker/check/verdict.ts";
 import { planFor, scaleSamples } from "#test/support/plan.ts";
 import { slowTest } from "#test/support/suite.ts";
@@ -44,16 +44,4 @@ slowTest("a thread that dies while it is idle is replaced, and fails no task", a
   worker.postMessage(null);
   await new Promise((resolve) => worker.on("exit", resolve));
   expect(await check()).toBe("pass");
-});
-
-test("an executor's error is thrown, unless that would hide a violation", async () => {
-  const plans = ["etcd-3.5", "etcd-3.6"].map((name) => planFor(name, small));
-  const run = (verdict: "holds" | "violated") =>
-    runChecks(plans, (task) =>
-      task.setup.variant.name === "etcd-3.5"
-        ? Promise.reject(new Error("broken"))
-        : Promise.resolve(leaveOpen(task, { verdict })),
-    );
-  await expect(run("holds")).rejects.toThrow("broken");
-  expect((await run("violated")).map((row) => decideAnswer(row))).toEqual(["unknown", "fail"]);
 });

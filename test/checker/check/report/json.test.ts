@@ -92,9 +92,12 @@ test.for<[Partial<Result>, string]>([
     "; the count applies only if no timeouts collide",
   ],
   [{ assumes: ["it is pure"] }, "; if it is pure, which was only tested"],
-  [{ coverage: { unreached: [], differs: false, isExact: true } }, "; the change never ran"],
-  [{ coverage: { unreached: [], differs: false, isExact: false } }, ""],
-  [{ coverage: { unreached: [], differs: true, isExact: true } }, ""],
+  [
+    { coverage: { unreached: [], differs: false, isExact: true, triesEveryStep: false } },
+    "; the change never ran",
+  ],
+  [{ coverage: { unreached: [], differs: false, isExact: false, triesEveryStep: false } }, ""],
+  [{ coverage: { unreached: [], differs: true, isExact: true, triesEveryStep: false } }, ""],
 ])('%j adds "%s" to the bounds', ([fields, text]) => {
-  expect(summarizeResult({ ...safe, ...fields }).bounds).toBe(`3 members${text}`);
+  expect(summarizeResult({ ...safe, ...fields } as Result).bounds).toBe(`3 members${text}`);
 });

@@ -4,8 +4,7 @@ import type { Bounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { createQuestion } from "#checker/check/question.ts";
-import type { Result, Row, Verdict } from "#checker/check/result.ts";
-import type { SearchKind } from "#checker/check/search-kinds.ts";
+import type { Decision, Result, Row, Verdict, SearchKind } from "#checker/check/result.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";
 import { readDocument } from "#test/documents/markdown.ts";
@@ -50,21 +49,24 @@ export const searched = (
   property: string,
   verdict: Verdict,
   fields: Partial<Result> = {},
-): Result => ({
+): Result =>
+  ({
+    search: rejoin,
+    property,
+    verdict,
+    method: "exact-progress",
+    basis: "exhaustive",
+    states: 1000,
+    bounds,
+    ...(verdict === "violated" && { trace: readExample("prevote") }),
+    ...fields,
+  }) as Result;
+
+export const notRun = (property: string, decision: Decision): Result => ({
   search: rejoin,
   property,
-  verdict,
-  method: "exact-progress",
-  basis: "exhaustive",
-  states: 1000,
-  bounds,
-  ...fields,
+  ...decision,
 });
-
-export const notRun = (
-  property: string,
-  decision: Pick<Result, "verdict" | "reason" | "cause">,
-): Result => ({ search: rejoin, property, ...decision });
 
 export const moveTo = (kind: SearchKind, result: Result, id: string = kind): Result => ({
   ...result,
@@ -140,4 +142,4 @@ export const sampled = searched("ElectionSafety", "none found", {
 export const skipped = (property: string) =>
   notRun(property, { verdict: "not checked", reason: "it was skipped", cause: "skipped" });
 export const undecided = (property: string, fields: Partial<Result> = {}) =>
-  searched(property, "unknown", { reason: "it is too large", ...fields });
+  searched(property, "unknown", { reason: "it is too large", ...fields } as Partial<Result>);

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 
 import { listSearchLines } from "#checker/check/report/search-lines.ts";
 import type { Result } from "#checker/check/result.ts";
-import { afterEnd, afterLimit } from "#checker/check/verdict.ts";
+import { afterEnd, afterLimit } from "#checker/check/decision.ts";
 import type {
   ComparedEvent,
   ComparedFigure,
@@ -59,7 +59,10 @@ test.for<[string, Result[]]>([
   ],
   [
     "Everyday faults | hold | in every interleaving of 1 small scenario; the change never ran there",
-    everyday({ ...stable, coverage: { differs: false, isExact: true, unreached: [] } }),
+    everyday({
+      ...stable,
+      coverage: { differs: false, isExact: true, triesEveryStep: false, unreached: [] },
+    }),
   ],
   [
     "Everyday faults | unknown | the search reached the time limit",
@@ -77,7 +80,7 @@ test.for<[string, Result[]]>([
   ["Any network | safe | proved for 3 members and logs of up to 2 entries", [proof]],
   [
     "Any network | not proved | ",
-    [proof, { ...proof, property: "NoPanic", verdict: "not checked" }],
+    [proof, { ...proof, property: "NoPanic", verdict: "not checked", reason: "" }],
   ],
   [
     "Other outages | slower | after a dead leader, a mean of 3.1 s instead of 2.1 s (simulated)",

@@ -9,7 +9,7 @@ import {
 } from "#checker/check/report/remarks.ts";
 import { describeCell, tabulate } from "#checker/check/report/table.ts";
 import type { Result } from "#checker/check/result.ts";
-import { afterEnd, afterLimit } from "#checker/check/verdict.ts";
+import { afterEnd, afterLimit } from "#checker/check/decision.ts";
 import {
   buildRow,
   compare,
@@ -41,7 +41,7 @@ test.for<[string, Result]>([
   ["unbounded", endlessRounds],
   ["violated", { ...livelock, worstCase: atLeast3 }],
   ["violated, at least 3", searched("StepDowns:0", "violated", { worstCase: atLeast3 })],
-  ["violated, up to 1", { ...oneRound, verdict: "violated" }],
+  ["violated, up to 1", { ...oneRound, verdict: "violated" } as Result],
   ["unknown", undecided("ElectionRounds", { worstCase: atLeast3 })],
   ["suspected", undecided("NoPanic", { cause: "suspicion" })],
   ["2.0 s / 4.0 s", simulated(2010)],
@@ -114,7 +114,12 @@ test.for<[string[], Result[]]>([
   [[], [undecided("NoPanic"), undecided("StepDowns")]],
   [
     ["Note: the change never ran in the scenario rejoin."],
-    [{ ...safe, coverage: { differs: false, isExact: true, unreached: [] } }],
+    [
+      {
+        ...safe,
+        coverage: { differs: false, isExact: true, triesEveryStep: false, unreached: [] },
+      },
+    ],
   ],
   [
     ["Note: rejoin was not checked, because its start is excluded."],

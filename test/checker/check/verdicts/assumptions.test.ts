@@ -17,7 +17,7 @@ import { writeFile } from "#test/checker/variants/modules.support.ts";
 import { compare, isDecided, listDisagreements } from "#test/reference/compare.support.ts";
 import { check } from "#test/support/api.ts";
 import { findCase } from "#test/support/corpus.ts";
-import { checkSetup, planFor, runPlan, toCoreTask } from "#test/support/plan.ts";
+import { checkSetup, planFor, runPlan, toProblem } from "#test/support/plan.ts";
 import { tryProof } from "#test/support/proofs.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
@@ -182,7 +182,7 @@ slowTest("no proof passes a write that is lost only before the cluster has settl
   const variant = findCase("deletes-committed-write.mjs");
   const scenario = join(directory, "scenarios/older-entry.json");
   const plan = planFor(variant, { scenario, properties: [committed] });
-  const proof = await tryProof(untimedProof.run(toCoreTask(plan.tasks[0]!), new Limits()));
+  const proof = await tryProof(untimedProof.run(toProblem(plan.tasks[0]!), new Limits()));
   expect(proof?.findings ?? []).toEqual([]);
   expect((await runPlan(plan)).results[0]!.verdict).toBe("violated");
 });

@@ -7,15 +7,15 @@ import { expect, test } from "vitest";
 
 import type { CheckOptions, ModelConfig, ScenarioFile } from "#checker/api.ts";
 import { formatBounds } from "#checker/check/bounds.ts";
-import { methods } from "#checker/check/methods.ts";
-import { checkModel } from "#checker/core/check.ts";
+import { methodsByScope } from "#checker/check/methods.ts";
+import { checkModel } from "#checker/core/check-model.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { buildModel, resolveModelOptions, resolveVariant } from "#checker/options/setup.ts";
 import { reductionRegistry } from "#model/reductions/registry.ts";
 import { searchPart } from "#test/checker/check/support.ts";
 import { check } from "#test/support/api.ts";
 import { matchUsageError } from "#test/support/assertions.ts";
-import { planFor, toCoreTask } from "#test/support/plan.ts";
+import { isAsked, planFor, toProblem } from "#test/support/plan.ts";
 import { buildTask } from "#test/support/results.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
@@ -180,7 +180,7 @@ test("fault budgets apply to every member unless targets are given", async () =>
 test("a property uses its default scenario regardless of the other requested properties", () => {
   const setups = (options: object, ...names: string[]) =>
     planFor("etcd-3.1.4", { ...options, properties: names })
-      .tasks.filter(({ role }) => role === "asked")
+      .tasks.filter(isAsked)
       .map(({ setup }) => setup);
   const reads = setups({ scenario: "reads" }, "LinearizableReads");
   expect(setups({}, "StepDowns", "LinearizableReads")).toStrictEqual([
@@ -249,9 +249,9 @@ slowTest(
       const searches = [];
       for (const [scenario, properties, maxStates] of questions) {
         const setup = buildModel("etcd-3.5", { scenario, ...options });
-        const task = toCoreTask(buildTask({ setup, properties }));
+        const task = toProblem(buildTask({ setup, properties }));
         const { runs } = await checkModel(task, new Limits({ maxStates }), {
-          methods: methods.filter(({ kind }) => kind === "exhaustive"),
+          methods: methodsByScope.scenario.filter(({ kind }) => kind === "exhaustive"),
         });
         searches.push(...runs.flatMap((run) => run.searches));
       }

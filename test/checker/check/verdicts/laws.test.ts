@@ -9,14 +9,14 @@ import fc from "fast-check";
 import { expect, type TestContext } from "vitest";
 
 import type { ModelConfig, ModelOptions } from "#checker/api.ts";
-import { methods } from "#checker/check/methods.ts";
+import { methodsByScope } from "#checker/check/methods.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { resolveModelOptions } from "#checker/options/setup.ts";
 import type { Result } from "#checker/check/result.ts";
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import { progressSearch } from "#checker/core/exhaustive/progress/progress-search.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
-import type { Method, Task } from "#checker/core/findings/method.ts";
+import type { Method, Problem } from "#checker/core/findings/method.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { edgeLabelFlags, faultOrRepairLabels } from "#model/cluster/edge-labels.ts";
 import { startPath } from "#model/cluster/path.ts";
@@ -24,7 +24,7 @@ import { searchPart, worstOf } from "#test/checker/check/support.ts";
 import { writeFile } from "#test/checker/variants/modules.support.ts";
 import { check } from "#test/support/api.ts";
 import { findCase } from "#test/support/corpus.ts";
-import { planFor, toCoreTask } from "#test/support/plan.ts";
+import { planFor, toProblem } from "#test/support/plan.ts";
 import { tryProof } from "#test/support/proofs.ts";
 import { buildTask } from "#test/support/results.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
@@ -295,7 +295,7 @@ stateLaw(
 );
 
 /** Runs methods by themselves, since a check runs no search after a proof, and no proof after a search. */
-async function runMethods(methods: readonly Method[], task: Task, maxStates: number) {
+async function runMethods(methods: readonly Method[], task: Problem, maxStates: number) {
   const findings = [];
   for (const method of methods)
     for (const properties of method.plan(task).filter((group) => group.length > 0)) {
@@ -307,9 +307,7 @@ async function runMethods(methods: readonly Method[], task: Task, maxStates: num
   return findings;
 }
 
-const proofs = methods.filter(
-  ({ kind, scopes }) => kind === "proof" && scopes.includes("scenario"),
-);
+const proofs = methodsByScope.scenario.filter(({ kind }) => kind === "proof");
 
 stateLaw<SmallModel>(
   "law 5: a proof never contradicts a search",
@@ -323,7 +321,7 @@ stateLaw<SmallModel>(
   },
   async ({ variant, ...options }, maxStates) => {
     const setup = resolveModelOptions(variant, options);
-    const task = toCoreTask(buildTask({ setup, properties: ["safety", ...progress] }));
+    const task = toProblem(buildTask({ setup, properties: ["safety", ...progress] }));
     const properties = (await runMethods(proofs, task, maxStates)).map(({ property }) => property);
     const searches = [invariantSearch, progressSearch] as Method[];
     const found = await runMethods(searches, { ...task, properties: uniq(properties) }, maxStates);

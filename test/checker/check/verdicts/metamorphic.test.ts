@@ -9,7 +9,7 @@ import { expect } from "vitest";
 
 import { replay, type ModelConfig, type UserProperty, type VariantFile } from "#checker/api.ts";
 import { isAboutSafety, type Result } from "#checker/check/result.ts";
-import { checkModel } from "#checker/core/check.ts";
+import { checkModel } from "#checker/core/check-model.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import type { BudgetKind } from "#model/cluster/environment.ts";
 import { optionalRuleDefinitions, requiredRuleDefinitions } from "#model/raft/rules.ts";
@@ -18,7 +18,7 @@ import { worstOf } from "#test/checker/check/support.ts";
 import { check } from "#test/support/api.ts";
 import { generalScenarioNames } from "#test/support/builders.ts";
 import { findCase } from "#test/support/corpus.ts";
-import { planFor, toCoreTask } from "#test/support/plan.ts";
+import { planFor, toProblem } from "#test/support/plan.ts";
 import {
   arbitraryConfigWithReads,
   arbitraryModelConfig,
@@ -362,7 +362,7 @@ relationForEach(
     const [action, options] = faults[fault];
     const { variant: name, ...given } = { variant, scenario, crashes: 0, ...options };
     const [task] = planFor(name, { ...given, properties: ["NoPanic"] }).tasks;
-    const { runs } = await checkModel(toCoreTask(task!), new Limits({ maxStates: 1000 }));
+    const { runs } = await checkModel(toProblem(task!), new Limits({ maxStates: 1000 }));
     expect(runs[0]!.searches.some(({ actions }) => (actions?.[action] ?? 0) > 0)).toBe(true);
     return 1;
   },

@@ -16,7 +16,7 @@ import {
   runPlan,
   scaleSamples,
   selectTasks,
-  toCoreTask,
+  toProblem,
   type AnyVariant,
 } from "#test/support/plan.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
@@ -47,7 +47,7 @@ extendedTest("a write that wakes a member without a leader adds an election roun
 
 extendedTest("a module's own values are closed under pre-votes too", async () => {
   const [task] = planProof(await importModule("gives-in.mjs")).tasks;
-  const { findings } = await termByTermProof.run(toCoreTask(task!) as never, new Limits());
+  const { findings } = await termByTermProof.run(toProblem(task!) as never, new Limits());
   expect(findings.flatMap(listReasons).map(({ kind }) => kind)).toEqual(
     findings.map(() => "sampledOwnState"),
   );
@@ -55,7 +55,7 @@ extendedTest("a module's own values are closed under pre-votes too", async () =>
 
 extendedTest("a module's own values include those that need an expired lease", async () => {
   const [task] = planFor(await importModule("gives-in-late.mjs"), anyNetwork).tasks;
-  const { findings } = await termByTermProof.run(toCoreTask(task!) as never, new Limits());
+  const { findings } = await termByTermProof.run(toProblem(task!) as never, new Limits());
   const finding = findings.find(({ property }) => property.name === "LeaderCompleteness");
   expect(finding?.verdict).toBe("unknown");
 });

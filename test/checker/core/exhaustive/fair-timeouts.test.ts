@@ -3,7 +3,7 @@
 import { groupBy, omit } from "es-toolkit";
 import { expect, vi } from "vitest";
 
-import { checkModel } from "#checker/core/check.ts";
+import { checkModel } from "#checker/core/check-model.ts";
 import { confirmFinding, judgeTrace } from "#checker/core/confirm.ts";
 import { forcedLivelockNote } from "#checker/core/exhaustive/progress/forced-livelock.ts";
 import * as searches from "#checker/core/exhaustive/progress/search-from.ts";

@@ -10,7 +10,7 @@ import { explainLogs, getVariantByName } from "#test/checker/incident/helpers.ts
 import { bootstrap, writeLogs } from "#test/checker/incident/script.ts";
 
 const search = { kind: "scenario", id: "scenario", where: "in the scenario" } as const;
-const toResult = (property: string, verdict: Verdict): Result => ({ search, property, verdict });
+const toResult = (property: string, verdict: Verdict) => ({ search, property, verdict }) as Result;
 
 test.for<[Verdict, Verdict[], RegExp, string]>([
   ["holds", ["holds", "vacuous"], /^Every interleaving.*Safety holds/, "pass"],

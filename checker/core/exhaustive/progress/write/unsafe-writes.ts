@@ -84,7 +84,7 @@ async function searchExactly(
   { setup, limits }: WriteGraph,
   invariant: ClusterInvariant,
 ): Promise<Finding> {
-  const task = { scope: { kind: "scenario" }, setup, properties: [invariant] } as const;
-  const { findings } = await invariantSearch.run(task, limits.withinStates(maxExactStates));
+  const problem = { scope: { kind: "scenario" }, setup, properties: [invariant] } as const;
+  const { findings } = await invariantSearch.run(problem, limits.withinStates(maxExactStates));
   return findings[0]!;
 }

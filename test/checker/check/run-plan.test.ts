@@ -5,13 +5,14 @@ import { setImmediate } from "node:timers/promises";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 
-import { runCheck, runChecks } from "#checker/check/check.ts";
+import { policies } from "#checker/check/policy.ts";
+import { runCheck, runChecks } from "#checker/check/run-plan.ts";
 import type { Plan } from "#checker/check/plan.ts";
 import type { Result } from "#checker/check/result.ts";
-import type { SearchKind } from "#checker/check/search-kinds.ts";
 import { leaveOpen, type Executor, type Task } from "#checker/check/task.ts";
-import { afterError, decideAnswer } from "#checker/check/verdict.ts";
-import { buildRow } from "#test/checker/check/support.ts";
+import { afterError } from "#checker/check/decision.ts";
+import { decideAnswer } from "#checker/check/verdict.ts";
+import { buildRow } from "./support.ts";
 import { nameSearch, buildTask, buildResult } from "#test/support/results.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 import { specify } from "#test/support/specify.ts";
@@ -20,14 +21,23 @@ const stable = "EventuallyStableLeader";
 
 type Outcome = Result["verdict"] | "error" | "crash";
 
-/** The id of such a task says what {@link answer} will find. */
-const define = (outcome: Outcome, kind: SearchKind = "randomFaults", property = stable): Task =>
-  buildTask({ search: nameSearch(kind, outcome), properties: [property], role: "attempt" });
+/** The `where` of such a task says what {@link answer} will find. */
+function define(
+  outcome: Outcome,
+  policy: keyof typeof policies = "attempt",
+  property = stable,
+  id = "",
+): Task {
+  const search = { ...nameSearch("scenario", id), where: outcome };
+  return buildTask({ search, properties: [property], ...policies[policy] });
+}
 
 async function answer(task: Task): Promise<Result[]> {
-  const outcome = task.search.id as Outcome;
+  const { search, properties } = task;
+  const outcome = search.where as Outcome;
   if (outcome === "crash") throw new Error("broken");
-  return leaveOpen(task, outcome === "error" ? afterError("it threw") : { verdict: outcome });
+  if (outcome === "error") return leaveOpen(task, afterError("it threw"));
+  return [buildResult(properties[0]!, outcome, { search })];
 }
 
 const { question } = buildRow([]);
@@ -36,6 +46,7 @@ const toPlan = (tasks: Task[], fields: Partial<Plan> = {}): Plan => ({
   tasks,
   fallbacks: [],
   omitted: [],
+  assessesCoverage: true,
   ...fields,
 });
 const format = (results: readonly Result[]): string =>
@@ -51,28 +62,28 @@ specify(
       "a later error is discarded": [define("violated"), define("error")],
       "a later crash is discarded": [define("violated"), define("crash")],
       "unsafety also ends the scenario": [
-        define("violated", "randomFaults", "NoPanic"),
-        define("holds", "scenario"),
+        define("violated", "attempt", "NoPanic"),
+        define("holds", "main"),
       ],
     },
     "violated, ended, holds, ended": {
       "a livelock does not end the scenario": [
         define("violated"),
         define("holds"),
-        define("holds", "scenario"),
+        define("holds", "main"),
         define("holds"),
       ],
     },
-    "violated, error": {
-      "a crash hides no violation": [define("violated"), define("crash", "scenario")],
+    "violated, crash": {
+      "a crash hides no violation": [define("violated"), define("crash", "main")],
     },
-    "error, ended": { "an error ends everything": [define("error"), define("holds", "scenario")] },
+    "error, ended": { "an error ends everything": [define("error"), define("holds", "main")] },
     holds: {
       "a violation of the base does not count": [
-        define("violated", "base", "NoPanic"),
+        define("violated", "baseline", "NoPanic"),
         define("holds"),
       ],
-      "nor does an error beside it": [define("error", "otherOutages"), define("holds")],
+      "nor does an error beside it": [define("error", "advice"), define("holds")],
     },
   },
 );
@@ -80,7 +91,7 @@ specify(
 test("a row keeps what was omitted, and the results of the base apart", async () => {
   const omitted = [buildResult("Mine", "not checked")];
   const row = await runCheck(
-    toPlan([define("violated", "base"), define("holds")], { omitted }),
+    toPlan([define("violated", "baseline"), define("holds")], { omitted }),
     answer,
   );
   expect([row.results, row.besideBase].map(format)).toEqual(["not checked, holds", "violated"]);
@@ -92,40 +103,36 @@ test("a crash is thrown, unless some row has a violation", async () => {
   await expect(run("holds")).rejects.toThrow("broken");
   expect((await run("violated")).map(({ results }) => format(results))).toEqual([
     "violated",
-    "error",
+    "crash",
   ]);
 });
 
-test("a violation at once cancels the later tasks of the suite, but waits for earlier ones", async () => {
-  const tasks = [
-    define("violated", "randomFaults", "NoPanic"),
-    define("violated"),
-    define("holds"),
-    define("holds", "scenario"),
-  ];
+test("a violation waits for earlier tasks, and then cancels all that it ends", async () => {
+  const tasks = [define("holds"), define("violated"), define("holds", "main"), define("holds")];
   const signals: AbortSignal[] = [];
-  const listCancelled = () => signals.map(({ aborted }) => aborted);
-  let finishFirst = (): void => {};
+  const finishers: (() => void)[] = [];
   const running = runCheck(toPlan(tasks), async (task, signal) => {
     signals.push(signal);
-    if (task === tasks[0]) await new Promise<void>((resolve) => (finishFirst = resolve));
-    else if (task !== tasks[1]) await new Promise(() => {});
+    await new Promise<void>((resolve) => finishers.push(resolve));
     return await answer(task);
   });
+  async function finishAndListCancelled(i: number): Promise<boolean[]> {
+    finishers[i]!();
+    await setImmediate();
+    return signals.map(({ aborted }) => aborted);
+  }
 
-  await setImmediate();
-  expect(listCancelled()).toEqual([false, false, true, false]);
-
-  finishFirst();
-  expect(format((await running).results)).toBe("violated, ended, ended, ended");
-  expect(listCancelled()).toEqual([false, true, true, true]);
+  expect(await finishAndListCancelled(1)).toEqual([false, false, false, false]);
+  expect(await finishAndListCancelled(0)).toEqual([false, false, false, true]);
+  await finishAndListCancelled(2);
+  expect(format((await running).results)).toBe("holds, violated, holds, ended");
 });
 
 test("the results do not depend on the order in which tasks finish", async (context) => {
   const anyTask = fc
     .tuple(
       fc.constantFrom<Outcome>("holds", "holds", "unknown", "violated", "error"),
-      fc.constantFrom<SearchKind>("scenario", "randomFaults", "base"),
+      fc.constantFrom("main", "attempt", "baseline"),
       fc.constantFrom(stable, "NoPanic"),
     )
     .map((fields) => define(...fields));
@@ -141,23 +148,21 @@ test("the results do not depend on the order in which tasks finish", async (cont
 });
 
 async function runsFallback([tasks, ...omitted]: [Task[], ...Result[]]): Promise<boolean> {
-  const fallbacks = [
-    { proof: "anyState", task: define("violated", "everydayFault", "Mine") },
-  ] as const;
+  const fallbacks = [{ proof: "anyState", task: define("violated", "attempt", "Mine") }] as const;
   const { results } = await runCheck(toPlan(tasks, { fallbacks, omitted }), answer);
   return results.some(({ property, verdict }) => property === "Mine" && verdict === "violated");
 }
 
-const proof = define("holds", "anyState");
+const proof = define("holds", "attempt", stable, "anyState");
 const skipped = buildResult("NoPanic", "not checked", { search: proof.search, cause: "skipped" });
 
 specify("a fallback runs", runsFallback, {
   yes: {
-    "its proof has failed": [[define("not checked", "anyState")]],
-    "a part of it has": [[proof, define("unknown", "anyState", "NoPanic")]],
-    "only another proof has run": [[define("holds", "anyNetwork")]],
+    "its proof has failed": [[define("not checked", "attempt", stable, "anyState")]],
+    "a part of it has": [[proof, define("unknown", "attempt", "NoPanic", "anyState")]],
+    "only another proof has run": [[define("holds", "attempt", stable, "anyNetwork")]],
     "its proof was skipped": [[], skipped],
-    "the base has a violation": [[define("violated", "base")]],
+    "the base has a violation": [[define("violated", "baseline")]],
   },
   no: {
     "its proof has succeeded": [[proof]],
@@ -180,7 +185,7 @@ test("progress is reported after each task", async () => {
 });
 
 test("a change that never ran does not pass", async () => {
-  const coverage = { unreached: [], differs: false, isExact: true };
+  const coverage = { unreached: [], differs: false, isExact: true, triesEveryStep: false };
   const execute = () => Promise.resolve([buildResult(stable, "holds", { coverage })]);
   expect(decideAnswer(await runCheck(toPlan([define("holds")]), execute))).toBe("unknown");
 });

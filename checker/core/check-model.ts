@@ -13,7 +13,7 @@
  * states, and withdraws any that does not show what it claims.
  */
 
-import { assignRun, planRuns, withPremisesOfTask, type Assignment } from "./assignments.ts";
+import { assignRun, planRuns, withPremisesOfProblem, type Assignment } from "./assignments.ts";
 import { confirmRun } from "./confirm.ts";
 import { invariantSearch } from "./exhaustive/invariants/invariant-search.ts";
 import { progressSearch } from "./exhaustive/progress/progress-search.ts";
@@ -27,7 +27,7 @@ import {
   type Method,
   type MethodOutcome,
   type MethodRun,
-  type Task,
+  type Problem,
 } from "./findings/method.ts";
 
 /** The methods of the core. Each takes the properties of its own kind. */
@@ -40,7 +40,7 @@ export const exhaustiveSearches = {
   userLivenessSearch,
 };
 
-/** Lets `quorate check` try faster methods first (see check/run-task.ts). */
+/** Lets `quorate check` try faster methods first (see check/run-problem.ts). */
 interface Strategy {
   /** The methods to try, in order. Default: {@link exhaustiveSearches}. */
   readonly methods?: readonly Method[];
@@ -50,9 +50,9 @@ interface Strategy {
   readonly onProgress?: (runs: readonly MethodRun[]) => void;
 }
 
-/** Returns a finding for each property of a task, in order, and the runs on which they rest. */
+/** Returns a finding for each property of a problem, in order, and the runs on which they rest. */
 export async function checkModel(
-  task: Task,
+  problem: Problem,
   givenLimits = new Limits(),
   { methods = Object.values(exhaustiveSearches), isFinal = () => false, onProgress }: Strategy = {},
 ): Promise<{ findings: Finding[]; runs: MethodRun[] }> {
@@ -70,8 +70,8 @@ export async function checkModel(
     isOver ||= run.findings.some(isFinal);
   }
 
-  for (const planned of planRuns(withPremisesOfTask(task), methods)) {
-    const assignment = assignRun(task, planned, finished);
+  for (const planned of planRuns(withPremisesOfProblem(problem), methods)) {
+    const assignment = assignRun(problem, planned, finished);
     if (assignment === null) continue;
     if (finished.length > 0) onProgress?.(listRuns());
 
@@ -85,7 +85,7 @@ export async function checkModel(
   }
 
   const runs = listRuns();
-  const findings = task.properties.map(
+  const findings = problem.properties.map(
     (each) => resolveFinding(each, runs)?.finding ?? leaveUnknown(each, { kind: "notStarted" }),
   );
   return { findings, runs };
@@ -93,15 +93,15 @@ export async function checkModel(
 
 /** Runs a method. One that gives up has no findings, and its search says why. */
 async function runMethod(
-  { method, task }: Assignment,
+  { method, problem }: Assignment,
   limits: Limits,
   announce?: Announce,
 ): Promise<MethodOutcome> {
   // In a scenario, a proof or a sample is only a shortcut, and must leave time for the exact search.
-  const isShortcut = task.scope.kind === "scenario" && method.kind !== "exhaustive";
+  const isShortcut = problem.scope.kind === "scenario" && method.kind !== "exhaustive";
   try {
     limits.throwIfReached();
-    return await method.run(task, isShortcut ? limits.share(2 / 3) : limits, announce);
+    return await method.run(problem, isShortcut ? limits.share(2 / 3) : limits, announce);
   } catch (error) {
     if (error instanceof LimitReachedError)
       return { findings: [], searches: [{ states: 0, stopReason: error.stopReason }] };

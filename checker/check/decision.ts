@@ -1,0 +1,171 @@
+/**
+ * Decides the verdict of one property in one task: from the core's findings, or from the reason why the
+ * task did not run to its end. This module is pure. verdict.ts adds these verdicts up.
+ */
+
+import { compact } from "es-toolkit";
+
+import type { BreadthFirstStopReason } from "#checker/core/explore/limits.ts";
+import { findBest, resolveFinding } from "#checker/core/findings/best-finding.ts";
+import {
+  isSuspected,
+  isViolated,
+  listReasons,
+  type Finding,
+  type Unknown,
+} from "#checker/core/findings/finding.ts";
+import type { MethodRun } from "#checker/core/findings/method.ts";
+import {
+  allowsPass,
+  describeReason,
+  isSuspicion,
+  stopDescriptions,
+  vacuityDescriptions,
+  type Reason,
+} from "#checker/core/findings/reasons.ts";
+import { withPremises } from "#checker/core/properties/implications.ts";
+import type { Property } from "#checker/core/properties/properties.ts";
+import { toPlainLine } from "#traces/util/format.ts";
+import type { Policy } from "./policy.ts";
+import type { Decision } from "./result.ts";
+import type { Task } from "./task.ts";
+
+// A task that has run
+
+/** Lists the invariants that a task has seen violated or at risk. Each gets a result, asked for or not. */
+export function listInvariantsAtRisk({ skipped }: Task, runs: readonly MethodRun[]): Property[] {
+  const violations = runs.flatMap(({ findings }) => findings.filter(isViolated));
+  return [...violations, ...listSuspicions(runs)]
+    .map(({ property }) => property)
+    .filter(({ kind, name }) => kind !== "progress" && !skipped.includes(name));
+}
+
+/** A suspicion lasts until some method decides its property. */
+function listSuspicions(runs: readonly MethodRun[]): Finding[] {
+  return runs
+    .flatMap(({ findings }) => findings.filter(isSuspected))
+    .filter(({ property }) => findBest(property, runs)?.verdict === "unknown");
+}
+
+/**
+ * Says what the runs of a task mean for one property. The core does not know how much depends on them.
+ * Its "unknown" becomes "none found" after a random search that has taken all of its steps, but stays
+ * "unknown" after one that ran out of time.
+ *
+ * @param hasEnded - Whether a violation has ended the task.
+ */
+export function decideVerdict(
+  task: Task,
+  property: Property,
+  runs: readonly MethodRun[],
+  hasEnded: boolean,
+): Decision {
+  const resolved = resolveFinding(property, runs);
+  const finding = resolved?.finding;
+  switch (finding?.verdict) {
+    case "violated":
+      return { verdict: "violated", reason: finding.violation, trace: finding.trace };
+    case "holds":
+    case "estimated":
+      return { verdict: finding.verdict };
+    case "vacuous": {
+      // A design may have no transfers.
+      if (property.kind === "transfer" && !task.mustDecide)
+        return { verdict: "not checked", reason: "the leader accepts no transfer" };
+      // If no execution on any network exercises an invariant, the variant never does what that is about.
+      const verdict = finding.vacuity === "onAnyNetwork" ? "unknown" : "vacuous";
+      return { verdict, reason: vacuityDescriptions[finding.vacuity] };
+    }
+    case "unknown":
+    case undefined:
+      break;
+  }
+
+  const suspicion = listSuspicions(runs)
+    .filter((each) => withPremises([property]).includes(each.property))
+    .flatMap(listReasons)
+    .find(isSuspicion);
+  if (suspicion !== undefined)
+    return { verdict: "unknown", reason: describeReason(suspicion), cause: "suspicion" };
+  if (hasEnded) return afterEnd;
+
+  // Only a limit on states is the same on every machine. Any other must not turn a FAIL into a PASS.
+  const limit = listLimits(runs).findLast((each) => each !== "states" && each !== "frontier");
+  if (limit !== undefined) return afterLimit(limit);
+  if (finding === undefined) return { verdict: "unknown", reason: "no method can decide it here" };
+  return decideIncomplete(task, finding, resolved!.run);
+}
+
+/** Decides about a search that has done what it could, without covering its scope. */
+function decideIncomplete(task: Task, { reasons }: Unknown, run: MethodRun): Decision {
+  const omission = reasons.find((each) => !allowsPass(each) && !isRefusedChange(each, task));
+  const reason = describeReason(omission ?? reasons[0]);
+  if (omission !== undefined || task.mustDecide) return { verdict: "unknown", reason };
+
+  // A proof that fails has looked at no real execution, and a simulation looks for no violation.
+  const hasSearched = run.kind !== "proof" && task.scope.kind !== "latency";
+  return { verdict: hasSearched ? "none found" : "not checked", reason };
+}
+
+const listLimits = (runs: readonly MethodRun[]): BreadthFirstStopReason[] =>
+  compact(runs.flatMap(({ searches }) => searches.map(({ stopReason }) => stopReason)));
+
+/** A change that a module refuses is requested again and again, while no time passes. */
+const isRefusedChange = ({ kind }: Reason, { mayRefuseChange }: Task): boolean =>
+  kind === "timelessCycle" && mayRefuseChange === true;
+
+// A task that did not run to its end
+
+export const afterEnd: Decision = {
+  verdict: "not checked",
+  reason: "the check had already ended",
+  cause: "ended",
+};
+
+export const afterLimit = (limit: BreadthFirstStopReason): Decision => ({
+  verdict: "unknown",
+  reason: `the search ${stopDescriptions[limit]}`,
+  cause: limit,
+});
+
+/** A module is valid, but the search cannot begin with it. */
+export const afterRefusal = (reason: string): Decision => ({ verdict: "unknown", reason });
+
+export const afterError = (reason: string): Decision => ({
+  verdict: "unknown",
+  reason,
+  cause: "error",
+});
+
+export const afterCrash = (error: unknown): Decision => ({
+  verdict: "unknown",
+  reason: `a search failed with ${toPlainLine(String(error))}`,
+  cause: "crash",
+});
+
+// A task that cannot run
+
+/** Why a property cannot be checked in some search. */
+export interface Obstacle {
+  readonly reason: string;
+  /**
+   * - "skipped": `--skip` names it;
+   * - "notPromised": the variant never claimed it there, as when its quorums need the member that fails;
+   * - "evaded": the module rules out an ordinary cluster, and must not pass by doing so;
+   * - "undecidable": the question makes sense, but no method can answer it.
+   */
+  readonly kind: "skipped" | "notPromised" | "evaded" | "undecidable";
+}
+
+export function decideOmission({ mustDecide }: Policy, { kind, reason }: Obstacle): Decision {
+  switch (kind) {
+    case "skipped":
+      return { verdict: "not checked", reason, cause: "skipped" };
+    case "notPromised":
+      return { verdict: "not checked", reason };
+    case "evaded":
+      return { verdict: "unknown", reason };
+    case "undecidable":
+      return { verdict: mustDecide ? "unknown" : "not checked", reason };
+  }
+}

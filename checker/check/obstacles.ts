@@ -1,0 +1,47 @@
+/** Finds what keeps a property from being checked in a search. decision.ts says what that means for it. */
+
+import { withPremises } from "#checker/core/properties/implications.ts";
+import type { Property } from "#checker/core/properties/properties.ts";
+import { isSampledScope } from "#checker/methods/scopes.ts";
+import { matchesName } from "#checker/options/property-files.ts";
+import { isStartAllowed } from "#checker/variants/design.ts";
+import { hasPowerLosses } from "#model/cluster/scenarios.ts";
+import { findTimingConflict } from "#model/cluster/timing.ts";
+import type { Obstacle } from "./decision.ts";
+import type { Search } from "./searches.ts";
+
+export const excludesStart = "the module's allowsStart excludes the initial state";
+
+export function findObstacle(
+  { scope, setup, obstacle }: Search,
+  property: Property,
+  skipped: readonly string[],
+): Obstacle | undefined {
+  // A property that presupposes a skipped one would fail for the same reason.
+  if (withPremises([property]).some(({ name }) => skipped.some((each) => matchesName(each, name))))
+    return { kind: "skipped", reason: "--skip leaves it out" };
+  if (obstacle !== undefined) return obstacle;
+
+  const hasOneStart =
+    !isSampledScope(scope) && scope.kind !== "anyState" && scope.kind !== "againstBase";
+  if (hasOneStart && !isStartAllowed(setup)) return { kind: "notPromised", reason: excludesStart };
+
+  const undecidable = scope.kind === "scenario" ? explainUndecidable(setup, property) : null;
+  if (undecidable !== null) return { kind: "undecidable", reason: undecidable };
+
+  const conflict = findTimingConflict(setup, property.name);
+  return conflict === null ? undefined : { kind: "notPromised", reason: conflict };
+}
+
+function explainUndecidable(
+  { scenario, searchConfig }: Search["setup"],
+  { kind }: Property,
+): string | null {
+  if (kind === "reads" && !scenario.budgets.reads) return "it has no reads; add --set reads=2";
+  if (kind === "safety" || kind === "reads" || kind === "user") return null;
+  if (hasPowerLosses(scenario))
+    return "only safety is checked with power losses; add --property safety";
+  if (kind !== "counter" && searchConfig.network.skew === "async")
+    return "progress needs a bound on the delay and on the clock skew; give one, or add --property safety";
+  return null;
+}

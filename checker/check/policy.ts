@@ -1,0 +1,57 @@
+/** Says how much depends on a task, and when it stops. suite.ts gives each task its policy. */
+
+import { isViolated, type Finding } from "#checker/core/findings/finding.ts";
+import { isRefutedBy } from "#checker/core/properties/implications.ts";
+import type { Property } from "#checker/core/properties/properties.ts";
+import { isAboutSafety, isError, isViolation, type Result } from "./result.ts";
+
+export interface Policy {
+  /** If not, it may give up once it has reached its size, and the check can still pass. */
+  readonly mustDecide: boolean;
+  /** If not, its results are only shown, in `Row.besideBase`. */
+  readonly affectsAnswer: boolean;
+  /**
+   * Which violation, in this task or an earlier one, ends it. One of safety always does, since an unsafe
+   * protocol may have endless states. So does an error.
+   */
+  readonly endsAt: "anyViolation" | "unsafety";
+}
+
+// prettier-ignore
+export const policies = {
+  /** What the user has asked for, or the table of rejoin. It is completed even after a livelock. */
+  main:     { mustDecide: true,  affectsAnswer: true,  endsAt: "unsafety" },
+  /** A further column of that table, such as the recovery time. */
+  extra:    { mustDecide: false, affectsAnswer: true,  endsAt: "unsafety" },
+  /** The base's row of that table. */
+  baseline: { mustDecide: false, affectsAnswer: false, endsAt: "unsafety" },
+  /** A search of the suite that has to finish. */
+  required: { mustDecide: true,  affectsAnswer: true,  endsAt: "anyViolation" },
+  /** One that does not, such as a random search or a proof. */
+  attempt:  { mustDecide: false, affectsAnswer: true,  endsAt: "anyViolation" },
+  /** Advice about a change that has passed. */
+  advice:   { mustDecide: false, affectsAnswer: false, endsAt: "anyViolation" },
+} as const satisfies Record<string, Policy>;
+
+/** Tests whether the result of an earlier task makes a task pointless. */
+export const isEndedBy = (policy: Policy, result: Result): boolean =>
+  isError(result) || (isViolation(result) && endsAtViolationOf(result.property, policy));
+
+/** Tests whether a finding of one of its own methods does. */
+export function isEndedByFinding(
+  task: Policy & { readonly skipped: readonly string[] },
+  asked: readonly Property[],
+  finding: Finding,
+): boolean {
+  const { name, kind } = finding.property;
+  if (!isViolated(finding) || task.skipped.includes(name) || !endsAtViolationOf(name, task))
+    return false;
+  // The core also asks whether a leader lasts. That matters only if it refutes what the task asks.
+  return (
+    kind !== "progress" ||
+    asked.some((each) => each === finding.property || isRefutedBy(each, finding))
+  );
+}
+
+const endsAtViolationOf = (property: string, { endsAt }: Policy): boolean =>
+  endsAt === "anyViolation" || isAboutSafety({ property });

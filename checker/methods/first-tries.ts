@@ -1,0 +1,58 @@
+/**
+ * A *first try* is an exhaustive search that gives up early. Most scenarios are small, and for those it
+ * gives the shortest counterexample and the exact worst case before any proof has to run.
+ */
+
+import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
+import { progressSearch } from "#checker/core/exhaustive/progress/progress-search.ts";
+import type { Method, Problem } from "#checker/core/findings/method.ts";
+import { isWorstCase, submitsWrite } from "#checker/core/properties/properties.ts";
+import { listUncoveredFeatures } from "#model/cluster/features.ts";
+import { untimedFeatures } from "./proofs/untimed/model.ts";
+
+export const shortInvariantSearch = asFirstTry(invariantSearch, sizeFirstInvariantSearch);
+export const shortProgressSearch = asFirstTry(progressSearch, sizeFirstProgressSearch);
+
+/** Only the untimed proof can spare the full search for invariants. Without it, a first try saves nothing. */
+function sizeFirstInvariantSearch({ setup }: Problem): number {
+  return listUncoveredFeatures(setup, untimedFeatures).length === 0 ? 100_000 : 0;
+}
+
+/** An exact worst case or a picture is worth a longer try, and the proof of a write is slow. */
+function sizeFirstProgressSearch({ properties, setup, foldsStates = false }: Problem): number {
+  const wantsWholeGraph =
+    foldsStates || properties.some((each) => isWorstCase(each) || submitsWrite(each));
+  return wantsWholeGraph && setup.searchConfig.network.delay === "sync" ? 200_000 : 10_000;
+}
+
+/** A first try gives up once this many states await expansion, because it would seldom finish. */
+const maxFrontier = 4000;
+
+/** The proofs that follow run a module at every timer value, so its first tries may take longer. */
+const moduleFactor = 5;
+
+/**
+ * Returns a method that gives up at a number of states, and then reports only what it has found.
+ *
+ * @param getMaxStates - Returns 0 for a problem that should have no first try.
+ */
+function asFirstTry(method: Method, getMaxStates: (problem: Problem) => number): Method {
+  return {
+    ...method,
+    // No proof decides a user's invariant, so it goes straight to the full search.
+    plan: (problem) =>
+      getMaxStates(problem) > 0
+        ? method.plan(problem).filter(([first]) => first?.kind !== "user")
+        : [],
+    async run(problem, limits, announce) {
+      const factor = problem.setup.variant.rules.module === undefined ? 1 : moduleFactor;
+      const limited = limits.withinStates(factor * getMaxStates(problem)).with({ maxFrontier });
+      const outcome = await method.run(problem, limited, announce);
+      if (outcome.searches.every(({ stopReason }) => stopReason === null)) return outcome;
+
+      // "Unknown" would be the last word of this kind of search, but the full one is still to come.
+      const findings = outcome.findings.filter(({ verdict }) => verdict !== "unknown");
+      return { ...outcome, findings };
+    },
+  };
+}
