@@ -64,15 +64,19 @@ test("an event that does not recur at the pace of the cycle is not part of the l
   );
 });
 
-test("replay, the page and the file give a cycle one position", async () => {
+test("replay counts the steps of the file's cycle from 1", () => {
   const { start, end } = livelock.claim.cycle!;
   const lines: string[] = [];
   runReplayCommand(path, (line) => lines.push(line));
-  const positions = [...lines, await renderTracePage(livelock)]
-    .join()
-    .match(/cycle of steps \d+ to \d+/g);
-  expect(positions).toStrictEqual(Array(2).fill(`cycle of steps ${start + 1} to ${end}`));
+  expect(lines[0]).toContain(`cycle of steps ${start + 1} to ${end}`);
+});
+
+test("a page marks the lap that the screen tells", async () => {
+  const starts = withEvents(livelock).events!.map(({ steps }) => steps[0]!);
+  const [start, end] = [starts[1]!, starts[7]!];
+  expect(end).toBeLessThan(livelock.claim.cycle!.start);
   expect(getTraceTimeline(livelock).loop).toStrictEqual({ from: start, length: end - start });
+  expect(await renderTracePage(livelock)).toContain(`steps ${start + 1} to ${end} repeat forever`);
 });
 
 test("a cycle that ends within a campaign shows that campaign", async () => {
