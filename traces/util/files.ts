@@ -18,7 +18,7 @@ export function readInputFile(path: string): string {
 export const tryStat = (path: string) => attempt(() => statSync(path, { bigint: true }))[1];
 
 /** Tests whether the command has read this file, under any name. */
-function isInputFile(path: string): boolean {
+export function isInputFile(path: string): boolean {
   const [file, ...inputs] = [path, ...inputPaths].map(tryStat);
   return inputs.some((input) => file && input?.dev === file.dev && input.ino === file.ino);
 }

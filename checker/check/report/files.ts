@@ -4,9 +4,11 @@
  *     index.html   the counterexample of a check that fails, and otherwise its results
  *     trace.json   the first counterexample or, without one, an execution that attains a worst case
  *
- * The page of a comparison also links to row-1.html, row-1-loop-1.html and so on.
+ * The page of a comparison also links to row-1.html, row-1-loop-1.html and so on. A later check removes
+ * those that it does not replace, so that an old counterexample never lies beside a PASS.
  */
 
+import { readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 
 import { uniq } from "es-toolkit";
@@ -15,6 +17,7 @@ import { isViolation, sortResults, type Row } from "#checker/check/result.ts";
 import { findCulprit } from "#checker/check/verdict.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import {
+  removeReportFile,
   sanitizeFileName,
   saveReportFiles,
   serializeQuorateDocument,
@@ -31,6 +34,9 @@ export interface SavedFiles {
 
 /** The playground draws a trace. It builds on the checker, so the command passes it in. */
 type RenderTracePage = (trace: Trace, options?: { jsonPath: string }) => Promise<string>;
+
+/** The names that only some checks write. */
+const optionalFileName = /^(trace\.json|row-\d+\.json|row-\d+(-loop-\d+)?\.html)$/;
 
 export const namesTraceFile = (out: string): boolean => /\.json$/i.test(out);
 
@@ -99,5 +105,7 @@ export async function saveDirectory(
   }
 
   saveReportFiles(directory, texts);
+  for (const name of readdirSync(directory))
+    if (optionalFileName.test(name) && !texts.has(name)) removeReportFile(join(directory, name));
   return { directory, page: "index.html", traces };
 }

@@ -1,6 +1,6 @@
 /** Tests the files, the page and the JSON of a check. */
 
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { expect, test } from "vitest";
@@ -18,6 +18,8 @@ import type { Result } from "#checker/check/result.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { parseDocument } from "#traces/format/read.ts";
+import { serializeQuorateDocument } from "#traces/format/write.ts";
+import { readInputFile } from "#traces/util/files.ts";
 import {
   buildRow,
   compare,
@@ -92,6 +94,27 @@ test("the page and the JSON of a comparison lead to each row's own counterexampl
     ],
   });
   expect(parseDocument(checkReportSchema, JSON.stringify(report))).toMatchObject({ ok: true });
+});
+
+test("a later check removes what it does not replace, but no input and no file of the user", async (context) => {
+  const directory = createTempDirectory(context);
+  const locate = (name: string) => join(directory, name);
+  await saveDirectory(rows, directory, () => renderResultPage(rows, new Map()));
+  for (const name of ["kept.json", "row-4.json"]) saveTrace(panic.trace!, locate(name));
+  readInputFile(locate("row-4.json"));
+  writeFileSync(locate("row-5.html"), "<!doctype html>");
+  writeFileSync(locate("row-6.json"), serializeQuorateDocument({ format: "quorate-scenario" }));
+  mkdirSync(locate("row-7.json"));
+
+  await saveDirectory([buildRow(mine, [safe])], directory, renderTrace);
+  expect(readdirSync(directory)).toEqual([
+    "index.html",
+    "kept.json",
+    "row-4.json",
+    "row-5.html",
+    "row-6.json",
+    "row-7.json",
+  ]);
 });
 
 test("a trace replaces an earlier one, but no other file", (context) => {
