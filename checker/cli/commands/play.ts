@@ -5,6 +5,7 @@ import { basename, dirname, join } from "node:path";
 import type { Command } from "commander";
 
 import { saveReportFiles } from "#traces/format/write.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 import { loadWithTimeout } from "#checker/check/executors/endless-calls.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { findModuleScript } from "#checker/variants/load.ts";
@@ -25,6 +26,7 @@ export function addPlayCommand(program: Command, { out }: CommandContext): void 
     .option("--scenario <name>", 'start from a name in "quorate list scenarios", or a .json file')
     .option("--out <file>", "the file to write; default: traces-out/play/index.html")
     .action(async (name: string | undefined, flags: PlayFlags) => {
+      if (flags.out === "-") throw new UsageError("--out -: expected a file, such as play.html.");
       const { listIncidentStarts, listStarts } = await import("#checker/playground/starts.ts");
       const { renderTracePage } = await import("#checker/playground/page.ts");
 

@@ -7,6 +7,7 @@ import { Option, type Command } from "commander";
 
 import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
 import { dataTypeNames } from "#checker/jepsen/schema.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 import {
   addLogOptions,
   createFormatOption,
@@ -41,6 +42,8 @@ export function addValidateLogsCommand(
     )
     .addOption(createFormatOption("text", "json"))
     .action(async (paths: string[], options: ValidateLogsCommandOptions, command: Command) => {
+      if (command.getOptionValue("out") === "-")
+        throw new UsageError("--out -: expected a directory.");
       setExitCode(await runValidateLogsCommand(paths, options, out, listGivenFlags(command)));
     });
 }
