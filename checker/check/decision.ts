@@ -3,7 +3,7 @@
  * task did not run to its end. This module is pure. verdict.ts adds these verdicts up.
  */
 
-import { compact } from "es-toolkit";
+import { compact, uniq } from "es-toolkit";
 
 import type { BreadthFirstStopReason } from "#checker/core/explore/limits.ts";
 import { findBest, resolveFinding } from "#checker/core/findings/best-finding.ts";
@@ -11,7 +11,6 @@ import {
   isSuspected,
   isViolated,
   listReasons,
-  type Finding,
   type Unknown,
 } from "#checker/core/findings/finding.ts";
 import type { MethodRun } from "#checker/core/findings/method.ts";
@@ -34,23 +33,27 @@ import type { Task } from "./task.ts";
 
 /** Lists the invariants that a task has seen violated or at risk. Each gets a result, asked for or not. */
 export function listInvariantsAtRisk({ skipped }: Task, runs: readonly MethodRun[]): Property[] {
-  const violations = runs.flatMap(({ findings }) => findings.filter(isViolated));
-  return [...violations, ...listSuspicions(runs)]
-    .map(({ property }) => property)
-    .filter(({ kind, name }) => kind !== "progress" && !skipped.includes(name));
-}
-
-/** A suspicion lasts until some method decides its property. */
-function listSuspicions(runs: readonly MethodRun[]): Finding[] {
-  return runs
-    .flatMap(({ findings }) => findings.filter(isSuspected))
-    .filter(({ property }) => findBest(property, runs)?.verdict === "unknown");
+  const examined = uniq(runs.flatMap(({ findings }) => findings.map(({ property }) => property)));
+  return examined
+    .filter(({ kind, name }) => kind !== "progress" && !skipped.includes(name))
+    .filter((property) => {
+      const best = findBest(property, runs)!;
+      return isViolated(best) || isSuspected(best);
+    });
 }
 
 /**
  * Says what the runs of a task mean for one property. The core does not know how much depends on them.
  * Its "unknown" becomes "none found" after a random search that has taken all of its steps, but stays
- * "unknown" after one that ran out of time.
+ * "unknown" after one that ran out of time. The first line that applies counts:
+ *
+ *     violated, holds, estimated or vacuous       the same, with two exceptions for "vacuous"
+ *     a violation is suspected                    unknown
+ *     another violation has ended the task        not checked
+ *     time or memory has run out                  unknown
+ *     the search was blind to something           unknown (see `allowsPass`)
+ *     the task must decide                        unknown
+ *     otherwise                                   none found, or "not checked" after a failed proof
  *
  * @param hasEnded - Whether a violation has ended the task.
  */
@@ -81,8 +84,7 @@ export function decideVerdict(
       break;
   }
 
-  const suspicion = listSuspicions(runs)
-    .filter((each) => withPremises([property]).includes(each.property))
+  const suspicion = compact(withPremises([property]).map((each) => findBest(each, runs)))
     .flatMap(listReasons)
     .find(isSuspicion);
   if (suspicion !== undefined)
@@ -98,9 +100,9 @@ export function decideVerdict(
 
 /** Decides about a search that has done what it could, without covering its scope. */
 function decideIncomplete(task: Task, { reasons }: Unknown, run: MethodRun): Decision {
-  const omission = reasons.find((each) => !allowsPass(each) && !isRefusedChange(each, task));
-  const reason = describeReason(omission ?? reasons[0]);
-  if (omission !== undefined || task.mustDecide) return { verdict: "unknown", reason };
+  const gap = reasons.find((each) => !allowsPass(each) && !isRefusedChange(each, task));
+  const reason = describeReason(gap ?? reasons[0]);
+  if (gap !== undefined || task.mustDecide) return { verdict: "unknown", reason };
 
   // A proof that fails has looked at no real execution, and a simulation looks for no violation.
   const hasSearched = run.kind !== "proof" && task.scope.kind !== "latency";

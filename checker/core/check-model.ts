@@ -40,7 +40,7 @@ export const exhaustiveSearches = {
   userLivenessSearch,
 };
 
-/** Lets `quorate check` try faster methods first (see check/run-problem.ts). */
+/** Lets `quorate check` try faster methods first (see check/run-task.ts). */
 interface Strategy {
   /** The methods to try, in order. Default: {@link exhaustiveSearches}. */
   readonly methods?: readonly Method[];

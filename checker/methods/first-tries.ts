@@ -32,7 +32,7 @@ const maxFrontier = 4000;
 const moduleFactor = 5;
 
 /**
- * Returns a method that gives up at a number of states, and then reports only what it has found.
+ * Returns a method that gives up at a number of states.
  *
  * @param getMaxStates - Returns 0 for a problem that should have no first try.
  */
@@ -47,12 +47,7 @@ function asFirstTry(method: Method, getMaxStates: (problem: Problem) => number):
     async run(problem, limits, announce) {
       const factor = problem.setup.variant.rules.module === undefined ? 1 : moduleFactor;
       const limited = limits.withinStates(factor * getMaxStates(problem)).with({ maxFrontier });
-      const outcome = await method.run(problem, limited, announce);
-      if (outcome.searches.every(({ stopReason }) => stopReason === null)) return outcome;
-
-      // "Unknown" would be the last word of this kind of search, but the full one is still to come.
-      const findings = outcome.findings.filter(({ verdict }) => verdict !== "unknown");
-      return { ...outcome, findings };
+      return await method.run(problem, limited, announce);
     },
   };
 }

@@ -7,7 +7,7 @@
  *
  * One execution cannot show what never happens, so the judge visits the concrete states that can follow
  * (dead-end.ts). If terms grow, there are infinitely many. The judge then tries a few hundred, and confirms
- * the claim under a premise that only a search with reductions can show (see `Premise`).
+ * the claim under an obligation that only a search with reductions can show (see `Obligation`).
  */
 
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
@@ -19,7 +19,7 @@ import { followWrite } from "#checker/core/properties/client-write.ts";
 import { hasLeaderWithQuorum } from "#checker/core/properties/leaders.ts";
 import { timeDeadlockText } from "#checker/core/properties/progress-properties.ts";
 import { isGoalProperty, submitsWrite } from "#checker/core/properties/properties.ts";
-import { isExcused } from "#checker/core/properties/recovery-premise.ts";
+import { isExcused } from "#checker/core/properties/must-recover.ts";
 import { isGoalOwed, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
 import { createConcreteCluster } from "./concrete-cluster.ts";
 import { exploreDeadEnd } from "./dead-end.ts";
@@ -126,7 +126,7 @@ export function judgeUnreachableLeader(
   if (found.outcome === "open" && !isLasso) return doubtLargeDeadEnd();
   const confirmation = confirmLiveness(claim, property);
   if (found.outcome === "closed" && !meetsLeader) return confirmation;
-  return { ...confirmation, premise: "leaderIsUnreachable" };
+  return { ...confirmation, obligation: "leaderIsUnreachable" };
 }
 
 /** Judges the claim that a goal cannot be reached once faults have stopped. */
@@ -162,7 +162,7 @@ export function judgeTrap(execution: Execution, name: string, goal: RecoveryGoal
     isViolation: true,
   } as const;
   if (found.outcome === "closed") return confirmation;
-  return { ...confirmation, premise: "goalIsUnreachable" };
+  return { ...confirmation, obligation: "goalIsUnreachable" };
 }
 
 const refuteAtBound = (bound: string, deadEnd: "deadlock" | "trap"): Rejection =>

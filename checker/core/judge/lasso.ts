@@ -100,7 +100,7 @@ function ruleOnEvidence(
     case "violation":
       return confirmLiveness(claim, property);
     case "timeUnderOneLeader":
-      return { ...confirmLiveness(claim, property), premise: "leaderIsUnstable" };
+      return { ...confirmLiveness(claim, property), obligation: "leaderIsUnstable" };
     case "pendingWrite":
       return confirmPendingWrite(execution, claim, findPendingWrite(execution, second)!);
     case "fairCycle":

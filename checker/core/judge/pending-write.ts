@@ -73,7 +73,7 @@ function noteJointRequests({ setup, path }: Execution, state: ClusterState): Clu
 
 /**
  * Confirms that a pending write is a violation. A leader that lasts owes the commit of what it has
- * appended, which the execution shows by itself. Anything more is owed only under a premise.
+ * appended, which the execution shows by itself. Anything more is owed only under an obligation.
  */
 export function confirmPendingWrite(
   execution: Execution,
@@ -83,11 +83,11 @@ export function confirmPendingWrite(
   const members = execution.path.state.localStates;
   const reason = explainPendingWrite(write, members);
   const confirmation = { outcome: "confirmed", claim, reason, isViolation: true } as const;
-  if (write.isLeaderLost) return { ...confirmation, premise: "leaderWasStable" };
+  if (write.isLeaderLost) return { ...confirmation, obligation: "leaderWasStable" };
 
   const leaders = listLeadersWithQuorum(members, getQuorum(execution));
   const keepsQuorum = leaders.some(({ node }) => node.id === write.leader);
   const awaitsCommit = write.entry !== null && isClientWaiting(write, members);
   if (keepsQuorum && awaitsCommit) return confirmation;
-  return { ...confirmation, premise: "clusterHadSettled" };
+  return { ...confirmation, obligation: "clusterHadSettled" };
 }

@@ -37,7 +37,7 @@ export interface Confirmation extends Pick<Trace, "claim" | "reason"> {
   readonly outcome: "confirmed";
   /** False for an execution that only attains a worst case, or in which time stops. */
   readonly isViolation: boolean;
-  readonly premise?: Premise;
+  readonly obligation?: Obligation;
   /** If present, the claim stands only once a search has shown that no draw ends the violation. */
   readonly randomCollisions?: RandomCollisions;
 }
@@ -49,7 +49,7 @@ export type RandomCollisions = "certain" | "possible";
  * A statement about all that can follow an execution, which its claim needs too. If terms grow, there
  * are infinitely many such states. So only a search with reductions can show it, and must be trusted.
  */
-export type Premise =
+export type Obligation =
   /** No execution reaches the goal of a trap. */
   | "goalIsUnreachable"
   /** No execution reaches a stable leader. */

@@ -14,7 +14,7 @@ import type { UserLivenessProperty } from "#checker/core/properties/user-propert
 import { findClaimedInvariant } from "#checker/variants/design.ts";
 import { ensureVariantModuleLoaded } from "#checker/variants/load.ts";
 import { findUnfoundedSetting } from "./settings-audit.ts";
-import { searchPremise } from "#checker/core/premises.ts";
+import { searchObligation } from "#checker/core/obligations.ts";
 import { findMisusedName, nameVariant } from "./trace-names.ts";
 
 /** What a replay has verified. `reason` and `variant` are derived anew, whatever the file says. */
@@ -25,7 +25,7 @@ export interface VerifiedTrace extends Pick<Trace, "reason" | "variant"> {
   readonly isViolation: boolean;
   /** Why the claim is neither shown nor refuted, if that is so. */
   readonly unverified?: string;
-  /** Whether the claim also rests on a search of what can follow the trace (see `Premise`). */
+  /** Whether the claim also rests on a search of what can follow the trace (see `Obligation`). */
   readonly restsOnSearch?: true;
   /** The built-in invariants that the trace violates besides its claim, the most harmful first. */
   readonly others: readonly Violation[];
@@ -52,7 +52,7 @@ export function verifyTrace(
 
   const { execution, others } = judged;
   let { ruling } = judged;
-  if (ruling.outcome === "confirmed") ruling = searchPremise(execution, ruling);
+  if (ruling.outcome === "confirmed") ruling = searchObligation(execution, ruling);
   if (ruling.outcome === "refuted") return rejectClaim(ruling.objection);
 
   const replayed = { ok: true, path: execution.path, variant: nameVariant(trace), others } as const;
@@ -63,7 +63,7 @@ export function verifyTrace(
     return { ...asClaimed, unverified: "the property is user-defined" };
 
   const confirmed = { ...replayed, reason: ruling.reason, isViolation: ruling.isViolation };
-  const restsOnSearch = ruling.premise !== undefined || ruling.randomCollisions !== undefined;
+  const restsOnSearch = ruling.obligation !== undefined || ruling.randomCollisions !== undefined;
   return restsOnSearch ? { ...confirmed, restsOnSearch } : confirmed;
 }
 

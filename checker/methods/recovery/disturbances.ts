@@ -5,7 +5,7 @@
 
 import { listOwnInputs } from "#model/cluster/own-inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
-import { mustRecover } from "#checker/core/properties/recovery-premise.ts";
+import { mustRecover } from "#checker/core/properties/must-recover.ts";
 import { rarely, sometimes, usually } from "#checker/methods/dice.ts";
 import { isVote } from "#checker/methods/sampling/nemesis/network.ts";
 import { listMembers, type RandomRun } from "./random-run.ts";

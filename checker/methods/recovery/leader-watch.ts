@@ -14,7 +14,7 @@ import type { Limits } from "#checker/core/explore/limits.ts";
 import { leaveUnknown, type Finding } from "#checker/core/findings/finding.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { isCaughtUp } from "#checker/core/properties/recovery.ts";
-import { mustRecover } from "#checker/core/properties/recovery-premise.ts";
+import { mustRecover } from "#checker/core/properties/must-recover.ts";
 import { watchDifferences } from "#checker/core/variant-steps/compare-steps.ts";
 import type { VariantSteps } from "#checker/core/variant-steps/step-call.ts";
 import { Dice } from "#checker/methods/dice.ts";

@@ -12,7 +12,7 @@
 
 import { partition } from "es-toolkit";
 
-import { mustRecover } from "#checker/core/properties/recovery-premise.ts";
+import { mustRecover } from "#checker/core/properties/must-recover.ts";
 import type { ComparedEventName } from "./compared-figures.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { createNode } from "#model/raft/restart.ts";

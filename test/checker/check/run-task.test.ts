@@ -11,6 +11,7 @@ import { summarizeResult } from "#checker/check/report/json.ts";
 import type { Result } from "#checker/check/result.ts";
 import { runTask } from "#checker/check/run-task.ts";
 import type { Task } from "#checker/check/task.ts";
+import { exhaustiveSearches } from "#checker/core/check-model.ts";
 import * as confirm from "#checker/core/confirm.ts";
 import * as askedSettings from "#checker/core/exhaustive/traces/asked-settings.ts";
 import { LimitReachedError, Limits } from "#checker/core/explore/limits.ts";
@@ -186,6 +187,24 @@ test("a counterexample counts only once the judge has confirmed it", async () =>
   const forged = violated("NoPanic", { trace: { ...real, claim, steps: real.steps.slice(0, 1) } });
   for (const exact of [finds(forged), announces(forged, finds())])
     expect(format(await run({ exact, isJudged: true }))).toBe("NoPanic suspicion");
+});
+
+test("a first try that gives up keeps its suspicion, and the full search still runs", async () => {
+  const full = exhaustiveSearches.invariantSearch;
+  for (const method of methods.filter(({ kind }) => kind !== "exhaustive"))
+    vi.spyOn(method, "plan").mockReturnValue([]);
+  const searches = [buildSearch({ stopReason: "states" })];
+  const search = vi
+    .spyOn(full, "run")
+    .mockResolvedValueOnce({ findings: [unknown("NoPanic", suspicion)], searches })
+    .mockResolvedValueOnce({ findings: [unknown()], searches });
+
+  const { setup } = planFor("etcd-3.6", { scenario: "rejoin" }).tasks[0]!;
+  const results = await runTask(buildTask({ ...policies.attempt, setup }), {
+    limits: new Limits(),
+  });
+  expect(format(results)).toBe("NoPanic suspicion");
+  expect(search).toHaveBeenCalledTimes(2);
 });
 
 test("a bug in a method is not taken for an answer", async () => {

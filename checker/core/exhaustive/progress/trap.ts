@@ -32,7 +32,7 @@ import { searchBreadthFirst } from "#checker/core/explore/bfs.ts";
 import { Search } from "#checker/core/explore/search.ts";
 import { followWrite, anyWrite } from "#checker/core/properties/client-write.ts";
 import { eventuallyRecovers, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
-import { isExcused } from "#checker/core/properties/recovery-premise.ts";
+import { isExcused } from "#checker/core/properties/must-recover.ts";
 import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
 
 export interface TrapSearchResult {

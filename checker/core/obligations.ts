@@ -2,8 +2,8 @@
  * Verifies the part of a trace's claim that its steps alone cannot show.
  *
  * Take a trace that ends in a state from which no leader can ever be elected. The judge can confirm the
- * steps, but "ever" is a statement about all executions that can follow. Such a statement is a *premise*
- * (see judge/ruling.ts). In a check, the search that found the trace has shown the premise. A replay has
+ * steps, but "ever" is a statement about all executions that can follow. Such a statement is an *obligation*
+ * (see judge/ruling.ts). In a check, the search that found the trace has shown the obligation. A replay has
  * only the file, so it searches again from the trace's states.
  */
 
@@ -23,7 +23,7 @@ import {
   refute,
   type Confirmation,
   type Execution,
-  type Premise,
+  type Obligation,
   type Ruling,
 } from "./judge/ruling.ts";
 import {
@@ -47,12 +47,12 @@ import { timeToStableLeader } from "./properties/progress-properties.ts";
 import { recoveryGoals } from "./properties/recovery.ts";
 import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
 
-/** Returns the confirmation if it has no premise or a search shows the premise, and otherwise an objection. */
-export function searchPremise(execution: Execution, confirmation: Confirmation): Ruling {
-  const { claim, premise } = confirmation;
-  if (premise === undefined) return confirmation;
+/** Returns the confirmation if it has no obligation or a search shows the obligation, and otherwise an objection. */
+export function searchObligation(execution: Execution, confirmation: Confirmation): Ruling {
+  const { claim, obligation } = confirmation;
+  if (obligation === undefined) return confirmation;
 
-  switch (searches[premise](execution, claim)) {
+  switch (searches[obligation](execution, claim)) {
     case "shown":
       return confirmation;
     case "undecided":
@@ -68,7 +68,7 @@ function describeRefutation({ kind, goal, property }: TraceClaim): string {
   return `the ${kind === "lasso" ? "cycle" : "execution"} does not violate ${property}`;
 }
 
-const searches: Record<Premise, (execution: Execution, claim: TraceClaim) => Answer> = {
+const searches: Record<Obligation, (execution: Execution, claim: TraceClaim) => Answer> = {
   goalIsUnreachable: showGoalIsUnreachable,
   leaderIsUnreachable: showLeaderIsUnreachable,
   leaderIsUnstable: showLeaderIsUnstable,
@@ -89,7 +89,7 @@ function showLeaderIsUnreachable({ setup, path }: Execution, claim: TraceClaim):
   return searchFrom(setup, [path.state], edgeLabelFlags.fault, (explored) => {
     if (startsWithoutWayToLeader(prepare(explored, setup, claim))) return "shown";
 
-    // One stable leader refutes the premise, so the rest of the graph need not be searched.
+    // One stable leader refutes the obligation, so the rest of the graph need not be searched.
     const mayDepose = faultOrRepairLabels | edgeLabelFlags.request;
     const hasLeader = flagStatesWithLeader(explored, findDeclaredQuorum(setup.variant.rules));
     const isStable = flagStableSettledStates(explored, hasLeader, mayDepose);
