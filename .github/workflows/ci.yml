@@ -65,7 +65,6 @@ jobs:
     timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
-      - uses: mamba-org/setup-micromamba@v2
       - uses: actions/setup-go@v5
         with:
           go-version: "1.26"

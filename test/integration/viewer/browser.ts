@@ -8,7 +8,13 @@ import { pathToFileURL } from "node:url";
 
 import { chromium, type BrowserContext, type Page } from "playwright-core";
 
-const defaultPaths = ["/usr/bin/chromium", "/usr/bin/chromium-browser", "/usr/bin/google-chrome"];
+/** The headless shell has no windows to draw, so it is the fastest. */
+const defaultPaths = [
+  "/usr/bin/chromium-headless-shell",
+  "/usr/bin/chromium",
+  "/usr/bin/chromium-browser",
+  "/usr/bin/google-chrome",
+];
 
 const chromiumPath: string | null =
   [process.env["CHROMIUM"], ...defaultPaths].find(
@@ -21,9 +27,12 @@ let sharedWindow: Promise<BrowserContext> | null = null;
 async function openWindow(): Promise<BrowserContext> {
   if (chromiumPath === null)
     throw new Error(
-      "Chromium was not found. Install it (apt-get install chromium) or set CHROMIUM to its path.",
+      "Chromium was not found. Install it (apt-get install chromium-headless-shell) or set CHROMIUM to its path.",
     );
-  const context = await (await chromium.launch({ executablePath: chromiumPath })).newContext();
+  // Without a graphics card, Chromium would emulate one, which costs more than it saves.
+  const args = ["--disable-gpu", "--disable-software-rasterizer"];
+  const browser = await chromium.launch({ executablePath: chromiumPath, args });
+  const context = await browser.newContext();
   // A window closes with its last tab.
   await context.newPage();
   return context;
