@@ -4,11 +4,13 @@ import { test } from "vitest";
 
 import { assertCommandsMatch, listDocumentCommands } from "#test/documents/run-transcripts.ts";
 import { requireProgram } from "#test/support/programs.ts";
+import { extendedTest } from "#test/support/suite.ts";
 
 requireProgram("jq", "jq");
 
 for (const document of listDocumentCommands("integration")) {
-  test(`the commands in ${document.path} do what it shows`, (context) => {
+  const defineTest = document.path === "README.md" ? test : extendedTest;
+  defineTest(`the commands in ${document.path} do what it shows`, (context) => {
     assertCommandsMatch(context, document);
   });
 }

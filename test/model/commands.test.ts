@@ -17,6 +17,7 @@ import type { NodeState } from "#model/raft/node.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
 import { createMutantStep } from "#test/support/mutants.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { slowTest } from "#test/support/suite.ts";
 
 interface History {
   readonly leadersByTerm: Map<number, number>;
@@ -105,13 +106,16 @@ function drive(context: TestContext, step: Cluster["step"]) {
   return { histories, details: fc.check(property, createSeededFastCheckOptions(context, 200)) };
 }
 
-test("a cluster keeps one leader per term and one committed log under random commands", (context) => {
-  const { histories, details } = drive(context, stepNodeUnfrozen);
-  expect(details.failed, fc.defaultReportMessage(details)).toBe(false);
-  expect(
-    histories.filter(({ committedTerms }) => new Set(committedTerms).size > 1).length,
-  ).toBeGreaterThan(40);
-});
+slowTest(
+  "a cluster keeps one leader per term and one committed log under random commands",
+  (context) => {
+    const { histories, details } = drive(context, stepNodeUnfrozen);
+    expect(details.failed, fc.defaultReportMessage(details)).toBe(false);
+    expect(
+      histories.filter(({ committedTerms }) => new Set(committedTerms).size > 1).length,
+    ).toBeGreaterThan(40);
+  },
+);
 
 test("the failure of a mutant that elects a stale log shrinks to a few commands", (context) => {
   const { details } = drive(context, createMutantStep("mutant:no-log-comparison-in-votes"));

@@ -16,6 +16,7 @@ import type { RaftRules } from "#model/raft/rules.ts";
 import { stepNode } from "#model/raft/step.ts";
 import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "#model/cluster/variants.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
+import { slowTest } from "#test/support/suite.ts";
 
 const settings = {
   members: [1, 2, 3].map(asNodeId),
@@ -77,7 +78,7 @@ const withoutTimeout = (node: NodeState): NodeState => ({
   timeoutOpen: false,
 });
 
-test("a lazily drawn timeout produces the same steps as an eagerly drawn one", (context) => {
+slowTest("a lazily drawn timeout produces the same steps as an eagerly drawn one", (context) => {
   const property = fc.property(arbitraryEvents, fc.constantFrom(...variants), (events, rules) => {
     const persistent = {
       term: asTerm(1),

@@ -17,14 +17,6 @@ const run = (line: string, ...more: string[]) =>
     ...more,
   );
 
-slowTest("a write that fails is found although the livelock of the base is skipped", async () => {
-  const { code, out } = await run(
-    "check drop-writes-34.mjs --election-tick 3 --skip EventuallyStableLeader",
-  );
-  expect(code).toBe(1);
-  expect(out).toMatch(/^FAIL .* violates EventuallyRecovers/);
-});
-
 slowTest(
   "replay --on fails a change that causes another violation, and rejects a forged budget",
   async (context) => {

@@ -8,12 +8,16 @@ import { checkCore } from "#test/support/core.ts";
 import { extendedTest } from "#test/support/suite.ts";
 
 extendedTest(
-  "in 3.4.41, a delayed response to a retried ReadIndex request causes a later read to be stale (etcd#20418)",
+  "one member that is not yet upgraded can cause a stale read (etcd#20418)",
   async () => {
-    // The test of the known bugs (checker/examples/bugs) verifies the fix in 3.4.42.
-    const result = await checkCore({ variant: "etcd-3.4.41", scenario: "reads" }, [
-      "LinearizableReads",
-    ]);
+    // The test of the known bugs (checker/examples/bugs) checks 3.4.41, and the fix in 3.4.42.
+    const scenario = {
+      format: "quorate-scenario",
+      version: 2,
+      extends: "reads",
+      memberOverrides: { "mn-0": { repeatedRead: "sameId" } },
+    } as const;
+    const result = await checkCore({ variant: "etcd-3.4.42", scenario }, ["LinearizableReads"]);
     expect(result.findings).toMatchObject([
       { verdict: "violated", trace: { steps: { length: 14 } } },
     ]);

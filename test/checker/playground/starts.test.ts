@@ -12,6 +12,7 @@ import { presentBranch, saveBranch } from "#checker/playground/record.ts";
 import { passTicks } from "#checker/playground/runs.ts";
 import { listStarts } from "#checker/playground/starts.ts";
 import { summarizeStepRanges } from "#traces/render/summarize.ts";
+import { slowTest } from "#test/support/suite.ts";
 
 const starts = once(() => listStarts(resolveVariant("raft-basic"), {}));
 
@@ -24,7 +25,7 @@ function play(title: string, ...moves: string[]) {
   return { ...position, ...state, nodes, network: setup.searchConfig.network };
 }
 
-test("every start replays, and the first has S1 to S3 in term 1", () => {
+slowTest("every start replays, and the first has S1 to S3 in term 1", () => {
   for (const { title, trace } of starts())
     expect(verifyTrace(parseTrace(JSON.stringify(trace)), null).ok, title).toBe(true);
   const members = Object.entries(starts()[0]!.trace.initial.members);

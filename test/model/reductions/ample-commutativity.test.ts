@@ -146,7 +146,7 @@ function checkRandomWalk(setup: ModelSetup, choices: readonly number[]): number 
   return compared;
 }
 
-const runs = selectBySuite({ fast: 5, slow: 250 });
+const runs = selectBySuite({ fast: 5, slow: 100, extended: 250 });
 
 test("an ample delivery commutes with every other step", (context) => {
   const budget = fc.nat(2);

@@ -97,7 +97,7 @@ function findNonCommutingStep(
   return null;
 }
 
-const runs = selectBySuite({ fast: 8, slow: 400 });
+const runs = selectBySuite({ fast: 8, slow: 150, extended: 400 });
 
 test("the chosen ample step commutes with every other step", async (context) => {
   let compared = 0;

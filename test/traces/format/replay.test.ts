@@ -96,7 +96,7 @@ test("parses and replays random walks", (context) => {
   );
 });
 
-const fieldStride = selectBySuite({ fast: 17, slow: 1 });
+const fieldStride = selectBySuite({ fast: 17, slow: 3, extended: 1 });
 
 test("rejects a lasso in which any recomputed field was edited", () => {
   const original = toJson(toyLassoTrace);

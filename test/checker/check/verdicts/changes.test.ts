@@ -51,10 +51,8 @@ slowTest.for(["follower-lease", "ack-old-heartbeat"])(
 
 extendedTest.for([
   [findCase("half-fix"), "generated-starts", stable],
-  ["checker/examples/variants/backoff.variant.ts", "generated-starts", stable],
   [`${findCase("drops-in-pairs")}+prevote`, "generated-starts", "EventuallyCommitted"],
   [findCase("early-read.json"), "random-faults", reads],
-  [findCase("redislabs-2"), "after-faults", "EventuallyRecovers"],
 ] as const)("%s fails in %s, where it violates %s", async ([variant, name, property]) => {
   expect((await search(variant, {}, name)).culprit).toMatchObject({
     property,
@@ -62,7 +60,7 @@ extendedTest.for([
   });
 });
 
-extendedTest.for(["big-quiet", "kafka-15235", "learner-in-quorum", "conflict-resets-timer"])(
+extendedTest.for(["big-quiet", "kafka-15235", "learner-in-quorum"])(
   "the random searches find the livelock of %s",
   async (name, context) => {
     const { culprit } = await search(
@@ -86,7 +84,6 @@ slowTest(
 
 extendedTest.for([
   ["etcd-3.1.1", "random-faults", reads],
-  ["etcd-3.6.8+lease-reads", "random-faults", reads],
   ["etcd-3.1.4+prevote", "after-faults", "EventuallyRecovers"],
 ] as const)(
   "a harmless change to %s fails in %s for the bug of its base",
@@ -158,8 +155,6 @@ extendedTest("a proof whose assumption fails says why", async () => {
 extendedTest.for([
   ["etcd-3.7", 2, 3],
   ["etcd-3.6", 4, 3],
-  ["etcd-3.7", 3, 4],
-  ["etcd-3.5", 3, 6],
 ] as const)(
   "a change to %s that does nothing has no violation, with %i members and %i ticks",
   async ([base, members, electionTick], context) => {

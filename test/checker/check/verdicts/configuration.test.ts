@@ -17,7 +17,7 @@ import { check } from "#test/support/api.ts";
 import { matchUsageError } from "#test/support/assertions.ts";
 import { isAsked, planFor, toProblem } from "#test/support/plan.ts";
 import { buildTask } from "#test/support/results.ts";
-import { extendedTest, slowTest } from "#test/support/suite.ts";
+import { slowTest } from "#test/support/suite.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 const scenarioFile = (fields: Partial<ScenarioFile>): ScenarioFile => ({
@@ -262,19 +262,6 @@ slowTest(
       expect(applied).toContain(name);
       expect(await listApplied({ noReduction: [option] })).not.toContain(name);
     }
-  },
-);
-
-extendedTest(
-  "one member that is not yet upgraded can cause a stale read (etcd#20418)",
-  async () => {
-    const scenario = scenarioFile({
-      extends: "reads",
-      memberOverrides: { "mn-0": { repeatedRead: "sameId" } },
-    });
-    expect(await verdicts({ variant: "etcd-3.4.42", scenario }, "LinearizableReads")).toBe(
-      "violated",
-    );
   },
 );
 

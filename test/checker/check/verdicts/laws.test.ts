@@ -28,7 +28,7 @@ import { planFor, toProblem } from "#test/support/plan.ts";
 import { tryProof } from "#test/support/proofs.ts";
 import { buildTask } from "#test/support/results.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { selectBySuite, slowTest } from "#test/support/suite.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import {
   anyReachedState,
@@ -55,6 +55,9 @@ const progress = [
 
 const anyProperty = fc.oneof(fc.constant(committed), fc.constantFrom(...progress));
 
+/** The share of a law's risky inputs that this suite tries. */
+const share = selectBySuite({ fast: 0, slow: 0.4, extended: 1 });
+
 /**
  * States a law. fast-check fails if too few of the generated inputs are risky.
  *
@@ -78,7 +81,7 @@ function stateLaw<Input>(
       fc.pre(isRisky);
     });
     await fc.assert(property, {
-      ...createSeededFastCheckOptions(context, inputs.risky * effort),
+      ...createSeededFastCheckOptions(context, Math.ceil(inputs.risky * share * effort)),
       unbiased: true,
       endOnFailure: true,
       includeErrorInReport: true,

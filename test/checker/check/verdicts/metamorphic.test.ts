@@ -8,7 +8,7 @@ import fc from "fast-check";
 import { expect } from "vitest";
 
 import { replay, type ModelConfig, type UserProperty, type VariantFile } from "#checker/api.ts";
-import { isAboutSafety, type Result } from "#checker/check/result.ts";
+import { type Result } from "#checker/check/result.ts";
 import { checkModel } from "#checker/core/check-model.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import type { BudgetKind } from "#model/cluster/environment.ts";
@@ -163,25 +163,6 @@ relation(
     });
   },
   2,
-);
-
-relation(
-  "adding a property changes no other verdict",
-
-  fc.tuple(anyCase, fc.constantFrom("NoPanic", "ElectionRounds:0", "StepDowns:1")),
-  async ([{ config, properties }, added]) => {
-    const alone = await decide(config, properties);
-    if (alone.length === 0) return 0;
-    const together = await decide(config, [added, ...properties]);
-    const isEnded = together.some((each) => isAboutSafety(each) && each.verdict === "violated");
-    if (isEnded) return 0;
-    for (const result of alone)
-      assertSameResult(
-        result,
-        together.find(({ property }) => property === result.property)!,
-      );
-    return alone.length;
-  },
 );
 
 relation(

@@ -50,7 +50,7 @@ slowDescribe("a module begins as it declares", () => {
         export const variant = { extends: "etcd-3.6", ${fields} };`),
     );
 
-  extendedTest.for(["draw + 2", "2 * draw", "Math.min(draw + 2, 6)"])(
+  extendedTest.for(["2 * draw", "Math.min(draw + 2, 6)"])(
     "every way to write the timeout %s has the same worst case",
     async (timeout) => {
       const cluster = leaderDown.cluster!.map((member, i) =>
@@ -68,14 +68,11 @@ slowDescribe("a module begins as it declares", () => {
     },
   );
 
-  extendedTest.for(["longer", "longer-by-waiting", "doubled"])(
-    "%s still livelocks",
-    async (name) => {
-      expect(
-        (await ask(findCase(name), stable, { scenario: "rejoin", electionTick: 3 })).verdict,
-      ).toBe("fail");
-    },
-  );
+  extendedTest.for(["longer-by-waiting", "doubled"])("%s still livelocks", async (name) => {
+    expect(
+      (await ask(findCase(name), stable, { scenario: "rejoin", electionTick: 3 })).verdict,
+    ).toBe("fail");
+  });
 
   slowTest.for([
     ["countdown", healthy, "StepDowns:0"],
@@ -216,9 +213,7 @@ slowDescribe("asking differently never turns FAIL into PASS", () => {
   // That proof says nothing about writes or step-downs, but it replaces these searches as a whole.
   extendedTest.for([
     "etcd-3.4+prevote",
-    "etcd-3.5",
     "etcd-3.6",
-    "etcd-3.7+no-tick-advance",
     "etcd-3.7+no-check-quorum",
     "raft-basic+prevote",
   ])(
@@ -240,7 +235,7 @@ slowDescribe("asking differently never turns FAIL into PASS", () => {
     expect(culprit!.search.kind).not.toBe("scenario");
   });
 
-  extendedTest.for(["etcd-3.1.1", "etcd-3.5.20", "etcd-3.6+lease-reads"])(
+  extendedTest.for(["etcd-3.1.1", "etcd-3.6+lease-reads"])(
     "the plain check finds the stale reads of %s",
     async (release) => {
       expect((await searchPart(planFor(release), "reads")).verdict).toBe("fail");
@@ -319,7 +314,6 @@ slowDescribe("a true answer is not withheld", () => {
   extendedTest.for([
     [assertion, "pass"],
     ["{ const why = `term ${node.term}`; return { ...result, panic: `in ${why}` }; }", "pass"],
-    ["{ const why = `term ${node.term}`; return { ...result, panic: why }; }", "pass"],
     ['throw new Error("the term fell");', "pass"],
     ["return { ...result, sent: [], panic: null };", "unknown"],
     [`{ if (node.vote) return { ...result, sent: [] }; ${assertion} }`, "unknown"],

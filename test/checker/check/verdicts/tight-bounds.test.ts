@@ -12,7 +12,7 @@ import { findInvariant } from "#checker/core/properties/properties.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
 import { buildModelSetup } from "#test/support/model.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest } from "#test/support/suite.ts";
 
 const tightBounds: readonly SearchConfigOverrides[] = [
   { maxCampaigns: 0 },
@@ -24,7 +24,7 @@ const tightBounds: readonly SearchConfigOverrides[] = [
 const maxStates = 20_000;
 
 for (const mutant of mutantVariants) {
-  slowTest(
+  extendedTest(
     `the invariant that ${mutant.name} violates is never reported as holding under a tight bound`,
     async () => {
       const property = findInvariant(mutant.caughtBy);

@@ -22,7 +22,7 @@ import { etcdVariants } from "#model/cluster/variants.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import { canonicalizeState } from "#model/system/successors.ts";
 import { buildFixtureSetup, buildMemberSpecs } from "#test/support/builders.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { findWinningStates, type Choice } from "./plain-end-components.ts";
 
 type Module = Parameters<typeof loadVariantModuleObject>[0];
@@ -128,7 +128,7 @@ for (const [subject, verdict, module] of designs) {
   });
 }
 
-slowTest("the random timeouts of a member that cannot win excuse no livelock", async () => {
+extendedTest("the random timeouts of a member that cannot win excuse no livelock", async () => {
   const module = withTimeouts(preVote, (draw, id) => (id === 1 ? draw : 4));
   const setup = buildSetup(module, { logs: ["4", "44", "44", "44"], electionTick: 3, delay: 0 });
   expect((await decide(setup)).verdict).toBe("violated");
@@ -164,7 +164,7 @@ for (const property of [...names.map((name) => findProperty(name)!), hasLeader])
   });
 }
 
-slowTest("forced collisions do not violate a goal that some draw reaches", async () => {
+extendedTest("forced collisions do not violate a goal that some draw reaches", async () => {
   const drawsOne = defineGoal((members) =>
     members.some(({ role, own }) => role === "leader" || JSON.stringify(own) === '{"jitter":1}'),
   );

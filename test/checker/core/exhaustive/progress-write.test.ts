@@ -1,6 +1,6 @@
 /** Tests that a violation of safety during the write of EventuallyCommitted prevents a PASS. */
 
-import { expect, test, vi } from "vitest";
+import { expect, vi } from "vitest";
 
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import { leaveUnknown, isSuspected, isViolated } from "#checker/core/findings/finding.ts";
@@ -9,6 +9,7 @@ import { writeFile } from "#test/checker/variants/modules.support.ts";
 import { createScenario } from "#test/support/builders.ts";
 import { checkCore, explainFinding } from "#test/support/core.ts";
 import { findCase } from "#test/support/corpus.ts";
+import { slowTest } from "#test/support/suite.ts";
 
 /** Returns the finding about the write, and those about the invariants that it has met. */
 async function checkWrite(variant: string) {
@@ -47,34 +48,36 @@ const writeComparingModule = (maxLastIndex: number): string =>
       }],
     };`);
 
-test("a member that is down does not hide a violation during the write", async ({
-  onTestFinished,
-}) => {
-  const exactSearch = vi.spyOn(invariantSearch, "run");
-  onTestFinished(() => exactSearch.mockRestore());
-  expect(await listViolated(findCase("commit-ahead"))).toContain("StateMachineSafety");
-  expect(exactSearch).not.toHaveBeenCalled();
-});
+slowTest(
+  "a member that is down does not hide a violation during the write",
+  async ({ onTestFinished }) => {
+    const exactSearch = vi.spyOn(invariantSearch, "run");
+    onTestFinished(() => exactSearch.mockRestore());
+    expect(await listViolated(findCase("commit-ahead"))).toContain("StateMachineSafety");
+    expect(exactSearch).not.toHaveBeenCalled();
+  },
+);
 
-test("a false violation does not hide a real one of the same invariant", async () => {
+slowTest("a false violation does not hide a real one of the same invariant", async () => {
   // The new leader's empty entry has index 3, and the write has index 4.
   expect(await listViolated(writeComparingModule(3))).toEqual(["ExtendsOldLog"]);
 });
 
-test("a false violation alone does not prevent a pass", async () => {
+slowTest("a false violation alone does not prevent a pass", async () => {
   const findings = await checkWrite(writeComparingModule(100));
   expect(findings.map(({ verdict }) => verdict)).toEqual(["holds", "holds"]);
 });
 
-test("a violation that can be neither confirmed nor dismissed is no pass", async ({
-  onTestFinished,
-}) => {
-  const exactSearch = vi.spyOn(invariantSearch, "run").mockImplementation(({ properties }) => {
-    const findings = [leaveUnknown(properties[0]!, { kind: "searchStopped", limit: "states" })];
-    return Promise.resolve({ findings, searches: [] });
-  });
-  onTestFinished(() => exactSearch.mockRestore());
-  const suspected = (await checkWrite(writeComparingModule(100))).find(isSuspected);
-  expect(suspected?.property.name).toBe("EventuallyCommitted");
-  expect(explainFinding(suspected!)).toContain("a write seems to violate ExtendsOldLog");
-});
+slowTest(
+  "a violation that can be neither confirmed nor dismissed is no pass",
+  async ({ onTestFinished }) => {
+    const exactSearch = vi.spyOn(invariantSearch, "run").mockImplementation(({ properties }) => {
+      const findings = [leaveUnknown(properties[0]!, { kind: "searchStopped", limit: "states" })];
+      return Promise.resolve({ findings, searches: [] });
+    });
+    onTestFinished(() => exactSearch.mockRestore());
+    const suspected = (await checkWrite(writeComparingModule(100))).find(isSuspected);
+    expect(suspected?.property.name).toBe("EventuallyCommitted");
+    expect(explainFinding(suspected!)).toContain("a write seems to violate ExtendsOldLog");
+  },
+);

@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { checkCore } from "#test/support/core.ts";
 import { findCase } from "#test/support/corpus.ts";
+import { slowTest } from "#test/support/suite.ts";
 
 async function checkCase(variant: string, scenario: string, ...properties: string[]) {
   const found = await checkCore({ variant, scenario: findCase(scenario) }, properties);
@@ -17,7 +18,7 @@ test("a member that catches up with a distant term causes no livelock", async ()
   expect(findings).toMatchObject([{ verdict: "holds", worstCase: { bound: "exact", value: 10 } }]);
 });
 
-test("the others go on once an isolated member may not campaign again", async () => {
+slowTest("the others go on once an isolated member may not campaign again", async () => {
   const lost = await checkCase("etcd-3.4", "never-heals.json", "EventuallyStableLeader");
   expect(lost.findings).toMatchObject([{ verdict: "violated" }]);
   // A restart can still bring a quorum, but the terms drift too far apart for the search to show that.

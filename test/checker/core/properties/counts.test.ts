@@ -5,19 +5,20 @@ import { expect, test } from "vitest";
 import { writeModule } from "#test/checker/variants/modules.support.ts";
 import { checkCore } from "#test/support/core.ts";
 import { findCase } from "#test/support/corpus.ts";
+import { slowTest } from "#test/support/suite.ts";
 
 async function decide(variant: string, scenario: string, property: string): Promise<string> {
   const { verdicts } = await checkCore({ variant, scenario: findCase(scenario) }, [property]);
   return verdicts[0]!;
 }
 
-test("a round counts if its winner resigns in the same step", async () => {
+slowTest("a round counts if its winner resigns in the same step", async () => {
   const variant = findCase("resign-once.mjs");
   expect(await decide(variant, "sole-voter.json", "ElectionRounds:1")).toBe("violated");
   expect(await decide(variant, "sole-voter.json", "ElectionRounds:2")).toBe("holds");
 });
 
-test("a failed quorum check is no step-down, even if it is not logged", async () => {
+slowTest("a failed quorum check is no step-down, even if it is not logged", async () => {
   const verdict = await decide(findCase("silent.mjs"), "leader-cut-off.json", "StepDowns:0");
   expect(verdict).toBe("holds");
 });

@@ -8,7 +8,7 @@ import { analyzeLogs } from "#checker/incident/explain/analysis.ts";
 import type { Fact } from "#checker/incident/explain/facts.ts";
 import { createSeededRandom } from "#test/support/random-walks.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { selectBySuite, slowTest } from "#test/support/suite.ts";
 import { readLogs } from "#traces/logs/parse/read-logs.ts";
 
 const timers = { heartbeatInterval: 100, electionTick: 5 };
@@ -56,7 +56,7 @@ slowTest.for(["etcd-3.1.4", "etcd-3.4", "etcd-3.6"])(
     const seed = getTestSeed(context);
     const seen = { ofCluster: 0, ofMember: 0 };
 
-    for (const run of range(25)) {
+    for (const run of range(selectBySuite({ fast: 0, slow: 10, extended: 25 }))) {
       const { text, states, stepOf } = runAtRandom(variant, 1000 * seed + run);
       if (text === "") continue;
       const { logs, outages } = analyzeLogs(await readLogs([{ name: "all.log", text }]), timers);

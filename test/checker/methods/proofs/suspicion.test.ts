@@ -1,10 +1,11 @@
 /** Specifies the verdict of a check in which the proof on any network finds a violation. */
 
-import { expect, test } from "vitest";
+import { expect } from "vitest";
 
 import { replay } from "#checker/api.ts";
 import { writeModule } from "#test/checker/variants/modules.support.ts";
 import { planFor, runPlan, scaleSamples, selectTasks } from "#test/support/plan.ts";
+import { slowTest } from "#test/support/suite.ts";
 
 /** Runs the proof as a plain check does, where it may give up without preventing a PASS. */
 function checkOnAnyNetwork(body: string) {
@@ -12,7 +13,7 @@ function checkOnAnyNetwork(body: string) {
   return runPlan(scaleSamples(plan, 0.003));
 }
 
-test("a suspicion that the random search cannot confirm makes the check unknown", async () => {
+slowTest("a suspicion that the random search cannot confirm makes the check unknown", async () => {
   // A real follower campaigns as soon as its timer expires. An abstract one always has an expired timer.
   const { verdict, results, traces } = await checkOnAnyNetwork(`
     const hasExpired = node.role === "follower" && node.electionElapsed >= node.timeout;
@@ -23,7 +24,7 @@ test("a suspicion that the random search cannot confirm makes the check unknown"
   expect(results.find(({ property }) => property === "NoPanic")?.reason).toMatch(/cannot rule out/);
 });
 
-test("a suspicion that the random search confirms makes the check fail", async () => {
+slowTest("a suspicion that the random search confirms makes the check fail", async () => {
   const { verdict, traces } = await checkOnAnyNetwork(
     `if (r.node.role === "follower" && r.node.commit > 0) return { ...r, panic: "a bug" }`,
   );
@@ -32,7 +33,7 @@ test("a suspicion that the random search confirms makes the check fail", async (
   expect(replay(traces["NoPanic"]!).ok).toBe(true);
 });
 
-test("the random search also confirms a bug that needs a restart", async () => {
+slowTest("the random search also confirms a bug that needs a restart", async () => {
   const panics = `if (input.kind === "restart" && node.vote > 0) return { ...r, panic: "a bug" }`;
   expect((await checkOnAnyNetwork(panics)).verdict).toBe("fail");
 });

@@ -1,6 +1,6 @@
 /** Tests the search for lassos with fixed timeouts. */
 
-import { expect, test } from "vitest";
+import { expect } from "vitest";
 
 import type { ModelConfig } from "#checker/library/arguments.ts";
 import { replay } from "#checker/library/traces.ts";
@@ -21,8 +21,9 @@ async function assertReplayableLasso(
   expect(replay(trace).ok).toBe(true);
 }
 
-test("finds the deadlock of PreVote in etcd 3.1 with five members (etcd#9586)", () =>
-  assertReplayableLasso({ variant: "etcd-3.1.4+prevote", members: 5 }));
+slowTest("finds the deadlock of PreVote in etcd 3.1 with five members (etcd#9586)", () =>
+  assertReplayableLasso({ variant: "etcd-3.1.4+prevote", members: 5 }),
+);
 
 slowTest("finds the livelock without PreVote with seven members and etcd's default timers", () =>
   assertReplayableLasso({ variant: "etcd-3.4", members: 7, electionTick: 10 }),
