@@ -1,4 +1,4 @@
-/** Finds what keeps a property from being checked in a search. decision.ts says what that means for it. */
+/** Finds what keeps a property from being checked in a search. decide-verdict.ts says what that means for it. */
 
 import { withPremises } from "#checker/core/properties/implications.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
@@ -7,7 +7,7 @@ import { matchesName } from "#checker/options/property-files.ts";
 import { isStartAllowed } from "#checker/variants/design.ts";
 import { hasPowerLosses } from "#model/cluster/scenarios.ts";
 import { findTimingConflict } from "#model/cluster/timing.ts";
-import type { Obstacle } from "./decision.ts";
+import type { Obstacle } from "./decide-verdict.ts";
 import type { Search } from "./searches.ts";
 
 export const excludesStart = "the module's allowsStart excludes the initial state";

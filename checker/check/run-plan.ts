@@ -1,7 +1,7 @@
 /**
  * Runs a check. Every check takes this path, and a comparison is several of them on one executor:
  *
- *     question → plan.ts → tasks → an executor → run-task.ts → the core → results → verdict.ts
+ *     question → plan.ts → tasks → an executor → run-task.ts → the core → results → decide-answer.ts
  *
  * Tasks run in parallel, but their results count in the order of the plan. Suppose that task 3 finds a
  * violation while task 1 is still running. We wait for task 1, and if that finds one too, it is the one
@@ -10,12 +10,12 @@
 
 import { noop } from "es-toolkit";
 
-import { afterCrash, afterEnd } from "./decision.ts";
+import { afterCrash, afterEnd } from "./decide-verdict.ts";
 import type { Plan } from "./plan.ts";
 import { isEndedBy } from "./policy.ts";
 import type { Result, Row } from "./result.ts";
 import { leaveOpen, type Executor, type Task } from "./task.ts";
-import { assessCoverage, decideAnswer } from "./verdict.ts";
+import { assessCoverage, decideAnswer } from "./decide-answer.ts";
 
 /** Is called after each task, with what is known and the tasks that may still run. */
 type OnProgress = (soFar: Row, pending: readonly Task[]) => void;

@@ -19,8 +19,8 @@ import { invariantSearch } from "./exhaustive/invariants/invariant-search.ts";
 import { progressSearch } from "./exhaustive/progress/progress-search.ts";
 import { userLivenessSearch } from "./exhaustive/progress/user-liveness.ts";
 import { LimitReachedError, Limits } from "./explore/limits.ts";
-import { resolveFinding } from "./findings/best-finding.ts";
-import { leaveUnknown, type Finding } from "./findings/finding.ts";
+import { drawConclusions, type Conclusion } from "./findings/conclusion.ts";
+import { claimViolation, type Finding } from "./findings/finding.ts";
 import {
   ProofFailure,
   type Announce,
@@ -29,6 +29,7 @@ import {
   type MethodRun,
   type Problem,
 } from "./findings/method.ts";
+import { findInvariant } from "./properties/properties.ts";
 
 /** The methods of the core. Each takes the properties of its own kind. */
 export const exhaustiveSearches = {
@@ -47,25 +48,35 @@ interface Strategy {
   /** Tests whether a finding ends the check, although properties may still be undecided. */
   readonly isFinal?: (finding: Finding) => boolean;
   /** Receives all that is known while the check goes on, in case it never returns. */
-  readonly onProgress?: (runs: readonly MethodRun[]) => void;
+  readonly onProgress?: (soFar: readonly Conclusion[]) => void;
 }
 
-/** Returns a finding for each property of a problem, in order, and the runs on which they rest. */
+interface CheckedModel {
+  readonly conclusions: Conclusion[];
+  /** The findings of just those conclusions that the problem has asked for, in order. */
+  readonly findings: Finding[];
+  /** Every run of a method, with its statistics. */
+  readonly runs: MethodRun[];
+}
+
+/** Runs one method after another, each for the properties that are still open (see assignments.ts). */
 export async function checkModel(
   problem: Problem,
   givenLimits = new Limits(),
   { methods = Object.values(exhaustiveSearches), isFinal = () => false, onProgress }: Strategy = {},
-): Promise<{ findings: Finding[]; runs: MethodRun[] }> {
+): Promise<CheckedModel> {
   const finished: MethodRun[] = [];
   // A method can *announce* findings while it searches on. They stand, whether it returns or not.
   const announced: MethodRun[] = [];
   const listRuns = () => [...finished, ...announced];
 
   let isOver = false;
+  const conclude = () => drawConclusions(problem.properties, listRuns(), isOver);
   const limits = givenLimits.with({
     isInterrupted: () => isOver || givenLimits.options.isInterrupted(),
   });
-  function record(run: MethodRun, list: MethodRun[]): void {
+  function record(judged: MethodRun, list: MethodRun[]): void {
+    const run = addIncidentalViolations(judged);
     list.push(run);
     isOver ||= run.findings.some(isFinal);
   }
@@ -73,22 +84,20 @@ export async function checkModel(
   for (const planned of planRuns(withPremisesOfProblem(problem), methods)) {
     const assignment = assignRun(problem, planned, finished);
     if (assignment === null) continue;
-    if (finished.length > 0) onProgress?.(listRuns());
+    if (finished.length > 0) onProgress?.(conclude());
 
     const announce: Announce = (early) => {
       record({ ...confirmRun(assignment, early), examined: [] }, announced);
-      onProgress?.(listRuns());
+      onProgress?.(conclude());
     };
     const proposed = await runMethod(assignment, limits, onProgress && announce);
     record(confirmRun(assignment, proposed), finished);
     if (isOver) break;
   }
 
-  const runs = listRuns();
-  const findings = problem.properties.map(
-    (each) => resolveFinding(each, runs)?.finding ?? leaveUnknown(each, { kind: "notStarted" }),
-  );
-  return { findings, runs };
+  const conclusions = conclude();
+  const findings = conclusions.slice(0, problem.properties.length).map(({ finding }) => finding);
+  return { conclusions, findings, runs: listRuns() };
 }
 
 /** Runs a method. One that gives up has no findings, and its search says why. */
@@ -108,4 +117,16 @@ async function runMethod(
     if (!(error instanceof ProofFailure)) throw error;
     return { findings: [], searches: [{ states: 0, stopReason: null, failure: error.message }] };
   }
+}
+
+/** The judge lists the invariants that a trace violates besides its claim. They become findings too. */
+function addIncidentalViolations(run: MethodRun): MethodRun {
+  const traces = run.findings.flatMap(({ alsoViolates = [] }) => alsoViolates);
+  const incidental = traces.flatMap((trace) => {
+    const invariant = findInvariant(trace.claim.property);
+    return invariant === null || invariant.kind === "counter"
+      ? []
+      : claimViolation(invariant, trace);
+  });
+  return { ...run, findings: [...run.findings, ...incidental] };
 }

@@ -11,7 +11,7 @@
  */
 
 import type { Executor } from "#checker/check/task.ts";
-import type { Answer } from "#checker/check/verdict.ts";
+import type { Answer } from "#checker/check/decide-answer.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
 import { analyzeLogs, type Analysis, type AnalysisOptions } from "./explain/analysis.ts";

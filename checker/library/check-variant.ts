@@ -10,7 +10,11 @@ import { createQuestion } from "#checker/check/question.ts";
 import { summarizeRow } from "#checker/check/report/json.ts";
 import type { RowSummary } from "#checker/check/report/schema.ts";
 import type { Row } from "#checker/check/result.ts";
-import { findFatalError, selectForEachProperty, type Answer } from "#checker/check/verdict.ts";
+import {
+  findFatalError,
+  selectForEachProperty,
+  type Answer,
+} from "#checker/check/decide-answer.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import { createArgumentReader, toVariant, type ModelConfig, type WithText } from "./arguments.ts";

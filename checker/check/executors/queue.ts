@@ -10,7 +10,7 @@ import { attempt, delay, memoize, noop } from "es-toolkit";
 
 import type { Result } from "#checker/check/result.ts";
 import { leaveOpen, type Executor, type Task } from "#checker/check/task.ts";
-import { afterError, afterLimit } from "#checker/check/decision.ts";
+import { afterError, afterLimit } from "#checker/check/decide-verdict.ts";
 import { formatCountWithNoun, toPlainLine } from "#traces/util/format.ts";
 import type { StopConditions } from "./default-limits.ts";
 import {

@@ -5,7 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import type { Property } from "#checker/core/properties/properties.ts";
 import { runTask } from "#checker/check/run-task.ts";
 import { leaveOpen, type Executor } from "#checker/check/task.ts";
-import { afterLimit } from "#checker/check/decision.ts";
+import { afterLimit } from "#checker/check/decide-verdict.ts";
 import { computeDeadlineMs, startLimits, type StopConditions } from "./default-limits.ts";
 
 /** Returns an executor that answers one task after the other. */

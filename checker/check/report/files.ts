@@ -14,7 +14,7 @@ import { basename, dirname, join } from "node:path";
 import { uniq } from "es-toolkit";
 
 import { isViolation, sortResults, type Row } from "#checker/check/result.ts";
-import { findCulprit } from "#checker/check/verdict.ts";
+import { findCulprit } from "#checker/check/decide-answer.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import {
   removeReportFile,

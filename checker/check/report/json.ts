@@ -9,7 +9,7 @@ import { compact } from "es-toolkit";
 
 import { formatBounds } from "#checker/check/bounds.ts";
 import { isLivelock, isViolation, type Result, type Row } from "#checker/check/result.ts";
-import { decideAnswer, findCulprit, selectForEachProperty } from "#checker/check/verdict.ts";
+import { decideAnswer, findCulprit, selectForEachProperty } from "#checker/check/decide-answer.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import type { SavedFiles } from "./files.ts";

@@ -3,7 +3,7 @@
 import { compact } from "es-toolkit";
 
 import { isViolation, type Row } from "#checker/check/result.ts";
-import { findCulprit } from "#checker/check/verdict.ts";
+import { findCulprit } from "#checker/check/decide-answer.ts";
 import { hasReason } from "#checker/core/findings/finding.ts";
 import { findProperty } from "#checker/core/properties/properties.ts";
 import { isRepeatable, repeatCounterexample } from "#checker/methods/repetition.ts";

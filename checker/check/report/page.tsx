@@ -5,7 +5,7 @@ import { compact } from "es-toolkit";
 import { RecoveryPlot } from "#checker/check/figures/recovery-plot.tsx";
 import { StateSpaces } from "#checker/check/figures/state-spaces.tsx";
 import type { Row, Verdict } from "#checker/check/result.ts";
-import { decideAnswer } from "#checker/check/verdict.ts";
+import { decideAnswer } from "#checker/check/decide-answer.ts";
 import type { StateSpace } from "#checker/core/findings/state-space.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";

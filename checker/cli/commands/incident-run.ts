@@ -25,7 +25,7 @@ import {
   listTraces,
   traceNames,
 } from "#checker/incident/report/traces.ts";
-import { exitCodes } from "#checker/check/verdict.ts";
+import { exitCodes } from "#checker/check/decide-answer.ts";
 import { saveReportFiles, serializeQuorateDocument } from "#traces/format/write.ts";
 import type { LogSource } from "#traces/logs/files/sources.ts";
 import { parseMemberAlias } from "#traces/logs/parse/member-names.ts";

@@ -10,7 +10,7 @@
 import { formatValidationReport } from "#checker/cli/output/validation-report.ts";
 import { canBeValidated, validateLogs } from "#checker/incident/invariants/validate.ts";
 import { classifyFiles, type ClassifiedFile } from "#checker/jepsen/client-files.ts";
-import { exitCodes } from "#checker/check/verdict.ts";
+import { exitCodes } from "#checker/check/decide-answer.ts";
 import type { LogValidationReport } from "#traces/logs/validation-report.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";

@@ -4,7 +4,7 @@ import { expect, test, vi } from "vitest";
 
 import { CoverageMeter, rejectPartialProof } from "#checker/check/coverage.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
-import type { MethodKind, MethodSearch } from "#checker/core/findings/search-statistics.ts";
+import type { MethodKind, SearchStatistics } from "#checker/core/findings/search-statistics.ts";
 import * as recording from "#checker/variants/coverage.ts";
 import * as load from "#checker/variants/load.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";
@@ -74,7 +74,7 @@ test("a module differs from its base if it does so in any run", async () => {
   expect(await measure(["sample", 0b001n], ["sample", 0b010n])).toMatchObject({ differs: true });
 });
 
-test.for<[Partial<MethodSearch>, object]>([
+test.for<[Partial<SearchStatistics>, object]>([
   [{}, { differs: false, isExact: false }],
   [{ differingSteps: 0 }, { differs: false, isExact: true }],
   [{ differingSteps: 1 }, { differs: true, isExact: true }],

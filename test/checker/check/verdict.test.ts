@@ -11,18 +11,15 @@ import {
   findCulprit,
   findFatalError,
   listCulprits,
-} from "#checker/check/verdict.ts";
-import {
-  decideOmission,
-  decideVerdict,
-  listInvariantsAtRisk,
-  type Obstacle,
-} from "#checker/check/decision.ts";
+} from "#checker/check/decide-answer.ts";
+import { decideOmission, decideVerdict, type Obstacle } from "#checker/check/decide-verdict.ts";
 import { isEndedBy, policies, type Policy } from "#checker/check/policy.ts";
+import { toResults } from "#checker/check/to-results.ts";
+import { drawConclusions } from "#checker/core/findings/conclusion.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import type { MethodRun } from "#checker/core/findings/method.ts";
 import { describeReason, type Reason } from "#checker/core/findings/reasons.ts";
-import type { MethodSearch } from "#checker/core/findings/search-statistics.ts";
+import type { SearchStatistics } from "#checker/core/findings/search-statistics.ts";
 import { findProperty } from "#checker/core/properties/properties.ts";
 import { buildRow } from "#test/checker/check/support.ts";
 import { buildFixtureSetup } from "#test/support/builders.ts";
@@ -227,14 +224,17 @@ type Case = [Partial<Task>, ...(MethodRun | Finding)[]];
 function decide([fields, ...found]: Case, hasEnded = false): Decision {
   const task = buildTask(fields);
   const runs = found.map((each) => ("verdict" in each ? buildRun([each]) : each));
-  return decideVerdict(task, findProperty(task.properties[0]!)!, runs, hasEnded);
+  return decideVerdict(
+    task,
+    drawConclusions([findProperty(task.properties[0]!)!], runs, hasEnded)[0]!,
+  );
 }
 
 const format = ({ verdict, cause }: Decision): string =>
   cause ? `${verdict} (${cause})` : verdict;
 const conclude = (given: Case): string => format(decide(given));
 
-const stopped = (...limits: MethodSearch["stopReason"][]) =>
+const stopped = (...limits: SearchStatistics["stopReason"][]) =>
   buildRun([unknown()], { searches: limits.map((stopReason) => buildSearch({ stopReason })) });
 const sampled = (finding: Finding) =>
   buildRun([finding], { method: "random-search", kind: "sample" });
@@ -398,7 +398,11 @@ specify("a property that presupposes a stable leader", conclude, {
 specify(
   "a finding that nobody has asked for gets a result",
   (findings: Finding[]) =>
-    listInvariantsAtRisk(buildTask({ skipped: ["LogMatching"] }), [buildRun(findings)]).length > 0,
+    toResults(
+      buildTask({ skipped: ["LogMatching"] }),
+      drawConclusions([], [buildRun(findings)], false).map((each) => ({ ...each, run: undefined })),
+      undefined,
+    ).length > 0,
   {
     yes: { "an invariant is violated": [violated()], "it is suspected": [rejected] },
     no: {

@@ -13,7 +13,7 @@
 
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { orderDeliveries } from "#checker/core/exhaustive/delivery-order.ts";
-import { toMethodSearch } from "#checker/core/exhaustive/finished-search.ts";
+import { toStatistics } from "#checker/core/exhaustive/finished-search.ts";
 import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
 import { searchWithModuleSafeguards } from "#checker/core/exhaustive/module-safeguards.ts";
 import {
@@ -113,7 +113,7 @@ async function searchOnce(
   const violations = await shortenViolations(model, explored);
   const findings = recordFindings(model, explored, violations);
   if (findings === "spurious") return "spurious";
-  const searches = [toMethodSearch({ setup, cluster, explored })];
+  const searches = [toStatistics({ setup, cluster, explored })];
   return { outcome: { findings, searches }, explored };
 }
 

@@ -16,7 +16,7 @@ import type { Trace } from "#traces/format/documents.ts";
 import { replayTraceSteps } from "#traces/format/replay.ts";
 import {
   exploreStateGraph,
-  toMethodSearch,
+  toStatistics,
   type FinishedSearch,
 } from "#checker/core/exhaustive/finished-search.ts";
 import { searchWithModuleSafeguards } from "#checker/core/exhaustive/module-safeguards.ts";
@@ -75,7 +75,7 @@ async function searchOnce(
 ): Promise<MethodOutcome> {
   const cluster = createCluster(setup);
   const search = { setup, cluster, explored: await exploreStateGraph(cluster, limits) };
-  return { searches: [toMethodSearch(search)], findings: [decideProperty(search, property)] };
+  return { searches: [toStatistics(search)], findings: [decideProperty(search, property)] };
 }
 
 function decideProperty(search: FinishedSearch, property: UserLivenessProperty): Finding {

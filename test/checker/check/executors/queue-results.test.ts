@@ -8,7 +8,7 @@ import { isReusable, readAllResults } from "#checker/check/executors/queue-resul
 import type { Result } from "#checker/check/result.ts";
 import { runTask } from "#checker/check/run-task.ts";
 import { leaveOpen } from "#checker/check/task.ts";
-import { afterError, afterLimit } from "#checker/check/decision.ts";
+import { afterError, afterLimit } from "#checker/check/decide-verdict.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { writeFile, writeModule } from "#test/checker/variants/modules.support.ts";
 import { listTasks, planFor } from "#test/support/plan.ts";

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 
 import { listSearchLines } from "#checker/check/report/search-lines.ts";
 import type { Result } from "#checker/check/result.ts";
-import { afterEnd, afterLimit } from "#checker/check/decision.ts";
+import { afterEnd, afterLimit } from "#checker/check/decide-verdict.ts";
 import type {
   ComparedEvent,
   ComparedFigure,

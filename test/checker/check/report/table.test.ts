@@ -9,7 +9,7 @@ import {
 } from "#checker/check/report/remarks.ts";
 import { describeCell, tabulate } from "#checker/check/report/table.ts";
 import type { Result } from "#checker/check/result.ts";
-import { afterEnd, afterLimit } from "#checker/check/decision.ts";
+import { afterEnd, afterLimit } from "#checker/check/decide-verdict.ts";
 import {
   buildRow,
   compare,

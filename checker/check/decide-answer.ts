@@ -4,8 +4,8 @@
  * FAIL means that the judge has confirmed a counterexample. PASS means that every required search has
  * finished, and that no search has found or suspected a violation. Anything else is UNKNOWN.
  *
- * It is the last of three steps, none of which can strengthen a claim. core/findings/best-finding.ts weighs
- * the methods of one task, decision.ts applies that task's policy, and this file adds up the tasks.
+ * It is the last of three steps, none of which can strengthen a claim. core/findings/conclusion.ts sums up
+ * the methods of one task, decide-verdict.ts applies that task's policy, and this file adds up the tasks.
  */
 
 import { compact, intersectionBy } from "es-toolkit";
@@ -19,6 +19,7 @@ import {
   isError,
   isViolation,
   sortResults,
+  verdicts,
   type Result,
   type Row,
 } from "./result.ts";
@@ -70,7 +71,10 @@ export function listCulprits({ question: { named }, results }: Row): Result[] {
 /** Returns the result that stands for each property. One violation or doubt outweighs any "holds". */
 export function selectForEachProperty(results: readonly Result[]): Result[] {
   const byProperty = groupToMap(results, ({ property }) => property);
-  return [...byProperty.values()].map((all) => sortResults(all)[0]!);
+  return [...byProperty.values()].map((all) => {
+    const prevailing = verdicts.find((verdict) => all.some((each) => each.verdict === verdict));
+    return sortResults(all.filter(({ verdict }) => verdict === prevailing))[0]!;
+  });
 }
 
 function preventsPass(result: Result, named: readonly string[]): boolean {

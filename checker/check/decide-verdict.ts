@@ -1,29 +1,19 @@
 /**
- * Decides the verdict of one property in one task: from the core's findings, or from the reason why the
- * task did not run to its end. This module is pure. verdict.ts adds these verdicts up.
+ * Decides the verdict of one property in one task: from the core's conclusion, or from the reason why the
+ * task did not run to its end. This module is pure. decide-answer.ts adds these verdicts up.
  */
 
-import { compact, uniq } from "es-toolkit";
-
 import type { BreadthFirstStopReason } from "#checker/core/explore/limits.ts";
-import { findBest, resolveFinding } from "#checker/core/findings/best-finding.ts";
-import {
-  isSuspected,
-  isViolated,
-  listReasons,
-  type Unknown,
-} from "#checker/core/findings/finding.ts";
+import type { Conclusion } from "#checker/core/findings/conclusion.ts";
+import type { Unknown } from "#checker/core/findings/finding.ts";
 import type { MethodRun } from "#checker/core/findings/method.ts";
 import {
   allowsPass,
   describeReason,
-  isSuspicion,
   stopDescriptions,
   vacuityDescriptions,
   type Reason,
 } from "#checker/core/findings/reasons.ts";
-import { withPremises } from "#checker/core/properties/implications.ts";
-import type { Property } from "#checker/core/properties/properties.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import type { Policy } from "./policy.ts";
 import type { Decision } from "./result.ts";
@@ -31,19 +21,8 @@ import type { Task } from "./task.ts";
 
 // A task that has run
 
-/** Lists the invariants that a task has seen violated or at risk. Each gets a result, asked for or not. */
-export function listInvariantsAtRisk({ skipped }: Task, runs: readonly MethodRun[]): Property[] {
-  const examined = uniq(runs.flatMap(({ findings }) => findings.map(({ property }) => property)));
-  return examined
-    .filter(({ kind, name }) => kind !== "progress" && !skipped.includes(name))
-    .filter((property) => {
-      const best = findBest(property, runs)!;
-      return isViolated(best) || isSuspected(best);
-    });
-}
-
 /**
- * Says what the runs of a task mean for one property. The core does not know how much depends on them.
+ * Says what a conclusion means for a task. The core does not know how much depends on it.
  * Its "unknown" becomes "none found" after a random search that has taken all of its steps, but stays
  * "unknown" after one that ran out of time. The first line that applies counts:
  *
@@ -54,18 +33,12 @@ export function listInvariantsAtRisk({ skipped }: Task, runs: readonly MethodRun
  *     the search was blind to something           unknown (see `allowsPass`)
  *     the task must decide                        unknown
  *     otherwise                                   none found, or "not checked" after a failed proof
- *
- * @param hasEnded - Whether a violation has ended the task.
  */
 export function decideVerdict(
   task: Task,
-  property: Property,
-  runs: readonly MethodRun[],
-  hasEnded: boolean,
+  { finding, run, suspicion, hasEnded, limits }: Conclusion,
 ): Decision {
-  const resolved = resolveFinding(property, runs);
-  const finding = resolved?.finding;
-  switch (finding?.verdict) {
+  switch (finding.verdict) {
     case "violated":
       return { verdict: "violated", reason: finding.violation, trace: finding.trace };
     case "holds":
@@ -73,29 +46,25 @@ export function decideVerdict(
       return { verdict: finding.verdict };
     case "vacuous": {
       // A design may have no transfers.
-      if (property.kind === "transfer" && !task.mustDecide)
+      if (finding.property.kind === "transfer" && !task.mustDecide)
         return { verdict: "not checked", reason: "the leader accepts no transfer" };
       // If no execution on any network exercises an invariant, the variant never does what that is about.
       const verdict = finding.vacuity === "onAnyNetwork" ? "unknown" : "vacuous";
       return { verdict, reason: vacuityDescriptions[finding.vacuity] };
     }
     case "unknown":
-    case undefined:
       break;
   }
 
-  const suspicion = compact(withPremises([property]).map((each) => findBest(each, runs)))
-    .flatMap(listReasons)
-    .find(isSuspicion);
   if (suspicion !== undefined)
     return { verdict: "unknown", reason: describeReason(suspicion), cause: "suspicion" };
   if (hasEnded) return afterEnd;
 
   // Only a limit on states is the same on every machine. Any other must not turn a FAIL into a PASS.
-  const limit = listLimits(runs).findLast((each) => each !== "states" && each !== "frontier");
+  const limit = limits.at(-1);
   if (limit !== undefined) return afterLimit(limit);
-  if (finding === undefined) return { verdict: "unknown", reason: "no method can decide it here" };
-  return decideIncomplete(task, finding, resolved!.run);
+  if (run === undefined) return { verdict: "unknown", reason: "no method can decide it here" };
+  return decideIncomplete(task, finding, run);
 }
 
 /** Decides about a search that has done what it could, without covering its scope. */
@@ -108,9 +77,6 @@ function decideIncomplete(task: Task, { reasons }: Unknown, run: MethodRun): Dec
   const hasSearched = run.kind !== "proof" && task.scope.kind !== "latency";
   return { verdict: hasSearched ? "none found" : "not checked", reason };
 }
-
-const listLimits = (runs: readonly MethodRun[]): BreadthFirstStopReason[] =>
-  compact(runs.flatMap(({ searches }) => searches.map(({ stopReason }) => stopReason)));
 
 /** A change that a module refuses is requested again and again, while no time passes. */
 const isRefusedChange = ({ kind }: Reason, { mayRefuseChange }: Task): boolean =>
