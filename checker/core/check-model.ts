@@ -48,7 +48,7 @@ interface Strategy {
   /** Tests whether a finding ends the check, although properties may still be undecided. */
   readonly isFinal?: (finding: Finding) => boolean;
   /** Receives all that is known while the check goes on, in case it never returns. */
-  readonly onProgress?: (soFar: readonly Conclusion[]) => void;
+  readonly onDecided?: (soFar: readonly Conclusion[]) => void;
 }
 
 interface CheckedModel {
@@ -63,7 +63,7 @@ interface CheckedModel {
 export async function checkModel(
   problem: Problem,
   givenLimits = new Limits(),
-  { methods = Object.values(exhaustiveSearches), isFinal = () => false, onProgress }: Strategy = {},
+  { methods = Object.values(exhaustiveSearches), isFinal = () => false, onDecided }: Strategy = {},
 ): Promise<CheckedModel> {
   const finished: MethodRun[] = [];
   // A method can *announce* findings while it searches on. They stand, whether it returns or not.
@@ -84,13 +84,13 @@ export async function checkModel(
   for (const planned of planRuns(withPremisesOfProblem(problem), methods)) {
     const assignment = assignRun(problem, planned, finished);
     if (assignment === null) continue;
-    if (finished.length > 0) onProgress?.(conclude());
+    if (finished.length > 0) onDecided?.(conclude());
 
     const announce: Announce = (early) => {
       record({ ...confirmRun(assignment, early), examined: [] }, announced);
-      onProgress?.(conclude());
+      onDecided?.(conclude());
     };
-    const proposed = await runMethod(assignment, limits, onProgress && announce);
+    const proposed = await runMethod(assignment, limits, announce);
     record(confirmRun(assignment, proposed), finished);
     if (isOver) break;
   }
@@ -104,7 +104,7 @@ export async function checkModel(
 async function runMethod(
   { method, problem }: Assignment,
   limits: Limits,
-  announce?: Announce,
+  announce: Announce,
 ): Promise<MethodOutcome> {
   // In a scenario, a proof or a sample is only a shortcut, and must leave time for the exact search.
   const isShortcut = problem.scope.kind === "scenario" && method.kind !== "exhaustive";
