@@ -24,14 +24,27 @@ export function listKnownBugs(variant: RaftVariant): string[] {
   const implied = findImpliedBugFix(variant);
   return compact([
     !rules.preVote && "Without PreVote, a returning member disrupts elections (etcd#9464).",
+    ...(rules.preVote ? listPreVoteBugs(variant) : []),
     rules.higherTermLead === "sender" &&
       "A member can mistake another for the leader (fixed in 3.3.0).",
     rules.timeoutNow !== "asTimeout" &&
       "A leader transfer during a membership change is unsafe (etcd#12134, fixed in 3.5.0).",
     rules.fsync === "parallelWithCommit" && "A sole voter can lose a write (etcd#14370).",
+    rules.readOnly === "leaseBased" && "A read that relies on the lease can be stale.",
     missing && `It can ${missing.harm} (${missing.report}, fixed in ${missing.fixedIn}).`,
     implied &&
       `Some releases before ${implied.fixedIn} can ${implied.harm} (${implied.report}). This variant has the fix.`,
+  ]);
+}
+
+function listPreVoteBugs({ rules }: RaftVariant): string[] {
+  return compact([
+    rules.preVoteGrantTerm === "voters" &&
+      "A granted pre-vote can be dropped as stale (etcd#8243).",
+    rules.lowerTermPreVote === "ignored" &&
+      "PreVote can deadlock if the longest log has the lowest term (etcd#8501).",
+    rules.preCandidateKeeps !== "neither" &&
+      "A pre-candidate keeps the lease of a dead leader (etcd#10355).",
   ]);
 }
 

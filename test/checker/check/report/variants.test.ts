@@ -31,12 +31,17 @@ test("a module is related to its base, whatever the other rows are", () => {
 
 test.for([
   ["etcd-3.1.1", ["#9464", "#12134", "#7331"]],
+  ["etcd-3.1.4+prevote", ["#8243", "#8501", "#10355", "#12134"]],
   ["etcd-3.4.41+prevote", ["#12134", "#20418"]],
   ["etcd-3.5.4+parallel-fsync", ["#14370", "#20418"]],
   ["etcd-3.5.28", null],
   ["raft-basic", null],
 ] as const)("the known bugs of %s are %j", ([name, reports]) => {
   expect(listKnownBugs(resolveVariant(name)).join().match(/#\d+/g)).toEqual(reports);
+});
+
+test("the fix of one stale read does not hide that of the lease", () => {
+  expect(listKnownBugs(resolveVariant("etcd-3.6+lease-reads"))[0]).toContain("lease can be stale");
 });
 
 test("a comparison warns of a bug that its scenario cannot show", () => {
