@@ -60,6 +60,7 @@ test.for([
   ["export a.json", "expected --to FORMAT or --out FILE.FORMAT"],
   ["export a.json --out a.pdf", "one of log, html, itf, json"],
   ["incident --out outage.json", "expected a directory"],
+  ["check --out report.html", "expected a directory"],
   ["incident --out -", "expected a directory"],
   ["validate history.edn --out -", "expected a directory"],
   ["play --out -", "expected a file"],
