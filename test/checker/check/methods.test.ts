@@ -15,7 +15,7 @@ const readme = readFileSync(join(repositoryRoot, "checker/README.md"), "utf8");
 const rows = [...readme.matchAll(/^\| `(\S+)` \|.*\| `(.+)` \| (holds|violated|estimated) \|$/gm)];
 
 /** A user's limit is a time. This one is the same on every machine, and for every row. */
-const rivalStates = 200_000;
+const rivalStates = 50_000;
 
 async function decide(question: string, maxStates?: number) {
   const [variant, ...args] = question

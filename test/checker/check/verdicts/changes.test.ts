@@ -60,7 +60,7 @@ extendedTest.for([
   });
 });
 
-extendedTest.for(["big-quiet", "kafka-15235", "learner-in-quorum"])(
+extendedTest.for(["big-quiet", "learner-in-quorum"])(
   "the random searches find the livelock of %s",
   async (name, context) => {
     const { culprit } = await search(

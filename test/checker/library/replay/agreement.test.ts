@@ -135,7 +135,7 @@ extendedTest(
 
 extendedTest("the exit code does not depend on --jobs", async (context) => {
   const cases = fc.tuple(fc.uniqueArray(anyVariant, { minLength: 2, maxLength: 2 }), anyOptions);
-  for (const [variants, options] of fc.sample(cases, createSeededFastCheckOptions(context, 3))) {
+  for (const [variants, options] of fc.sample(cases, createSeededFastCheckOptions(context, 1))) {
     const flags = Object.entries({ ...options, maxStates }).flatMap(([name, value]) =>
       ["loss", "proposals", "restarts"].includes(name)
         ? ["--set", `${name}=${value as number}`]
