@@ -4,8 +4,8 @@
  *     index.html   the counterexample of a check that fails, and otherwise its results
  *     trace.json   the first counterexample or, without one, an execution that attains a worst case
  *
- * The page of a comparison also links to row-1.html, row-1-loop-1.html and so on. A later check removes
- * those that it does not replace, so that an old counterexample never lies beside a PASS.
+ * The page of a comparison also links to row-1.html, row-1-loop-1.html and so on. In the default directory,
+ * a later check removes those that it does not replace, so that no old counterexample lies beside a PASS.
  */
 
 import { readdirSync } from "node:fs";
@@ -14,7 +14,7 @@ import { basename, dirname, join } from "node:path";
 import { uniq } from "es-toolkit";
 
 import { isViolation, sortResults, type Row } from "#checker/check/result.ts";
-import { findCulprit } from "#checker/check/decide-answer.ts";
+import { decideAnswer, findCulprit } from "#checker/check/decide-answer.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import {
   removeReportFile,
@@ -75,6 +75,7 @@ export async function saveDirectory(
   rows: readonly Row[],
   directory: string,
   renderTrace: RenderTracePage,
+  { removesOutdated = false } = {},
 ): Promise<SavedFiles> {
   const traces = new Map<Trace, string>();
   const main = selectTrace(rows);
@@ -105,7 +106,9 @@ export async function saveDirectory(
   }
 
   saveReportFiles(directory, texts);
-  for (const name of readdirSync(directory))
-    if (optionalFileName.test(name) && !texts.has(name)) removeReportFile(join(directory, name));
+  // A check without an answer outdates nothing, and a user may collect traces in a directory of their own.
+  if (removesOutdated && decideAnswer(...rows) !== "unknown")
+    for (const name of readdirSync(directory))
+      if (optionalFileName.test(name) && !texts.has(name)) removeReportFile(join(directory, name));
   return { directory, page: "index.html", traces };
 }

@@ -106,7 +106,13 @@ test("a later check removes what it does not replace, but no input and no file o
   writeFileSync(locate("row-6.json"), serializeQuorateDocument({ format: "quorate-scenario" }));
   mkdirSync(locate("row-7.json"));
 
-  await saveDirectory([buildRow(mine, [safe])], directory, renderTrace);
+  const save = (result: Result, removesOutdated: boolean) =>
+    saveDirectory([buildRow(mine, [result])], directory, renderTrace, { removesOutdated });
+  await save(safe, false);
+  await save(undecided("NoPanic"), true);
+  expect(readdirSync(directory)).toContain("trace.json");
+
+  await save(safe, true);
   expect(readdirSync(directory)).toEqual([
     "index.html",
     "kept.json",
