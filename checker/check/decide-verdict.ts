@@ -82,6 +82,13 @@ function decideIncomplete(task: Task, { reasons }: Unknown, run: MethodRun): Dec
 const isRefusedChange = ({ kind }: Reason, { mayRefuseChange }: Task): boolean =>
   kind === "timelessCycle" && mayRefuseChange === true;
 
+/** Only a counterexample makes a violation, so a panic without a trace remains a suspicion. */
+export const afterPanic = (message: string): Decision => ({
+  verdict: "unknown",
+  reason: `a search for another property saw a member panic with "${message}"`,
+  cause: "suspicion",
+});
+
 // A task that did not run to its end
 
 export const afterEnd: Decision = {

@@ -15,7 +15,7 @@ import { pickDefined } from "#traces/util/pick-defined.ts";
 import { listBounds } from "./bounds.ts";
 import type { Coverage, Evidence, Provenance, Result } from "./result.ts";
 import { markCutShort, type Task } from "./task.ts";
-import { decideVerdict } from "./decide-verdict.ts";
+import { afterPanic, decideVerdict } from "./decide-verdict.ts";
 
 /** Returns a result for each conclusion, unless the user has skipped its property. */
 export function toResults(
@@ -24,7 +24,7 @@ export function toResults(
   coverage: Coverage | undefined,
 ): Result[] {
   const bounds = listBounds(task.scope, task.setup, task.properties);
-  return conclusions
+  const results = conclusions
     .filter(({ finding }) => !task.skipped.includes(finding.property.name))
     .map((conclusion) => {
       const result = {
@@ -38,6 +38,16 @@ export function toResults(
       const lackedResources = conclusion.limits.some((limit) => limit !== "interrupted");
       return lackedResources ? markCutShort(result) : result;
     });
+
+  // A search for progress can pass through a panic, without recording a trace of it.
+  const { panic } = pickPanic(conclusions.flatMap(({ run }) => run?.searches ?? []));
+  if (
+    panic === undefined ||
+    !task.reportsPanics ||
+    results.some(({ property }) => property === "NoPanic")
+  )
+    return results;
+  return [...results, { search: task.search, property: "NoPanic", ...afterPanic(panic), bounds }];
 }
 
 /** Copies what was found about a property, and how. */

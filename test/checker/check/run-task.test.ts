@@ -207,6 +207,20 @@ test("a first try that gives up keeps its suspicion, and the full search still r
   expect(search).toHaveBeenCalledTimes(2);
 });
 
+test.for([
+  [{}, ", NoPanic suspicion"],
+  [{ skip: ["NoPanic"] }, ""],
+  [{ properties: [stable] }, ""],
+] as const)("with %j, a panic in a search for progress adds %j", async ([options, added]) => {
+  const task = planFor("etcd-3.6", options).tasks.find(({ properties }) =>
+    properties.includes(stable),
+  )!;
+  const exact = () => ({ findings: [holds(stable)], searches: [buildSearch({ panic: "oh" })] });
+  expect(format(await run({ ...task, properties: [stable], exact }))).toBe(
+    `${stable} holds${added}`,
+  );
+});
+
 test("a bug in a method is not taken for an answer", async () => {
   await expect(
     run({ exact: throws(Object.assign(new TypeError("bug"), { stack: "" })) }),
