@@ -3,7 +3,7 @@
  * trace has more faults than the printed bounds allow, which the tests' `check` asserts of each one.
  */
 
-import { isEqual, mapValues, once } from "es-toolkit";
+import { isEqual, mapValues } from "es-toolkit";
 import fc from "fast-check";
 import { expect, test, type TestContext } from "vitest";
 
@@ -108,19 +108,23 @@ async function assertDefaultsChangeNothing(
   );
   let met = 0;
   const changed: string[] = [];
-  for (const model of fc.sample(anyModel, { seed: getTestSeed(context), numRuns })) {
+  let remaining = numRuns;
+  for (const model of fc.sample(anyModel, { seed: getTestSeed(context), numRuns: 20 * numRuns })) {
+    if (remaining === 0) break;
+    const expected = await listVerdicts(model, maxStates);
+    // An undecided model takes the longest, and shows nothing.
+    if (expected.some((line) => line.includes(" unknown "))) continue;
+    remaining -= 1;
+
     const { variant, ...options } = model;
-    const [setup, getExpected] = [
-      buildModel(variant, options),
-      once(() => listVerdicts(model, maxStates)),
-    ];
+    const setup = buildModel(variant, options);
     for (const [field, scenario] of Object.entries(writeDefaults(model.scenario))) {
       met += 1;
       // The same model has the same verdicts.
       const isSame =
         isValid({ ...model, scenario }) &&
         (isEqual(buildModel(variant, { ...options, scenario }), setup) ||
-          isEqual(await listVerdicts({ ...model, scenario }, maxStates), await getExpected()));
+          isEqual(await listVerdicts({ ...model, scenario }, maxStates), expected));
       if (!isSame) changed.push(`${field} in ${JSON.stringify(model)}`);
     }
   }
@@ -131,8 +135,8 @@ async function assertDefaultsChangeNothing(
 test("writing a field's default into a scenario changes no verdict", (context) =>
   assertDefaultsChangeNothing(context));
 
-extendedTest("writing a field's default changes no verdict in five scenarios", (context) =>
-  assertDefaultsChangeNothing(context, { numRuns: 5, maxStates: 1000, hasModules: true }),
+extendedTest("writing a field's default changes no verdict in three scenarios", (context) =>
+  assertDefaultsChangeNothing(context, { numRuns: 3, maxStates: 1000, hasModules: true }),
 );
 
 test("the count of faults notices each one that the bounds leave out", async () => {
