@@ -10,7 +10,6 @@ import { expect, type TestContext } from "vitest";
 
 import type { ModelConfig, ModelOptions } from "#checker/api.ts";
 import { methodsByScope } from "#checker/check/methods.ts";
-import type { CheckOptions } from "#checker/check/check-options.ts";
 import { resolveModelOptions } from "#checker/options/setup.ts";
 import type { Result } from "#checker/check/result.ts";
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
@@ -173,10 +172,6 @@ stateLaw(
   },
 );
 
-/** Returns the verdict of one task of a module's quick check. */
-const checkQuickly = async (file: string, id: string, options: CheckOptions) =>
-  (await searchPart(planFor(file, { ...options, quick: true }), id, 0.2)).verdict;
-
 stateLaw(
   "law 2: a quick check does not pass a trap that is too large to search",
   {
@@ -190,7 +185,8 @@ stateLaw(
   },
   async (options) => {
     const file = findCase("drops-follower-reads.mjs");
-    expect(await checkQuickly(file, "after-faults", options)).not.toBe("pass");
+    const plan = planFor(file, { ...options, quick: true });
+    expect((await searchPart(plan, "after-faults", 0.2)).verdict).not.toBe("pass");
     return true;
   },
 );
@@ -208,7 +204,7 @@ stateLaw(
       allowsStart: (nodes) => !nodes.some(({ id, role }) => role === "leader" && [${ids.join()}].includes(id)),
       step: (node, input, rules, base) =>
         base(node, input, input.kind === "deliver" ? { ...rules, checkQuorum: false } : rules) };`);
-    const verdict = await checkQuickly(file, "follower-returns", { electionTick: 3 });
+    const { verdict } = await searchPart(planFor(file, { electionTick: 3 }), "follower-returns");
     expect(verdict).toBe(ids.length === 3 ? "unknown" : "fail");
     return true;
   },
