@@ -58,7 +58,7 @@ export function describeKnownBug(row: Row): string | null {
   if (row.question.isCompared)
     return `${name} can ${fix.harm} (${fix.report}, fixed in ${fix.fixedIn}).`;
   const culprit = findCulprit(row);
-  if (culprit === undefined || !isViolation(culprit) || !isFixedBy(fix, culprit.trace!, row))
+  if (culprit === undefined || !isViolation(culprit) || !isFixedBy(fix, culprit.trace, row))
     return null;
   return `This is the known bug ${fix.report}, which was fixed in ${fix.fixedIn}.`;
 }

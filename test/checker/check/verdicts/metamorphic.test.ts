@@ -8,7 +8,7 @@ import fc from "fast-check";
 import { expect } from "vitest";
 
 import { replay, type ModelConfig, type UserProperty, type VariantFile } from "#checker/api.ts";
-import { type Result } from "#checker/check/result.ts";
+import type { Result } from "#checker/check/result.ts";
 import { checkModel } from "#checker/core/check-model.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import type { BudgetKind } from "#model/cluster/environment.ts";
