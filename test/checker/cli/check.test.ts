@@ -32,6 +32,9 @@ test.for([
     { heartbeatInterval: 100, electionTimeout: 500 },
   ],
   ["--scenario reads --delay async --loss 1", { scenario: "reads", delay: "async", loss: 1 }],
+  ["--latency 0ms", { latency: 0 }],
+  ["--latency 20", { latency: 20 }],
+  ["--latency 0.1s", { latency: 100 }],
   ["--crashes 1 --restarts 2 --proposals 3", { crashes: 1, restarts: 2, proposals: 3 }],
   ["--set partitions=1 --set mn-1.term=151", { partitions: 1, set: ["mn-1.term=151"] }],
   [
@@ -48,6 +51,10 @@ test.for([
 
 test("--max-rounds adds to the properties", () => {
   expect(ask("--property safety --max-rounds 0")[0]!.named).toEqual(["safety", "ElectionRounds:0"]);
+});
+
+test.for(["--members 3,5", "--members 3 --members 5"])("%s makes two rows", (flags) => {
+  expect(ask(flags).map(({ options }) => options.members)).toEqual([3, 5]);
 });
 
 test("each variant and each value makes a row", () => {
