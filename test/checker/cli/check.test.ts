@@ -151,3 +151,22 @@ slowTest.for([
   const [old] = header.exec(readFileSync(path, "utf8"))!;
   await expect(out.replace(header, () => old)).toMatchFileSnapshot(path);
 });
+
+test.for([
+  [
+    "dup=1,loss=2,3",
+    [
+      { dup: 1, loss: 2 },
+      { dup: 1, loss: 3 },
+    ],
+  ],
+  [
+    "dup=1,loss=2,3,partitions=1",
+    [
+      { dup: 1, loss: 2, partitions: 1 },
+      { dup: 1, loss: 3, partitions: 1 },
+    ],
+  ],
+] as const)("in --set %s, a bare value belongs to the setting before it", ([settings, rows]) => {
+  expect(ask(`--set ${settings}`).map(({ options }) => options)).toEqual(rows);
+});
