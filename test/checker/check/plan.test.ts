@@ -173,6 +173,7 @@ test("each row of a comparison has its label and its options, and searches only 
 test("one row is no comparison, and two equal rows are an error", () => {
   const variant = resolveVariant("etcd-3.6");
   expect(listQuestions([variant], {})).toMatchObject([{ isCompared: false }]);
+  expect(listQuestions([variant], {}, [{ members: 3 }, { members: 5 }])[0]!.isCompared).toBe(true);
   expect(() => listQuestions([variant, variant], {})).toThrow(/listed twice/);
 });
 

@@ -148,6 +148,7 @@ test.for<[string, string, RegExp]>([
   ],
   ["lost contact", "10 b disconnected c", /b lost contact with it\.$/],
   ["renewed contact", "10 b disconnected c; 20 a connected c", /^$/],
+  ["contact before and after", "5 a connected c; 10 b disconnected c; 20 a connected c", /^$/],
   ["a line of its own", "10 b disconnected c; 10 c connected a", /^$/],
   ["following while it stops", "10 c stopped; 20 c follows 2 a", /c was stopped\.$/],
   ["following after a restart", "10 c stopped; 15 c started 2; 20 c follows 2 a", /^$/],
