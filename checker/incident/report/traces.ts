@@ -50,5 +50,5 @@ function listLivelocks({
   stableLeader: { verdict, picture, trace },
 }: CheckedRemedy): readonly Trace[] {
   if (verdict !== "violated") return [];
-  return picture?.loopTraces.length ? picture.loopTraces : [trace!];
+  return picture?.loopTraces.length ? picture.loopTraces : [trace];
 }
