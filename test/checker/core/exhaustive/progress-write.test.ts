@@ -16,7 +16,8 @@ async function checkWrite(variant: string) {
   const { runs } = await checkCore({ variant, scenario: createScenario("xff") }, [
     "EventuallyCommitted",
   ]);
-  const findings = runs.flatMap((run) => run.findings);
+  // What a method announces on the way is listed too, as a run that has examined nothing.
+  const findings = runs.flatMap((run) => (run.examined.length > 0 ? run.findings : []));
   for (const { trace } of findings) expect(trace === undefined || replay(trace).ok).toBe(true);
   return findings;
 }
