@@ -11,8 +11,9 @@ import type { MethodRun } from "./method.ts";
 import { isSuspicion, type Reason } from "./reasons.ts";
 
 export interface Conclusion {
-  /** The finding that says most, and the run that made it. No method may have come to the property. */
+  /** The finding that says most. */
   readonly finding: Finding;
+  /** The run that made it, or undefined if no method has examined the property. */
   readonly run: MethodRun | undefined;
   /** Signs that the property or its premise is violated, which no method has confirmed or cleared. */
   readonly suspicion: Reason | undefined;
