@@ -36,7 +36,7 @@ import type { Task } from "./task.ts";
  */
 export function decideVerdict(
   task: Task,
-  { finding, run, suspicion, hasEnded, limits }: Conclusion,
+  { finding, run, suspicion, stoppedBy }: Conclusion,
 ): Decision {
   switch (finding.verdict) {
     case "violated":
@@ -58,11 +58,10 @@ export function decideVerdict(
 
   if (suspicion !== undefined)
     return { verdict: "unknown", reason: describeReason(suspicion), cause: "suspicion" };
-  if (hasEnded) return afterEnd;
+  if (stoppedBy === "violation") return afterEnd;
 
   // Only a limit on states is the same on every machine. Any other must not turn a FAIL into a PASS.
-  const limit = limits.at(-1);
-  if (limit !== undefined) return afterLimit(limit);
+  if (stoppedBy !== undefined) return afterLimit(stoppedBy);
   if (run === undefined) return { verdict: "unknown", reason: "no method can decide it here" };
   return decideIncomplete(task, finding, run);
 }

@@ -15,6 +15,8 @@ export interface Policy {
    * protocol may have endless states. So does an error.
    */
   readonly endsAt: "anyViolation" | "unsafety";
+  /** Makes it a *fallback*, which is left out if the proof with this id succeeds. That must precede it. */
+  readonly unlessProved?: string;
 }
 
 // prettier-ignore

@@ -52,44 +52,50 @@ export async function runCheck(
   return row!;
 }
 
+/** Hands all tasks to the executor at once, and then collects their results in order. */
 async function runPlan(plan: Plan, execute: Executor, onProgress: OnProgress): Promise<Row> {
+  const started: StartedTask[] = [];
+  for (const task of plan.tasks) started.push(startTask(task, started, execute));
+
   let row: Row = { question: plan.question, results: plan.omitted, besideBase: [] };
-  const pending = new Set([...plan.tasks, ...plan.fallbacks.map(({ task }) => task)]);
-  const isPointless = (task: Task) => row.results.some((result) => isEndedBy(task, result));
-
-  /** Starts all tasks at once, and adds their results to the row in order. */
-  async function runInOrder(tasks: readonly Task[]): Promise<void> {
-    const started = tasks.map((task) => {
-      const cancellation = new AbortController();
-      return { task, cancellation, answer: execute(task, cancellation.signal) };
-    });
-    for (const { task, cancellation, answer } of started) {
-      const results = cancellation.signal.aborted ? leaveOpen(task, afterEnd) : await answer;
-      row = addResults(row, task.affectsAnswer ? "results" : "besideBase", results);
-      pending.delete(task);
-
-      const counted = task.affectsAnswer ? results : [];
-      for (const later of started.filter((each) => pending.has(each.task)))
-        if (counted.some((result) => isEndedBy(later.task, result))) later.cancellation.abort();
-      onProgress(row, [...pending]);
+  for (const [i, { task, cancellation, answer }] of started.entries()) {
+    const results = cancellation.signal.aborted ? reportCancelled(task) : await answer;
+    if (task.affectsAnswer) {
+      row = { ...row, results: [...row.results, ...results] };
+      cancelPointless(started.slice(i + 1), results);
+    } else {
+      row = { ...row, besideBase: [...row.besideBase, ...results] };
     }
+    onProgress(row, plan.tasks.slice(i + 1));
   }
 
-  await runInOrder(plan.tasks);
-
-  const needed = plan.fallbacks.filter(
-    ({ proof, task }) => !isProved(proof, row) && !isPointless(task),
-  );
-  await runInOrder(needed.map(({ task }) => task));
-
-  return plan.assessesCoverage ? addResults(row, "results", assessCoverage(row)) : row;
+  const gaps = plan.assessesCoverage ? assessCoverage(row) : [];
+  return { ...row, results: [...row.results, ...gaps] };
 }
 
-function addResults(row: Row, list: "results" | "besideBase", results: readonly Result[]): Row {
-  return { ...row, [list]: [...row[list], ...results] };
+interface StartedTask {
+  readonly task: Task;
+  readonly cancellation: AbortController;
+  readonly answer: Promise<Result[]>;
 }
 
-function isProved(proof: string, { results }: Row): boolean {
-  const ofProof = results.filter(({ search, cause }) => search.id === proof && cause !== "skipped");
-  return ofProof.length > 0 && ofProof.every(({ verdict }) => verdict === "holds");
+/** A fallback first waits for its proof, and has no results if that succeeds. */
+function startTask(task: Task, earlier: readonly StartedTask[], execute: Executor): StartedTask {
+  const proof = earlier.find((each) => each.task.search.id === task.unlessProved);
+  const cancellation = new AbortController();
+
+  async function run(): Promise<Result[]> {
+    if (proof && (await proof.answer).every(({ verdict }) => verdict === "holds")) return [];
+    return cancellation.signal.aborted ? [] : await execute(task, cancellation.signal);
+  }
+  return { task, cancellation, answer: run() };
 }
+
+function cancelPointless(later: readonly StartedTask[], results: readonly Result[]): void {
+  for (const { task, cancellation } of later)
+    if (results.some((result) => isEndedBy(task, result))) cancellation.abort();
+}
+
+/** A fallback might not have run anyway, so it is not listed among what was left unchecked. */
+const reportCancelled = (task: Task): Result[] =>
+  task.unlessProved === undefined ? leaveOpen(task, afterEnd) : [];

@@ -2,10 +2,12 @@
 
 import { sumBy } from "es-toolkit";
 
+import type { CheckedModel } from "#checker/core/check-model.ts";
 import { noteAskedSettings } from "#checker/core/exhaustive/traces/asked-settings.ts";
-import type { Conclusion } from "#checker/core/findings/conclusion.ts";
+import { listReachedLimits, type Conclusion } from "#checker/core/findings/conclusion.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import { pickPanic, type MethodRun } from "#checker/core/findings/method.ts";
+import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { submitsWrite } from "#checker/core/properties/properties.ts";
 import { findTestedAssumptions } from "#checker/methods/tested-assumptions.ts";
 import { budgetDefinitions } from "#model/cluster/budgets.ts";
@@ -20,10 +22,13 @@ import { afterPanic, decideVerdict } from "./decide-verdict.ts";
 /** Returns a result for each conclusion, unless the user has skipped its property. */
 export function toResults(
   task: Task,
-  conclusions: readonly Conclusion[],
+  { conclusions, runs }: CheckedModel,
   coverage: Coverage | undefined,
 ): Result[] {
   const bounds = listBounds(task.scope, task.setup, task.properties);
+  const lackedResources = listReachedLimits(runs).some((limit) => limit !== "interrupted");
+  const picture = runs.findLast(({ folded }) => folded)?.folded;
+
   const results = conclusions
     .filter(({ finding }) => !task.skipped.includes(finding.property.name))
     .map((conclusion) => {
@@ -33,14 +38,14 @@ export function toResults(
         ...decideVerdict(task, conclusion),
         ...collectEvidence(conclusion, task.setup),
         bounds,
+        ...(picture && conclusion.finding.property === eventuallyStableLeader && { picture }),
         ...(coverage && { coverage }),
       };
-      const lackedResources = conclusion.limits.some((limit) => limit !== "interrupted");
       return lackedResources ? markCutShort(result) : result;
     });
 
   // A search for progress can pass through a panic, without recording a trace of it.
-  const { panic } = pickPanic(conclusions.flatMap(({ run }) => run?.searches ?? []));
+  const { panic } = pickPanic(runs.flatMap(({ searches }) => searches));
   if (
     panic === undefined ||
     !task.reportsPanics ||
@@ -55,7 +60,7 @@ function collectEvidence(
   conclusion: Conclusion,
   setup: ModelSetup,
 ): Partial<Provenance> & Evidence {
-  const { run, picture } = conclusion;
+  const { run } = conclusion;
   if (run === undefined) return {};
   const finding = noteAskedSettings(conclusion.finding, setup);
 
@@ -73,7 +78,6 @@ function collectEvidence(
 
   const assumption = findTestedAssumptions(run, setup.variant);
   if (finding.verdict === "holds" && assumption !== undefined) evidence.assumes = assumption;
-  if (picture !== undefined) evidence.picture = picture;
   return evidence;
 }
 

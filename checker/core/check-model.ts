@@ -13,7 +13,7 @@
  * states, and withdraws any that does not show what it claims.
  */
 
-import { assignRun, planRuns, withPremisesOfProblem, type Assignment } from "./assignments.ts";
+import { groupToMap } from "#traces/util/group.ts";
 import { confirmRun } from "./confirm.ts";
 import { invariantSearch } from "./exhaustive/invariants/invariant-search.ts";
 import { progressSearch } from "./exhaustive/progress/progress-search.ts";
@@ -29,80 +29,80 @@ import {
   type MethodRun,
   type Problem,
 } from "./findings/method.ts";
+import { listOpenProperties, listProved } from "./open-properties.ts";
 import { findInvariant } from "./properties/properties.ts";
 
 /** The methods of the core. Each takes the properties of its own kind. */
-export const exhaustiveSearches = {
-  /** Tests the invariants in every reachable state. */
+const exhaustiveSearches = [
+  // Tests the invariants in every reachable state.
   invariantSearch,
-  /** Builds the graph of all states. A cycle shows a livelock, and a longest path the most rounds. */
+  // Builds the graph of all states. A cycle shows a livelock, and a longest path the most rounds.
   progressSearch,
-  /** Looks in such a graph for a cycle that never reaches the goal of a user's property. */
+  // Looks in such a graph for a cycle that never reaches the goal of a user's property.
   userLivenessSearch,
-};
+];
 
-/** Lets `quorate check` try faster methods first (see check/run-task.ts). */
+/** Lets `quorate check` try faster methods first (see check/methods.ts). */
 interface Strategy {
   /** The methods to try, in order. Default: {@link exhaustiveSearches}. */
   readonly methods?: readonly Method[];
   /** Tests whether a finding ends the check, although properties may still be undecided. */
   readonly isFinal?: (finding: Finding) => boolean;
   /** Receives all that is known while the check goes on, in case it never returns. */
-  readonly onDecided?: (soFar: readonly Conclusion[]) => void;
+  readonly onDecided?: (soFar: CheckedModel) => void;
 }
 
-interface CheckedModel {
+export interface CheckedModel {
+  /** One for each asked property, in order, and then one for each other invariant that is at risk. */
   readonly conclusions: Conclusion[];
-  /** The findings of just those conclusions that the problem has asked for, in order. */
-  readonly findings: Finding[];
   /** Every run of a method, with its statistics. */
   readonly runs: MethodRun[];
 }
 
-/** Runs one method after another, each for the properties that are still open (see assignments.ts). */
+/** Runs one method after another, each for the properties that are still open. */
 export async function checkModel(
   problem: Problem,
   givenLimits = new Limits(),
-  { methods = Object.values(exhaustiveSearches), isFinal = () => false, onDecided }: Strategy = {},
+  { methods = exhaustiveSearches, isFinal = () => false, onDecided }: Strategy = {},
 ): Promise<CheckedModel> {
   const finished: MethodRun[] = [];
   // A method can *announce* findings while it searches on. They stand, whether it returns or not.
   const announced: MethodRun[] = [];
-  const listRuns = () => [...finished, ...announced];
-
   let isOver = false;
-  const conclude = () => drawConclusions(problem.properties, listRuns(), isOver);
   const limits = givenLimits.with({
     isInterrupted: () => isOver || givenLimits.options.isInterrupted(),
   });
+
   function record(judged: MethodRun, list: MethodRun[]): void {
     const run = addIncidentalViolations(judged);
     list.push(run);
     isOver ||= run.findings.some(isFinal);
   }
-
-  for (const planned of planRuns(withPremisesOfProblem(problem), methods)) {
-    const assignment = assignRun(problem, planned, finished);
-    if (assignment === null) continue;
-    if (finished.length > 0) onDecided?.(conclude());
-
-    const announce: Announce = (early) => {
-      record({ ...confirmRun(assignment, early), examined: [] }, announced);
-      onDecided?.(conclude());
-    };
-    const proposed = await runMethod(assignment, limits, announce);
-    record(confirmRun(assignment, proposed), finished);
-    if (isOver) break;
+  function conclude(): CheckedModel {
+    const runs = [...finished, ...announced];
+    return { conclusions: drawConclusions(problem.properties, runs, isOver), runs };
   }
 
-  const conclusions = conclude();
-  const findings = conclusions.slice(0, problem.properties.length).map(({ finding }) => finding);
-  return { conclusions, findings, runs: listRuns() };
+  for (const method of methods) {
+    const open = listOpenProperties(problem, method, finished);
+    for (const properties of groupToMap(open, (each) => method.nameGroup?.(each)).values()) {
+      if (finished.length > 0) onDecided?.(conclude());
+      const part = { ...problem, properties, proved: listProved(problem, finished) };
+      const proposed = await runMethod(method, part, limits, (early) => {
+        record({ ...confirmRun(method, part, early), examined: [] }, announced);
+        onDecided?.(conclude());
+      });
+      record(confirmRun(method, part, proposed), finished);
+      if (isOver) return conclude();
+    }
+  }
+  return conclude();
 }
 
 /** Runs a method. One that gives up has no findings, and its search says why. */
 async function runMethod(
-  { method, problem }: Assignment,
+  method: Method,
+  problem: Problem,
   limits: Limits,
   announce: Announce,
 ): Promise<MethodOutcome> {

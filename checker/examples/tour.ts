@@ -15,8 +15,8 @@ const properties = [...progress, ...safetyProperties];
 for (const name of ["etcd-3.1.4", "etcd-3.4+prevote"]) {
   const variant = etcdVariants.find((each) => each.name === name)!;
   const setup = { variant, scenario, searchConfig };
-  const { findings } = await checkModel({ scope: { kind: "scenario" }, setup, properties });
-  const [leader, rounds, ...safety] = findings;
+  const { conclusions } = await checkModel({ scope: { kind: "scenario" }, setup, properties });
+  const [leader, rounds, ...safety] = conclusions.map(({ finding }) => finding);
   const held = safety.filter(({ verdict }) => verdict === "holds");
   console.log(`${name}: ${held.length} of ${safety.length} safety invariants hold`);
   console.log(`  ${leader!.trace?.reason ?? `a stable leader: ${leader!.verdict}`}`);

@@ -7,16 +7,9 @@ import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-s
 import { progressSearch } from "#checker/core/exhaustive/progress/progress-search.ts";
 import type { Method, Problem } from "#checker/core/findings/method.ts";
 import { isWorstCase, submitsWrite } from "#checker/core/properties/properties.ts";
-import { listUncoveredFeatures } from "#model/cluster/features.ts";
-import { untimedFeatures } from "./proofs/untimed/model.ts";
 
-export const shortInvariantSearch = asFirstTry(invariantSearch, sizeFirstInvariantSearch);
+export const shortInvariantSearch = asFirstTry(invariantSearch, () => 100_000);
 export const shortProgressSearch = asFirstTry(progressSearch, sizeFirstProgressSearch);
-
-/** Only the untimed proof can spare the full search for invariants. Without it, a first try saves nothing. */
-function sizeFirstInvariantSearch({ setup }: Problem): number {
-  return listUncoveredFeatures(setup, untimedFeatures).length === 0 ? 100_000 : 0;
-}
 
 /** An exact worst case or a picture is worth a longer try, and the proof of a write is slow. */
 function sizeFirstProgressSearch({ properties, setup, foldsStates = false }: Problem): number {
@@ -31,19 +24,10 @@ const maxFrontier = 4000;
 /** The proofs that follow run a module at every timer value, so its first tries may take longer. */
 const moduleFactor = 5;
 
-/**
- * Returns a method that gives up at a number of states.
- *
- * @param getMaxStates - Returns 0 for a problem that should have no first try.
- */
+/** Returns a method that gives up at a number of states. */
 function asFirstTry(method: Method, getMaxStates: (problem: Problem) => number): Method {
   return {
     ...method,
-    // No proof decides a user's invariant, so it goes straight to the full search.
-    plan: (problem) =>
-      getMaxStates(problem) > 0
-        ? method.plan(problem).filter(([first]) => first?.kind !== "user")
-        : [],
     async run(problem, limits, announce) {
       const factor = problem.setup.variant.rules.module === undefined ? 1 : moduleFactor;
       const limited = limits.withinStates(factor * getMaxStates(problem)).with({ maxFrontier });

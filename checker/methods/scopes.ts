@@ -7,7 +7,7 @@
  */
 
 import type { Trace } from "#traces/format/documents.ts";
-import type { ScenarioScope, Problem } from "#checker/core/findings/method.ts";
+import type { Problem } from "#checker/core/findings/method.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
 
 export type AnyScope =
@@ -21,6 +21,16 @@ export type AnyScope =
 
 /** A problem in any of these scopes. */
 export type AnyProblem = Problem<Property, AnyScope>;
+
+/** All executions of the problem's `setup`. */
+interface ScenarioScope {
+  readonly kind: "scenario";
+  /**
+   * Whether a search of this scenario ends only with the help of reductions. A user's invariant rules
+   * those out, so it can then be refuted, but not shown to hold.
+   */
+  readonly isLarge?: boolean;
+}
 
 /** Selects a set of random executions. */
 export interface Sampling {
@@ -98,6 +108,3 @@ export interface TraceScope {
 /** Tests whether a scope is only a random selection, in which a property can be refuted at most. */
 export const isSampledScope = ({ kind }: { readonly kind: string }): boolean =>
   kind === "sample" || kind === "starts";
-
-export const stopsFaults = ({ scope }: AnyProblem): boolean =>
-  scope.kind === "sample" && scope.stopsFaults === true;

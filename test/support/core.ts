@@ -1,13 +1,13 @@
 /** Checks one scenario with the core's exhaustive searches: no plan, no proof, no sample and no time limit. */
 
-import { isString } from "es-toolkit";
+import { groupBy, isString } from "es-toolkit";
 
 import { findProperties, parseUserProperty } from "#checker/options/property-files.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { checkModel } from "#checker/core/check-model.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import { isViolated, listReasons, type Finding } from "#checker/core/findings/finding.ts";
-import type { Method } from "#checker/core/findings/method.ts";
+import type { Method, Problem } from "#checker/core/findings/method.ts";
 import { describeReason } from "#checker/core/findings/reasons.ts";
 import type { UserProperty } from "#checker/core/properties/user-property.ts";
 import { listAllInvariants } from "#checker/core/variant-steps/loaded-module.ts";
@@ -36,7 +36,8 @@ export async function checkCore(
   );
   const writeInvariants = listAllInvariants(setup.variant).map(({ name }) => name);
   const task = { scope: { kind: "scenario" }, setup, properties, writeInvariants, foldsStates };
-  const { findings, runs } = await checkModel(task, limits, strategy);
+  const { conclusions, runs } = await checkModel(task, limits, strategy);
+  const findings = conclusions.slice(0, properties.length).map(({ finding }) => finding);
 
   const traces: Record<string, Trace> = {};
   for (const { property, trace } of findings) if (trace) traces[property.name] = trace;
@@ -46,3 +47,9 @@ export async function checkCore(
 /** Describes a violation, or says why there is no answer. */
 export const explainFinding = (finding: Finding): string =>
   isViolated(finding) ? finding.violation : listReasons(finding).map(describeReason).join("; ");
+
+/** Lists the properties of each run that a method would get if it were the only one. */
+export const listGroups = (method: Method, task: Problem) =>
+  Object.values(
+    groupBy(task.properties.filter(method.accepts), (each) => method.nameGroup?.(each) ?? ""),
+  );

@@ -20,9 +20,7 @@ export class CheckProgress {
     plans: readonly Plan[],
     private readonly reporter: ProgressReporter,
   ) {
-    this.#pending = new Map(
-      plans.map(({ question, tasks, fallbacks }) => [question, tasks.length + fallbacks.length]),
-    );
+    this.#pending = new Map(plans.map(({ question, tasks }) => [question, tasks.length]));
     this.#total = sum([...this.#pending.values()]);
   }
 

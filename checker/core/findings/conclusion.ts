@@ -1,9 +1,8 @@
-/** Sums up the runs of a check as one *conclusion* for each property. A caller needs nothing else of them. */
+/** Sums up the runs of a check as one *conclusion* for each property. */
 
 import { compact, uniqBy } from "es-toolkit";
 
 import { withPremises } from "#checker/core/properties/implications.ts";
-import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
 import { findBest, resolveFinding } from "./best-finding.ts";
 import { isSuspected, isViolated, leaveUnknown, listReasons, type Finding } from "./finding.ts";
@@ -17,12 +16,8 @@ export interface Conclusion {
   readonly run: MethodRun | undefined;
   /** Signs that the property or its premise is violated, which no method has confirmed or cleared. */
   readonly suspicion: Reason | undefined;
-  /** Whether a violation has ended the check. */
-  readonly hasEnded: boolean;
-  /** The limits that have stopped a search, in order, apart from sizes. They differ between machines. */
-  readonly limits: readonly ("time" | "memory" | "interrupted")[];
-  /** For `EventuallyStableLeader`, if the problem has `foldsStates`. */
-  readonly picture: MethodRun["folded"];
+  /** What has kept the methods from doing all that they would have done. */
+  readonly stoppedBy: "violation" | "time" | "memory" | "interrupted" | undefined;
 }
 
 /** Concludes about the asked properties, in order, and then about any other invariant that is at risk. */
@@ -31,11 +26,7 @@ export function drawConclusions(
   runs: readonly MethodRun[],
   hasEnded: boolean,
 ): Conclusion[] {
-  const limits = runs
-    .flatMap(({ searches }) => searches.map(({ stopReason }) => stopReason))
-    .filter((limit) => limit !== null && limit !== "states" && limit !== "frontier");
-  const picture = runs.findLast(({ folded }) => folded)?.folded;
-
+  const stoppedBy = hasEnded ? "violation" : listReachedLimits(runs).at(-1);
   const properties = uniqBy([...asked, ...listInvariantsAtRisk(runs)], ({ name }) => name);
   return properties.map((property) => {
     const resolved = resolveFinding(property, runs);
@@ -43,12 +34,16 @@ export function drawConclusions(
       finding: resolved?.finding ?? leaveUnknown(property, { kind: "notStarted" }),
       run: resolved?.run,
       suspicion: findSuspicion(property, runs),
-      hasEnded,
-      limits,
-      picture: property === eventuallyStableLeader ? picture : undefined,
+      stoppedBy,
     };
   });
 }
+
+/** Lists the limits that have stopped a search. Sizes are left out, since they are the same on every machine. */
+export const listReachedLimits = (runs: readonly MethodRun[]) =>
+  runs
+    .flatMap(({ searches }) => searches.map(({ stopReason }) => stopReason))
+    .filter((limit) => limit !== null && limit !== "states" && limit !== "frontier");
 
 function listInvariantsAtRisk(runs: readonly MethodRun[]): Property[] {
   return runs

@@ -18,7 +18,7 @@ import {
 } from "#checker/core/exhaustive/reductions.ts";
 import { recordSteps } from "#checker/core/exhaustive/traces/record-steps.ts";
 import { claimViolation } from "#checker/core/findings/finding.ts";
-import { selectProperties, type Method } from "#checker/core/findings/method.ts";
+import { type Method } from "#checker/core/findings/method.ts";
 import { findViolations } from "#checker/core/judge/invariants.ts";
 import { isCollision } from "#checker/core/judge/collisions.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
@@ -37,15 +37,8 @@ const maxFruitlessSteps = 100_000;
 export const roundSearch: Method<ClusterInvariant> = {
   name: "random-search",
   kind: "sample",
-
-  plan(problem) {
-    const hasBoundedDelay = typeof problem.setup.searchConfig.network.delay === "number";
-    if (!hasBoundedDelay) return [];
-    // Each limit on rounds gets a search of its own.
-    return selectProperties(problem, "counter").map((property) =>
-      property.bound!.counter === "campaigns" ? [property] : [],
-    );
-  },
+  accepts: (property) => property.kind === "counter" && property.bound!.counter === "campaigns",
+  nameGroup: ({ name }) => name,
 
   async run({ setup: asked, properties }, limits) {
     const property = properties[0]!;

@@ -31,7 +31,7 @@ async function decide(question: string, maxStates?: number) {
     .filter(isAsked)
     .map((task) => (maxStates ? { ...task, maxStates } : task));
   const { results } = await runPlan(
-    asked.length > 0 ? { ...plan, tasks: asked, fallbacks: [], omitted: [] } : plan,
+    asked.length > 0 ? { ...plan, tasks: asked, omitted: [] } : plan,
   );
   return results.find(({ verdict }) => verdict === "violated") ?? results[0];
 }

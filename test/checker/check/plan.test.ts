@@ -11,7 +11,7 @@ import type { Task } from "#checker/check/task.ts";
 import { safetyProperties } from "#checker/core/properties/properties.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";
 import { matchUsageError } from "#test/support/assertions.ts";
-import { isAsked, listTasks, planFor, type AnyVariant } from "#test/support/plan.ts";
+import { isAsked, planFor, type AnyVariant } from "#test/support/plan.ts";
 import { specify } from "#test/support/specify.ts";
 
 const [rounds, write, stable] = ["ElectionRounds", "EventuallyCommitted", "EventuallyStableLeader"];
@@ -37,7 +37,7 @@ test.for<CheckOptions>([
   { broken: ["1--2"] },
 ])("%j limits a check to one scenario, which must decide all the usual properties", (options) => {
   const plan = planFor(change, options);
-  expect(difference(listIds(listTasks(plan)), ["simulation"])).toEqual([
+  expect(difference(listIds(plan.tasks), ["simulation"])).toEqual([
     expect.stringMatching(/^rejoin/),
   ]);
   expect(listNames(listAsked(plan))).toEqual([...safety, stable, rounds, write]);
@@ -235,10 +235,8 @@ test.for<[string[], string[]]>([
   const plan = planFor("etcd-3.6", { skip });
   const skipped = plan.omitted.filter(({ cause }) => cause === "skipped");
   expect(new Set(skipped.map(({ property }) => property))).toEqual(new Set(expected));
-  expect(listNames(listTasks(plan))).toEqual(
-    difference(listNames(listTasks(planFor("etcd-3.6"))), expected),
-  );
-  expect(listTasks(plan).filter(({ properties }) => properties.length === 0)).toEqual([]);
+  expect(listNames(plan.tasks)).toEqual(difference(listNames(planFor("etcd-3.6").tasks), expected));
+  expect(plan.tasks.filter(({ properties }) => properties.length === 0)).toEqual([]);
 });
 
 test("a task knows what is skipped, even if it does not ask for that", () => {

@@ -37,14 +37,13 @@ async function answer(task: Task): Promise<Result[]> {
   const outcome = search.where as Outcome;
   if (outcome === "crash") throw new Error("broken");
   if (outcome === "error") return leaveOpen(task, afterError("it threw"));
-  return [buildResult(properties[0]!, outcome, { search })];
+  return properties.map((name, i) => buildResult(name, i === 0 ? outcome : "unknown", { search }));
 }
 
 const { question } = buildRow([]);
 const toPlan = (tasks: Task[], fields: Partial<Plan> = {}): Plan => ({
   question,
   tasks,
-  fallbacks: [],
   omitted: [],
   assessesCoverage: true,
   ...fields,
@@ -148,8 +147,8 @@ test("the results do not depend on the order in which tasks finish", async (cont
 });
 
 async function runsFallback([tasks, ...omitted]: [Task[], ...Result[]]): Promise<boolean> {
-  const fallbacks = [{ proof: "anyState", task: define("violated", "attempt", "Mine") }] as const;
-  const { results } = await runCheck(toPlan(tasks, { fallbacks, omitted }), answer);
+  const fallback = { ...define("violated", "attempt", "Mine"), unlessProved: "anyState" };
+  const { results } = await runCheck(toPlan([...tasks, fallback], { omitted }), answer);
   return results.some(({ property, verdict }) => property === "Mine" && verdict === "violated");
 }
 
@@ -159,7 +158,7 @@ const skipped = buildResult("NoPanic", "not checked", { search: proof.search, ca
 specify("a fallback runs", runsFallback, {
   yes: {
     "its proof has failed": [[define("not checked", "attempt", stable, "anyState")]],
-    "a part of it has": [[proof, define("unknown", "attempt", "NoPanic", "anyState")]],
+    "a part of it has": [[{ ...proof, properties: [stable, "NoPanic"] }]],
     "only another proof has run": [[define("holds", "attempt", stable, "anyNetwork")]],
     "its proof was skipped": [[], skipped],
     "the base has a violation": [[define("violated", "baseline")]],
@@ -173,9 +172,8 @@ specify("a fallback runs", runsFallback, {
 });
 
 test("progress is reported after each task", async () => {
-  const fallbacks = [{ proof: "anyState", task: define("none found") }] as const;
   const reports: unknown[] = [];
-  await runCheck(toPlan([define("holds")], { fallbacks }), answer, ({ results }, pending) =>
+  await runCheck(toPlan([define("holds"), define("none found")]), answer, ({ results }, pending) =>
     reports.push([format(results), pending.length]),
   );
   expect(reports).toEqual([

@@ -2,16 +2,17 @@
 
 import { readFileSync } from "node:fs";
 
-import { difference, pick } from "es-toolkit";
+import { compact, difference, pick } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
 import { listBounds } from "#checker/check/bounds.ts";
+import * as choice from "#checker/check/methods.ts";
 import { policies } from "#checker/check/policy.ts";
 import { summarizeResult } from "#checker/check/report/json.ts";
 import type { Result } from "#checker/check/result.ts";
 import { runTask } from "#checker/check/run-task.ts";
 import type { Task } from "#checker/check/task.ts";
-import { exhaustiveSearches } from "#checker/core/check-model.ts";
+import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import * as confirm from "#checker/core/confirm.ts";
 import * as askedSettings from "#checker/core/exhaustive/traces/asked-settings.ts";
 import { LimitReachedError, Limits } from "#checker/core/explore/limits.ts";
@@ -63,23 +64,22 @@ function run(
   { proof, exact, isJudged, ...fields }: Case,
   context: Partial<Parameters<typeof runTask>[1]> = {},
 ) {
-  const fakes = new Map([
-    [untimedProof, proof],
-    [lastSearch, exact],
-  ]);
-  for (const method of methods) {
-    const fake = fakes.get(method);
-    vi.spyOn(method, "plan").mockImplementation(({ properties }) => (fake ? [properties] : []));
-    vi.spyOn(method, "run").mockImplementation(async (task, limits, announce) => ({
+  const imitate = (method: Method, fake: Fake): Method => ({
+    ...method,
+    accepts: () => true,
+    run: async (task, limits, announce) => ({
       findings: [],
       searches: [buildSearch()],
-      ...fake!(task, limits, announce!),
-    }));
-  }
+      ...fake(task, limits, announce!),
+    }),
+  });
+  vi.spyOn(choice, "selectMethods").mockReturnValue(
+    compact([proof && imitate(untimedProof, proof), exact && imitate(lastSearch, exact)]),
+  );
 
   if (!isJudged) {
     vi.spyOn(confirm, "confirmFinding").mockImplementation((finding) => finding);
-    vi.spyOn(confirm, "confirmRun").mockImplementation(({ method, problem }, outcome) => ({
+    vi.spyOn(confirm, "confirmRun").mockImplementation((method, problem, outcome) => ({
       ...outcome,
       method: method.name,
       kind: method.kind,
@@ -190,12 +190,11 @@ test("a counterexample counts only once the judge has confirmed it", async () =>
 });
 
 test("a first try that gives up keeps its suspicion, and the full search still runs", async () => {
-  const full = exhaustiveSearches.invariantSearch;
   for (const method of methods.filter(({ kind }) => kind !== "exhaustive"))
-    vi.spyOn(method, "plan").mockReturnValue([]);
+    vi.spyOn(method, "accepts").mockReturnValue(false);
   const searches = [buildSearch({ stopReason: "states" })];
   const search = vi
-    .spyOn(full, "run")
+    .spyOn(invariantSearch, "run")
     .mockResolvedValueOnce({ findings: [unknown("NoPanic", suspicion)], searches })
     .mockResolvedValueOnce({ findings: [unknown()], searches });
 
@@ -219,6 +218,12 @@ test.for([
   expect(format(await run({ ...task, properties: [stable], exact }))).toBe(
     `${stable} holds${added}`,
   );
+});
+
+test("a panic counts even if a later method decides the property", async () => {
+  const proof = () => ({ searches: [buildSearch({ panic: "oh" })] });
+  const task = { properties: [stable], reportsPanics: true, proof, exact: finds(holds(stable)) };
+  expect(format(await run(task))).toBe(`${stable} holds, NoPanic suspicion`);
 });
 
 test("a bug in a method is not taken for an answer", async () => {

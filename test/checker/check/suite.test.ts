@@ -8,8 +8,11 @@ import { formatBounds, listBounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { isAboutSafety, type Result } from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";
+import { selectMethods } from "#checker/check/methods.ts";
+import type { Method } from "#checker/core/findings/method.ts";
+import { shortInvariantSearch, shortProgressSearch } from "#checker/methods/first-tries.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";
-import { listTasks, planFor, selectTasks, type AnyVariant } from "#test/support/plan.ts";
+import { planFor, selectTasks, toProblem, type AnyVariant } from "#test/support/plan.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { specify } from "#test/support/specify.ts";
 
@@ -17,6 +20,11 @@ const change = defineChange();
 
 const namePolicy = (task: Task) =>
   findKey(policies, (policy) => isEqual({ ...task, ...policy }, task))!;
+
+const nameMethod = (method: Method): string =>
+  [shortInvariantSearch, shortProgressSearch].includes(method)
+    ? `short ${method.name}`
+    : method.name;
 
 function describeTask(task: Task): string {
   const { search, properties, scope, setup, maxStates } = task;
@@ -27,7 +35,12 @@ function describeTask(task: Task): string {
     omit(listBounds(scope, setup), ["scenario", "conditions", "release"]),
   );
   const size = JSON.stringify({ ...scope, maxStates }).replaceAll('"', "");
-  return `${search.id} of ${setup.variant.name}, ${namePolicy(task)}: ${names.join(", ")}\n  ${bounds}\n  ${size}\n`;
+  const condition = task.unlessProved ? `[unless ${task.unlessProved}] ` : "";
+  const methods =
+    scope.kind === "againstBase"
+      ? "none"
+      : selectMethods(toProblem(task)).map(nameMethod).join(" → ");
+  return `${condition}${search.id} of ${setup.variant.name}, ${namePolicy(task)}: ${names.join(", ")}\n  ${bounds}\n  ${size}\n  methods: ${methods}\n`;
 }
 
 const design = defineModule({
@@ -41,14 +54,11 @@ test.for([
   ["release", "etcd-3.6"],
   ["module", design],
 ] as const)("the suite of a %s is as reviewed", async ([name, variant]) => {
-  const { tasks, fallbacks } = planFor(variant);
+  const { tasks } = planFor(variant);
   const quick = name === "module" ? planFor(variant, { quick: true }).tasks : [];
   expect(tasks.slice(0, quick.length).map(describeTask)).toEqual(quick.map(describeTask));
 
-  const lines = [
-    ...tasks.map((task, i) => (i < quick.length ? "[quick] " : "") + describeTask(task)),
-    ...fallbacks.map(({ proof, task }) => `[unless ${proof}] ${describeTask(task)}`),
-  ];
+  const lines = tasks.map((task, i) => (i < quick.length ? "[quick] " : "") + describeTask(task));
   await expect(lines.join("")).toMatchFileSnapshot(
     `${repositoryRoot}/test/golden/suite-of-${name}.txt`,
   );
@@ -65,8 +75,8 @@ test.for(["etcd-3.1.4", "etcd-3.3.14+prevote", "etcd-3.5.20"])(
   "%s gets the searches for a livelock that its rules would get as a change",
   (release) => {
     const listIds = (variant: AnyVariant) =>
-      listTasks(planFor(variant, { properties: ["EventuallyStableLeader", "StepDowns:0"] }))
-        .filter(({ search }) => search.kind !== "base")
+      planFor(variant, { properties: ["EventuallyStableLeader", "StepDowns:0"] })
+        .tasks.filter(({ search }) => search.kind !== "base")
         .map(({ search }) => search.id)
         .sort();
     expect(listIds(release)).toEqual(listIds(defineChange(release)));
@@ -77,7 +87,7 @@ function describeSearch([id, variant, options]: [string, AnyVariant, CheckOption
   const plan = planFor(variant, options);
   const isWanted = ({ search }: Task | Result) => search.id === id;
   return (
-    listTasks(plan).filter(isWanted).map(namePolicy)[0] ??
+    plan.tasks.filter(isWanted).map(namePolicy)[0] ??
     plan.omitted.find(isWanted)?.verdict ??
     "absent"
   );

@@ -400,7 +400,13 @@ specify(
   (findings: Finding[]) =>
     toResults(
       buildTask({ skipped: ["LogMatching"] }),
-      drawConclusions([], [buildRun(findings)], false).map((each) => ({ ...each, run: undefined })),
+      {
+        conclusions: drawConclusions([], [buildRun(findings)], false).map((each) => ({
+          ...each,
+          run: undefined,
+        })),
+        runs: [],
+      },
       undefined,
     ).length > 0,
   {

@@ -26,11 +26,10 @@ import { exploreStateSpace } from "#checker/core/explore/explore.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import { addReasons } from "#checker/core/findings/finding.ts";
 import {
-  selectProperties,
+  ofKind,
   type Announce,
   type Method,
   type MethodOutcome,
-  type ScenarioScope,
 } from "#checker/core/findings/method.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import { isUserProperty } from "#checker/core/properties/user-property.ts";
@@ -39,19 +38,13 @@ import { searchWithGrowingBound } from "./growing-bound.ts";
 import { HistorySearch } from "./history-search.ts";
 import { createModel, type InvariantModel, type InvariantRequest } from "./request.ts";
 
-export const invariantSearch: Method<ClusterInvariant, ScenarioScope> = {
+export const invariantSearch: Method<ClusterInvariant> = {
   name: "exact-invariants",
   kind: "exhaustive",
-
+  accepts: ofKind("safety", "reads", "transfer", "counter", "user"),
   // Each kind of invariant allows different reductions. A counter multiplies the number of states,
   // so each invariant that needs one is checked in a separate search.
-  plan: (problem) => [
-    selectProperties(problem, "safety"),
-    selectProperties(problem, "reads"),
-    selectProperties(problem, "transfer"),
-    ...selectProperties(problem, "counter").map((invariant) => [invariant]),
-    problem.scope.isLarge ? [] : selectProperties(problem, "user"),
-  ],
+  nameGroup: ({ kind, name }) => (kind === "counter" ? name : kind),
 
   run({ setup, properties }, limits, announce) {
     const ofThisKind = properties[0]!;
@@ -155,10 +148,10 @@ const maxReducedStates = 30_000;
  * It renumbers the terms and leaves out some orders of steps, although such an invariant may tell the
  * difference. So it never shows that one holds, and a violation counts only if its concrete path has it.
  */
-export const reducedInvariantSearch: Method<ClusterInvariant, ScenarioScope> = {
+export const reducedInvariantSearch: Method<ClusterInvariant> = {
   ...invariantSearch,
   kind: "sample",
-  plan: (problem) => [problem.scope.isLarge ? selectProperties(problem, "user") : []],
+  accepts: ofKind("user"),
 
   async run({ setup, properties }, limits, announce) {
     const { findings, searches } = await searchWithModuleSafeguards(setup, (model) =>

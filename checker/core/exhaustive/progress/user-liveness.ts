@@ -34,11 +34,7 @@ import {
   weaken,
   type Finding,
 } from "#checker/core/findings/finding.ts";
-import {
-  selectProperties,
-  type Method,
-  type MethodOutcome,
-} from "#checker/core/findings/method.ts";
+import { ofKind, type Method, type MethodOutcome } from "#checker/core/findings/method.ts";
 import { repeatCycle, sampledCycleNote } from "#checker/core/properties/growing-cycle.ts";
 import {
   userLivenessViolationText,
@@ -50,8 +46,8 @@ import { explainStoppedTime } from "./time-limits.ts";
 export const userLivenessSearch: Method<UserLivenessProperty> = {
   name: "exact-eventually",
   kind: "exhaustive",
-
-  plan: (problem) => selectProperties(problem, "eventually").map((one) => [one]),
+  accepts: ofKind("eventually"),
+  nameGroup: ({ name }) => name,
 
   async run({ setup, properties: [property] }, limits) {
     const concrete = withoutStateSpaceReductions(setup.searchConfig);

@@ -11,7 +11,7 @@ import { leaveOpen } from "#checker/check/task.ts";
 import { afterError, afterLimit } from "#checker/check/decide-verdict.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { writeFile, writeModule } from "#test/checker/variants/modules.support.ts";
-import { listTasks, planFor } from "#test/support/plan.ts";
+import { planFor } from "#test/support/plan.ts";
 
 const throughJson = <Value>(value: Value) => JSON.parse(JSON.stringify(value)) as Value;
 
@@ -29,7 +29,7 @@ test("JSON loses nothing of a task", () => {
     planFor("etcd-3.6"),
     planFor("etcd-3.6", { delay: "async", properties: ["safety"] }),
   ];
-  const tasks = plans.flatMap(listTasks);
+  const tasks = plans.flatMap((plan) => plan.tasks);
   expect(throughJson(tasks)).toEqual(structuredClone(tasks));
 });
 

@@ -7,7 +7,6 @@ import { expect, test } from "vitest";
 
 import type { CheckOptions, ModelConfig, ScenarioFile } from "#checker/api.ts";
 import { formatBounds } from "#checker/check/bounds.ts";
-import { methodsByScope } from "#checker/check/methods.ts";
 import { checkModel } from "#checker/core/check-model.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { buildModel, resolveModelOptions, resolveVariant } from "#checker/options/setup.ts";
@@ -250,9 +249,7 @@ slowTest(
       for (const [scenario, properties, maxStates] of questions) {
         const setup = buildModel("etcd-3.5", { scenario, ...options });
         const task = toProblem(buildTask({ setup, properties }));
-        const { runs } = await checkModel(task, new Limits({ maxStates }), {
-          methods: methodsByScope.scenario.filter(({ kind }) => kind === "exhaustive"),
-        });
+        const { runs } = await checkModel(task, new Limits({ maxStates }));
         searches.push(...runs.flatMap((run) => run.searches));
       }
       return searches.flatMap(({ reductions = [] }) => reductions);

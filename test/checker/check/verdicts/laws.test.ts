@@ -9,7 +9,7 @@ import fc from "fast-check";
 import { expect, type TestContext } from "vitest";
 
 import type { ModelConfig, ModelOptions } from "#checker/api.ts";
-import { methodsByScope } from "#checker/check/methods.ts";
+import { listGroups } from "#test/support/core.ts";
 import { resolveModelOptions } from "#checker/options/setup.ts";
 import type { Result } from "#checker/check/result.ts";
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
@@ -23,7 +23,7 @@ import { searchPart, worstOf } from "#test/checker/check/support.ts";
 import { writeFile } from "#test/checker/variants/modules.support.ts";
 import { check } from "#test/support/api.ts";
 import { findCase } from "#test/support/corpus.ts";
-import { planFor, toProblem } from "#test/support/plan.ts";
+import { listMethods, planFor, toProblem } from "#test/support/plan.ts";
 import { tryProof } from "#test/support/proofs.ts";
 import { buildTask } from "#test/support/results.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
@@ -297,7 +297,7 @@ stateLaw(
 async function runMethods(methods: readonly Method[], task: Problem, maxStates: number) {
   const findings = [];
   for (const method of methods)
-    for (const properties of method.plan(task).filter((group) => group.length > 0)) {
+    for (const properties of listGroups(method, task)) {
       const outcome = await tryProof(
         method.run({ ...task, properties }, new Limits({ maxStates })),
       );
@@ -306,7 +306,7 @@ async function runMethods(methods: readonly Method[], task: Problem, maxStates: 
   return findings;
 }
 
-const proofs = methodsByScope.scenario.filter(({ kind }) => kind === "proof");
+const proofs = listMethods("scenario").filter(({ kind }) => kind === "proof");
 
 stateLaw<SmallModel>(
   "law 5: a proof never contradicts a search",

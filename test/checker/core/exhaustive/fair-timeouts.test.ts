@@ -67,12 +67,12 @@ function buildSetup(
 }
 
 async function decide(setup: ModelSetup, property: Property = eventuallyStableLeader) {
-  const { findings } = await checkModel({
+  const { conclusions } = await checkModel({
     scope: { kind: "scenario" },
     setup,
     properties: [property],
   });
-  return findings[0]!;
+  return conclusions[0]!.finding;
 }
 
 /** Asks the plain solver whether the network can prevent every election. It tells a draw by its actions. */

@@ -1,0 +1,68 @@
+/**
+ * Decides what is left for the next method of a check.
+ *
+ * Suppose that a proof and then an exhaustive search are listed for two properties. If the proof shows
+ * both, the search is skipped. If it shows only one, the other is still *open*, and the search gets it.
+ */
+
+import { union } from "es-toolkit";
+
+import { findBest, findRun, isLowerBound } from "./findings/best-finding.ts";
+import { isSuspected, isViolated } from "./findings/finding.ts";
+import { wasStopped, type Method, type MethodRun, type Problem } from "./findings/method.ts";
+import { findPremise, isRefutedBy, withPremises } from "./properties/implications.ts";
+import { submitsWrite, type Property } from "./properties/properties.ts";
+
+/** Lists the properties that a method accepts, that still matter, and about which it could say more. */
+export function listOpenProperties(
+  problem: Problem,
+  method: Method,
+  earlier: readonly MethodRun[],
+): Property[] {
+  const hasSuspicion = earlier.some(({ findings }) => findings.some(isSuspected));
+  if (method.needsSuspicion && !hasSuspicion) return [];
+
+  return listNeeded(problem, earlier).filter(
+    (property) => method.accepts(property) && canSayMore(method, property, earlier),
+  );
+}
+
+/** Lists the asked properties, and the premises of those that are not refuted (see implications.ts). */
+function listNeeded({ properties, setup }: Problem, earlier: readonly MethodRun[]): Property[] {
+  // Every premise is a liveness property. Without bounded clock skew, the model has no time to judge it by.
+  if (setup.searchConfig.network.skew === "async") return [...properties];
+
+  const unrefuted = properties.filter((property) => !isViolated(findBest(property, earlier)));
+  // A livelock refutes a count too, but a path that exceeds the count is easier to read, so we search on.
+  return union(properties, withPremises(unrefuted)).filter(
+    (property) => !(submitsWrite(property) && isRefutedByPremise(property, earlier)),
+  );
+}
+
+function isRefutedByPremise(property: Property, earlier: readonly MethodRun[]): boolean {
+  const premise = findPremise(property);
+  const finding = premise && findBest(premise, earlier);
+  return isViolated(finding) && isRefutedBy(property, finding);
+}
+
+function canSayMore(method: Method, property: Property, earlier: readonly MethodRun[]): boolean {
+  const best = findBest(property, earlier);
+  if (best === undefined) return true;
+  // A limit is known to be exceeded. A search may still show by how much, but a proof cannot.
+  if (isLowerBound(best)) return method.kind !== "proof";
+  if (best.verdict !== "unknown") return false;
+
+  // If the short form of a search has run to its end, its full form would only find the same again.
+  const last = earlier.findLast(({ findings }) =>
+    findings.some((each) => each.property === property),
+  )!;
+  return last.method !== method.name || wasStopped(last);
+}
+
+/** Lists the properties that hold by a proof. */
+export function listProved({ properties }: Problem, runs: readonly MethodRun[]): Property[] {
+  return withPremises(properties).filter((property) => {
+    const best = findBest(property, runs);
+    return best?.verdict === "holds" && findRun(best, runs).kind === "proof";
+  });
+}
