@@ -5,6 +5,7 @@
 
 import type { BreadthFirstStopReason } from "#checker/core/explore/limits.ts";
 import type { Conclusion } from "#checker/core/findings/conclusion.ts";
+import { isResourceLimit } from "#checker/core/findings/ending.ts";
 import type { Unknown } from "#checker/core/findings/finding.ts";
 import type { MethodRun } from "#checker/core/findings/method.ts";
 import {
@@ -36,7 +37,7 @@ import type { Task } from "./task.ts";
  */
 export function decideVerdict(
   task: Task,
-  { finding, run, suspicion, stoppedBy }: Conclusion,
+  { finding, run, suspicion, ending }: Conclusion,
 ): Decision {
   switch (finding.verdict) {
     case "violated":
@@ -58,10 +59,10 @@ export function decideVerdict(
 
   if (suspicion !== undefined)
     return { verdict: "unknown", reason: describeReason(suspicion), cause: "suspicion" };
-  if (stoppedBy === "violation") return afterEnd;
+  if (ending === "violation") return afterEnd;
 
   // Only a limit on states is the same on every machine. Any other must not turn a FAIL into a PASS.
-  if (stoppedBy !== undefined) return afterLimit(stoppedBy);
+  if (isResourceLimit(ending)) return afterLimit(ending);
   if (run === undefined) return { verdict: "unknown", reason: "no method can decide it here" };
   return decideIncomplete(task, finding, run);
 }

@@ -30,15 +30,18 @@ export async function runChecks(
   execute: Executor,
   onProgress: OnProgress = noop,
 ): Promise<Row[]> {
-  const crashes: unknown[] = [];
+  const crashes = new Map<Result["search"], unknown>();
   const executeSafely: Executor = (task, cancellation) =>
     execute(task, cancellation).catch((error: unknown) => {
-      if (!cancellation.aborted) crashes.push(error);
+      crashes.set(task.search, error);
       return leaveOpen(task, afterCrash(error));
     });
 
   const rows = await Promise.all(plans.map((plan) => runPlan(plan, executeSafely, onProgress)));
-  if (crashes.length > 0 && decideAnswer(...rows) !== "fail") throw crashes[0];
+  const crashed = rows
+    .flatMap(({ results, besideBase }) => [...results, ...besideBase])
+    .find(({ search, cause }) => cause === "crash" && crashes.has(search));
+  if (crashed !== undefined && decideAnswer(...rows) !== "fail") throw crashes.get(crashed.search);
   return rows;
 }
 

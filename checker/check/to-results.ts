@@ -4,11 +4,10 @@ import { sumBy } from "es-toolkit";
 
 import type { CheckedModel } from "#checker/core/check-model.ts";
 import { noteAskedSettings } from "#checker/core/exhaustive/traces/asked-settings.ts";
-import { listReachedLimits, type Conclusion } from "#checker/core/findings/conclusion.ts";
+import type { Conclusion } from "#checker/core/findings/conclusion.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import { pickPanic, type MethodRun } from "#checker/core/findings/method.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
-import { submitsWrite } from "#checker/core/properties/properties.ts";
 import { findTestedAssumptions } from "#checker/methods/tested-assumptions.ts";
 import { budgetDefinitions } from "#model/cluster/budgets.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
@@ -26,7 +25,7 @@ export function toResults(
   coverage: Coverage | undefined,
 ): Result[] {
   const bounds = listBounds(task.scope, task.setup, task.properties);
-  const lackedResources = listReachedLimits(runs).some((limit) => limit !== "interrupted");
+  const lackedResources = runs.some(({ ending }) => ending === "time" || ending === "memory");
   const picture = runs.findLast(({ folded }) => folded)?.folded;
 
   const results = conclusions
@@ -64,12 +63,10 @@ function collectEvidence(
   if (run === undefined) return {};
   const finding = noteAskedSettings(conclusion.finding, setup);
 
-  // After the search of a scenario, the same run may follow a client's write in further searches.
-  const searches = submitsWrite(finding.property) ? run.searches : run.searches.slice(0, 1);
   const evidence: Writable<Partial<Provenance> & Evidence> = {
     method: run.method,
     basis: run.kind,
-    states: sumBy(searches, ({ states }) => states),
+    states: sumBy(run.searches, ({ states }) => states),
     notes: [...(finding.notes ?? []), ...listRemarks(finding, run, setup)],
     ...pickDefined(finding, ["trace", "worstCase"]),
   };

@@ -9,28 +9,20 @@
  * - A worst case, such as the number of election rounds, is the length of a longest path.
  *
  * `searchInvariants` does the first, and `searchProgress` the other two. Both merge states to keep the
- * graph small, so they only propose counterexamples. `confirmRun` then repeats each of them on concrete
+ * graph small, so they only propose counterexamples. The judge then repeats each of them on concrete
  * states, and withdraws any that does not show what it claims.
  */
 
 import { groupToMap } from "#traces/util/group.ts";
-import { confirmRun } from "./confirm.ts";
 import { invariantSearch } from "./exhaustive/invariants/invariant-search.ts";
 import { progressSearch } from "./exhaustive/progress/progress-search.ts";
 import { userLivenessSearch } from "./exhaustive/progress/user-liveness.ts";
-import { LimitReachedError, Limits } from "./explore/limits.ts";
+import { Limits } from "./explore/limits.ts";
 import { drawConclusions, type Conclusion } from "./findings/conclusion.ts";
-import { claimViolation, type Finding } from "./findings/finding.ts";
-import {
-  ProofFailure,
-  type Announce,
-  type Method,
-  type MethodOutcome,
-  type MethodRun,
-  type Problem,
-} from "./findings/method.ts";
+import type { Finding } from "./findings/finding.ts";
+import type { Method, MethodRun, Problem } from "./findings/method.ts";
 import { listOpenProperties, listProved } from "./open-properties.ts";
-import { findInvariant } from "./properties/properties.ts";
+import { runMethod } from "./run-method.ts";
 
 /** The methods of the core. Each takes the properties of its own kind. */
 const exhaustiveSearches = [
@@ -55,7 +47,7 @@ interface Strategy {
 export interface CheckedModel {
   /** One for each asked property, in order, and then one for each other invariant that is at risk. */
   readonly conclusions: Conclusion[];
-  /** Every run of a method, with its statistics. */
+  /** Every run of a method, in order. What a run has announced on its way precedes it as a partial run. */
   readonly runs: MethodRun[];
 }
 
@@ -65,68 +57,27 @@ export async function checkModel(
   givenLimits = new Limits(),
   { methods = exhaustiveSearches, isFinal = () => false, onDecided }: Strategy = {},
 ): Promise<CheckedModel> {
-  const finished: MethodRun[] = [];
-  // A method can *announce* findings while it searches on. They stand, whether it returns or not.
-  const announced: MethodRun[] = [];
+  const runs: MethodRun[] = [];
+  // A final finding also ends the search that has announced it.
   let isOver = false;
   const limits = givenLimits.with({
     isInterrupted: () => isOver || givenLimits.options.isInterrupted(),
   });
+  const conclude = () => ({ conclusions: drawConclusions(problem.properties, runs, isOver), runs });
 
-  function record(judged: MethodRun, list: MethodRun[]): void {
-    const run = addIncidentalViolations(judged);
-    list.push(run);
+  function record(run: MethodRun): void {
+    runs.push(run);
     isOver ||= run.findings.some(isFinal);
-  }
-  function conclude(): CheckedModel {
-    const runs = [...finished, ...announced];
-    return { conclusions: drawConclusions(problem.properties, runs, isOver), runs };
+    if (run.findings.length > 0) onDecided?.(conclude());
   }
 
   for (const method of methods) {
-    const open = listOpenProperties(problem, method, finished);
+    const open = listOpenProperties(problem, method, runs);
     for (const properties of groupToMap(open, (each) => method.nameGroup?.(each)).values()) {
-      if (finished.length > 0) onDecided?.(conclude());
-      const part = { ...problem, properties, proved: listProved(problem, finished) };
-      const proposed = await runMethod(method, part, limits, (early) => {
-        record({ ...confirmRun(method, part, early), examined: [] }, announced);
-        onDecided?.(conclude());
-      });
-      record(confirmRun(method, part, proposed), finished);
+      const part = { ...problem, properties, proved: listProved(problem, runs) };
+      record(await runMethod(method, part, limits, record));
       if (isOver) return conclude();
     }
   }
   return conclude();
-}
-
-/** Runs a method. One that gives up has no findings, and its search says why. */
-async function runMethod(
-  method: Method,
-  problem: Problem,
-  limits: Limits,
-  announce: Announce,
-): Promise<MethodOutcome> {
-  // In a scenario, a proof or a sample is only a shortcut, and must leave time for the exact search.
-  const isShortcut = problem.scope.kind === "scenario" && method.kind !== "exhaustive";
-  try {
-    limits.throwIfReached();
-    return await method.run(problem, isShortcut ? limits.share(2 / 3) : limits, announce);
-  } catch (error) {
-    if (error instanceof LimitReachedError)
-      return { findings: [], searches: [{ states: 0, stopReason: error.stopReason }] };
-    if (!(error instanceof ProofFailure)) throw error;
-    return { findings: [], searches: [{ states: 0, stopReason: null, failure: error.message }] };
-  }
-}
-
-/** The judge lists the invariants that a trace violates besides its claim. They become findings too. */
-function addIncidentalViolations(run: MethodRun): MethodRun {
-  const traces = run.findings.flatMap(({ alsoViolates = [] }) => alsoViolates);
-  const incidental = traces.flatMap((trace) => {
-    const invariant = findInvariant(trace.claim.property);
-    return invariant === null || invariant.kind === "counter"
-      ? []
-      : claimViolation(invariant, trace);
-  });
-  return { ...run, findings: [...run.findings, ...incidental] };
 }

@@ -7,11 +7,11 @@
 
 import { union } from "es-toolkit";
 
-import { findBest, findRun, isLowerBound } from "./findings/best-finding.ts";
+import { findBest, findRun, isFinallyRefuted } from "./findings/best-finding.ts";
 import { isSuspected, isViolated } from "./findings/finding.ts";
-import { wasStopped, type Method, type MethodRun, type Problem } from "./findings/method.ts";
-import { findPremise, isRefutedBy, withPremises } from "./properties/implications.ts";
-import { submitsWrite, type Property } from "./properties/properties.ts";
+import type { Method, MethodRun, Problem } from "./findings/method.ts";
+import { withPremises } from "./properties/implications.ts";
+import type { Property } from "./properties/properties.ts";
 
 /** Lists the properties that a method accepts, that still matter, and about which it could say more. */
 export function listOpenProperties(
@@ -33,30 +33,28 @@ function listNeeded({ properties, setup }: Problem, earlier: readonly MethodRun[
   if (setup.searchConfig.network.skew === "async") return [...properties];
 
   const unrefuted = properties.filter((property) => !isViolated(findBest(property, earlier)));
-  // A livelock refutes a count too, but a path that exceeds the count is easier to read, so we search on.
-  return union(properties, withPremises(unrefuted)).filter(
-    (property) => !(submitsWrite(property) && isRefutedByPremise(property, earlier)),
-  );
-}
-
-function isRefutedByPremise(property: Property, earlier: readonly MethodRun[]): boolean {
-  const premise = findPremise(property);
-  const finding = premise && findBest(premise, earlier);
-  return isViolated(finding) && isRefutedBy(property, finding);
+  return union(properties, withPremises(unrefuted));
 }
 
 function canSayMore(method: Method, property: Property, earlier: readonly MethodRun[]): boolean {
+  if (
+    isFinallyRefuted(
+      property,
+      earlier.flatMap(({ findings }) => findings),
+    )
+  )
+    return false;
   const best = findBest(property, earlier);
   if (best === undefined) return true;
   // A limit is known to be exceeded. A search may still show by how much, but a proof cannot.
-  if (isLowerBound(best)) return method.kind !== "proof";
+  if (isViolated(best)) return method.kind !== "proof";
   if (best.verdict !== "unknown") return false;
 
   // If the short form of a search has run to its end, its full form would only find the same again.
   const last = earlier.findLast(({ findings }) =>
     findings.some((each) => each.property === property),
   )!;
-  return last.method !== method.name || wasStopped(last);
+  return last.method !== method.name || last.ending !== "finished";
 }
 
 /** Lists the properties that hold by a proof. */

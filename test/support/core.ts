@@ -5,6 +5,9 @@ import { groupBy, isString } from "es-toolkit";
 import { findProperties, parseUserProperty } from "#checker/options/property-files.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { checkModel } from "#checker/core/check-model.ts";
+import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
+import { defineProgressSearch } from "#checker/core/exhaustive/progress/progress-search.ts";
+import { userLivenessSearch } from "#checker/core/exhaustive/progress/user-liveness.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import { isViolated, listReasons, type Finding } from "#checker/core/findings/finding.ts";
 import type { Method, Problem } from "#checker/core/findings/method.ts";
@@ -35,8 +38,13 @@ export async function checkCore(
     isString(each) ? findProperties([each], setup.variant) : parseUserProperty(each, each.name),
   );
   const writeInvariants = listAllInvariants(setup.variant).map(({ name }) => name);
-  const task = { scope: { kind: "scenario" }, setup, properties, writeInvariants, foldsStates };
-  const { conclusions, runs } = await checkModel(task, limits, strategy);
+  const task = { scope: { kind: "scenario" }, setup, properties };
+  const methods = [
+    invariantSearch,
+    defineProgressSearch({ writeInvariants, foldsStates }),
+    userLivenessSearch,
+  ];
+  const { conclusions, runs } = await checkModel(task, limits, { methods, ...strategy });
   const findings = conclusions.slice(0, properties.length).map(({ finding }) => finding);
 
   const traces: Record<string, Trace> = {};

@@ -2,8 +2,11 @@
 
 import { silentProgressReporter, type ProgressReporter } from "./progress-reporter.ts";
 
+/** A limit that is reached at another point on each machine, unlike a number of states. */
+export type ResourceLimit = "time" | "interrupted" | "memory";
+
 /** The reason why a search stopped before it had visited every state within the bounds. */
-export type SearchStopReason = "states" | "time" | "interrupted" | "memory";
+export type SearchStopReason = "states" | ResourceLimit;
 
 /** A breadth-first search can also stop at `maxFrontier`. */
 export type BreadthFirstStopReason = SearchStopReason | "frontier";
@@ -20,6 +23,8 @@ export interface LimitsOptions {
   /** Returns the memory limit that is exceeded, given the size of the search's tables. */
   readonly findFullMemory: (tableBytes: number) => MemoryLimit | null;
   readonly isInterrupted: () => boolean;
+  /** Is called whenever some work is told that it has reached a limit of this kind. */
+  readonly onResourceLimit: (limit: ResourceLimit) => void;
   readonly nowMs: () => number;
   readonly progress: ProgressReporter;
   /** Names the work in progress messages. */
@@ -39,6 +44,7 @@ const unlimited: LimitsOptions = {
   deadlineMs: Infinity,
   findFullMemory: () => null,
   isInterrupted: () => false,
+  onResourceLimit: () => undefined,
   nowMs: () => performance.timeOrigin + performance.now(),
   progress: silentProgressReporter,
   label: "search",
@@ -89,8 +95,14 @@ export class Limits {
 
   /** Returns the reason why a search of this size must stop, or null if it may continue. */
   findStopReason(states = 0, tableBytes = 0, nowMs = this.options.nowMs()) {
+    if (states >= this.options.maxStates) return "states";
+    const limit = this.#findResourceLimit(tableBytes, nowMs);
+    if (limit !== null) this.options.onResourceLimit(limit);
+    return limit;
+  }
+
+  #findResourceLimit(tableBytes: number, nowMs: number): ResourceLimit | null {
     const { options } = this;
-    if (states >= options.maxStates) return "states";
     if (nowMs >= options.deadlineMs) return "time";
     if (options.isInterrupted()) return "interrupted";
     if (nowMs - this.#memoryCheckedMs >= msBetweenMemoryChecks) {

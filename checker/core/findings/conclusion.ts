@@ -5,6 +5,7 @@ import { compact, uniqBy } from "es-toolkit";
 import { withPremises } from "#checker/core/properties/implications.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
 import { findBest, resolveFinding } from "./best-finding.ts";
+import { mergeEndings, type Ending } from "./ending.ts";
 import { isSuspected, isViolated, leaveUnknown, listReasons, type Finding } from "./finding.ts";
 import type { MethodRun } from "./method.ts";
 import { isSuspicion, type Reason } from "./reasons.ts";
@@ -16,8 +17,8 @@ export interface Conclusion {
   readonly run: MethodRun | undefined;
   /** Signs that the property or its premise is violated, which no method has confirmed or cleared. */
   readonly suspicion: Reason | undefined;
-  /** What has kept the methods from doing all that they would have done. */
-  readonly stoppedBy: "violation" | "time" | "memory" | "interrupted" | undefined;
+  /** How the runs have ended, taken together, or that a violation has ended them. */
+  readonly ending: Ending | "violation";
 }
 
 /** Concludes about the asked properties, in order, and then about any other invariant that is at risk. */
@@ -26,7 +27,7 @@ export function drawConclusions(
   runs: readonly MethodRun[],
   hasEnded: boolean,
 ): Conclusion[] {
-  const stoppedBy = hasEnded ? "violation" : listReachedLimits(runs).at(-1);
+  const ending = hasEnded ? "violation" : mergeEndings(runs.map((run) => run.ending));
   const properties = uniqBy([...asked, ...listInvariantsAtRisk(runs)], ({ name }) => name);
   return properties.map((property) => {
     const resolved = resolveFinding(property, runs);
@@ -34,16 +35,10 @@ export function drawConclusions(
       finding: resolved?.finding ?? leaveUnknown(property, { kind: "notStarted" }),
       run: resolved?.run,
       suspicion: findSuspicion(property, runs),
-      stoppedBy,
+      ending,
     };
   });
 }
-
-/** Lists the limits that have stopped a search. Sizes are left out, since they are the same on every machine. */
-export const listReachedLimits = (runs: readonly MethodRun[]) =>
-  runs
-    .flatMap(({ searches }) => searches.map(({ stopReason }) => stopReason))
-    .filter((limit) => limit !== null && limit !== "states" && limit !== "frontier");
 
 function listInvariantsAtRisk(runs: readonly MethodRun[]): Property[] {
   return runs

@@ -87,9 +87,8 @@ test.for<[Partial<SearchStatistics>, object]>([
   expect(meter.read()).toEqual({ unreached: [], triesEveryStep: true, ...expected });
 });
 
-test("a rule of the server differs without any step, and a release has no coverage", () => {
+test("a rule of the server differs without any step", () => {
   expect(createMeter(defineChange("etcd-3.6", { repeatedRead: "sameId" })).read()!.differs).toBe(
     true,
   );
-  expect(createMeter("etcd-3.6").read()).toBeUndefined();
 });

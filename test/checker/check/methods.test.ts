@@ -7,6 +7,7 @@ import { camelCase, chunk } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
 import type { CheckOptions } from "#checker/check/check-options.ts";
+import * as choice from "#checker/check/methods.ts";
 import { methods, isAsked, planFor, runPlan } from "#test/support/plan.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { extendedTest } from "#test/support/suite.ts";
@@ -50,16 +51,19 @@ for (const [, name, question, verdict] of rows) {
     expect([result?.method, result?.verdict]).toStrictEqual([name, verdict]);
     // The proof without tick counters never reports a violation, and is slow to give up.
     const disabled = verdict === "violated" ? [name, "untimed"] : [name];
-    for (const method of methods) {
-      const run = method.run.bind(method);
-      // A search for other properties cannot decide this one.
-      vi.spyOn(method, "run").mockImplementation(async (task, ...rest) =>
-        disabled.includes(method.name) ||
-        !task.properties.some(({ name }) => name === result!.property)
-          ? { findings: [], searches: [] }
-          : run(task, ...rest),
-      );
-    }
+    const { selectMethods } = choice;
+    vi.spyOn(choice, "selectMethods").mockImplementation((...args) =>
+      selectMethods(...args)
+        .filter((method) => !disabled.includes(method.name))
+        // A search for other properties cannot decide this one.
+        .map((method) => ({
+          ...method,
+          run: async (task, ...rest) =>
+            task.properties.some(({ name }) => name === result!.property)
+              ? method.run(task, ...rest)
+              : { findings: [], searches: [] },
+        })),
+    );
     const rival = await decide(question!, rivalStates);
     expect(["holds", "violated", "estimated"], rival?.method).not.toContain(String(rival?.verdict));
   });

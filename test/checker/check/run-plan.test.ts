@@ -76,7 +76,10 @@ specify(
     "violated, crash": {
       "a crash hides no violation": [define("violated"), define("crash", "main")],
     },
-    "error, ended": { "an error ends everything": [define("error"), define("holds", "main")] },
+    "error, ended": {
+      "a crash after an error is discarded": [define("error"), define("crash")],
+      "an error ends everything": [define("error"), define("holds", "main")],
+    },
     holds: {
       "a violation of the base does not count": [
         define("violated", "baseline", "NoPanic"),

@@ -79,12 +79,6 @@ function run(
 
   if (!isJudged) {
     vi.spyOn(confirm, "confirmFinding").mockImplementation((finding) => finding);
-    vi.spyOn(confirm, "confirmRun").mockImplementation((method, problem, outcome) => ({
-      ...outcome,
-      method: method.name,
-      kind: method.kind,
-      examined: problem.properties.map(({ name }) => name),
-    }));
   }
   vi.spyOn(askedSettings, "noteAskedSettings").mockImplementation((finding) => finding);
   return runTask(buildTask(fields), { limits: new Limits(), ...context });
@@ -190,13 +184,13 @@ test("a counterexample counts only once the judge has confirmed it", async () =>
 });
 
 test("a first try that gives up keeps its suspicion, and the full search still runs", async () => {
-  for (const method of methods.filter(({ kind }) => kind !== "exhaustive"))
-    vi.spyOn(method, "accepts").mockReturnValue(false);
   const searches = [buildSearch({ stopReason: "states" })];
   const search = vi
-    .spyOn(invariantSearch, "run")
+    .fn<Method["run"]>()
     .mockResolvedValueOnce({ findings: [unknown("NoPanic", suspicion)], searches })
     .mockResolvedValueOnce({ findings: [unknown()], searches });
+  const method = { ...invariantSearch, run: search };
+  vi.spyOn(choice, "selectMethods").mockReturnValue([method, method]);
 
   const { setup } = planFor("etcd-3.6", { scenario: "rejoin" }).tasks[0]!;
   const results = await runTask(buildTask({ ...policies.attempt, setup }), {
@@ -224,6 +218,17 @@ test("a panic counts even if a later method decides the property", async () => {
   const proof = () => ({ searches: [buildSearch({ panic: "oh" })] });
   const task = { properties: [stable], reportsPanics: true, proof, exact: finds(holds(stable)) };
   expect(format(await run(task))).toBe(`${stable} holds, NoPanic suspicion`);
+});
+
+test("a method cannot pass off a lack of time as its size", async () => {
+  let nowMs = 0;
+  const exact: Fake = (_, limits) => {
+    nowMs = 2;
+    limits.withinStates(9).isReached();
+    return { findings: [unknown()], searches: [buildSearch({ stopReason: "states" })] };
+  };
+  const limits = new Limits({ deadlineMs: 1, nowMs: () => nowMs });
+  expect(format(await run({ ...policies.attempt, exact }, { limits }))).toBe("NoPanic time");
 });
 
 test("a bug in a method is not taken for an answer", async () => {
@@ -286,7 +291,7 @@ test.for([
       exact,
     });
     const safety = safetyProperties.map(({ name }) => name);
-    expect(exact.mock.lastCall![0].writeInvariants).toEqual(
+    expect(vi.mocked(choice.selectMethods).mock.lastCall![1]!.writeInvariants).toEqual(
       difference([...safety, ...own], ["NoPanic"]),
     );
   },
@@ -310,7 +315,7 @@ test("a result says what it rests on", async () => {
   ]);
 });
 
-test("only a write counts the searches that follow it, and only the leader has the picture", async () => {
+test("a result counts all searches of its run, and only the leader has the picture", async () => {
   const folded = {} as NonNullable<MethodOutcome["folded"]>;
   const exact = () => ({
     findings: [holds(stable), holds(write)],
@@ -319,7 +324,7 @@ test("only a write counts the searches that follow it, and only the leader has t
   });
   const results = await run({ properties: [stable, write], exact });
   expect(results.map(({ states, picture }) => [states, picture])).toEqual([
-    [10, folded],
+    [20, folded],
     [20, undefined],
   ]);
 });

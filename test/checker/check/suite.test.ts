@@ -10,7 +10,6 @@ import { isAboutSafety, type Result } from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";
 import { selectMethods } from "#checker/check/methods.ts";
 import type { Method } from "#checker/core/findings/method.ts";
-import { shortInvariantSearch, shortProgressSearch } from "#checker/methods/first-tries.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";
 import { planFor, selectTasks, toProblem, type AnyVariant } from "#test/support/plan.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
@@ -22,9 +21,7 @@ const namePolicy = (task: Task) =>
   findKey(policies, (policy) => isEqual({ ...task, ...policy }, task))!;
 
 const nameMethod = (method: Method): string =>
-  [shortInvariantSearch, shortProgressSearch].includes(method)
-    ? `short ${method.name}`
-    : method.name;
+  "chooseSize" in method ? `short ${method.name}` : method.name;
 
 function describeTask(task: Task): string {
   const { search, properties, scope, setup, maxStates } = task;
