@@ -27,6 +27,7 @@ import {
 } from "#checker/incident/report/traces.ts";
 import { exitCodes } from "#checker/check/decide-answer.ts";
 import { saveReportFiles, serializeQuorateDocument } from "#traces/format/write.ts";
+import type { LogHistory } from "#traces/logs/history/history.ts";
 import type { LogSource } from "#traces/logs/files/sources.ts";
 import { parseMemberAlias } from "#traces/logs/parse/member-names.ts";
 import { readLogs } from "#traces/logs/parse/read-logs.ts";
@@ -59,11 +60,7 @@ export async function runIncident(
   const { out: directory, format } = options;
   const { history, limits } = await readInput(paths, options);
 
-  const explained = await explainIncident(history, options, limits);
-  if (format === "text") out(formatExplanation(explained.report));
-  const [writeError] = attempt<void, Error>(() => saveTrace(explained, directory));
-
-  const incident = await compareOnThreads(explained, limits, options);
+  const { incident, writeError } = await explainAndCompare(history, options, limits, out);
   const { report } = incident;
   if (format === "json") out(serializeQuorateDocument(report).trimEnd());
   else if (report.match !== null) out(`\n${formatModelResults(report)}`);
@@ -93,23 +90,36 @@ async function readInput(paths: readonly string[], { member, maxSeconds }: Incid
   return { history, limits };
 }
 
-/** After Ctrl-C, the rows that are still open are unknown, and the report is written all the same. */
-function compareOnThreads(
-  incident: Incident,
-  { options: { deadlineMs } }: Limits,
-  { quiet }: IncidentCommandOptions,
-): Promise<Incident> {
-  const progress = createProgressReporter(quiet);
-  const onProgress = () => progress.note("Checking what would have helped…");
-  return runInterruptibly(async (signal) => {
-    const pool = new ThreadPool({ deadlineMs, signal, onProgress });
-    try {
-      return await compareRemedies(incident, pool.execute);
-    } finally {
-      await pool.close();
-      progress.done();
-    }
+/** Prints the explanation, saves its trace, and checks the remedies. The first threads start meanwhile. */
+async function explainAndCompare(
+  history: LogHistory,
+  options: IncidentCommandOptions,
+  limits: Limits,
+  out: (text: string) => void,
+) {
+  const progress = createProgressReporter(options.quiet);
+  const interruption = new AbortController();
+  const pool = new ThreadPool({
+    deadlineMs: limits.options.deadlineMs,
+    signal: interruption.signal,
+    onProgress: () => progress.note("Checking what would have helped…"),
   });
+  try {
+    pool.warmUp(2);
+    const explained = await explainIncident(history, options, limits);
+    if (options.format === "text") out(formatExplanation(explained.report));
+    const [writeError] = attempt<void, Error>(() => saveTrace(explained, options.out));
+
+    // After Ctrl-C, the rows that are still open are unknown, and the report is written all the same.
+    const incident = await runInterruptibly((signal) => {
+      signal.addEventListener("abort", () => interruption.abort());
+      return compareRemedies(explained, pool.execute);
+    });
+    return { incident, writeError };
+  } finally {
+    await pool.close();
+    progress.done();
+  }
 }
 
 function readExample(): LogSource {
