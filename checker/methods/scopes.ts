@@ -23,7 +23,7 @@ export type AnyScope =
 export type AnyProblem = Problem<Property, AnyScope>;
 
 /** All executions of the problem's `setup`. */
-interface ScenarioScope {
+export interface ScenarioScope {
   readonly kind: "scenario";
   /**
    * Whether a search of this scenario ends only with the help of reductions. A user's invariant rules
