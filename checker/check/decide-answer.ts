@@ -38,7 +38,7 @@ export function decideAnswer(...rows: readonly Row[]): Answer {
 
 /**
  * Returns the error that the user gets in place of an answer, as when a module has thrown. A confirmed
- * violation outranks any error.
+ * violation among the results outranks it, but an error ends the tasks that follow it in the plan.
  */
 export function findFatalError(...rows: readonly Row[]): UsageError | undefined {
   const [error] = listErrors(rows);

@@ -13,7 +13,6 @@ import {
   describeReason,
   stopDescriptions,
   vacuityDescriptions,
-  type Reason,
 } from "#checker/core/findings/reasons.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import type { Policy } from "./policy.ts";
@@ -69,7 +68,7 @@ export function decideVerdict(
 
 /** Decides about a search that has done what it could, without covering its scope. */
 function decideIncomplete(task: Task, { reasons }: Unknown, run: MethodRun): Decision {
-  const gap = reasons.find((each) => !allowsPass(each) && !isRefusedChange(each, task));
+  const gap = reasons.find((each) => !allowsPass(each) && each.kind !== task.tolerates);
   const reason = describeReason(gap ?? reasons[0]);
   if (gap !== undefined || task.mustDecide) return { verdict: "unknown", reason };
 
@@ -77,17 +76,6 @@ function decideIncomplete(task: Task, { reasons }: Unknown, run: MethodRun): Dec
   const hasSearched = run.kind !== "proof" && task.scope.kind !== "latency";
   return { verdict: hasSearched ? "none found" : "not checked", reason };
 }
-
-/** A change that a module refuses is requested again and again, while no time passes. */
-const isRefusedChange = ({ kind }: Reason, { mayRefuseChange }: Task): boolean =>
-  kind === "timelessCycle" && mayRefuseChange === true;
-
-/** Only a counterexample makes a violation, so a panic without a trace remains a suspicion. */
-export const afterPanic = (message: string): Decision => ({
-  verdict: "unknown",
-  reason: `a search for another property saw a member panic with "${message}"`,
-  cause: "suspicion",
-});
 
 // A task that did not run to its end
 

@@ -1,6 +1,7 @@
 /** Says how much depends on a task, and when it stops. suite.ts gives each task its policy. */
 
 import { isViolated, type Finding } from "#checker/core/findings/finding.ts";
+import type { Reason } from "#checker/core/findings/reasons.ts";
 import { isRefutedBy } from "#checker/core/properties/implications.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
 import { isAboutSafety, isError, isViolation, type Result } from "./result.ts";
@@ -15,6 +16,8 @@ export interface Policy {
    * protocol may have endless states. So does an error.
    */
   readonly endsAt: "anyViolation" | "unsafety";
+  /** A gap in its search that would otherwise prevent a PASS. */
+  readonly tolerates?: Reason["kind"];
   /** Makes it a *fallback*, which is left out if the proof with this id succeeds. That must precede it. */
   readonly unlessProved?: string;
 }

@@ -5,7 +5,7 @@
  *
  * Tasks run in parallel, but their results count in the order of the plan. Suppose that task 3 finds a
  * violation while task 1 is still running. We wait for task 1, and if that finds one too, it is the one
- * to be reported. So the answer does not depend on the number of threads, or on their speed.
+ * to be reported. So unless time or memory runs out, the answer does not depend on the threads.
  */
 
 import { noop } from "es-toolkit";

@@ -16,7 +16,7 @@ import { pickDefined } from "#traces/util/pick-defined.ts";
 import { listBounds } from "./bounds.ts";
 import type { Coverage, Evidence, Provenance, Result } from "./result.ts";
 import { markCutShort, type Task } from "./task.ts";
-import { afterPanic, decideVerdict } from "./decide-verdict.ts";
+import { decideVerdict } from "./decide-verdict.ts";
 
 /** Returns a result for each conclusion, unless the user has skipped its property. */
 export function toResults(
@@ -28,7 +28,7 @@ export function toResults(
   const lackedResources = runs.some(({ ending }) => ending === "time" || ending === "memory");
   const picture = runs.findLast(({ folded }) => folded)?.folded;
 
-  const results = conclusions
+  return conclusions
     .filter(({ finding }) => !task.skipped.includes(finding.property.name))
     .map((conclusion) => {
       const result = {
@@ -42,16 +42,6 @@ export function toResults(
       };
       return lackedResources ? markCutShort(result) : result;
     });
-
-  // A search for progress can pass through a panic, without recording a trace of it.
-  const { panic } = pickPanic(runs.flatMap(({ searches }) => searches));
-  if (
-    panic === undefined ||
-    !task.reportsPanics ||
-    results.some(({ property }) => property === "NoPanic")
-  )
-    return results;
-  return [...results, { search: task.search, property: "NoPanic", ...afterPanic(panic), bounds }];
 }
 
 /** Copies what was found about a property, and how. */

@@ -6,14 +6,16 @@ import { pickDefined } from "#traces/util/pick-defined.ts";
 import { confirmFinding } from "./confirm.ts";
 import { LimitReachedError, type Limits } from "./explore/limits.ts";
 import { mergeEndings, toEnding, type Ending } from "./findings/ending.ts";
-import { claimViolation, isViolated, type Finding } from "./findings/finding.ts";
+import { claimViolation, isViolated, leaveUnknown, type Finding } from "./findings/finding.ts";
 import {
+  pickPanic,
   ProofFailure,
   type Method,
   type MethodOutcome,
   type MethodRun,
   type Problem,
 } from "./findings/method.ts";
+import { noPanicInvariant } from "./properties/invariants.ts";
 import { findInvariant } from "./properties/properties.ts";
 
 /** @param onAnnounced - Receives what the method has decided while it searches on. */
@@ -34,7 +36,7 @@ export async function runMethod(
     ...pickDefined(method, ["kind", "moduleAssumptions"]),
     method: method.name,
     examined: problem.properties.map(({ name }) => name),
-    findings: confirmFindings(outcome.findings),
+    findings: [...confirmFindings(outcome.findings), ...suspectPanic(outcome)],
     ending: mergeEndings([
       ...reached,
       ...outcome.searches.map(({ stopReason }) => toEnding(stopReason)),
@@ -82,4 +84,12 @@ function confirmFindings(proposed: readonly Finding[]): Finding[] {
   const refuted = confirmed.filter(isViolated).map(({ property }) => property);
   const others = incidental.filter(({ property }) => !refuted.includes(property));
   return [...confirmed, ...uniqBy(others, ({ property }) => property)];
+}
+
+/** A search can pass through a panic without recording a trace of it. That is no violation, but a suspicion. */
+function suspectPanic({ findings, searches }: MethodOutcome): Finding[] {
+  const { panic } = pickPanic(searches);
+  if (panic === undefined || findings.some(({ property }) => property === noPanicInvariant))
+    return [];
+  return [leaveUnknown(noPanicInvariant, { kind: "unrecordedPanic", message: panic })];
 }

@@ -18,7 +18,7 @@ export const buildTask = (fields: Partial<Task> = {}): Task => ({
   setup: buildFixtureSetup(),
   properties: ["NoPanic"],
   ...policies.main,
-  testsOwnInvariants: true,
+  progressOptions: {},
   skipped: [],
   ...fields,
 });

@@ -35,7 +35,7 @@ export interface BreadthFirstOptions<Observation, SharedObservation> {
  * The tables of one search. If a batch runs out of memory, they still describe the states that were
  * expanded before it.
  */
-export class Search<LocalState, Shared, Observation, SharedObservation> {
+export class Exploration<LocalState, Shared, Observation, SharedObservation> {
   /** The number of states whose successors have been visited. */
   expanded = 0;
   transitions = 0;

@@ -167,7 +167,11 @@ test("each row of a comparison has its label and its options, and searches only 
 
   const { tasks } = planCheck(questions[1]!);
   expect(tasks[0]!.setup.scenario).toMatchObject({ name: "rejoin", members: 5, electionTick: 4 });
-  expect(tasks.map(({ foldsStates }) => foldsStates)).toEqual([undefined, true, undefined]);
+  expect(tasks.map(({ progressOptions }) => progressOptions.foldsStates)).toEqual([
+    false,
+    true,
+    false,
+  ]);
 });
 
 test("one row is no comparison, and two equal rows are an error", () => {

@@ -203,7 +203,7 @@ test("a first try that gives up keeps its suspicion, and the full search still r
 test.for([
   [{}, ", NoPanic suspicion"],
   [{ skip: ["NoPanic"] }, ""],
-  [{ properties: [stable] }, ""],
+  [{ properties: [stable] }, ", NoPanic suspicion"],
 ] as const)("with %j, a panic in a search for progress adds %j", async ([options, added]) => {
   const task = planFor("etcd-3.6", options).tasks.find(({ properties }) =>
     properties.includes(stable),
@@ -216,7 +216,7 @@ test.for([
 
 test("a panic counts even if a later method decides the property", async () => {
   const proof = () => ({ searches: [buildSearch({ panic: "oh" })] });
-  const task = { properties: [stable], reportsPanics: true, proof, exact: finds(holds(stable)) };
+  const task = { properties: [stable], proof, exact: finds(holds(stable)) };
   expect(format(await run(task))).toBe(`${stable} holds, NoPanic suspicion`);
 });
 
@@ -277,19 +277,13 @@ const invariants = [{ name: "Claim", description: "", checkState: () => null }];
 const ofModule = planFor(defineModule({ invariants }), { scenario: "rejoin" }).tasks[0]!.setup;
 
 test.for([
-  [true, ["Claim"]],
-  [false, []],
+  [{ scenario: "rejoin" }, ["Claim"]],
+  [{}, []],
 ] as const)(
-  "with testsOwnInvariants: %s, a write is tested for safety and %j, unless skipped",
-  async ([testsOwnInvariants, own]) => {
-    const exact = vi.fn(finds());
-    await run({
-      testsOwnInvariants,
-      setup: ofModule,
-      skipped: ["NoPanic"],
-      properties: [write],
-      exact,
-    });
+  "with %j, a write is tested for safety and %j, unless skipped",
+  async ([options, own]) => {
+    const { tasks } = planFor(defineModule({ invariants }), { ...options, skip: ["NoPanic"] });
+    await run(tasks.find(({ properties }) => properties.includes(write))!);
     const safety = safetyProperties.map(({ name }) => name);
     expect(vi.mocked(choice.selectMethods).mock.lastCall![1]!.writeInvariants).toEqual(
       difference([...safety, ...own], ["NoPanic"]),

@@ -345,7 +345,7 @@ specify(
 
 const timeless = unknown("NoPanic", { kind: "timelessCycle" });
 const changing = { ...attempt, setup: buildFixtureSetup({}, { steps: [{ kind: "leaveJoint" }] }) };
-const everyday = { mayRefuseChange: true } as const;
+const everyday = { tolerates: "timelessCycle" } as const;
 
 specify("time can stop, as when a module refuses a planned change", conclude, {
   "none found": { "the suite has planned that change": [{ ...changing, ...everyday }, timeless] },

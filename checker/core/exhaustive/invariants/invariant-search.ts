@@ -13,7 +13,7 @@
 
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { orderDeliveries } from "#checker/core/exhaustive/delivery-order.ts";
-import { toStatistics } from "#checker/core/exhaustive/finished-search.ts";
+import { toStatistics } from "#checker/core/exhaustive/search-snapshot.ts";
 import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
 import { searchWithModuleSafeguards } from "#checker/core/exhaustive/module-safeguards.ts";
 import {

@@ -16,7 +16,7 @@ import {
 } from "#model/cluster/edge-labels.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { confirmFinding } from "#checker/core/confirm.ts";
-import type { FinishedSearch } from "#checker/core/exhaustive/finished-search.ts";
+import type { SearchSnapshot } from "#checker/core/exhaustive/search-snapshot.ts";
 import { recordProgressTrace } from "#checker/core/exhaustive/traces/progress-trace.ts";
 import type { StateGraph } from "#checker/core/explore/graph.ts";
 import { claimViolation, isViolated } from "#checker/core/findings/finding.ts";
@@ -135,7 +135,7 @@ function listLivelocks(folded: FoldedGraph, allowed: readonly number[]): number[
 
 /** Returns a counterexample for each loop, in order, or null unless the judge confirms all of them. */
 export function confirmLoops(
-  search: FinishedSearch,
+  search: SearchSnapshot,
   folded: FoldedGraph,
   loops: readonly Loop[],
 ): Trace[] | null {
@@ -151,7 +151,7 @@ export function confirmLoops(
   return traces;
 }
 
-function recordLoop(search: FinishedSearch, folded: FoldedGraph, loop: Loop): Trace | null {
+function recordLoop(search: SearchSnapshot, folded: FoldedGraph, loop: Loop): Trace | null {
   // We want a fair cycle through the required arrow. That is the counterexample to "eventually,
   // no edge has this label any more", if no state is bad in itself.
   const graph = markArrows(folded, loop.arrows, loop.through);

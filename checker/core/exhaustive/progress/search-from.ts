@@ -8,7 +8,7 @@ import { createCluster } from "#model/reductions/compose.ts";
 import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
 import { searchBreadthFirst } from "#checker/core/explore/bfs.ts";
 import { summarizeSearch } from "#checker/core/explore/explore.ts";
-import { Search } from "#checker/core/explore/search.ts";
+import { Exploration } from "#checker/core/explore/search.ts";
 import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
 import { findCollisionLabels } from "./fairness.ts";
 
@@ -34,7 +34,7 @@ export function searchFrom(
   const searchConfig = overrideSearchConfig(setup.searchConfig, { symmetry: false, ...reductions });
   const cluster = createCluster({ ...setup, searchConfig });
   const system = { ...excludeSteps(cluster, excludedLabels), initial };
-  const search = new Search(system, { properties: [], keepsGraph: true });
+  const search = new Exploration(system, { properties: [], keepsGraph: true });
 
   let checkpoint = 1000;
   try {

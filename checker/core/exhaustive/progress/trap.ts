@@ -29,7 +29,7 @@ import type { Trace } from "#traces/format/documents.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { explainBoundsHit } from "#checker/core/exhaustive/incompleteness.ts";
 import { searchBreadthFirst } from "#checker/core/explore/bfs.ts";
-import { Search } from "#checker/core/explore/search.ts";
+import { Exploration } from "#checker/core/explore/search.ts";
 import { followWrite, anyWrite } from "#checker/core/properties/client-write.ts";
 import { eventuallyRecovers, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
 import { isExcused } from "#checker/core/properties/must-recover.ts";
@@ -145,7 +145,7 @@ function explore(
 ): TrapSearchResult | Retry {
   const staysTrapped = defineStaysTrapped(goal, quorum);
   const properties = goal.chasesLog ? [staysTrapped, leaderIsIdle] : [staysTrapped];
-  const search = new Search(system, { properties });
+  const search = new Exploration(system, { properties });
   const isViolated = (invariant: TrapInvariant): boolean =>
     search.violations.some((violation, i) => violation !== null && properties[i] === invariant);
 

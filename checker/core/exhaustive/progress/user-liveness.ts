@@ -17,8 +17,8 @@ import { replayTraceSteps } from "#traces/format/replay.ts";
 import {
   exploreStateGraph,
   toStatistics,
-  type FinishedSearch,
-} from "#checker/core/exhaustive/finished-search.ts";
+  type SearchSnapshot,
+} from "#checker/core/exhaustive/search-snapshot.ts";
 import { searchWithModuleSafeguards } from "#checker/core/exhaustive/module-safeguards.ts";
 import {
   withoutStateSpaceReductions,
@@ -74,7 +74,7 @@ async function searchOnce(
   return { searches: [toStatistics(search)], findings: [decideProperty(search, property)] };
 }
 
-function decideProperty(search: FinishedSearch, property: UserLivenessProperty): Finding {
+function decideProperty(search: SearchSnapshot, property: UserLivenessProperty): Finding {
   const outcome = analyzeGoal(search, property.createGoal(search.cluster));
   const doubts = outcome.limitations.length > 0 ? outcome.limitations : explainStoppedTime(search);
   const unrefuted = weaken({ property, verdict: "holds" }, doubts);

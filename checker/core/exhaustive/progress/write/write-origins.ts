@@ -20,7 +20,7 @@ import {
   leaderChangeLabels,
 } from "#model/cluster/edge-labels.ts";
 import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
-import type { FinishedSearch } from "#checker/core/exhaustive/finished-search.ts";
+import type { SearchSnapshot } from "#checker/core/exhaustive/search-snapshot.ts";
 import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
 import { flagStatesWithLeader } from "#checker/core/exhaustive/progress/state-flags.ts";
 import { findStableStates } from "#checker/core/graph/liveness.ts";
@@ -47,7 +47,7 @@ interface WriteOrigins {
   readonly stable: readonly number[];
 }
 
-export function listWriteOrigins({ setup, explored }: FinishedSearch): WriteOrigins {
+export function listWriteOrigins({ setup, explored }: SearchSnapshot): WriteOrigins {
   const graph = explored.graph!;
   const isSettled = flagSettledStates(explored);
   const canSettle = isSettled.slice();

@@ -13,7 +13,7 @@
 import type { Member } from "#model/cluster/member.ts";
 import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import type { FinishedSearch } from "#checker/core/exhaustive/finished-search.ts";
+import type { SearchSnapshot } from "#checker/core/exhaustive/search-snapshot.ts";
 import { explainIncompleteSearch } from "#checker/core/exhaustive/incompleteness.ts";
 import { analyzeGoal, findStateAvoiding } from "#checker/core/exhaustive/progress/goal-analysis.ts";
 import {
@@ -89,7 +89,7 @@ export async function searchClientWrite(
  * fair execution ends with some lasting leader, so that the finding can do without the usual premise.
  */
 function keepsLeaderWithoutMajority(
-  { setup, explored }: FinishedSearch,
+  { setup, explored }: SearchSnapshot,
   settled: readonly number[],
 ): boolean {
   const quorum = findDeclaredQuorum(setup.variant.rules);

@@ -11,7 +11,7 @@ import { listCanonicalForms } from "#model/system/successors.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 
 /** The outcome of a search, together with the model that was explored. */
-export interface FinishedSearch {
+export interface SearchSnapshot {
   readonly setup: ModelSetup;
   readonly cluster: ClusterTransitionSystem;
   readonly explored: ClusterSearchResult;
@@ -50,7 +50,7 @@ export function findInitialStateIndex(
 }
 
 /** Returns the statistics of a search, as a method reports them. */
-export function toStatistics({ setup, explored }: FinishedSearch) {
+export function toStatistics({ setup, explored }: SearchSnapshot) {
   const { states, frontier, stopReason, boundHits, actions } = explored;
   const panicked = explored.flagStates((_, { panic }) => panic !== null).indexOf(1);
   const members = panicked === -1 ? [] : explored.stateAt(panicked).localStates;
