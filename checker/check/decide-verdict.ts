@@ -3,10 +3,9 @@
  * task did not run to its end. This module is pure. decide-answer.ts adds these verdicts up.
  */
 
-import type { BreadthFirstStopReason } from "#checker/core/explore/limits.ts";
+import { isResourceLimit, type StopReason } from "#checker/core/explore/limits.ts";
 import type { Conclusion } from "#checker/core/findings/conclusion.ts";
-import { isResourceLimit } from "#checker/core/findings/ending.ts";
-import type { Unknown } from "#checker/core/findings/finding.ts";
+import type { Undecided } from "#checker/core/findings/finding.ts";
 import type { MethodRun } from "#checker/core/findings/method.ts";
 import {
   allowsPass,
@@ -23,7 +22,7 @@ import type { Task } from "./task.ts";
 
 /**
  * Says what a conclusion means for a task. The core does not know how much depends on it.
- * Its "unknown" becomes "none found" after a random search that has taken all of its steps, but stays
+ * "Undecided" becomes "none found" after a random search that has taken all of its steps, but
  * "unknown" after one that ran out of time. The first line that applies counts:
  *
  *     violated, holds, estimated or vacuous       the same, with two exceptions for "vacuous"
@@ -36,7 +35,7 @@ import type { Task } from "./task.ts";
  */
 export function decideVerdict(
   task: Task,
-  { finding, run, suspicion, ending }: Conclusion,
+  { finding, run, suspicion, stopReason }: Conclusion,
 ): Decision {
   switch (finding.verdict) {
     case "violated":
@@ -52,23 +51,23 @@ export function decideVerdict(
       const verdict = finding.vacuity === "onAnyNetwork" ? "unknown" : "vacuous";
       return { verdict, reason: vacuityDescriptions[finding.vacuity] };
     }
-    case "unknown":
+    case "undecided":
       break;
   }
 
   if (suspicion !== undefined)
     return { verdict: "unknown", reason: describeReason(suspicion), cause: "suspicion" };
-  if (ending === "violation") return afterEnd;
+  if (stopReason === "ended") return afterEnd;
 
   // Only a limit on states is the same on every machine. Any other must not turn a FAIL into a PASS.
-  if (isResourceLimit(ending)) return afterLimit(ending);
+  if (isResourceLimit(stopReason)) return afterLimit(stopReason);
   if (run === undefined) return { verdict: "unknown", reason: "no method can decide it here" };
   return decideIncomplete(task, finding, run);
 }
 
 /** Decides about a search that has done what it could, without covering its scope. */
-function decideIncomplete(task: Task, { reasons }: Unknown, run: MethodRun): Decision {
-  const gap = reasons.find((each) => !allowsPass(each) && each.kind !== task.tolerates);
+function decideIncomplete(task: Task, { reasons }: Undecided, run: MethodRun): Decision {
+  const gap = reasons.find((each) => !allowsPass(each) && !task.tolerates?.includes(each.kind));
   const reason = describeReason(gap ?? reasons[0]);
   if (gap !== undefined || task.mustDecide) return { verdict: "unknown", reason };
 
@@ -85,7 +84,7 @@ export const afterEnd: Decision = {
   cause: "ended",
 };
 
-export const afterLimit = (limit: BreadthFirstStopReason): Decision => ({
+export const afterLimit = (limit: StopReason): Decision => ({
   verdict: "unknown",
   reason: `the search ${stopDescriptions[limit]}`,
   cause: limit,
@@ -104,6 +103,7 @@ export const afterCrash = (error: unknown): Decision => ({
   verdict: "unknown",
   reason: `a search failed with ${toPlainLine(String(error))}`,
   cause: "crash",
+  stack: (error instanceof Error && error.stack) || String(error),
 });
 
 // A task that cannot run

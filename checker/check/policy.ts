@@ -16,8 +16,8 @@ export interface Policy {
    * protocol may have endless states. So does an error.
    */
   readonly endsAt: "anyViolation" | "unsafety";
-  /** A gap in its search that would otherwise prevent a PASS. */
-  readonly tolerates?: Reason["kind"];
+  /** Doubts that would otherwise prevent a PASS. */
+  readonly tolerates?: readonly Reason["kind"][];
   /** Makes it a *fallback*, which is left out if the proof with this id succeeds. That must precede it. */
   readonly unlessProved?: string;
 }

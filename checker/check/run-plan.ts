@@ -10,7 +10,8 @@
 
 import { noop } from "es-toolkit";
 
-import { afterCrash, afterEnd } from "./decide-verdict.ts";
+import { afterEnd } from "./decide-verdict.ts";
+import { afterThrow, rethrowCrash } from "./failures.ts";
 import type { Plan } from "./plan.ts";
 import { isEndedBy } from "./policy.ts";
 import type { Result, Row } from "./result.ts";
@@ -23,25 +24,16 @@ type OnProgress = (soFar: Row, pending: readonly Task[]) => void;
 /**
  * Runs the tasks of each plan, up to its first violation. It neither prints nor writes files.
  *
- * @throws What the executor has thrown, unless that would hide a violation.
+ * @throws If a bug in quorate has ended a task, unless that would hide a violation.
  */
 export async function runChecks(
   plans: readonly Plan[],
   execute: Executor,
   onProgress: OnProgress = noop,
 ): Promise<Row[]> {
-  const crashes = new Map<Result["search"], unknown>();
-  const executeSafely: Executor = (task, cancellation) =>
-    execute(task, cancellation).catch((error: unknown) => {
-      crashes.set(task.search, error);
-      return leaveOpen(task, afterCrash(error));
-    });
-
-  const rows = await Promise.all(plans.map((plan) => runPlan(plan, executeSafely, onProgress)));
-  const crashed = rows
-    .flatMap(({ results, besideBase }) => [...results, ...besideBase])
-    .find(({ search, cause }) => cause === "crash" && crashes.has(search));
-  if (crashed !== undefined && decideAnswer(...rows) !== "fail") throw crashes.get(crashed.search);
+  const rows = await Promise.all(plans.map((plan) => runPlan(plan, execute, onProgress)));
+  if (decideAnswer(...rows) !== "fail")
+    rethrowCrash(rows.flatMap(({ results, besideBase }) => [...results, ...besideBase]));
   return rows;
 }
 
@@ -91,7 +83,11 @@ function startTask(task: Task, earlier: readonly StartedTask[], execute: Executo
     if (proof && (await proof.answer).every(({ verdict }) => verdict === "holds")) return [];
     return cancellation.signal.aborted ? [] : await execute(task, cancellation.signal);
   }
-  return { task, cancellation, answer: run() };
+  return {
+    task,
+    cancellation,
+    answer: run().catch((error: unknown) => leaveOpen(task, afterThrow(error))),
+  };
 }
 
 function cancelPointless(later: readonly StartedTask[], results: readonly Result[]): void {

@@ -4,6 +4,7 @@ import { sumBy } from "es-toolkit";
 
 import type { CheckedModel } from "#checker/core/check-model.ts";
 import { noteAskedSettings } from "#checker/core/exhaustive/traces/asked-settings.ts";
+import { isResourceLimit } from "#checker/core/explore/limits.ts";
 import type { Conclusion } from "#checker/core/findings/conclusion.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import { pickPanic, type MethodRun } from "#checker/core/findings/method.ts";
@@ -18,18 +19,19 @@ import type { Coverage, Evidence, Provenance, Result } from "./result.ts";
 import { markCutShort, type Task } from "./task.ts";
 import { decideVerdict } from "./decide-verdict.ts";
 
-/** Returns a result for each conclusion, unless the user has skipped its property. */
+/** Returns a result for each conclusion, unless its property is skipped or its suspicion tolerated. */
 export function toResults(
   task: Task,
   { conclusions, runs }: CheckedModel,
   coverage: Coverage | undefined,
 ): Result[] {
   const bounds = listBounds(task.scope, task.setup, task.properties);
-  const lackedResources = runs.some(({ ending }) => ending === "time" || ending === "memory");
+  const lackedResources = runs.some(({ stopReason }) => isResourceLimit(stopReason));
   const picture = runs.findLast(({ folded }) => folded)?.folded;
 
   return conclusions
     .filter(({ finding }) => !task.skipped.includes(finding.property.name))
+    .filter(({ suspicion }) => !(suspicion && task.tolerates?.includes(suspicion.kind)))
     .map((conclusion) => {
       const result = {
         search: task.search,

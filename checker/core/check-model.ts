@@ -60,9 +60,7 @@ export async function checkModel(
   const runs: MethodRun[] = [];
   // A final finding also ends the search that has announced it.
   let isOver = false;
-  const limits = givenLimits.with({
-    isInterrupted: () => isOver || givenLimits.options.isInterrupted(),
-  });
+  const limits = givenLimits.with({ hasEnded: () => isOver });
   const conclude = () => ({ conclusions: drawConclusions(problem.properties, runs, isOver), runs });
 
   function record(run: MethodRun): void {

@@ -48,13 +48,13 @@ function canSayMore(method: Method, property: Property, earlier: readonly Method
   if (best === undefined) return true;
   // A limit is known to be exceeded. A search may still show by how much, but a proof cannot.
   if (isViolated(best)) return method.kind !== "proof";
-  if (best.verdict !== "unknown") return false;
+  if (best.verdict !== "undecided") return false;
 
   // If the short form of a search has run to its end, its full form would only find the same again.
   const last = earlier.findLast(({ findings }) =>
     findings.some((each) => each.property === property),
   )!;
-  return last.method !== method.name || last.ending !== "finished";
+  return last.method !== method.name || last.stopReason !== null;
 }
 
 /** Lists the properties that hold by a proof. */

@@ -4,9 +4,13 @@ import { uniqBy } from "es-toolkit";
 
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { confirmFinding } from "./confirm.ts";
-import { LimitReachedError, type Limits } from "./explore/limits.ts";
-import { mergeEndings, toEnding, type Ending } from "./findings/ending.ts";
-import { claimViolation, isViolated, leaveUnknown, type Finding } from "./findings/finding.ts";
+import {
+  LimitReachedError,
+  mergeStopReasons,
+  type Limits,
+  type StopReason,
+} from "./explore/limits.ts";
+import { claimViolation, isViolated, leaveUndecided, type Finding } from "./findings/finding.ts";
 import {
   pickPanic,
   ProofFailure,
@@ -26,9 +30,9 @@ export async function runMethod(
   onAnnounced: (partial: MethodRun) => void,
 ): Promise<MethodRun> {
   // The limits report when they are reached, so no method can hide that it was cut short.
-  const reached = new Set<Ending>();
+  const reached = new Set<StopReason>();
   const limits = chooseLimits(method, problem, allowed).with({
-    onResourceLimit: (limit) => reached.add(limit),
+    onStop: (limit) => reached.add(limit),
   });
 
   const toRun = (outcome: MethodOutcome): MethodRun => ({
@@ -37,9 +41,9 @@ export async function runMethod(
     method: method.name,
     examined: problem.properties.map(({ name }) => name),
     findings: [...confirmFindings(outcome.findings), ...suspectPanic(outcome)],
-    ending: mergeEndings([
+    stopReason: mergeStopReasons([
       ...reached,
-      ...outcome.searches.map(({ stopReason }) => toEnding(stopReason)),
+      ...outcome.searches.map(({ stopReason }) => stopReason),
     ]),
   });
 
@@ -91,5 +95,5 @@ function suspectPanic({ findings, searches }: MethodOutcome): Finding[] {
   const { panic } = pickPanic(searches);
   if (panic === undefined || findings.some(({ property }) => property === noPanicInvariant))
     return [];
-  return [leaveUnknown(noPanicInvariant, { kind: "unrecordedPanic", message: panic })];
+  return [leaveUndecided(noPanicInvariant, { kind: "unrecordedPanic", message: panic })];
 }

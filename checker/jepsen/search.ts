@@ -12,7 +12,7 @@
  * it has spent. The choice with the highest rank is tried first.
  */
 
-import type { Limits, SearchStopReason } from "#checker/core/explore/limits.ts";
+import type { Limits, StopReason } from "#checker/core/explore/limits.ts";
 import {
   Extender,
   VisitedConfigurations,
@@ -27,7 +27,7 @@ import { RankedStack } from "./ranked-stack.ts";
 export interface Effort {
   readonly limits: Limits;
   states: number;
-  stopReason: SearchStopReason | null;
+  stopReason: StopReason | null;
 }
 
 export interface SearchOptions extends ExtensionOptions {

@@ -32,5 +32,5 @@ test("the core says that a property holds only after a complete search", async (
   const names = ["ElectionSafety", "ElectionRounds:1"];
   expect(await listVerdicts("etcd-3.5", names)).toStrictEqual(["holds", "holds"]);
   const limits = new Limits({ maxStates: 20 });
-  expect(await listVerdicts("etcd-3.5", names, limits)).toStrictEqual(["unknown", "unknown"]);
+  expect(await listVerdicts("etcd-3.5", names, limits)).toStrictEqual(["undecided", "undecided"]);
 });

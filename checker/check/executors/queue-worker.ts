@@ -9,7 +9,8 @@ import { once } from "node:events";
 
 import { delay, noop, uniq } from "es-toolkit";
 
-import type { Result } from "#checker/check/result.ts";
+import { rethrowCrash } from "#checker/check/failures.ts";
+import { isViolation, type Result } from "#checker/check/result.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";
 import { formatList, toPlainLine } from "#traces/util/format.ts";
 import {
@@ -88,6 +89,7 @@ async function runJob(
   try {
     const publish = (decided: Result[]) => void job.updateProgress(decided).catch(noop);
     const results = await pool.execute(task, cancellation.signal, publish);
+    if (!results.some(isViolation)) rethrowCrash(results);
     log(`${isStopped() ? "stopped" : "finished"}: ${describeTask(task)}`);
     return isStopped() ? abandoned : results;
   } finally {

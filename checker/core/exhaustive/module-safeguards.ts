@@ -28,7 +28,7 @@ export async function searchWithModuleSafeguards(
     const note = `term normalization is disabled, because ${error.reason}`;
     const limitation = { kind: "notNormalized", cause: error.reason } as const;
     const explain = (finding: Finding): Finding =>
-      finding.verdict === "unknown" && finding.property.kind === "progress"
+      finding.verdict === "undecided" && finding.property.kind === "progress"
         ? weaken(finding, [limitation, ...listReasons(finding)])
         : { ...finding, notes: [note, ...(finding.notes ?? [])] };
     return { findings: findings.map(explain), searches };

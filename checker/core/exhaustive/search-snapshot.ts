@@ -1,4 +1,4 @@
-/** Describes a finished search of a scenario, for invariants and for progress properties. */
+/** Describes a search of a scenario as far as it has got, for invariants and for progress properties. */
 
 import { clusterStateKey } from "#model/cluster/cluster.ts";
 import type { ClusterTransitionSystem, ClusterState } from "#model/cluster/system.ts";

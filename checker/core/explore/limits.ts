@@ -2,14 +2,24 @@
 
 import { silentProgressReporter, type ProgressReporter } from "./progress-reporter.ts";
 
-/** A limit that is reached at another point on each machine, unlike a number of states. */
-export type ResourceLimit = "time" | "interrupted" | "memory";
+/** Why work has stopped before it was complete. If there are several reasons, the first of these counts. */
+const stopReasons = [
+  // A violation or an error has made the rest pointless.
+  "ended",
+  // With more resources, it might have found a violation. So what it leaves undecided prevents a PASS.
+  "memory",
+  "time",
+  "interrupted",
+  // It has reached its size, as it would on any machine. A task that may give up can still pass.
+  "states",
+] as const;
+export type StopReason = (typeof stopReasons)[number];
 
-/** The reason why a search stopped before it had visited every state within the bounds. */
-export type SearchStopReason = "states" | ResourceLimit;
+export const mergeStopReasons = (reasons: readonly (StopReason | null)[]): StopReason | null =>
+  stopReasons.find((reason) => reasons.includes(reason)) ?? null;
 
-/** A breadth-first search can also stop at `maxFrontier`. */
-export type BreadthFirstStopReason = SearchStopReason | "frontier";
+export const isResourceLimit = (reason: StopReason | null) =>
+  reason === "memory" || reason === "time" || reason === "interrupted";
 
 export type MemoryLimit = "machine" | "heap";
 
@@ -22,9 +32,10 @@ export interface LimitsOptions {
   readonly maxFrontier: number;
   /** Returns the memory limit that is exceeded, given the size of the search's tables. */
   readonly findFullMemory: (tableBytes: number) => MemoryLimit | null;
+  readonly hasEnded: () => boolean;
   readonly isInterrupted: () => boolean;
-  /** Is called whenever some work is told that it has reached a limit of this kind. */
-  readonly onResourceLimit: (limit: ResourceLimit) => void;
+  /** Is called whenever some work is told that it has reached a limit other than its size. */
+  readonly onStop: (reason: StopReason) => void;
   readonly nowMs: () => number;
   readonly progress: ProgressReporter;
   /** Names the work in progress messages. */
@@ -33,7 +44,7 @@ export interface LimitsOptions {
 
 /** Thrown to abandon work that has no partial result. */
 export class LimitReachedError extends Error {
-  constructor(readonly stopReason: BreadthFirstStopReason) {
+  constructor(readonly stopReason: StopReason) {
     super(stopReason);
   }
 }
@@ -43,8 +54,9 @@ const unlimited: LimitsOptions = {
   maxFrontier: Infinity,
   deadlineMs: Infinity,
   findFullMemory: () => null,
+  hasEnded: () => false,
   isInterrupted: () => false,
-  onResourceLimit: () => undefined,
+  onStop: () => undefined,
   nowMs: () => performance.timeOrigin + performance.now(),
   progress: silentProgressReporter,
   label: "search",
@@ -96,13 +108,14 @@ export class Limits {
   /** Returns the reason why a search of this size must stop, or null if it may continue. */
   findStopReason(states = 0, tableBytes = 0, nowMs = this.options.nowMs()) {
     if (states >= this.options.maxStates) return "states";
-    const limit = this.#findResourceLimit(tableBytes, nowMs);
-    if (limit !== null) this.options.onResourceLimit(limit);
+    const limit = this.#findOtherReason(tableBytes, nowMs);
+    if (limit !== null) this.options.onStop(limit);
     return limit;
   }
 
-  #findResourceLimit(tableBytes: number, nowMs: number): ResourceLimit | null {
+  #findOtherReason(tableBytes: number, nowMs: number): StopReason | null {
     const { options } = this;
+    if (options.hasEnded()) return "ended";
     if (nowMs >= options.deadlineMs) return "time";
     if (options.isInterrupted()) return "interrupted";
     if (nowMs - this.#memoryCheckedMs >= msBetweenMemoryChecks) {
@@ -132,7 +145,7 @@ export class Limits {
   }
 
   /** Combines {@link yieldIfDue} and {@link findStopReason}. A search must call it regularly. */
-  async poll(states?: number): Promise<SearchStopReason | null> {
+  async poll(states?: number): Promise<StopReason | null> {
     const nowMs = this.options.nowMs();
     if (nowMs - this.#yieldedMs >= msBetweenYields) await this.yieldIfDue(states);
     return this.findStopReason(states, 0, nowMs);

@@ -2,11 +2,11 @@
 
 import { compact, uniqBy } from "es-toolkit";
 
+import { mergeStopReasons, type StopReason } from "#checker/core/explore/limits.ts";
 import { withPremises } from "#checker/core/properties/implications.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
 import { findBest, resolveFinding } from "./best-finding.ts";
-import { mergeEndings, type Ending } from "./ending.ts";
-import { isSuspected, isViolated, leaveUnknown, listReasons, type Finding } from "./finding.ts";
+import { isSuspected, isViolated, leaveUndecided, listReasons, type Finding } from "./finding.ts";
 import type { MethodRun } from "./method.ts";
 import { isSuspicion, type Reason } from "./reasons.ts";
 
@@ -17,8 +17,8 @@ export interface Conclusion {
   readonly run: MethodRun | undefined;
   /** Signs that the property or its premise is violated, which no method has confirmed or cleared. */
   readonly suspicion: Reason | undefined;
-  /** How the runs have ended, taken together, or that a violation has ended them. */
-  readonly ending: Ending | "violation";
+  /** Why the methods have not done all that they would have done, if so. */
+  readonly stopReason: StopReason | null;
 }
 
 /** Concludes about the asked properties, in order, and then about any other invariant that is at risk. */
@@ -27,15 +27,15 @@ export function drawConclusions(
   runs: readonly MethodRun[],
   hasEnded: boolean,
 ): Conclusion[] {
-  const ending = hasEnded ? "violation" : mergeEndings(runs.map((run) => run.ending));
+  const stopReason = hasEnded ? "ended" : mergeStopReasons(runs.map((run) => run.stopReason));
   const properties = uniqBy([...asked, ...listInvariantsAtRisk(runs)], ({ name }) => name);
   return properties.map((property) => {
     const resolved = resolveFinding(property, runs);
     return {
-      finding: resolved?.finding ?? leaveUnknown(property, { kind: "notStarted" }),
+      finding: resolved?.finding ?? leaveUndecided(property, { kind: "notStarted" }),
       run: resolved?.run,
       suspicion: findSuspicion(property, runs),
-      ending,
+      stopReason,
     };
   });
 }

@@ -11,7 +11,7 @@ import { difference, maxBy } from "es-toolkit";
 import type { NodeId } from "#model/raft/ids.ts";
 import { listVotersAndLearners, membershipOf } from "#model/raft/membership.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
-import { leaveUnknown, type Finding } from "#checker/core/findings/finding.ts";
+import { leaveUndecided, type Finding } from "#checker/core/findings/finding.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { isCaughtUp } from "#checker/core/properties/recovery.ts";
 import { mustRecover } from "#checker/core/properties/must-recover.ts";
@@ -80,7 +80,7 @@ export class LeaderWatch {
     if (this.#searchedStarts.has(key)) return;
     this.#searchedStarts.add(key);
 
-    this.finding ??= leaveUnknown(eventuallyStableLeader, {
+    this.finding ??= leaveUndecided(eventuallyStableLeader, {
       kind: "keptLosingLeader",
       members: rules.members.length,
       down: recovered.down.length,

@@ -203,7 +203,7 @@ test("a first try that gives up keeps its suspicion, and the full search still r
 test.for([
   [{}, ", NoPanic suspicion"],
   [{ skip: ["NoPanic"] }, ""],
-  [{ properties: [stable] }, ", NoPanic suspicion"],
+  [{ properties: [stable] }, ""],
 ] as const)("with %j, a panic in a search for progress adds %j", async ([options, added]) => {
   const task = planFor("etcd-3.6", options).tasks.find(({ properties }) =>
     properties.includes(stable),
@@ -231,10 +231,9 @@ test("a method cannot pass off a lack of time as its size", async () => {
   expect(format(await run({ ...policies.attempt, exact }, { limits }))).toBe("NoPanic time");
 });
 
-test("a bug in a method is not taken for an answer", async () => {
-  await expect(
-    run({ exact: throws(Object.assign(new TypeError("bug"), { stack: "" })) }),
-  ).rejects.toThrow("bug");
+test("a bug in a method is not taken for an answer, and hides no counterexample", async () => {
+  const exact = announces(violated(), throws(Object.assign(new TypeError("bug"), { stack: "" })));
+  expect(format(await run({ ...both, exact }))).toBe("NoPanic violated, LogMatching crash");
 });
 
 test("what is decided is passed on at once, and a violation interrupts the search", async () => {
@@ -242,7 +241,7 @@ test("what is decided is passed on at once, and a violation interrupts the searc
   const exact: Fake = (_, limits, announce) => {
     expect([reports, limits.findStopReason()]).toEqual([["NoPanic holds"], null]);
     announce({ findings: [violated("LogMatching")], searches: [] });
-    expect(limits.findStopReason()).toBe("interrupted");
+    expect(limits.findStopReason()).toBe("ended");
     return {};
   };
   await run(

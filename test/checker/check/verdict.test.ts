@@ -271,7 +271,7 @@ for (const role of ["main", "required"] as const)
 specify("an attempt", conclude, {
   "none found": {
     "a whole sample finds nothing": [attempt, sampled(unknown())],
-    "a search reaches its size": [attempt, stopped("frontier"), stopped(null, "states")],
+    "a search reaches its size": [attempt, stopped("states"), stopped(null, "states")],
     "only another property is suspected": [attempt, unknown(stable, suspicion), unknown()],
   },
   "not checked": {
@@ -345,7 +345,7 @@ specify(
 
 const timeless = unknown("NoPanic", { kind: "timelessCycle" });
 const changing = { ...attempt, setup: buildFixtureSetup({}, { steps: [{ kind: "leaveJoint" }] }) };
-const everyday = { tolerates: "timelessCycle" } as const;
+const everyday = { tolerates: ["timelessCycle"] } as const;
 
 specify("time can stop, as when a module refuses a planned change", conclude, {
   "none found": { "the suite has planned that change": [{ ...changing, ...everyday }, timeless] },

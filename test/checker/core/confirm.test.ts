@@ -66,7 +66,7 @@ specify("a finding that is taken to the judge", describeOutcome, {
     "it has no trace": [holds()],
     "its worst case is confirmed": [holds("NoPanic", { trace }), harmless],
   },
-  "unknown, rejected": {
+  "undecided, rejected": {
     "the violation is made up": [violation],
     "the judge cannot decide": [violation, doubt("it is too large")],
     "the claim is true, but no violation": [violation, harmless],
@@ -74,7 +74,7 @@ specify("a finding that is taken to the judge", describeOutcome, {
     "the steps are not the model's": [{ ...violation, trace: forged }, confirmed],
     "a worst case is refuted": [holds("NoPanic", { trace }), refute("it is shorter")],
   },
-  "unknown, rejectedDeadlock, sampled": {
+  "undecided, rejectedDeadlock, sampled": {
     "a deadlock is refuted": [stoppedTime, refute("time can pass")],
   },
 });

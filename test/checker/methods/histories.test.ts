@@ -27,7 +27,7 @@ async function decide(method: Method, task: Problem) {
     expect(trace === undefined || replay(trace).ok).toBe(true);
   const verdicts = task.properties.map((asked) => {
     const finding = outcome?.findings.find(({ property }) => property === asked);
-    return finding === undefined ? "unknown" : finding.verdict;
+    return finding === undefined ? "undecided" : finding.verdict;
   });
   return { verdicts: [...new Set(verdicts)].join(), searches: outcome?.searches.length };
 }
@@ -58,7 +58,7 @@ for (const [name, properties, options] of brokenModules) {
     const variant = findCase(name);
     const task = inScenario(variant, properties, options);
     expect((await decide(invariantSearch, task)).verdicts).toBe("violated");
-    expect((await decide(untimedProof, task)).verdicts).toBe("unknown");
+    expect((await decide(untimedProof, task)).verdicts).toBe("undecided");
     // That module loses nothing from a log of one entry.
     const maxEntries = name === "amnesia.mjs" ? 2 : 1;
     const proof = await decide(termByTermProof, onAnyNetwork(variant, properties, maxEntries));

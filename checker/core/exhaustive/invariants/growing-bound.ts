@@ -58,7 +58,7 @@ function doubleBound(
 
 /** Returns the finding of the largest bound whose search has finished. `finding` is that of `bound`. */
 function selectWidest(finding: Finding, later: Finding | undefined, bound: number): Finding {
-  if (later && (later.verdict !== "unknown" || hasReason(later, "moreCampaigns"))) return later;
-  if (finding.verdict === "unknown") return finding;
+  if (later && (later.verdict !== "undecided" || hasReason(later, "moreCampaigns"))) return later;
+  if (finding.verdict === "undecided") return finding;
   return weaken(finding, [{ kind: "moreCampaigns", searched: bound }]);
 }

@@ -77,7 +77,7 @@ export class HistorySearch {
       const doubt = doubts.get(finding.property);
       if (doubt === undefined) return finding;
       const ofHistories = second.findings.find(({ property }) => property === finding.property);
-      if (ofHistories !== undefined && ofHistories.verdict !== "unknown") return ofHistories;
+      if (ofHistories !== undefined && ofHistories.verdict !== "undecided") return ofHistories;
       return weaken(finding, [doubt, ...listReasons(ofHistories ?? finding)]);
     });
     return {

@@ -57,7 +57,7 @@ extendedTest("a module's own values include those that need an expired lease", a
   const [task] = planFor(await importModule("gives-in-late.mjs"), anyNetwork).tasks;
   const { findings } = await termByTermProof.run(toProblem(task!) as never, new Limits());
   const finding = findings.find(({ property }) => property.name === "LeaderCompleteness");
-  expect(finding?.verdict).toBe("unknown");
+  expect(finding?.verdict).toBe("undecided");
 });
 
 slowTest("a proof that never ran a line is unknown, and names the line", async () => {

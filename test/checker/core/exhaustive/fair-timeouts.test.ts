@@ -179,6 +179,6 @@ slowTest(
 
     vi.spyOn(searches, "searchFrom").mockReturnValue("undecided");
     const unconfirmed = confirmFinding({ ...finding });
-    expect([unconfirmed.verdict, isSuspected(unconfirmed)]).toEqual(["unknown", true]);
+    expect([unconfirmed.verdict, isSuspected(unconfirmed)]).toEqual(["undecided", true]);
   },
 );

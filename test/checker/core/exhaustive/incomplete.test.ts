@@ -19,7 +19,7 @@ test("reports progress properties as unknown when an incomplete search finds no 
   });
   expect(findings).toHaveLength(properties.length);
   for (const { property, verdict, worstCase } of findings) {
-    expect(verdict, property.name).toBe("unknown");
+    expect(verdict, property.name).toBe("undecided");
     expect(worstCase?.bound, property.name).toBeOneOf(["atLeast", undefined]);
   }
 });

@@ -3,7 +3,7 @@
 import { expect, vi } from "vitest";
 
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
-import { leaveUnknown, isSuspected, isViolated } from "#checker/core/findings/finding.ts";
+import { leaveUndecided, isSuspected, isViolated } from "#checker/core/findings/finding.ts";
 import { replay } from "#checker/library/traces.ts";
 import { writeFile } from "#test/checker/variants/modules.support.ts";
 import { createScenario } from "#test/support/builders.ts";
@@ -16,8 +16,8 @@ async function checkWrite(variant: string) {
   const { runs } = await checkCore({ variant, scenario: createScenario("xff") }, [
     "EventuallyCommitted",
   ]);
-  // What a method announces on the way is listed too, as a run that has examined nothing.
-  const findings = runs.flatMap((run) => (run.examined.length > 0 ? run.findings : []));
+  // The earlier runs are what the search has announced on its way.
+  const { findings } = runs.at(-1)!;
   for (const { trace } of findings) expect(trace === undefined || replay(trace).ok).toBe(true);
   return findings;
 }
@@ -73,7 +73,7 @@ slowTest(
   "a violation that can be neither confirmed nor dismissed is no pass",
   async ({ onTestFinished }) => {
     const exactSearch = vi.spyOn(invariantSearch, "run").mockImplementation(({ properties }) => {
-      const findings = [leaveUnknown(properties[0]!, { kind: "searchStopped", limit: "states" })];
+      const findings = [leaveUndecided(properties[0]!, { kind: "searchStopped", limit: "states" })];
       return Promise.resolve({ findings, searches: [] });
     });
     onTestFinished(() => exactSearch.mockRestore());

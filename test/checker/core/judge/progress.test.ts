@@ -23,6 +23,6 @@ slowTest("the others go on once an isolated member may not campaign again", asyn
   expect(lost.findings).toMatchObject([{ verdict: "violated" }]);
   // A restart can still bring a quorum, but the terms drift too far apart for the search to show that.
   const open = await checkCase("etcd-3.4", "cut-off-limited.json", "StableLeaderReachable");
-  expect(open.findings).toMatchObject([{ verdict: "unknown" }]);
+  expect(open.findings).toMatchObject([{ verdict: "undecided" }]);
   expect(open.traces).toEqual({});
 });

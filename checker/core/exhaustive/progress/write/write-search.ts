@@ -142,7 +142,7 @@ function listNewLimitations(writes: WriteGraph, known: Finding): readonly Reason
   const limitations = explainIncompleteSearch(writes.explored).filter(
     ({ kind }) => !hasReason(known, kind),
   );
-  return limitations.length > 0 || known.verdict === "unknown"
+  return limitations.length > 0 || known.verdict === "undecided"
     ? limitations
     : explainStoppedTime(writes);
 }
