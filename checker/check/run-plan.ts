@@ -24,7 +24,7 @@ type OnProgress = (soFar: Row, pending: readonly Task[]) => void;
 /**
  * Runs the tasks of each plan, up to its first violation. It neither prints nor writes files.
  *
- * @throws If a bug in quorate has ended a task, unless that would hide a violation.
+ * @throws If a bug in quorate has ended a task, unless the results have a violation.
  */
 export async function runChecks(
   plans: readonly Plan[],

@@ -9,6 +9,7 @@ import type { Conclusion } from "#checker/core/findings/conclusion.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import { pickPanic, type MethodRun } from "#checker/core/findings/method.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
+import { submitsWrite } from "#checker/core/properties/properties.ts";
 import { findTestedAssumptions } from "#checker/methods/tested-assumptions.ts";
 import { budgetDefinitions } from "#model/cluster/budgets.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
@@ -55,10 +56,12 @@ function collectEvidence(
   if (run === undefined) return {};
   const finding = noteAskedSettings(conclusion.finding, setup);
 
+  // After the search of a scenario, the same run may follow a client's write in further searches.
+  const searches = submitsWrite(finding.property) ? run.searches : run.searches.slice(0, 1);
   const evidence: Writable<Partial<Provenance> & Evidence> = {
     method: run.method,
     basis: run.kind,
-    states: sumBy(run.searches, ({ states }) => states),
+    states: sumBy(searches, ({ states }) => states),
     notes: [...(finding.notes ?? []), ...listRemarks(finding, run, setup)],
     ...pickDefined(finding, ["trace", "worstCase"]),
   };

@@ -37,7 +37,9 @@ export function startLimits(asked: SearchLimitOptions): Limits {
     collectGarbage();
     return measureMemoryMb() > liveShare * maxMb ? "machine" : null;
   };
-  const limits = new Limits({ maxStates: asked.maxStates ?? Infinity, findFullMemory });
+  // Deadlines are set by this clock. In a worker that runs for days, a monotonic one drifts away from it.
+  const nowMs = () => Date.now();
+  const limits = new Limits({ maxStates: asked.maxStates ?? Infinity, findFullMemory, nowMs });
   const deadlineMs = limits.options.nowMs() + 1000 * (asked.maxSeconds ?? defaultMaxSeconds);
   return limits.with({ deadlineMs });
 }

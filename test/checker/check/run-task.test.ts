@@ -308,7 +308,7 @@ test("a result says what it rests on", async () => {
   ]);
 });
 
-test("a result counts all searches of its run, and only the leader has the picture", async () => {
+test("only a write counts the searches that follow it, and only the leader has the picture", async () => {
   const folded = {} as NonNullable<MethodOutcome["folded"]>;
   const exact = () => ({
     findings: [holds(stable), holds(write)],
@@ -317,7 +317,7 @@ test("a result counts all searches of its run, and only the leader has the pictu
   });
   const results = await run({ properties: [stable, write], exact });
   expect(results.map(({ states, picture }) => [states, picture])).toEqual([
-    [20, folded],
+    [10, folded],
     [20, undefined],
   ]);
 });
