@@ -3,7 +3,8 @@
 import { expect, test } from "vitest";
 
 import type { ModelOptions, ScenarioFile } from "#checker/api.ts";
-import { formatBounds, listBounds } from "#checker/check/bounds.ts";
+import { formatBounds, listBounds, type Bounds } from "#checker/check/bounds.ts";
+import { toVariant } from "#checker/library/arguments.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";
 import { findCase } from "#test/support/corpus.ts";
@@ -41,6 +42,10 @@ test.for<[string, ModelOptions, string?]>([
     "instant messages; any number of link failures; the flapping links mn-0--mn-1",
     { flapping: ["1--2"], targets: ["1"] },
   ],
+  [
+    "at most 1 client write; any number of partitions",
+    { proposals: 1, ...inFile({ unlimitedFaults: true }) },
+  ],
   ["pauses of 3 ticks", { partitions: 1, pauseTicks: 3 }],
   ["the membership changes add", { scenario: "replace-member", changes: ["add"] }],
   ["a removed member stops; no late application", { reconfigurations: 1 }],
@@ -66,6 +71,7 @@ test.for<[string, ModelOptions, string?]>([
 test.for<[string, ModelOptions, string?]>([
   ["a client writes only", { proposals: 1 }],
   ["may fail", { crashes: 1 }],
+  ["may fail", inFile({ targets: ["mn-1"] })],
   ["no new faults", inFile({ changes: [{ kind: "remove", member: "mn-0" }] })],
   ["split votes end", { delay: 1, fairTimeouts: false }],
   ["the rules of etcd", { set: ["repeatedRead=sameId"] }],
@@ -104,4 +110,42 @@ test.for<[string, string, AnyVariant]>([
   ["rejoin", "a true notice comes before every tick", findCase("two-notices")],
 ])('%s can have the bound "%s"', ([name, text, variant]) => {
   expect(describeSearch(variant, name)).toContain(text);
+});
+
+test.for<[Bounds, string]>([
+  [{ scenario: "As in 3.4. A member fails." }, "as in 3.4. A member fails"],
+  [{ scenario: "Alice fails." }, "Alice fails"],
+  [{ members: [4, 5, 3] }, "3 to 5 members"],
+  [{ maxEntries: 1, members: [7] }, "7 members | logs of up to 1 entry"],
+])('%j reads "%s"', ([bounds, text]) => {
+  expect(formatBounds(bounds, " | ")).toBe(text);
+});
+
+test("a simulation names the overrides and broken links of its scenario", () => {
+  const setup = buildModel("etcd-3.6", { set: ["mn-1.preVote=false"], broken: ["1->2"] });
+  const bounds = listBounds({ kind: "latency", latencyMs: 1, seed: 1, effort: 1 }, setup);
+  expect(bounds).toMatchObject({ overrides: ["mn-1 has preVote=false"], broken: ["mn-0->mn-1"] });
+});
+
+test("allowsStart bounds only a search that makes up its initial states", () => {
+  const setup = buildModel(toVariant(defineModule({ allowsStart: () => true })));
+  const starts = { kind: "starts", part: "first", seed: 1, effort: 1 } as const;
+  expect(formatBounds(listBounds(starts, setup))).toContain("that allowsStart accepts");
+  expect(formatBounds(listBounds({ kind: "scenario" }, setup))).not.toMatch(
+    /allowsStart|init says/,
+  );
+});
+
+test("only a new member may start", () => {
+  expect(describeScenario({ scenario: "replace-member" }).match(/\S+ may start once/g)).toEqual([
+    "mn-3 may start once",
+  ]);
+});
+
+test("step-downs are explained among other properties too", () => {
+  const bounds = listBounds({ kind: "scenario" }, buildModel("etcd-3.6"), [
+    "ElectionRounds",
+    "StepDowns",
+  ]);
+  expect(formatBounds(bounds)).toContain("only deposed leaders count");
 });

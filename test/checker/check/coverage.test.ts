@@ -3,6 +3,7 @@
 import { expect, test, vi } from "vitest";
 
 import { CoverageMeter, rejectPartialProof } from "#checker/check/coverage.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import type { MethodKind, SearchStatistics } from "#checker/core/findings/search-statistics.ts";
 import * as recording from "#checker/variants/coverage.ts";
@@ -10,6 +11,7 @@ import * as load from "#checker/variants/load.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";
 import { buildSearch, holds, unknown, vacuous, violated } from "#test/support/findings.ts";
 import { planFor, type AnyVariant } from "#test/support/plan.ts";
+import { buildTask } from "#test/support/results.ts";
 import { specify } from "#test/support/specify.ts";
 
 const createMeter = (variant: AnyVariant) =>
@@ -87,8 +89,44 @@ test.for<[Partial<SearchStatistics>, object]>([
   expect(meter.read()).toEqual({ unreached: [], triesEveryStep: true, ...expected });
 });
 
-test("a rule of the server differs without any step", () => {
-  expect(createMeter(defineChange("etcd-3.6", { repeatedRead: "sameId" })).read()!.differs).toBe(
-    true,
+test.for([
+  { repeatedRead: "sameId" },
+  { restartTicks: "electionTickLess1AtOnce" },
+  { fsync: "never" },
+] as const)("the server's rule %j differs without any step", (rules) => {
+  expect(createMeter(defineChange("etcd-3.6", rules)).read()!.differs).toBe(true);
+});
+
+test("a proof that has failed keeps its own reason", () => {
+  const outcome = {
+    findings: [unknown()],
+    searches: [buildSearch({ failure: "it is too large" })],
+  };
+  const unreached = [{ id: 0, location: "mine.ts:1", isAssertion: false }];
+  expect(rejectPartialProof({ kind: "proof", outcome, unreached })).toBe(outcome);
+});
+
+test("a supervised proof is rejected for a line that it has not run, which is named once", async () => {
+  const { setup, scope } = buildTask();
+  vi.spyOn(load, "listModuleStatements").mockReturnValue(
+    [1n, 2n].map((bit) => ({ file: "mine.ts", line: 7, bit, isAssertion: false })),
   );
+  const meter = new CoverageMeter(setup.variant, scope);
+  const run = vi.fn().mockResolvedValue({ findings: [holds()], searches: [] });
+  const args = [{ setup, scope, properties: [] }, new Limits(), vi.fn()] as const;
+
+  const proof = meter.supervise({ name: "untimed", kind: "proof", accepts: () => true, run });
+  expect(await proof.run(...args)).toEqual({
+    findings: [],
+    searches: [{ states: 0, stopReason: null, failure: "it never ran the code at mine.ts:7" }],
+  });
+  expect(run).toHaveBeenCalledWith(...args);
+  expect(meter.read()).toMatchObject({ unreached: [{ id: 0 }, { id: 1 }], triesEveryStep: false });
+});
+
+test("one search of a run is enough to show a difference", async () => {
+  const meter = createMeter(defineChange());
+  const searches = [buildSearch(), buildSearch({ differingSteps: 1 })];
+  await meter.measure("sample", () => Promise.resolve({ findings: [], searches }));
+  expect(meter.read()).toMatchObject({ differs: true, isExact: true });
 });

@@ -1,4 +1,4 @@
-/** Runs the table of methods in checker/README.md: each question with its method, and without. */
+/** Tests the choice of methods, and runs their table in checker/README.md: each question with its method, and without. */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -8,8 +8,18 @@ import { expect, test, vi } from "vitest";
 
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import * as choice from "#checker/check/methods.ts";
+import type { ProgressOptions } from "#checker/core/exhaustive/progress/checkpoints.ts";
+import * as progress from "#checker/core/exhaustive/progress/progress-search.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
+import * as livelocks from "#checker/methods/recovery/livelocks.ts";
+import { randomSearch } from "#checker/methods/sampling/safety-sample.ts";
+import { loadProperties } from "#checker/options/property-files.ts";
+import { buildModel } from "#checker/options/setup.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { buildFixtureSetup } from "#test/support/builders.ts";
 import { methods, isAsked, planFor, runPlan } from "#test/support/plan.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
+import { specify } from "#test/support/specify.ts";
 import { extendedTest } from "#test/support/suite.ts";
 
 const readme = readFileSync(join(repositoryRoot, "checker/README.md"), "utf8");
@@ -68,3 +78,137 @@ for (const [, name, question, verdict] of rows) {
     expect(["holds", "violated", "estimated"], rival?.method).not.toContain(String(rival?.verdict));
   });
 }
+
+// The choice of methods
+
+const stable = "EventuallyStableLeader";
+const limit = "ElectionRounds:1";
+const usual = buildModel("etcd-3.6");
+const late = buildModel("etcd-3.6", { delay: 1 });
+const claim = { name: "Claim", description: "", checkState: () => null };
+
+type Case = [
+  properties: NonNullable<CheckOptions["properties"]>,
+  setup?: ModelSetup,
+  options?: ProgressOptions,
+];
+
+const pose = ([properties, setup = usual]: Case) => ({
+  scope: { kind: "scenario" } as const,
+  setup,
+  properties: loadProperties(properties),
+});
+
+function describeSizes(given: Case): string {
+  const problem = pose(given);
+  const sizes = choice
+    .selectMethods(problem, given[2])
+    .flatMap((method) => method.chooseSize?.(problem) ?? []);
+  for (const { maxFrontier } of sizes) expect(maxFrontier).toBe(4000);
+  return sizes.map(({ maxStates }) => maxStates).join(" and ") || "none";
+}
+
+specify("the sizes of the short searches", describeSizes, {
+  none: { "no proof covers the scenario": [["safety"], buildModel("etcd-3.6", { transfers: 1 })] },
+  10000: {
+    "a stable leader is asked": [[stable]],
+    "delays make the graph large": [["ElectionRounds"], late],
+  },
+  50000: { "the variant is a module": [[stable], buildFixtureSetup({}, {}, { module: "0" })] },
+  100000: { "safety is asked": [["safety"]] },
+  200000: {
+    "a worst case needs the graph": [[stable, "ElectionRounds"]],
+    "a write does": [["EventuallyCommitted"]],
+    "a picture does": [[stable], usual, { foldsStates: true }],
+  },
+  "100000 and 10000": { "a limit has a premise": [[limit]] },
+});
+
+const oneTarget = buildModel("etcd-3.6", { crashes: 1, targets: ["1"] });
+const twoTargets = buildModel("etcd-3.6", { crashes: 1, targets: ["1", "2"] });
+
+specify(
+  "a method is tried",
+  ([method, ...given]: [string, ...Case]) =>
+    choice.selectMethods(pose(given)).some(({ name }) => name === method),
+  {
+    yes: {
+      "the proof without one member, if only that fails": ["absent-member", [stable], oneTarget],
+      "random faults, if one may occur": ["fixed-timeouts-faults", [stable], oneTarget],
+      "random faults, if they have no budget": [
+        "fixed-timeouts-faults",
+        [stable],
+        { ...usual, scenario: { ...usual.scenario, unlimitedFaults: true } },
+      ],
+      "random rounds, under a delay": ["random-search", [limit], late],
+      "the exhaustive search, for reads": ["exact-invariants", ["LinearizableReads"]],
+      "the search for a user's liveness": [
+        "exact-eventually",
+        [{ name: "Goal", description: "", eventually: () => true }],
+      ],
+    },
+    no: {
+      "the proof without one member, if two fail": ["absent-member", [stable], twoTargets],
+      "the same for a limit": ["absent-member", [limit], twoTargets],
+      "random faults, for a limit without faults": ["fixed-timeouts-faults", [limit]],
+      "random rounds, under any delay": [
+        "random-search",
+        [limit],
+        buildModel("etcd-3.6", { delay: "async" }),
+      ],
+      "the bound on rounds, with unfair timeouts": [
+        "round-bound",
+        [stable],
+        buildModel("etcd-3.6", { delay: 1, fairTimeouts: false }),
+      ],
+    },
+  },
+);
+
+test.for([
+  [false, "exhaustive"],
+  [true, "sample"],
+] as const)(
+  "if isLarge is %s, the search for a user's invariant is of the kind %s",
+  ([isLarge, kind]) => {
+    expect(
+      choice.selectMethods({ ...pose([[claim]]), scope: { kind: "scenario", isLarge } }),
+    ).toMatchObject([{ kind }]);
+  },
+);
+
+test("a short sample precedes a proof without a size, and another follows only a suspicion", async () => {
+  const scope = {
+    kind: "anyNetwork",
+    maxEntries: 2,
+    electionTicks: [2],
+    seed: 7,
+    effort: 1,
+  } as const;
+  const problem = { ...pose([["NoPanic"]]), scope };
+  const chosen = choice.selectMethods(problem);
+  expect(chosen.map(({ name, needsSuspicion }) => [name, needsSuspicion])).toEqual([
+    ["random-search", undefined],
+    ["term-by-term", undefined],
+    ["random-search", true],
+  ]);
+
+  const run = vi.spyOn(randomSearch, "run").mockResolvedValue({ findings: [], searches: [] });
+  await chosen[0]!.run(problem, new Limits());
+  expect(run.mock.lastCall?.[0]).toEqual({ ...problem, scope: { ...scope, effort: 0.015 } });
+});
+
+test("both searches that follow a write learn which invariants to test", () => {
+  const options = { writeInvariants: ["NoPanic"] };
+  const spies = [
+    vi.spyOn(progress, "defineProgressSearch"),
+    vi.spyOn(livelocks, "defineStartSearch"),
+  ];
+  const problem = pose([["EventuallyCommitted"]]);
+  choice.selectMethods(problem, options);
+  choice.selectMethods(
+    { ...problem, scope: { kind: "starts", part: "first", seed: 1, effort: 1 } },
+    options,
+  );
+  for (const spy of spies) expect(spy).toHaveBeenCalledWith(options);
+});

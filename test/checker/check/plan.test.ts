@@ -5,13 +5,14 @@ import { expect, test } from "vitest";
 
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
-import { planCheck, type Plan } from "#checker/check/plan.ts";
+import { planCheck, toleratePanics, type Plan } from "#checker/check/plan.ts";
 import { listQuestions } from "#checker/check/question.ts";
 import type { Task } from "#checker/check/task.ts";
 import { safetyProperties } from "#checker/core/properties/properties.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";
 import { matchUsageError } from "#test/support/assertions.ts";
 import { isAsked, planFor, type AnyVariant } from "#test/support/plan.ts";
+import { buildTask } from "#test/support/results.ts";
 import { specify } from "#test/support/specify.ts";
 
 const [rounds, write, stable] = ["ElectionRounds", "EventuallyCommitted", "EventuallyStableLeader"];
@@ -125,7 +126,10 @@ specify(
 test.for<[CheckOptions, RegExp, AnyVariant?]>([
   [{ delay: "async" }, /progress needs a bound/],
   [{ skew: "async", properties: ["TimeToStableLeader:0"] }, /progress needs a bound/],
-  [{ scenario: "rejoin", properties: [reads] }, /it has no reads/],
+  [
+    { scenario: "rejoin", properties: [reads] },
+    /^LinearizableReads cannot be checked in the scenario rejoin: it has no reads/,
+  ],
   [{ crashes: 1, properties: ["RecoveryTime"] }, /no probabilities/],
   [
     { powerLosses: 1, restarts: 1, properties: ["ElectionRounds"] },
@@ -247,4 +251,64 @@ test("a task knows what is skipped, even if it does not ask for that", () => {
   expect(planFor("etcd-3.6", { properties: [write], skip: ["safety"] }).tasks[0]!.skipped).toEqual(
     safety,
   );
+});
+
+test("under power losses, only safety is asked by default", () => {
+  expect(listNames(planFor("etcd-3.6+no-fsync", { powerLosses: 1, restarts: 1 }).tasks)).toEqual(
+    safety,
+  );
+});
+
+test("a property that is named twice is checked once", () => {
+  const { tasks } = planFor(change, { scenario: "rejoin", properties: ["safety", "NoPanic"] });
+  expect(tasks).toMatchObject([{ properties: safety }]);
+});
+
+test("a transfer and a user's liveness each get a task", () => {
+  const goal = { name: "Goal", description: "", eventually: () => true };
+  const { tasks } = planFor(change, { transfers: 1, properties: ["TransferSucceeds", goal] });
+  expect(tasks).toMatchObject([{ properties: ["TransferSucceeds"] }, { properties: ["Goal"] }]);
+});
+
+test("the suite leaves out only what an asked task has in the same search", () => {
+  const { tasks, omitted } = planFor(change, { properties: ["NoPanic", rounds], skip: [rounds] });
+  expect(listNames(tasks.filter(({ search }) => search.id === "rejoin"))).toContain("NoPanic");
+  expect(omitted).toMatchObject([{ search: { id: "rejoin" }, property: rounds }]);
+
+  const inRejoin = planFor(change, { properties: ["NoPanic", rounds] }).tasks.filter(
+    ({ search }) => search.id === "rejoin",
+  );
+  expect(listNames(inRejoin)).toEqual([rounds, "NoPanic"]);
+});
+
+test("a check of one variant assesses its coverage, and draws no picture", () => {
+  expect(planFor(change, { scenario: "rejoin", properties: [stable] })).toMatchObject({
+    assessesCoverage: true,
+    tasks: [{ progressOptions: { foldsStates: false } }],
+  });
+});
+
+test("a repetition is numbered from 2, and its seed wraps around", () => {
+  const { tasks } = planFor(change, {
+    properties: ["EventuallyRecovers"],
+    effort: 2,
+    seed: 2 ** 31 - 1,
+  });
+  expect(tasks.at(-1)).toMatchObject({
+    search: { id: "after-faults/0#2" },
+    scope: { seed: 1_000_002 },
+  });
+});
+
+test("a task that comes to tolerate panics still tolerates its other doubts", () => {
+  expect(toleratePanics(buildTask({ tolerates: ["timelessCycle"] })).tolerates).toEqual([
+    "timelessCycle",
+    "unrecordedPanic",
+  ]);
+});
+
+test("a write is not tested for a module's invariant beyond its timing", () => {
+  const variant = defineModule({ invariants: [claim], timing: { skew: 1 } });
+  const [task] = planFor(variant, { skew: 2, properties: [write] }).tasks;
+  expect(task!.progressOptions.writeInvariants).toEqual(safety);
 });

@@ -73,6 +73,13 @@ specify(
         define("holds"),
       ],
     },
+    "violated, unknown, ended": {
+      "one violation among a task's results is enough": [
+        { ...define("violated"), properties: [stable, "NoPanic"] },
+        define("holds"),
+      ],
+    },
+    "holds, unknown": { "a further column counts": [define("holds"), define("unknown", "extra")] },
     "violated, crash": {
       "a crash hides no violation": [define("violated"), define("crash", "main")],
     },
@@ -189,4 +196,35 @@ test("a change that never ran does not pass", async () => {
   const coverage = { unreached: [], differs: false, isExact: true, triesEveryStep: false };
   const execute = () => Promise.resolve([buildResult(stable, "holds", { coverage })]);
   expect(decideAnswer(await runCheck(toPlan([define("holds")]), execute))).toBe("unknown");
+});
+
+test("a plan can do without the assessment of its coverage", async () => {
+  const coverage = { unreached: [], differs: false, isExact: true, triesEveryStep: false };
+  const execute = () => Promise.resolve([buildResult(stable, "holds", { coverage })]);
+  const { results } = await runCheck(
+    toPlan([define("holds")], { assessesCoverage: false }),
+    execute,
+  );
+  expect(format(results)).toBe("holds");
+});
+
+test("a crash is thrown even from an early search of the base", async () => {
+  const plan = toPlan([define("crash", "baseline"), define("holds", "baseline"), define("holds")]);
+  await expect(runCheck(plan, answer)).rejects.toThrow("broken");
+});
+
+test("a fallback that is cancelled while it waits for its proof is neither begun nor listed", async () => {
+  const begun: Task[] = [];
+  const failing = define("not checked", "main", stable, "anyState");
+  const fallback = { ...define("holds"), unlessProved: "anyState" };
+  const { results } = await runCheck(
+    toPlan([define("violated"), failing, fallback]),
+    async (task) => {
+      begun.push(task);
+      if (task === failing) await setImmediate();
+      return await answer(task);
+    },
+  );
+  expect(format(results)).toBe("violated, not checked");
+  expect(begun).not.toContain(fallback);
 });

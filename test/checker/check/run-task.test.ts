@@ -20,6 +20,8 @@ import type { Finding } from "#checker/core/findings/finding.ts";
 import { ProofFailure, type Method, type MethodOutcome } from "#checker/core/findings/method.ts";
 import { safetyProperties } from "#checker/core/properties/properties.ts";
 import { UnsupportedModuleError } from "#checker/core/variant-steps/step-call.ts";
+import * as comparison from "#checker/methods/simulation/base-comparison.ts";
+import { loadProperties } from "#checker/options/property-files.ts";
 import { NoStartError } from "#checker/variants/design.ts";
 import { defineModule } from "#test/checker/check/support.ts";
 import { buildFixtureSetup } from "#test/support/builders.ts";
@@ -388,4 +390,72 @@ test.for<[string, Finding[], object]>([
   expect(
     pick(summarizeResult(result!), ["worst", "upperBound", "atLeast", "withoutCollisions"]),
   ).toEqual(expected);
+});
+
+test("a task without a size has no limit on states, and can name a user's property", async () => {
+  const customProperties = loadProperties(invariants);
+  const proof = vi.fn(finds());
+  await run({ properties: ["Claim"], proof }, { customProperties });
+  const [{ properties }, { options }] = proof.mock.lastCall!;
+  expect([properties, options.maxStates]).toEqual([customProperties, Infinity]);
+});
+
+test("a result that is passed on early has its coverage", async () => {
+  const early: Result[] = [];
+  await run(
+    { ...both, setup: ofModule, proof: finds(holds()), exact: finds() },
+    { onDecided: (results) => early.push(...results) },
+  );
+  expect(early[0]).toHaveProperty("coverage");
+});
+
+test("a comparison with the base is an estimate, unless a limit ends it", async () => {
+  const compared: Awaited<ReturnType<typeof comparison.compareWithBase>> = [];
+  vi.spyOn(comparison, "compareWithBase")
+    .mockResolvedValueOnce(compared)
+    .mockRejectedValueOnce(new LimitReachedError("time"));
+  const task: Case = {
+    properties: ["RecoveryTime"],
+    scope: { kind: "againstBase", latencyMs: 7, seed: 1, effort: 1 },
+  };
+  expect(await run(task)).toMatchObject([
+    { property: "RecoveryTime", verdict: "estimated", bounds: { latencyMs: 7 }, compared },
+  ]);
+  expect(format(await run(task))).toBe("RecoveryTime time");
+});
+
+test.for([
+  ["time", true],
+  ["states", undefined],
+] as const)(
+  "after one method has run out of %s, isCutShort is %s",
+  async ([stopReason, isCutShort]) => {
+    const proof = () => ({ searches: [buildSearch({ stopReason })] });
+    const [result] = await run({ proof, exact: finds(holds()) });
+    expect(result!.isCutShort).toBe(isCutShort);
+  },
+);
+
+test("the picture is that of the last search", async () => {
+  const [partial, whole] = [{}, {}] as NonNullable<MethodOutcome["folded"]>[];
+  const [result] = await run({
+    properties: [stable],
+    proof: () => ({ folded: partial! }),
+    exact: () => ({ findings: [holds(stable)], folded: whole! }),
+  });
+  expect(result!.picture).toBe(whole);
+});
+
+test("the states and the unused budgets of a result are those of its first search", async () => {
+  const setup = buildFixtureSetup({}, { budgets: { transfers: 1, soloCampaigns: 1 } });
+  const searches = [buildSearch({ states: 3, actions: {} }), buildSearch()];
+  const results = await run({ setup, exact: () => ({ findings: [holds()], searches }) });
+  expect(results).toMatchObject([
+    { states: 3, notes: [expect.stringContaining("leader transfers")] },
+  ]);
+});
+
+test("the bounds of a result depend on what is asked", async () => {
+  const [result] = await run({ properties: ["StepDowns:0"], exact: finds() });
+  expect(result?.bounds?.conditions?.join()).toContain("only deposed leaders count");
 });

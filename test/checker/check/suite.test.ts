@@ -40,10 +40,11 @@ function describeTask(task: Task): string {
   return `${condition}${search.id} of ${setup.variant.name}, ${namePolicy(task)}: ${names.join(", ")}\n  ${bounds}\n  ${size}\n  methods: ${methods}\n`;
 }
 
+const claim = { name: "Claim", description: "", checkState: () => null };
 const design = defineModule({
   extends: "etcd-3.6+joint",
   timing: { skew: 2, delay: 1 },
-  invariants: [{ name: "Claim", description: "", checkState: () => null }],
+  invariants: [claim],
 });
 
 // A search that is lost or shrinks lets some bug pass, which only a run of the whole corpus would show.
@@ -97,12 +98,22 @@ specify("a search", describeSearch, {
     "a release answers reads early": ["reads", "etcd-3.1.1"],
     "it repeats their IDs": ["reads", "etcd-3.5.20"],
     "it serves them from a lease": ["reads", "etcd-3.6+lease-reads"],
+    "a change only answers reads early": [
+      "reads",
+      defineChange("etcd-3.6", { earlyRead: "answered" }),
+    ],
     "it can lose writes": ["power-loss", "etcd-3.6+no-fsync"],
     "a sample chooses its own starts": ["random-faults/3", withoutStarts],
     "a large cluster loses a member": ["member-down/mn-0", change, { members: 5 }],
   },
+  extra: { "one scenario is simulated": ["simulation", change, { scenario: "rejoin" }] },
   absent: {
     "a module has no joint changes": ["joint-removal/sn-2", defineModule()],
+    "joint changes come without a module": [
+      "joint-removal/sn-2",
+      defineChange("etcd-3.6+joint"),
+      { properties: ["EventuallyCommitted"] },
+    ],
     "it declares no timing": ["timed-faults/1", defineModule()],
     "terms would grow without end": ["power-loss", "etcd-3.4+no-fsync"],
     "no leader promises to resign": ["deaf-leader", defineChange("etcd-3.6+no-check-quorum")],
@@ -154,4 +165,46 @@ test.for([
 ] as const)("with %j, the proof covers %i entries", ([options, maxEntries]) => {
   const [task] = selectTasks(planFor("etcd-3.6", options), "any-network").tasks;
   expect(task!.scope).toMatchObject({ maxEntries });
+});
+
+test("without a timing, every sample tests a module's invariants, and those of safety its reads", () => {
+  const plan = planFor(defineModule({ extends: "etcd-3.4", invariants: [claim] }));
+  for (const { search, properties } of selectTasks(plan, "randomFaults").tasks) {
+    expect(properties, search.id).toContain("Claim");
+    expect(properties.includes("LinearizableReads"), search.id).toBe(
+      properties.includes("NoPanic"),
+    );
+  }
+  expect(selectTasks(plan, "follower-returns/mn-1").tasks).toMatchObject([
+    { ...policies.attempt, properties: ["EventuallyStableLeader"] },
+    { properties: ["Claim"], scope: { isLarge: true } },
+  ]);
+});
+
+test.for([
+  ["release", "etcd-3.6"],
+  ["change", change],
+] as const)(
+  "in a large cluster, a %s is searched for a livelock before its safety",
+  ([, variant]) => {
+    const plan = planFor(variant, { members: 4 });
+    expect(selectTasks(plan, "rejoin").tasks.map(namePolicy)).toEqual(["main", "required"]);
+    expect(plan.tasks.filter(({ search }) => search.id.startsWith("member-down"))).toMatchObject([
+      { ...policies.attempt, properties: ["EventuallyStableLeader", "EventuallyCommitted"] },
+    ]);
+  },
+);
+
+test("a release that can lose writes gets a long sample, whatever is proved", () => {
+  const { tasks } = planFor("etcd-3.6+no-fsync", { properties: ["NoPanic", "LinearizableReads"] });
+  const parts = tasks.filter(
+    ({ search, unlessProved }) => search.id.startsWith("random-faults/5/") && !unlessProved,
+  );
+  expect(parts).toMatchObject(
+    Array(8).fill({
+      ...policies.attempt,
+      properties: ["NoPanic", "LinearizableReads"],
+      scope: { effort: 0.97 / 8 },
+    }),
+  );
 });

@@ -25,6 +25,7 @@ test.for<[CheckOptions, RegExp]>([
   [{ latency: 1, skip: ["RecoveryTime"] }, /^--latency has no effect/],
   [{ maxEntries: 1, skip: ["safety"] }, /^--max-entries has no effect/],
   [{ maxEntries: 1, quick: true }, /^--max-entries has no effect/],
+  [{ latency: 1, properties: ["EventuallyRecovers"] }, /^--latency has no effect/],
   [{ maxStates: 52_000 }, /^--max-states has no effect/],
   [{ skip: ["NoPanic", "RecoveryTime"], ...rounds }, /^--skip RecoveryTime has no effect/],
   [{ skip: ["NoSuchThing"] }, /unknown property/],
@@ -41,6 +42,13 @@ test.for<CheckOptions>([
   { seed: 2, effort: 2, properties: ["EventuallyRecovers"] },
   { properties: ["RecoveryTime"] },
   { maxEntries: 1 },
+  { quick: false, ...rejoin },
+  {
+    fairTimeouts: false,
+    delay: 1,
+    properties: [{ name: "Goal", description: "", eventually: () => true }],
+  },
+  { skip: ["liveness"], properties: ["NoPanic", stable], ...rejoin },
   // A write may violate these, although no task asks about them.
   { skip: ["NoPanic", "Claim"], properties: ["EventuallyCommitted"] },
   { skip: [stable], properties: ["NoPanic", "StepDowns:0"] },

@@ -2,7 +2,13 @@
 
 import { expect, test } from "vitest";
 
-import type { Coverage, Decision, Result, SearchKind } from "#checker/check/result.ts";
+import {
+  isLivelock,
+  type Coverage,
+  type Decision,
+  type Result,
+  type SearchKind,
+} from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";
 import {
   assessCoverage,
@@ -11,9 +17,10 @@ import {
   findCulprit,
   findFatalError,
   listCulprits,
+  selectForEachProperty,
 } from "#checker/check/decide-answer.ts";
 import { decideOmission, decideVerdict, type Obstacle } from "#checker/check/decide-verdict.ts";
-import { isEndedBy, policies, type Policy } from "#checker/check/policy.ts";
+import { isEndedBy, isEndedByFinding, policies, type Policy } from "#checker/check/policy.ts";
 import { toResults } from "#checker/check/to-results.ts";
 import { drawConclusions } from "#checker/core/findings/conclusion.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
@@ -118,6 +125,45 @@ test("an error takes the place of the answer, unless some row has a violation", 
   expect(findFatalError(buildRow([undecided]))).toBeUndefined();
 });
 
+test("the first of several errors is shown, with all of its lines", () => {
+  const errors = ["it threw\nat mine.ts:1", "it hung"].map((reason) =>
+    buildResult(stable, "unknown", { cause: "error", reason }),
+  );
+  expect(findFatalError(buildRow(errors))?.message).toBe("it threw\nat mine.ts:1");
+});
+
+test("of two results about a property, the more telling verdict or else the earlier part of the screen stands", () => {
+  const kinds = [
+    "scenario",
+    "otherScenario",
+    "everydayFault",
+    "randomFaults",
+    "generatedStarts",
+    "anyNetwork",
+    "anyState",
+    "wholeCheck",
+    "base",
+    "otherOutages",
+  ] as const;
+  const weaker = ["estimated", "vacuous", "none found", "not checked"] as const;
+  const ordered = [
+    ...kinds.map((kind) => buildResult(stable, "holds", { search: nameSearch(kind) })),
+    ...weaker.map((verdict) => buildResult(stable, verdict)),
+  ];
+  for (const [i, result] of ordered.entries())
+    expect(selectForEachProperty(ordered.slice(i).toReversed())).toEqual([result]);
+});
+
+specify("a result shows a livelock", isLivelock, {
+  yes: {
+    "one refutes another property": buildResult(rounds, "violated", { trace: buildTrace(stable) }),
+  },
+  no: {
+    "its trace is about a write": buildResult(write, "violated", { trace: buildTrace(write) }),
+    "it is no violation": buildResult(stable, "holds", { trace: buildTrace(stable) }),
+  },
+});
+
 test("each answer has its exit code", () => {
   expect(exitCodes).toEqual({ pass: 0, fail: 1, unknown: 3 });
 });
@@ -216,6 +262,21 @@ specify("the coverage of a change", describeCoverage, {
   },
 });
 
+test("two statements of one line may be run by different searches", () => {
+  const results = [1, 2].map((id) =>
+    measured("randomFaults", [], {
+      unreached: [{ id, location: "mine.ts:1", isAssertion: false }],
+    }),
+  );
+  expect(describeCoverage(results)).toBe("no objection");
+});
+
+test("a gap in the coverage is a property of the whole check", () => {
+  expect(assessCoverage(buildRow([measured("scenario", [1])]))).toMatchObject([
+    { property: "CodeCoverage", search: { kind: "wholeCheck" } },
+  ]);
+});
+
 // One property in one task
 
 /** A task and its runs. A finding stands for a complete search that has made it. */
@@ -297,6 +358,40 @@ specify("an attempt", conclude, {
       unknown(rounds),
     ],
   },
+});
+
+const transfer = { properties: ["TransferSucceeds"] };
+const noStep = { verdict: "vacuous", reason: "no member ever takes a step" } as const;
+
+test.for<[string, Case, Decision]>([
+  [
+    "the suite demands no transfer",
+    [{ ...attempt, ...transfer }, vacuous("TransferSucceeds")],
+    { verdict: "not checked", reason: "the leader accepts no transfer" },
+  ],
+  [
+    "a transfer that the user asks about must occur",
+    [transfer, vacuous("TransferSucceeds")],
+    noStep,
+  ],
+  ["any other property of an attempt stays vacuous", [attempt, vacuous()], noStep],
+  [
+    "the first omission is the reason for a doubt",
+    [attempt, unknown("NoPanic", omission, { kind: "timelessCycle" })],
+    { verdict: "unknown", reason: describeReason(omission) },
+  ],
+  [
+    "without one, the first reason is given",
+    [{ ...attempt, tolerates: [omission.kind] }, unknown("NoPanic", shortfall, omission)],
+    { verdict: "none found", reason: describeReason(shortfall) },
+  ],
+  [
+    "a suspicion is its own reason",
+    [attempt, rejected],
+    { verdict: "unknown", cause: "suspicion", reason: describeReason(suspicion) },
+  ],
+])("%s", ([, given, expected]) => {
+  expect(decide(given)).toEqual(expected);
 });
 
 test.for(["time", "interrupted", "memory"] as const)(
@@ -420,6 +515,14 @@ specify(
   },
 );
 
+test("a result has the estimate of its finding", () => {
+  const recovery = { latencyMs: 7 };
+  const finding = { ...holds(), verdict: "estimated", estimate: recovery } as Finding;
+  const runs = [sampled(finding)];
+  const conclusions = drawConclusions([finding.property], runs, false);
+  expect(toResults(buildTask(), { conclusions, runs }, undefined)).toMatchObject([{ recovery }]);
+});
+
 // A task that did not run to its end
 
 specify(
@@ -428,6 +531,7 @@ specify(
   {
     yes: {
       "safety is violated": ["NoPanic", policies.main],
+      "it would only give advice": [stable, policies.advice],
       "the task is one of the suite": [stable, policies.required],
     },
     no: {
@@ -452,5 +556,25 @@ specify(
       "the module excludes the start of an everyday fault": ["evaded", { ...attempt, ...everyday }],
       "no method can decide a required task": ["undecidable", {}],
     },
+  },
+);
+
+specify(
+  "a task's own finding ends it",
+  ([policy, finding]: [Policy, Finding]) =>
+    isEndedByFinding({ ...policy, skipped: [] }, [findProperty(write)!], finding),
+  {
+    yes: {
+      "an attempt refutes what it asks": [attempt, violated(write)],
+      "it violates an invariant that was not asked": [policies.main, violated()],
+    },
+    no: { "the user's task goes on after a lost write": [policies.main, violated(write)] },
+  },
+);
+
+test.for(["skipped", "notPromised", "evaded", "undecidable"] as const)(
+  "a task that is %s keeps its reason",
+  (kind) => {
+    expect(decideOmission(attempt, { kind, reason: "why" }).reason).toBe("why");
   },
 );
