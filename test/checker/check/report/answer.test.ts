@@ -1,10 +1,11 @@
 /** Tests the first line of a check and of a comparison. */
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { stateAnswer, stateComparison } from "#checker/check/report/answer.ts";
 import type { Result } from "#checker/check/result.ts";
+import * as setup from "#checker/options/setup.ts";
 import {
   buildRow,
   compare,
@@ -12,6 +13,7 @@ import {
   livelocking,
   mine,
   moveTo,
+  notChecked,
   oneRound,
   panic,
   passing,
@@ -75,6 +77,42 @@ test.for<[string, Result[], CheckOptions?]>([
     "mine has a change that was not tested: line 7 never ran.",
     [sampled, moveTo("wholeCheck", undecided("CodeCoverage", { reason: "line 7 never ran" }))],
   ],
+  ["mine: no violation found in the scenario rejoin.", passing],
+  [
+    "mine: no violation found in the scenario partition.",
+    [safe, sampled],
+    { scenario: "partition" },
+  ],
+  [
+    "mine: no violation found in the scenario rejoin with members=5.",
+    [safe, moveTo("wholeCheck", notChecked("CodeCoverage", "line 7 never ran"))],
+    { members: 5 },
+  ],
+  [
+    "mine: no violation of ElectionSafety or ElectionRounds found.",
+    [sampled, oneRound],
+    { properties: ["ElectionSafety", "ElectionRounds"] },
+  ],
+  [
+    "mine: no violation of ElectionSafety found in the scenario rejoin. Skipped: StepDowns.",
+    [safe, moveTo("everydayFault", skipped("StepDowns"))],
+    { properties: ["ElectionSafety", "StepDowns"], skip: ["StepDowns"] },
+  ],
+  [
+    "mine: no violation found. Skipped: safety, StepDowns.",
+    [moveTo("anyState", stable), skipped("NoPanic"), skipped("StepDowns:0")],
+    { skip: ["safety", "StepDowns"] },
+  ],
+  [
+    "mine violates NoPanic in the scenario rejoin with members=5, crashes=1: mn-1 panics.",
+    [panic],
+    { members: 5, crashes: 1 },
+  ],
+  [
+    "mine with members=5 violates StepDowns in a restart: mn-1 panics.",
+    [moveTo("everydayFault", { ...panic, property: "StepDowns" }, "a restart")],
+    { members: 5 },
+  ],
 ])("%s", ([expected, results, options]) => {
   expect(stateAnswer(buildRow(mine, results, options))).toBe(expected);
 });
@@ -93,6 +131,8 @@ test.for<[string, ...Result[][]]>([
     [undecided("StepDowns")],
   ],
   ["each of a and b passes; c violates NoPanic", passing, passing, [panic]],
+  ["a passes; b can livelock", [searched("EventuallyStableLeader", "none found")], livelocking],
+  ["a passes; b violates NoPanic", passing, [panic]],
 ])("a comparison finds that %s", ([expected, ...results]) => {
   const rows = results.map((each, i) => buildRow({ ...mine, name: "abc"[i]! }, each));
   expect(stateComparison(compare(...rows))).toBe(`In the scenario rejoin, ${expected}.`);
@@ -110,4 +150,23 @@ test("a comparison of estimates claims no verdict, and names every scenario", ()
 test("a comparison names what was skipped", () => {
   const row = buildRow(mine, [safe], { skip: ["liveness"] });
   expect(stateComparison(compare(row, row))).toMatch(/passes\. Skipped: liveness\.$/);
+});
+
+test("a comparison of estimates does not hide a row that has none", () => {
+  const rows = [simulated(1), undecided("RecoveryTime")].map((result) =>
+    buildRow(mine, [result], { properties: ["RecoveryTime"] }),
+  );
+  expect(stateComparison(compare(...rows))).toContain("leaves RecoveryTime undecided");
+});
+
+test("a scenario that lists its own properties clears only those", () => {
+  const row = buildRow(mine, [safe], { scenario: "own.json" });
+  const scenario = {
+    ...setup.resolveScenario("rejoin"),
+    name: "own",
+    properties: ["ElectionSafety"],
+  };
+  vi.spyOn(setup, "resolveScenario").mockReturnValue(scenario);
+  expect(stateAnswer(row)).toBe("mine: no violation of ElectionSafety found in the scenario own.");
+  expect(setup.resolveScenario).not.toHaveBeenCalledWith("rejoin");
 });

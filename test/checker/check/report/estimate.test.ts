@@ -10,6 +10,9 @@ test.for([
   [3.4, 3.586, 3.59, "3.6"],
   [3.58, 3.586, 3.75, "3.6"],
   [1.9, 4, 7.1, "1 to 8"],
+  [0, 0, 35, "0 to 40"],
+  [9.56, 9.56, 10.5, "10"],
+  [1, 5, 12, "1 to 12"],
 ] as const)("the estimate %s ≤ %s ≤ %s is %s", ([low, value, high, text]) => {
   expect(formatEstimate({ low, value, high })).toBe(text);
 });
@@ -24,6 +27,10 @@ test.for([
   [0.01, 0.01, 0.01, "1.0 %", "1.0 %"],
   [0.99, 0.99, 0.99, "99 %", "99 %"],
   [0.989, 0.995, 1, "> 98 %", "> 98 %"],
+  [0.25, 0.25, 0.375, "30 %", "30 %"],
+  [0.25, 0.375, 0.375, "40 %", "40 %"],
+  [0.04, 0.08, 0.155, "< 16 %", "< 20 %"],
+  [0.0025, 0.004, 0.0075, "< 1 in 100", "0.2 to 0.8 %"],
 ] as const)("the chance %s ≤ %s ≤ %s is %s", ([low, value, high, inText, inTable]) => {
   expect(formatChance({ low, value, high })).toBe(inText);
   expect(formatPercentage({ low, value, high })).toBe(inTable);

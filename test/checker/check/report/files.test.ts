@@ -1,15 +1,17 @@
 /** Tests the files, the page and the JSON of a check. */
 
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
 import { expect, test } from "vitest";
 
 import {
   nameDirectory,
+  namesTraceFile,
   saveDirectory,
   saveTrace,
   selectTrace,
+  serializeTrace,
 } from "#checker/check/report/files.ts";
 import { buildReport, summarizeResult } from "#checker/check/report/json.ts";
 import { renderResultPage } from "#checker/check/report/page.tsx";
@@ -20,6 +22,7 @@ import type { Trace } from "#traces/format/documents.ts";
 import { parseDocument } from "#traces/format/read.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { readInputFile } from "#traces/util/files.ts";
+import { toSharedPath } from "#traces/util/shared-path.ts";
 import {
   buildRow,
   compare,
@@ -31,9 +34,11 @@ import {
   oneRound,
   panic,
   passing,
+  readExample,
   safe,
   sampled,
   undecided,
+  withPicture,
 } from "./rows.ts";
 
 const rows = compare(
@@ -55,6 +60,74 @@ test("the trace is the first counterexample, or else a worst case, but never the
   expect(
     selectTrace([{ ...buildRow(mine, [safe]), besideBase: [moveTo("base", livelock)] }]),
   ).toBeUndefined();
+});
+
+test("a variant's name cannot lead out of the directory", () => {
+  expect(dirname(nameDirectory([buildRow({ ...mine, name: "../a/b" }, [])]))).toBe("traces-out");
+});
+
+test.for([
+  ["out/a.json", true],
+  ["A.JSON", true],
+  ["a.json/out", false],
+  ["out-json", false],
+] as const)("--out %s names a trace file: %s", ([out, expected]) => {
+  expect(namesTraceFile(out)).toBe(expected);
+});
+
+test("the trace of an undecided result comes before a worst case, but after a counterexample", () => {
+  const trace = readExample("prevote");
+  const row = buildRow(mine, [oneRound, undecided("StepDowns", { trace }), undecided("NoPanic")]);
+  expect(selectTrace([row])).toBe(trace);
+  expect(selectTrace([buildRow(mine, [undecided("StepDowns", { trace })]), ...rows])).toBe(
+    livelock.trace,
+  );
+});
+
+/** A trace of one step is quick to save. */
+const short = { ...oneRound.trace!, steps: oneRound.trace!.steps.slice(0, 1) };
+const failure = { ...panic, trace: short };
+
+test("each loop has a page, and a page names its JSON if that was saved", async (context) => {
+  const directory = createTempDirectory(context);
+  const row = buildRow(mine, [withPicture(failure, short, { ...short })]);
+  const saved = await saveDirectory(
+    [row],
+    directory,
+    async (_, options) => options?.jsonPath ?? "none",
+  );
+
+  expect(saved.page).toBe("index.html");
+  expect(readdirSync(directory)).toEqual(["index.html", "row-1-loop-2.html", "trace.json"]);
+  expect(readFileSync(join(directory, "index.html"), "utf8")).toBe(
+    toSharedPath(join(directory, "trace.json")),
+  );
+  expect(readFileSync(join(directory, "row-1-loop-2.html"), "utf8")).toBe("none");
+});
+
+test("on request, a failing check removes the files of any row or loop, but no copy and not its own", async (context) => {
+  const directory = createTempDirectory(context);
+  const page = await renderResultPage([buildRow(mine, [safe])], new Map());
+  for (const name of ["row-10.html", "row-1-loop-10.html", "my-row-1.html", "row-1.html.html"])
+    writeFileSync(join(directory, name), page);
+  writeFileSync(join(directory, "row-10.json"), serializeTrace(short));
+
+  const failing = [buildRow(mine, [failure])];
+  await saveDirectory(failing, directory, async () => page);
+  expect(readdirSync(directory)).toContain("row-10.html");
+  await saveDirectory(failing, directory, async () => page, { removesOutdated: true });
+  expect(readdirSync(directory)).toEqual([
+    "index.html",
+    "my-row-1.html",
+    "row-1.html.html",
+    "trace.json",
+  ]);
+});
+
+test("a single trace is saved under its name, and without a page", (context) => {
+  const directory = createTempDirectory(context);
+  const { traces, ...others } = saveTrace(short, join(directory, "mine.json"));
+  expect([others, ...traces.values()]).toEqual([{ directory }, "mine.json"]);
 });
 
 test("the page of a failing check is its counterexample", async (context) => {
@@ -168,4 +241,9 @@ test.for<[object, Result]>([
 
 test("the JSON does not count a sample's steps as states", () => {
   expect(summarizeResult(sampled)).not.toHaveProperty("states");
+});
+
+test("a saved trace has its events in words", () => {
+  const { events, ...trace } = readExample("prevote");
+  expect(JSON.parse(serializeTrace(trace))).toHaveProperty("events.0.text");
 });

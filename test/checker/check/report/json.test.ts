@@ -10,6 +10,7 @@ import { buildRow } from "#test/checker/check/support.ts";
 import { buildTrace } from "#test/support/findings.ts";
 import { nameSearch, buildResult } from "#test/support/results.ts";
 import { parseDocument } from "#traces/format/read.ts";
+import { livelock, simulated } from "./rows.ts";
 
 const searched = {
   basis: "exhaustive",
@@ -98,6 +99,43 @@ test.for<[Partial<Result>, string]>([
   ],
   [{ coverage: { unreached: [], differs: false, isExact: false, triesEveryStep: false } }, ""],
   [{ coverage: { unreached: [], differs: true, isExact: true, triesEveryStep: false } }, ""],
+  [{ assumes: ["A", "B"] }, "; if A, and if B, which was only tested"],
 ])('%j adds "%s" to the bounds', ([fields, text]) => {
   expect(summarizeResult({ ...safe, ...fields } as Result).bounds).toBe(`3 members${text}`);
+});
+
+test("a simulation has its estimates, and its comparison with the base", () => {
+  const result = simulated(1000);
+  const compared = [{ event: "restart", omitted: "no leader" }] as const;
+  const report = buildReport([buildRow([{ ...result, compared }])]);
+  expect(report.results).toMatchObject([{ recovery: result.recovery, compared }]);
+  expect(parseDocument(checkReportSchema, JSON.stringify(report))).toMatchObject({ ok: true });
+});
+
+test("a finite count beside a livelock is no worst case", () => {
+  expect(
+    summarizeResult({ ...livelock, worstCase: { bound: "exact", value: 2 } }),
+  ).not.toHaveProperty("worst");
+});
+
+test.for<[Partial<Result>, object]>([
+  [
+    { basis: "proof", states: 0 },
+    { basis: "proof", states: 0 },
+  ],
+  [{ worstCase: { bound: "atLeast", value: 0 } }, { atLeast: 0 }],
+  [
+    { worstCase: { bound: "atMost", value: 2, withoutCollisions: true } },
+    { upperBound: 2, withoutCollisions: true },
+  ],
+])("an undecided result with %j has just %j, as the schema allows", ([fields, expected]) => {
+  const result = buildResult("StepDowns", "unknown", fields);
+  expect(summarizeResult(result)).toStrictEqual({
+    verdict: "unknown",
+    scope: "in scenario",
+    ...expected,
+  });
+  expect(
+    parseDocument(checkReportSchema, JSON.stringify(buildReport([buildRow([result])]))),
+  ).toMatchObject({ ok: true });
 });

@@ -23,6 +23,7 @@ test.for([
   ["slow", 0.106, 0.099, "11 % take over 3 s instead of 9.9 %"],
   ["stepDowns", 1.5, 0.2, "150 step-downs in 100 runs instead of 20"],
   ["unrecovered", 0.5, 0, "50 % do not recover within 60 s instead of 0 %"],
+  ["meanMs", 1234, 0, "a mean of 1.23 s instead of 0 s"],
 ] as const)("words a loss in %s", ([name, value, base, text]) => {
   const event = compareRejoin({ [name]: { value, base, change: "worse" } });
   expect(listAllDifferences(event)).toEqual([`after a rejoin, ${text}`]);
@@ -45,4 +46,30 @@ test("claims nothing about an omitted event", () => {
   expect(describeOtherOutages([omitted, compareRejoin({})]).text).toBe(
     "after a rejoin (simulated)",
   );
+});
+
+test.for([
+  [null, 1000],
+  [1000, null],
+] as const)("a mean of %s is not compared with one of %s", ([value, base]) => {
+  expect(listAllDifferences(compareRejoin({ meanMs: { value, base, change: "worse" } }))).toEqual(
+    [],
+  );
+});
+
+test.for([
+  ["better", "no slower", "after a rejoin or a cold start"],
+  [
+    "worse",
+    "slower",
+    "after a rejoin, a mean of 2 s instead of 1 s; after a cold start, a mean of 2 s instead of 1 s",
+  ],
+] as const)("the summary names each event that is %s", ([change, status, text]) => {
+  const figure = { value: change === "worse" ? 2000 : 500, base: 1000, change };
+  const share = { value: figure.value / 10_000, base: 0.1, change };
+  const event = compareRejoin({ meanMs: figure, slow: share, stepDowns: share });
+  expect(describeOtherOutages([event, { ...event, event: "coldStart" }])).toEqual({
+    status,
+    text: `${text} (simulated)`,
+  });
 });

@@ -143,3 +143,25 @@ export const skipped = (property: string) =>
   notRun(property, { verdict: "not checked", reason: "it was skipped", cause: "skipped" });
 export const undecided = (property: string, fields: Partial<Result> = {}) =>
   searched(property, "unknown", { reason: "it is too large", ...fields } as Partial<Result>);
+
+export const notChecked = (property: string, reason: string) =>
+  notRun(property, { verdict: "not checked", reason });
+
+/** In its search, the module acted exactly like its base. */
+export const missingChange = (result: Result): Result => ({
+  ...result,
+  coverage: { differs: false, isExact: true, triesEveryStep: false, unreached: [] },
+});
+
+/** Adds a picture of one box, which has a loop for each trace. */
+export const withPicture = (result: Result, ...loopTraces: Trace[]): Result => ({
+  ...result,
+  picture: {
+    loopTraces,
+    stateSpace: {
+      boxes: [{ leader: "none", isStaleAhead: false, isMemberAway: false, states: 1 }],
+      arrows: [],
+      loops: loopTraces.map(() => ({ arrows: [] })),
+    },
+  },
+});

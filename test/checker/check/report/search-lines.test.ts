@@ -12,14 +12,18 @@ import type {
 import {
   buildRow,
   mine,
+  missingChange,
   moveTo,
+  notChecked,
   notRun,
+  panic,
   safe,
   sampled,
   searched,
   simulated,
   skipped,
   stable,
+  undecided,
 } from "./rows.ts";
 
 const everyday = (...results: Result[]) =>
@@ -91,9 +95,84 @@ test.for<[string, Result[]]>([
     outages(afterDeadLeader(null), omitted),
   ],
   ["Other outages | not compared | it never boots", outages(omitted)],
+  [
+    "Any network | safe | proved for 3 members and logs of up to 2 entries; the change never ran there",
+    [missingChange(proof)],
+  ],
+  [
+    "Any network | safe* | proved for 3 members and logs of up to 2 entries",
+    [missingChange(proof), { ...proof, property: "NoPanic", assumes: ["it is pure"] }],
+  ],
+  [
+    "Any network | not checked | it reads clocks",
+    [moveTo("anyNetwork", notChecked("NoPanic", "it reads clocks"))],
+  ],
+  [
+    "Any state | not proved | ",
+    [moveTo("anyState", searched("EventuallyStableLeader", "none found"))],
+  ],
+  ["Random faults | violated | mn-1 panics", [sampled, moveTo("randomFaults", panic)]],
+  [
+    "Random faults | suspected | it is too large",
+    [moveTo("randomFaults", undecided("NoPanic", { cause: "suspicion" }))],
+  ],
+  [
+    "Random faults | none found | in 50,000 steps with 3 to 5 members; the change never ran there",
+    [missingChange(sampled), moveTo("randomFaults", notChecked("NoPanic", "no start"), "second")],
+  ],
+  [
+    "Random starts | none found | in 50,007 states with 2 to 5 members",
+    [
+      moveTo("generatedStarts", missingChange(sampled)),
+      moveTo("generatedStarts", { ...sampled, states: 7, bounds: { members: [2] } }, "second"),
+    ],
+  ],
+  [
+    "Everyday faults | vacuous | nobody leads",
+    everyday(searched("StepDowns", "vacuous", { reason: "nobody leads" })),
+  ],
+  [
+    "Everyday faults | hold | in every interleaving of 2 small scenarios",
+    everyday(missingChange(stable), searched("StepDowns", "vacuous")),
+  ],
+  [
+    "Everyday faults | hold | in every interleaving of 1 small scenario",
+    [stable, notChecked("StepDowns", "nobody leads")].map((each) => moveTo("everydayFault", each)),
+  ],
+  [
+    "Everyday faults | none found | in 1 small scenario; 1 not searched completely",
+    [stable, sampled].map((each) => moveTo("everydayFault", each)),
+  ],
+  [
+    "Everyday faults | hold | in every interleaving of 1 small scenario; 1 left out, because it is too large",
+    everyday(stable, searched("StepDowns", "not checked", { reason: "it is too large" })),
+  ],
+  [
+    "Everyday faults | hold | in every interleaving of 1 small scenario; 3 left out, because A, or B; the change never ran there",
+    everyday(
+      missingChange(stable),
+      ...["A", "B", "A"].map((reason) => notChecked("StepDowns", reason)),
+    ),
+  ],
+  [
+    "Other scenarios | hold | in every interleaving of reads and writes",
+    ["reads", "writes"].map((id) => moveTo("otherScenario", safe, id)),
+  ],
+  [
+    "Other code | not checked | line 7 never ran",
+    [moveTo("wholeCheck", notChecked("CodeCoverage", "line 7 never ran"))],
+  ],
 ])("the line is '%s'", ([expected, results]) => {
   const lines = listSearchLines(buildRow(mine, [safe, ...results]));
   expect(lines.map(({ title, status, text }) => `${title} | ${status} | ${text}`).join()).toBe(
     expected,
   );
+});
+
+test("each line has the results of its kind and their weakest verdict, even beside the base", () => {
+  const [faults, besideBase] = [everyday(stable, sampled), outages(omitted)];
+  expect(listSearchLines({ ...buildRow(mine, [safe, ...faults]), besideBase })).toMatchObject([
+    { verdict: "none found", results: faults },
+    { verdict: "estimated", results: besideBase },
+  ]);
 });

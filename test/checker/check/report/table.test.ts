@@ -3,11 +3,16 @@
 import { expect, test } from "vitest";
 
 import {
+  countStates,
+  describeAssumptions,
   describeScenarioBounds,
   introduceDefaultScenario,
+  listDetails,
   listNotes,
+  nameUnit,
+  recommendPlainCheck,
 } from "#checker/check/report/remarks.ts";
-import { describeCell, tabulate } from "#checker/check/report/table.ts";
+import { describeCell, selectWeakest, tabulate } from "#checker/check/report/table.ts";
 import type { Result } from "#checker/check/result.ts";
 import { afterEnd, afterLimit } from "#checker/check/decide-verdict.ts";
 import {
@@ -17,6 +22,9 @@ import {
   estimate,
   livelock,
   mine,
+  missingChange,
+  moveTo,
+  notChecked,
   notRun,
   oneRound,
   panic,
@@ -25,6 +33,7 @@ import {
   searched,
   simulated,
   skipped,
+  stable,
   undecided,
 } from "./rows.ts";
 
@@ -51,6 +60,18 @@ test.for<[string, Result]>([
     "< 0.3 % take 13 s or more",
     simulated(1, { atLeast: [{ ms: 13_000, chance: { value: 0, low: 0, high: 0.0025 } }] }),
   ],
+  [
+    "none found, at least 3 ticks if no timeouts collide",
+    searched("TimeToStableLeader", "none found", {
+      worstCase: { ...atLeast3, withoutCollisions: true },
+    }),
+  ],
+  [
+    "none found, up to 3",
+    searched("ElectionRounds", "none found", { worstCase: { value: 3, bound: "atMost" } }),
+  ],
+  ["unknown", { ...simulated(2010), verdict: "unknown", reason: "some runs did not recover" }],
+  ["2.0 s / 9.0 s", simulated(2010, { p99Ms: estimate(9000) })],
 ])("a cell says %s", ([expected, result]) => {
   expect(describeCell(result)).toBe(expected);
 });
@@ -75,6 +96,51 @@ test("a named invariant has its own column, and a skipped property has none", ()
   expect(tabulate([row]).titles).toEqual(["Safety", "ElectionRounds", "NoPanic"]);
 });
 
+test.for([
+  ["violated", "unknown"],
+  ["unknown", "none found"],
+  ["none found", "not checked"],
+  ["holds", "estimated"],
+  ["estimated", "vacuous"],
+] as const)("a result that is %s stands for one that is %s", ([weaker, other]) => {
+  expect(selectWeakest([searched("NoPanic", other), searched("NoPanic", weaker)]).verdict).toBe(
+    weaker,
+  );
+});
+
+test("a suspicion stands for other undecided results", () => {
+  const suspected = undecided("NoPanic", { cause: "suspicion" });
+  expect(selectWeakest([undecided("NoPanic"), suspected])).toBe(suspected);
+});
+
+test("the usual columns come first, in a fixed order", () => {
+  const results = [simulated(1), searched("EventuallyCommitted", "holds"), oneRound, stable, safe];
+  expect(tabulate([buildRow(mine, results)]).titles.join()).toBe(
+    "Safety,EventuallyStableLeader,ElectionRounds,EventuallyCommitted,RecoveryTime",
+  );
+});
+
+test("the base shares the column of a named invariant, and other outages have none", () => {
+  const row = buildRow(mine, [safe], { properties: ["ElectionSafety"] });
+  const besideBase = [moveTo("base", safe), moveTo("otherOutages", simulated(1))];
+  expect(tabulate([{ ...row, besideBase }]).titles).toEqual(["ElectionSafety"]);
+});
+
+test("a cell and its footnote have each assumption once", () => {
+  const results = [
+    { ...safe, assumes: ["A"] },
+    searched("NoPanic", "holds", { assumes: ["A", "B"] }),
+  ];
+  expect(tabulate([buildRow(mine, results)]).rows).toMatchObject([
+    { cells: [{ assumes: ["A", "B"] }] },
+  ]);
+  expect(describeAssumptions(results)).toBe("* If A, and if B. That was tested, not proved.");
+});
+
+const withTimeout = (electionTick: number): Result => ({
+  ...stable,
+  bounds: { ...stable.bounds, timeout: { electionTick, tickMs: 300 } },
+});
 const usual = "rejoin: 3 members, instant messages, no new faults or requests.";
 
 test.for<[string, Result[]]>([
@@ -83,8 +149,44 @@ test.for<[string, Result[]]>([
   [`In ${usual}`, [panic, undecided("StepDowns")]],
   ["Simulated with 3 members, a latency of 5 to 15 ms.", [simulated(1)]],
   ["", [notRun("NoPanic", afterLimit("time"))]],
+  [`Every interleaving of ${usual}`, [searched("StepDowns", "vacuous")]],
+  [`What holds covers every interleaving of ${usual}`, [safe, searched("StepDowns", "none found")]],
+  ["", [searched("NoPanic", "not checked")]],
+  [
+    `Every interleaving of ${usual} For progress, the election timeout was raised to 6 or 8 ticks.`,
+    [...[4, 5, 6, 6, 8].map(withTimeout), moveTo("everydayFault", withTimeout(9))],
+  ],
+  [
+    "Every interleaving of rejoin.",
+    [
+      {
+        ...safe,
+        bounds: {
+          scenario: "a reboot",
+          overrides: ["a setting"],
+          release: "3.5.28",
+          conditions: ["no luck"],
+        },
+      },
+    ],
+  ],
 ])("the table's bounds are '%s'", ([expected, results]) => {
   expect(describeScenarioBounds([buildRow(mine, results)])).toBe(expected);
+});
+
+test("rows with different scenarios still share their equal bounds", () => {
+  const rows = ["reads", "writes"].map((id) =>
+    buildRow(mine, [moveTo("scenario", { ...safe, bounds: { members: [3] } }, id)]),
+  );
+  expect(describeScenarioBounds(rows)).toBe(
+    "Every interleaving of each row's scenario: 3 members.",
+  );
+});
+
+test("a long timeout that the user has chosen was not raised", () => {
+  expect(
+    describeScenarioBounds([buildRow(mine, [withTimeout(8)], { electionTick: 8 })]),
+  ).not.toContain("raised");
 });
 
 test("a bound in which the rows differ is not stated for all", () => {
@@ -132,4 +234,110 @@ test.for<[string[], Result[]]>([
 test("a comparison explains each row's problem, unless that is a livelock", () => {
   const rows = compare(buildRow(mine, [panic]), buildRow(mine, [livelock]));
   expect(rows.flatMap(listNotes)).toEqual(["mine violates NoPanic: mn-1 panics."]);
+});
+
+const neverRan = "Note: the change never ran in the scenario rejoin.";
+const noted = { ...safe, notes: ["a trifle"] };
+
+test.for<[string, Result[], string[]]>([
+  ["have a repeated one once", [noted, noted], ["Note: a trifle."]],
+  ["remain if a check is undecided", [undecided("StepDowns"), noted], ["Note: a trifle."]],
+  ["omit a second violation", [panic, livelock], []],
+  [
+    "omit what is undecided outside the table",
+    [livelock, moveTo("everydayFault", undecided("StepDowns"))],
+    [],
+  ],
+  [
+    "do not count a simulation as a run of the change",
+    [missingChange(safe), simulated(1)],
+    [neverRan],
+  ],
+  [
+    "do not count a skipped property as a run of the change",
+    [missingChange(safe), skipped("StepDowns")],
+    [neverRan],
+  ],
+  ["are silent if one search ran the change", [missingChange(safe), stable], []],
+  ["do not say of a failure that the change never ran", [missingChange(livelock)], []],
+  [
+    "do not call a partly checked scenario unchecked",
+    [safe, notChecked("StepDowns", "nobody leads")],
+    [],
+  ],
+  ["do not repeat what was skipped", [sampled, skipped("StepDowns")], []],
+])("the notes %s", ([, results, expected]) => {
+  expect(listNotes(buildRow(mine, results))).toEqual(expected);
+});
+
+test("a comparison has a row's problems, then its known bug, then its notes", () => {
+  const rows = compare(
+    buildRow("3.5.21", [{ ...panic, notes: ["a trifle"] }, undecided("StepDowns")]),
+  );
+  expect(rows.flatMap(listNotes)).toEqual([
+    "etcd-3.5.21 violates NoPanic: mn-1 panics.",
+    "etcd-3.5.21 leaves StepDowns undecided: it is too large.",
+    expect.stringContaining("etcd#20418"),
+    "etcd-3.5.21: a trifle.",
+  ]);
+});
+
+test("a plain check is recommended once for each change, and never for a release", () => {
+  const rows = [mine, mine, { ...mine, name: "yours" }].map((variant) => buildRow(variant, []));
+  expect(recommendPlainCheck(rows)).toBe("A check of mine or yours alone searches far more.");
+  expect(recommendPlainCheck([buildRow("etcd-3.4", [])])).toBeNull();
+});
+
+test.for<[string, number, Result[]]>([
+  ["one search", 3000, [safe, { ...stable, states: 3000 }, oneRound]],
+  ["two methods in one scenario", 2000, [safe, { ...stable, method: "untimed" }]],
+  [
+    "the proof from any state in two scenarios",
+    1000,
+    ["a", "b"].map((id) => moveTo("everydayFault", { ...stable, method: "any-state" }, id)),
+  ],
+])("the states of %s add up to %i", ([, expected, results]) => {
+  expect(countStates(results)).toBe(expected);
+});
+
+test("only a sample with random faults counts steps", () => {
+  expect([moveTo("generatedStarts", sampled), moveTo("randomFaults", safe)].map(nameUnit)).toEqual([
+    "states",
+    "states",
+  ]);
+});
+
+test("the details have a section for each search and its bounds, unless the check ended before it", () => {
+  const bounds = { members: [3] };
+  const results = [
+    { ...safe, bounds },
+    missingChange(undecided("StepDowns", { bounds })),
+    skipped("ElectionRounds"),
+    notRun("NoPanic", afterEnd),
+  ];
+  const compared = [{ event: "restart", omitted: "no leader" }] as const;
+  const besideBase = [
+    moveTo("base", { ...safe, bounds }),
+    moveTo("otherOutages", { ...safe, bounds, compared }),
+  ];
+  const common = ["Bounds: 3 members", "ElectionSafety: holds; exhaustive search (1,000 states)"];
+
+  expect(listDetails({ ...buildRow(mine, results), besideBase })).toEqual([
+    {
+      title: "mine in the scenario rejoin",
+      items: [
+        ...common,
+        "StepDowns: unknown; exhaustive search (1,000 states); it is too large; the change never ran",
+      ],
+    },
+    {
+      title: "mine in the scenario rejoin",
+      items: ["ElectionRounds: not checked; it was skipped"],
+    },
+    { title: "etcd-3.4 in base", items: common },
+    {
+      title: "mine in otherOutages",
+      items: [...common, "not compared after a restart: no leader"],
+    },
+  ]);
 });

@@ -1,12 +1,16 @@
 /** Tests what a report says about the variants themselves: their differences and their known bugs. */
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 
 import { resolveVariant } from "#checker/options/setup.ts";
-import { describeDifferences } from "#checker/check/report/differences.ts";
+import { describeDifference, describeDifferences } from "#checker/check/report/differences.ts";
 import { describeKnownBug, listKnownBugs } from "#checker/check/report/known-bugs.ts";
+import type { Result } from "#checker/check/result.ts";
+import type { Finding } from "#checker/core/findings/finding.ts";
+import * as repetition from "#checker/methods/repetition.ts";
+import { buildTrace, unknown } from "#test/support/findings.ts";
 import { planFor, runPlan } from "#test/support/plan.ts";
-import { buildRow, compare, livelocking, mine, passing } from "./rows.ts";
+import { buildRow, compare, livelocking, mine, passing, searched, undecided } from "./rows.ts";
 
 test.for([
   ["etcd-3.4", "etcd-3.5", "etcd-3.5 adds PreVote to etcd-3.4, and changes 4 other rules."],
@@ -23,6 +27,35 @@ test.for([
   expect(describeDifferences([buildRow(first, []), buildRow(second, [])]).join()).toBe(expected);
 });
 
+test.for([
+  [
+    "is etcd-3.4 with readOnly=leaseBased and earlyRead=answered",
+    { readOnly: "leaseBased", earlyRead: "answered" },
+  ],
+  [
+    "changes 3 rules of etcd-3.4",
+    { readOnly: "leaseBased", earlyRead: "answered", repeatedRead: "sameId" },
+  ],
+  ["adds PreVote to etcd-3.4, and changes 1 other rule", { preVote: true, readOnly: "leaseBased" }],
+] as const)("a change %s", ([expected, rules]) => {
+  const base = resolveVariant("etcd-3.4");
+  expect(describeDifference({ ...mine, rules: { ...base.rules, ...rules } }, base)).toBe(
+    `mine ${expected}.`,
+  );
+});
+
+test("each release is related to the one before it", () => {
+  const rows = ["3.5.30", "3.5.31", "3.5.32"].map((name) => buildRow(name, []));
+  expect(describeDifferences(rows)).toEqual([
+    "etcd-3.5.31 has the same rules as etcd-3.5.30.",
+    "etcd-3.5.32 has the same rules as etcd-3.5.31.",
+  ]);
+});
+
+test("the rows of one module have no difference", () => {
+  expect(describeDifferences([buildRow(mine, []), buildRow({ ...mine }, [])])).toEqual([]);
+});
+
 test("a module is related to its base, whatever the other rows are", () => {
   expect(describeDifferences([buildRow("etcd-3.6", []), buildRow(mine, [])])).toEqual([
     "mine is a module that extends etcd-3.4.",
@@ -36,8 +69,31 @@ test.for([
   ["etcd-3.5.4+parallel-fsync", ["#14370", "#20418"]],
   ["etcd-3.5.28", null],
   ["raft-basic", null],
+  ["etcd-3.3.0+prevote", ["#8501", "#10355", "#12134"]],
+  ["etcd-3.6.9+parallel-fsync", null],
 ] as const)("the known bugs of %s are %j", ([name, reports]) => {
   expect(listKnownBugs(resolveVariant(name)).join().match(/#\d+/g)).toEqual(reports);
+});
+
+test.for([
+  ["etcd-3.5.0", "It can serve a stale read (etcd#20418, fixed in 3.5.28)."],
+  [
+    "etcd-3.6",
+    "Some releases before 3.6.9 can serve a stale read (etcd#20418). This variant has the fix.",
+  ],
+] as const)("the only known bug of %s names its fix", ([name, expected]) => {
+  expect(listKnownBugs(resolveVariant(name))).toEqual([expected]);
+});
+
+test("a member mistakes another for the leader before 3.3", () => {
+  expect(listKnownBugs(resolveVariant("3.2.32")).join()).toContain("mistake another");
+});
+
+test("a change is not blamed for the bugs of its base", () => {
+  const base = resolveVariant("3.5.21");
+  const change = { ...base, name: "mine", base };
+  expect(listKnownBugs(change)).toEqual([]);
+  expect(compare(buildRow(change, passing)).map(describeKnownBug)).toEqual([null]);
 });
 
 test("the fix of one stale read does not hide that of the lease", () => {
@@ -70,4 +126,29 @@ test("a violation is a known bug only if that bug's fix prevents it", async () =
 
   const byLease = await runPlan(planFor("etcd-3.5.21+lease-reads", options));
   expect([byLease.verdict, describeKnownBug(byLease)]).toEqual(["fail", null]);
+});
+
+const reads = "LinearizableReads";
+const staleRead = searched(reads, "violated", { trace: buildTrace(reads) });
+const cured = unknown(reads, { kind: "otherActions" });
+
+test("a known bug is confirmed with its fix, and with the variant's other rules", () => {
+  const repeat = vi.spyOn(repetition, "repeatCounterexample").mockReturnValue(cured);
+  expect(describeKnownBug(buildRow("etcd-3.5.21+no-prevote", [staleRead]))).toContain("etcd#20418");
+  expect(repeat.mock.lastCall?.[1].rules).toEqual(resolveVariant("etcd-3.5.28+no-prevote").rules);
+});
+
+test.for<[string, Result, Finding?]>([
+  ["the check passes", searched(reads, "holds")],
+  ["the check is undecided", undecided(reads)],
+  [
+    "another property is violated",
+    searched("NoPanic", "violated", { trace: buildTrace("NoPanic") }),
+  ],
+  ["the trace cannot be repeated", { ...staleRead, trace: buildTrace(reads, { history: [] }) }],
+  ["the fix leads to another violation", staleRead, { ...cured, trace: buildTrace("NoPanic") }],
+  ["the repetition shows nothing", staleRead, unknown(reads)],
+])("no known bug is named if %s", ([, result, withFix = cured]) => {
+  vi.spyOn(repetition, "repeatCounterexample").mockReturnValue(withFix);
+  expect(describeKnownBug(buildRow("3.5.21", [result]))).toBeNull();
 });
