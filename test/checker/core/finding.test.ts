@@ -45,6 +45,16 @@ test.for<[string, Finding, object]>([
     { ...doubted, ...three("atLeast") },
   ],
   ["so is that of a violation", violated(name, three("exact")), violated(name, three("atLeast"))],
+  [
+    "a lower bound stays one",
+    { ...doubted, ...three("atLeast") } as Finding,
+    { ...doubted, ...three("atLeast") },
+  ],
+  [
+    "a count still leaves out collisions",
+    holds(name, { worstCase: { bound: "exact", value: 3, withoutCollisions: true } }),
+    { ...doubted, worstCase: { bound: "atLeast", value: 3, withoutCollisions: true } },
+  ],
   ["an upper bound is lost", holds(name, three("atMost")), doubted],
   [
     "an estimate is kept, as unknown",
@@ -70,6 +80,7 @@ test("added reasons follow the earlier ones", () => {
 
 test("only what holds can become vacuous", () => {
   expect(markVacuous(holds(name, three("exact")), "noStep")).toEqual(vacuous(name));
+  expect(markVacuous(holds(name, common), "noStep")).toMatchObject(common);
   expect(markVacuous(holds(), null)).toEqual(holds());
   for (const finding of [violated(), unknown()])
     expect(markVacuous(finding, "noStep")).toBe(finding);

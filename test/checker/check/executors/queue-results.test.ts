@@ -1,17 +1,26 @@
 /** Tests what a command accepts from Redis, and what it reuses. */
 
-import { once } from "es-toolkit";
-import { expect, test } from "vitest";
+import { attempt, once } from "es-toolkit";
+import { expect, test, vi } from "vitest";
 
+import { listBounds } from "#checker/check/bounds.ts";
 import { nameJob } from "#checker/check/executors/queue-connection.ts";
 import { isReusable, readAllResults } from "#checker/check/executors/queue-results.ts";
 import type { Result } from "#checker/check/result.ts";
 import { runTask } from "#checker/check/run-task.ts";
 import { leaveOpen } from "#checker/check/task.ts";
 import { afterError, afterLimit } from "#checker/check/decide-verdict.ts";
+import * as confirm from "#checker/core/confirm.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
+import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
+import * as design from "#checker/variants/design.ts";
+import { simulated } from "#test/checker/check/report/rows.ts";
 import { writeFile, writeModule } from "#test/checker/variants/modules.support.ts";
+import { buildTrace } from "#test/support/findings.ts";
 import { planFor } from "#test/support/plan.ts";
+import { buildResult } from "#test/support/results.ts";
+import { specify } from "#test/support/specify.ts";
+import * as reading from "#traces/format/read.ts";
 
 const throughJson = <Value>(value: Value) => JSON.parse(JSON.stringify(value)) as Value;
 
@@ -83,4 +92,113 @@ test("nothing is reused of a task that was cut short, even if it has a verdict",
 
   const late = await runTask(task, { limits: new Limits({ deadlineMs: 0 }) });
   expect(late.map(isReusable)).toEqual([false]);
+});
+
+const plain = buildResult("EventuallyStableLeader", "unknown");
+
+test.for([
+  ["states", true],
+  ["suspicion", true],
+  ["ended", true],
+  ["skipped", true],
+  ["crash", false],
+] as const)("a result with the cause %s is reusable: %s", ([cause, expected]) => {
+  expect(isReusable(buildResult("NoPanic", "unknown", { cause }))).toBe(expected);
+});
+
+test("bounds come from the task, and nested text is escaped but keeps its lines", () => {
+  const { scope, setup, properties, search } = task;
+  expect(readAllResults([plain, { ...plain, bounds: "none", notes: ["a\n\u001b"] }], task)).toEqual(
+    [
+      { ...plain, search },
+      { ...plain, search, bounds: listBounds(scope, setup, properties), notes: ["a\n\\u001b"] },
+    ],
+  );
+});
+
+const isAccepted = (fields: object) =>
+  attempt(() => readAllResults([{ ...plain, ...fields }], task))[0] === null;
+
+const { tailEnd, ...recovery } = simulated(100).recovery!;
+const stateSpace = {
+  boxes: ["none", "atRisk", "stable"].map((leader) => ({
+    leader,
+    isStaleAhead: false,
+    isMemberAway: true,
+    states: 1,
+  })),
+  arrows: ["fault", "repair", "election", "stepDown", "campaign", "other"].map((event) => ({
+    from: 0,
+    to: 1,
+    event,
+  })),
+  loops: [{ arrows: [0] }],
+};
+
+specify("a result from Redis is accepted", isAccepted, {
+  yes: {
+    "an exact worst case": { worstCase: { bound: "exact", value: 0, withoutCollisions: true } },
+    "a sample's lower bound": {
+      basis: "sample",
+      worstCase: { bound: "atLeast", value: "unbounded" },
+    },
+    "a proof's upper bound": {
+      basis: "proof",
+      assumes: ["little"],
+      worstCase: { bound: "atMost", value: 3 },
+    },
+    "a crash": { cause: "crash", stack: "at step", isCutShort: true },
+    "the coverage of a change": {
+      coverage: {
+        unreached: [{ id: 0, location: "mine.ts:1", isAssertion: false }],
+        differs: true,
+        isExact: true,
+        triesEveryStep: false,
+      },
+    },
+    "a picture": { picture: { stateSpace, loopTraces: [] } },
+    "an estimate": { recovery: { ...recovery, tailEnd } },
+    "one without a latency, a tail or a mean": {
+      recovery: { ...recovery, latencyMs: 0, meanMs: null },
+    },
+  },
+  no: {
+    "an unknown field": { extra: 1 },
+    "an unknown cause": { cause: "luck" },
+    "a malformed trace": { trace: {} },
+    "a malformed trace in a picture": { picture: { stateSpace, loopTraces: [{}] } },
+    "a negative latency": { recovery: { ...recovery, latencyMs: -1 } },
+    "a time without its probability": { recovery: { ...recovery, distribution: [[5]] } },
+    "a time with two": { recovery: { ...recovery, distribution: [[5, 1, 1]] } },
+  },
+});
+
+function isViolationAccepted({
+  property = "NoPanic",
+  isOfModule = false,
+  ok = true,
+  outcome = "confirmed",
+  isViolation = true,
+}) {
+  vi.spyOn(reading, "parseTraceDocument").mockReturnValue({ ok: true } as never);
+  vi.spyOn(design, "findClaimedInvariant").mockReturnValue(
+    isOfModule ? (noPanicInvariant as never) : null,
+  );
+  vi.spyOn(confirm, "judgeTrace").mockReturnValue({
+    ok,
+    ruling: { outcome, isViolation },
+  } as never);
+  const trace = buildTrace(property, { rules: task.setup.variant.rules });
+  const violation = buildResult(property, "violated", { trace });
+  return attempt(() => readAllResults([plain, violation], task))[0] === null;
+}
+
+specify("a well-formed counterexample from Redis is accepted", isViolationAccepted, {
+  yes: { "it violates a module's invariant": { property: "Mine", isOfModule: true } },
+  no: {
+    "nobody knows its property": { property: "Mine" },
+    "it does not replay": { ok: false },
+    "the judge refutes it": { outcome: "refuted" },
+    "its claim is true, but no violation": { isViolation: false },
+  },
 });
