@@ -6,7 +6,7 @@ import { findAbsences } from "#checker/incident/explain/absences.ts";
 import { findClusterOutages } from "#checker/incident/explain/cluster-outages.ts";
 import { leaveNoQuorum } from "#checker/incident/explain/logs.ts";
 import { findMemberOutages } from "#checker/incident/explain/member-outages.ts";
-import { listStalls, measureOutage } from "#checker/incident/explain/outage.ts";
+import { beganWithTimeout, listStalls, measureOutage } from "#checker/incident/explain/outage.ts";
 import { chooseOutage, findOutages } from "#checker/incident/explain/outages.ts";
 import {
   continueTerm2,
@@ -31,6 +31,11 @@ test.for<[string, string, string]>([
   ["its vote request", "1 a exited; 2 b refused a lease", "a 1-2"],
   ["its follower", "1 a exited; 2 b follows 3 a", "a 1-2"],
   ["its term", "1 a exited; 2 b enteredTerm 3 a", "a 1-2"],
+  ["its own connection", "1 a exited; 2 a connected b", "a 1-2"],
+  ["its own refusal", "1 a exited; 2 a refused b lease", "a 1-2"],
+  ["its own leader", "1 a exited; 2 a follows 3 b", "a 1-2"],
+  ["its own change of term", "1 a exited; 2 a enteredTerm 3 b", "a 1-2"],
+  ["its reply", "1 a exited; 2 b deposed 2→3 a", "a 1-2"],
 ])("absence: %s", ([, timeline, expected]) => {
   const absences = findAbsences(parseTimeline(timeline).facts);
   const spans = absences.map(
@@ -95,6 +100,32 @@ test.for<[string, string, string]>([
     `${handOver}; 5010 b elected 3; 5020 b deposed 3→4 c`,
     "5000-5010 5020-5020",
   ],
+  ["a leader that is only told to stop", "10 a stopped; 20 b campaign 3", ""],
+  ["the terms begin anew", "10 a exited; 20 b elected 1", "10-20"],
+  [
+    "a loss outlasts another's news of the leader",
+    "10 b preCampaign 2; 20 c follows 2 a; 30 c preCampaign 2",
+    "30-30",
+  ],
+  [
+    "a resignation outlasts a campaign",
+    "10 a lostQuorum 2; 15 c campaign 3; 20 b follows 2 a; 30 c elected 3",
+    "10-30",
+  ],
+  [
+    "finding the successor again",
+    "10 a lostQuorum 2; 20 b elected 3; 30 a preCampaign 3; 40 c preCampaign 3; 50 c follows 3 b; 60 a follows 3 b",
+    "10-20 40-50",
+  ],
+  ["a leader that only a follower names exits", "10 c follows 3 b; 20 b exited", "20-20"],
+  ["a late deposal and one loss", "10 b elected 3; 20 a deposed 2→3 b; 30 c campaign 4", ""],
+  ["a late deposal by a candidate", "10 b elected 3; 20 c campaign 4; 30 a deposed 2→4 c", "30-30"],
+  ["no log covers it", "10 a lostQuorum 2; 5000 b elected 3", ""],
+  [
+    "two unstable successors",
+    "10 a exited; 20 b elected 3; 1500 b deposed 3→4 c; 2000 b elected 5; 3500 b deposed 5→6 c",
+    "10-3500",
+  ],
 ])("outage of the cluster: %s", ([, timeline, expected]) => {
   const outages = findClusterOutages(continueTerm2(timeline));
   expect(outages.map(({ trigger, last }) => `${trigger.timeMs}-${last.timeMs}`).join(" ")).toBe(
@@ -109,6 +140,35 @@ test.for<[string, string, string[]]>([
   ["a member had exited", "10 c exited; 5000 a lostQuorum 2", ["a", "c"]],
   ["a log begins three timeouts late", "10 a exited; 3010 d campaign 3", ["a", "d"]],
   ["a log begins later", "10 a exited; 3011 d campaign 3", ["a"]],
+  ["a member had failed", "10 c failed; 5000 a lostQuorum 2", ["a", "c"]],
+  [
+    "a member had exited, and returns later",
+    "10 c exited; 5000 a lostQuorum 2; 5010 b connected c; 5020 b elected 3",
+    ["a", "c"],
+  ],
+  ["only a peer shows an absence", "4000 b disconnected c closed; 5000 a lostQuorum 2", ["a"]],
+  [
+    "a campaign three timeouts before",
+    "2000 c campaign 3; 4000 c connected a; 5000 a deposed 2→3 c",
+    ["a", "c"],
+  ],
+  ["an older campaign", "1999 c campaign 3; 4000 c connected a; 5000 a deposed 2→3 c", ["a"]],
+  [
+    "a member had found the leader again",
+    "4000 c preCampaign 2; 4010 c follows 2 a; 5000 a exited",
+    ["a"],
+  ],
+  [
+    "gone until three timeouts before the end",
+    "10 a exited; 2000 b connected a; 5000 b campaign 3",
+    ["a", "b"],
+  ],
+  ["back earlier, without a log", "10 a exited; 1999 b connected a; 5000 b campaign 3", ["b"]],
+  [
+    "a log ends early while another is gone",
+    "10 a exited; 20 c campaign 3; 5000 b campaign 4",
+    ["a", "b"],
+  ],
 ])("witnesses: %s", ([, timeline, expected]) => {
   const [outage] = findClusterOutages(continueTerm2(timeline));
   expect(outage!.members.toSorted()).toEqual(expected);
@@ -137,6 +197,50 @@ test.for<[string, string, string]>([
   ["theirs was at work", "10 c campaign 3; 5000 a deposed 2→3 c", ""],
   ["three timeouts after the cluster's", "10 a exited; 20 b elected 3; 3020 c campaign 4", ""],
   ["later than that", "10 a exited; 20 b elected 3; 3021 c campaign 4", "3021-3021"],
+  ["a stall does not prolong it", "10 c campaign 3; 20 c stalled 500", "10-10"],
+  [
+    "a new leader that another follows",
+    "10 c enteredTerm 3 b; 15 a follows 3 b; 20 c follows 3 b",
+    "",
+  ],
+  ["its own election", "10 c enteredTerm 3 b; 20 c elected 4", ""],
+  ["a removed member's campaign", "10 c enteredTerm 3 a; 15 d campaign 3; 20 c follows 3 a", ""],
+  [
+    "theirs was elected as it began",
+    "10 b elected 3; 10 c preCampaign 3; 2020 c preCampaign 3",
+    "10-2020",
+  ],
+  ["theirs had stalled", "10 c campaign 3; 20 a stalled 500; 5000 a deposed 2→3 c", "10-10"],
+  [
+    "theirs had stalled before it began",
+    "9 a stalled 500; 10 c campaign 3; 5000 a deposed 2→3 c",
+    "",
+  ],
+  ["a request deposed theirs", "10 c campaign 3; 5000 a deposed 2→3 c request", "10-10"],
+  [
+    "only a later leader was at work",
+    "10 c campaign 3; 4000 b elected 3; 9000 b deposed 3→4 c",
+    "10-10",
+  ],
+  ["its own late deposal", "10 b elected 3; 20 a deposed 2→3 c; 30 a campaign 4", "20-30"],
+  ["three timeouts before the cluster's", "10 c campaign 3; 20 c follows 3 a; 3010 a exited", ""],
+  ["earlier than that", "10 c campaign 3; 20 c follows 3 a; 3011 a exited", "10-20"],
+  ["within an ongoing one of the cluster", "10 a exited; 20 c campaign 3; 2500 c follows 2 a", ""],
+  [
+    "it outlasts the cluster's, whose leader is stable",
+    "10 a exited; 15 c campaign 3; 20 b elected 3; 2000 c campaign 4; 4000 c campaign 5",
+    "",
+  ],
+  [
+    "it outlasts the cluster's, and no line shows the election",
+    "10 a exited; 15 c campaign 3; 20 b follows 3 a; 2000 c campaign 4; 4000 c campaign 5",
+    "15-4000",
+  ],
+  [
+    "it outlasts a loop of unstable leaders",
+    "10 a lostQuorum 2; 15 c campaign 3; 20 a elected 3; 30 a deposed 3→4 c; 40 a follows 5 b; 2000 c campaign 6; 4000 c campaign 7",
+    "15-4000",
+  ],
 ])("outage of a member: %s", ([, timeline, expected]) => {
   const logs = continueTerm2(timeline);
   const outages = findMemberOutages(findClusterOutages(logs), logs);
@@ -160,6 +264,18 @@ test.for<[string, string, object | null]>([
   ["a deposal without an end", disrupt, { ms: 0, isExact: false }],
   ["a silence of three timeouts", `${disrupt}; 8000 c follows 4 a`, { ms: 3000, isExact: true }],
   ["a clock jump", `${disrupt}; 8001 c campaign 4; 8002 a follows 4 c`, null],
+  [
+    "a leader that stalled a timeout before",
+    `4000 a stalled 500; ${disrupt}; 5100 a elected 4`,
+    { ms: 99, isExact: false },
+  ],
+  [
+    "one that stalled earlier",
+    `3999 a stalled 500; ${disrupt}; 5100 a elected 4`,
+    { ms: 100, isExact: true },
+  ],
+  ["a deposing request", `${disrupt} request; 5100 a elected 4`, { ms: 99, isExact: false }],
+  ["a silence leaves a lower bound", "10 a exited; 9011 b elected 3", { ms: 9000, isExact: false }],
 ])("length: %s", ([, timeline, expected]) => {
   expect(measureOutage(...findLastOutage(timeline))).toEqual(expected);
 });
@@ -197,6 +313,124 @@ test.for<[string, string, number]>([
     `10 c preCampaign 2; 2111 c follows 2 a; ${timeOut}; 5100 b elected 3`,
     10,
   ],
+  [
+    "the cluster's among ongoing ones",
+    "10 c campaign 3; 3000 c campaign 4; 9000 a lostQuorum 2; 9010 b campaign 3",
+    9000,
+  ],
+  [
+    "the longest of the members' ongoing ones",
+    "10 c campaign 3; 5000 b campaign 3; 6000 b campaign 4",
+    5000,
+  ],
+  ["a failure that ends the logs", `${timeOut}; 5100 b elected 3; 9000 b failed`, 9000],
+  [
+    "a handover that is over half a timeout longer",
+    `${handOver}; 5511 b elected 3; 9000 b exited; 9001 c campaign 4; 9010 c elected 4`,
+    5000,
+  ],
+  [
+    "one that is longer than another's wait",
+    `${timeOut}; 5100 b elected 3; 9000 b exited; 9001 c campaign 4; 10101 c elected 4`,
+    9000,
+  ],
 ])("the chosen outage begins: %s", ([, timeline, expected]) => {
   expect(chooseOutage(findOutages(continueTerm2(timeline)))!.trigger.timeMs).toBe(expected);
+});
+
+test.for<[string, string, object]>([
+  [
+    "the first follower's campaign is the first sign",
+    timeOut,
+    { first: { timeMs: 4990 }, formerLeader: "a" },
+  ],
+  ["a disruptor's campaign is no sign", disrupt, { first: { timeMs: 5000 } }],
+  ["whoever steps down was the leader", "10 b lostQuorum 3", { formerLeader: "b" }],
+  [
+    "a member has lost its latest leader",
+    "5 c follows 3 b; 10 c campaign 4; 5000 c campaign 5",
+    { formerLeader: "b", members: ["c"] },
+  ],
+  ["a member's ends with a failure", "10 c campaign 3; 20 c failed", { isOngoing: false }],
+  ["a member's ends with a restart", "10 c campaign 3; 20 c started 3", { isOngoing: false }],
+  ["a member's outlasts a connection", "10 c campaign 3; 20 c connected a", { isOngoing: true }],
+])("outage: %s", ([, timeline, expected]) => {
+  expect(findLastOutage(timeline)[0]).toMatchObject(expected);
+});
+
+test("the outage of one of two voters is the cluster's", () => {
+  const logs = { ...continueTerm2("10 c campaign 3"), listVoters: () => ["a", "c"] };
+  expect(findMemberOutages([], logs)).toMatchObject([{ isClusterWide: true }]);
+});
+
+test.for<[string, object, number]>([
+  ["dropped lines are no silence", { source: "raft", parsed: {}, followsDroppedLines: true }, 1],
+  [
+    "another process begins another outage",
+    { source: "raft", parsed: {}, followsDroppedLines: true, process: 1 },
+    2,
+  ],
+])("between a member's campaigns, %s", ([, line, expected]) => {
+  const logs = parseTimeline("10 c campaign 3; 9000 c campaign 9");
+  Object.assign(logs.facts[1]!.source.line, line);
+  expect(findMemberOutages([], logs)).toHaveLength(expected);
+});
+
+test.for<[string, string, number]>([
+  ["a new cluster elects nobody", "1 a started 0; 2 b started 0", 1],
+  ["an old cluster starts", "1 a started 1; 2 b started 1; 3 a elected 2", 1],
+  [
+    "a new member starts by the election",
+    "1 a campaign 2; 2 b campaign 2; 3 c started 0; 3 a elected 2",
+    0,
+  ],
+  [
+    "a new member starts after it",
+    "1 a campaign 2; 2 b campaign 2; 3 a elected 2; 4 c started 0",
+    1,
+  ],
+])("outages before the first leader: %s", ([, timeline, expected]) => {
+  expect(findOutages(parseTimeline(timeline))).toHaveLength(expected);
+});
+
+test.for<[string, string, boolean]>([
+  ["pre-votes", "5 b preCampaign 2; 10 c preCampaign 2", true],
+  ["a start after the trigger", `${timeOut}; 5010 a started 2`, true],
+  ["a timeout and a transfer", "5 b campaign 3; 10 c campaign 3 transfer", true],
+  ["a failure", "5 b campaign 3; 10 a failed", false],
+  ["a transfer", "5 b campaign 3 transfer; 10 c enteredTerm 3 b", false],
+  [
+    "a campaign after the trigger",
+    "5 b enteredTerm 3 a; 10 c enteredTerm 3 a; 20 b campaign 4",
+    false,
+  ],
+])("the members had waited for a timeout: %s", ([, timeline, expected]) => {
+  expect(beganWithTimeout(findLastOutage(timeline)[0])).toBe(expected);
+});
+
+test.for<[string, string, number]>([
+  ["an exact length is rounded down", `${disrupt}; 6499 a elected 4`, 1000],
+  ["an exact length is rounded up", `${disrupt}; 6500 a elected 4`, 2000],
+  ["a lower bound loses a second", "10 a exited; 2010 b elected 3", 1000],
+])("with timestamps in seconds, %s", ([, timeline, expected]) => {
+  const [outage, logs] = findLastOutage(timeline);
+  Object.assign(outage.trigger.source.line, { timestamp: { resolutionMs: 1000 } });
+  expect(measureOutage(outage, logs)?.ms).toBe(expected);
+});
+
+test.for<[string, object, string, number | undefined]>([
+  ["no wait without a heartbeat interval", { electionMs: 1000 }, timeOut, 0],
+  ["no negative wait", { electionMs: 1000, heartbeatMs: 600 }, timeOut, 0],
+  [
+    "an unstated timeout explains 30 s of silence",
+    {},
+    `${disrupt}; 35000 c campaign 4; 35000 a elected 5`,
+    30_000,
+  ],
+  ["it explains no more", {}, `${disrupt}; 35001 c campaign 4; 35001 a elected 5`, undefined],
+])("length with other timers: %s", ([, settings, timeline, expected]) => {
+  const logs = continueTerm2(timeline);
+  for (const { member } of logs.order.all)
+    Object.assign(member, { sharedEvents: [{ kind: "setting", settings }] });
+  expect(measureOutage(findClusterOutages(logs)[0]!, logs)?.ms).toBe(expected);
 });

@@ -14,6 +14,14 @@ const lostLeader = "raft.node: $ lost leader $ at term 3";
 const candidate = "$ became candidate at term 3";
 const transfer =
   "$ [term 2] received MsgTimeoutNow from $b and starts an election to get leadership.";
+const followB = "raft.node: $ changed leader from $ to $b at term 3";
+const aboutEntries = (count: number) =>
+  Array.from({ length: count }, (_, i) => `replace the unstable entries from index ${i + 1}`);
+const active = "peer $b became active";
+const inactive = "peer $b became inactive";
+const probe = "health check for peer $b could not connect: dial tcp: connection refused";
+const [b, c] = ["b", "c"].map((letter): unknown => expect.stringMatching(`^${letter}+$`));
+const kinds = (...names: string[]) => names.map((kind) => ({ kind }));
 
 test.for<[string, string[], object[]]>([
   ["a stale log", [reject("MsgVote", 8, "$b")], [{ reason: "staleLog", isPreVote: false }]],
@@ -48,7 +56,123 @@ test.for<[string, string[], object[]]>([
   ],
   ["a stop", stop, [{ kind: "stopped" }, { kind: "exited" }]],
   ["a panic", ["panic: out of cheese"], [{ kind: "failed" }]],
+  [
+    "an exit that systemd reports",
+    ["etcd.service: Main process exited, code=killed, status=9/KILL"],
+    kinds("failed"),
+  ],
+  [
+    "a slow disk",
+    ["sync duration of 5s, expected less than 1s"],
+    [{ durationMs: 5000, isDisk: true }],
+  ],
+  [
+    "a new stream",
+    ["established a TCP streaming connection with peer $b (stream Message reader)"],
+    [{ kind: "connected", peer: b }],
+  ],
+  [
+    "a lost stream",
+    ["lost the TCP streaming connection with peer $b (stream Message reader)"],
+    [{ peer: b, isClosedByPeer: false, isProbe: false }],
+  ],
+  [
+    "a probe of another peer",
+    ["peer $c became active", probe],
+    [{ peer: c }, { peer: b, isClosedByPeer: true, isProbe: true }],
+  ],
+  ["probes of a connected peer", [active, probe, probe], kinds("connected")],
+  [
+    "a probe after a disconnection",
+    [active, inactive, probe],
+    kinds("connected", "disconnected", "disconnected"),
+  ],
+  [
+    "a pre-vote",
+    ["$ became pre-candidate at term 2"],
+    [{ kind: "preCampaign", term: 2, by: "timeout" }],
+  ],
+  [
+    "its own election",
+    ["$ became leader at term 3", "raft.node: $ elected leader $ at term 3"],
+    [{ kind: "elected", term: 3 }],
+  ],
+  ["another's election", ["raft.node: $ elected leader $b at term 3"], [{ term: 3, leader: b }]],
+  [
+    "a step-down",
+    ["$ stepped down to follower since quorum is not active", "$ became follower at term 3"],
+    [{ kind: "lostQuorum", term: 3 }],
+  ],
+  ["a lost election", [candidate, "$ became follower at term 3"], kinds("campaign")],
+  [
+    "a follower's loss",
+    [...hear("MsgVote", "b", 2, 3), "raft.node: $ lost leader $c at term 3"],
+    [{ kind: "enteredTerm", term: 3, from: b }],
+  ],
+  [
+    "a responder mistaken for a leader",
+    [...hear("MsgAppResp", "b", 2, 3), followB],
+    kinds("deposed"),
+  ],
+  [
+    "a deposing heartbeat reply",
+    [...hear("MsgHeartbeatResp", "b", 2, 3), lostLeader],
+    [{ isReply: true }],
+  ],
+  [
+    "a deposal, and then a leader",
+    [...depose("b", 2, 3), "raft.node: $ elected leader $c at term 3"],
+    kinds("deposed", "follows"),
+  ],
+  [
+    "a successor eight lines after its message",
+    [...hear("MsgApp", "b", 2, 3), ...aboutEntries(6), followB],
+    [{ kind: "deposed" }, { leader: b }],
+  ],
+  [
+    "a successor a line later",
+    [...hear("MsgApp", "b", 2, 3), ...aboutEntries(7), followB],
+    kinds("deposed"),
+  ],
+  ["a successor beyond the step", [...hear("MsgApp", "b", 2, 3), ...aboutEntries(8), followB], []],
+  ["an old pre-vote", [ignore("MsgPreVote")], []],
+  [
+    "a lease",
+    [
+      "$ [logterm: 2, index: 9, vote: $b] ignored MsgVote from $c [logterm: 2, index: 9] at term 3: lease is not expired (remaining ticks: 4)",
+    ],
+    [{ reason: "lease", candidate: c, isPreVote: false }],
+  ],
+  ["a restart without its last line", start(2).slice(0, -1), [{ kind: "started", term: 2 }]],
 ])("facts: %s", async ([, lines, expected]) => {
   const history = await readLogs(writeLogs([0, "a", start(1)], [1, "a", lines]));
   expect(prepareLogs(history).facts).toMatchObject([{ kind: "started" }, ...expected]);
+});
+
+test.for<[string, string[], string[], string[]]>([
+  ["a second request to stop", stop, stop, ["stopped", "exited"]],
+  ["a panic in a shutdown", stop, ["panic: out of cheese"], ["stopped", "exited"]],
+  ["a peer lost in a shutdown", stop, [inactive], ["stopped", "exited"]],
+  ["a campaign in a shutdown", stop, [candidate], ["stopped", "campaign", "exited"]],
+  ["a peer lost before a shutdown", [inactive], stop, ["disconnected", "stopped", "exited"]],
+  [
+    "a peer lost by the next process",
+    stop,
+    [...start(2), inactive],
+    ["stopped", "exited", "started", "disconnected"],
+  ],
+])("the end of a process: %s", async ([, first, second, expected]) => {
+  const history = await readLogs(writeLogs([0, "a", start(1)], [1, "a", first], [2, "a", second]));
+  expect(prepareLogs(history).facts.map(({ kind }) => kind)).toEqual(["started", ...expected]);
+});
+
+test.for<[string, string[], object[]]>([
+  ["a change of term is no start", ["$ became follower at term 2"], []],
+  ["newRaft shows a start", start(2).slice(-2), kinds("started")],
+])("at the beginning of an excerpt, %s", async ([, lines, expected]) => {
+  const excerpts = writeLogs([1, "a", lines]).map((log) => ({
+    ...log,
+    text: log.text.replace(/.*name = a\n/, ""),
+  }));
+  expect(prepareLogs(await readLogs(excerpts)).facts).toMatchObject(expected);
 });

@@ -1,0 +1,154 @@
+/** Tests the parts of an analysis that depend on lines other than facts, and how they are put together. */
+
+import { expect, test } from "vitest";
+
+import { analyzeLogs } from "#checker/incident/explain/analysis.ts";
+import { prepareLogs } from "#checker/incident/explain/logs.ts";
+import { campaign, depose, start, writeLogs, type Step } from "#test/checker/incident/script.ts";
+import { readLogs } from "#traces/logs/parse/read-logs.ts";
+
+const read = (...steps: Step[]) => readLogs(writeLogs(...steps));
+const lead = (term: number) => [`$ became leader at term ${term}`];
+const candidate = (term: number) => `$ became candidate at term ${term}`;
+const request = (logTerm: number, index: number) =>
+  `$ [logterm: ${logTerm}, index: ${index}] sent MsgVote request to $b at term 4`;
+const answer = (words: string) =>
+  `$ [logterm: 2, index: 9, vote: 0] ${words} $b [logterm: 2, index: 9] at term 4`;
+
+test.for<[string, Step, boolean]>([
+  ["a longer log in a request", [4, "a", [request(2, 9)]], true],
+  ["a longer log in a vote", [4, "a", [answer("cast MsgVote for")]], true],
+  ["a longer log in a rejection", [4, "a", [answer("rejected MsgVote from")]], true],
+  ["an equal log", [4, "a", [request(2, 8)]], false],
+  ["a longer log of an older term", [4, "a", [request(1, 9)]], false],
+  ["an entry of a later leader", [4, "a", [request(3, 9)]], false],
+  ["a longer log after the outage", [6, "a", [request(2, 9)]], false],
+  ["it catches up in the outage", [4, "c", [request(2, 9)]], true],
+])("a disruptor's log was stale: %s", async ([, step, hadStaleLog]) => {
+  const history = await read(
+    campaign(1, "c", 3),
+    [2, "a", depose("c", 2, 3)],
+    [3, "c", [candidate(4), request(2, 8)]],
+    step,
+    [5, "a", lead(4)],
+  );
+  expect(analyzeLogs(history).outage?.cause).toMatchObject({ hadStaleLog });
+});
+
+test("a leader may have been paused if its lines about peers are filtered out", async () => {
+  const history = await read([0, "a", [...start(1), ...lead(2)]], campaign(1, "c", 3), [
+    3,
+    "a",
+    depose("c", 2, 3),
+  ]);
+  expect(analyzeLogs(history).outage?.cause).toMatchObject({ hasRejoined: false });
+});
+
+test.for<[string, Step[]]>([
+  ["a member", []],
+  ["the cluster", [campaign(1.5, "b", 3)]],
+])(
+  "in an excerpt, the first line about a leader names the one that %s lost",
+  async ([, others]) => {
+    const history = await read(
+      [1, "c", [candidate(3), "raft.node: $ lost leader $a at term 3"]],
+      [2, "c", ["raft.node: $ elected leader $b at term 3"]],
+      ...others,
+    );
+    expect(analyzeLogs(history).outage?.formerLeader).toMatch(/^a+$/);
+  },
+);
+
+test("no disruption is pending while the cluster has no leader", async () => {
+  const history = await read(campaign(1, "c", 3), campaign(2, "c", 4), campaign(2, "b", 3));
+  expect(analyzeLogs(history).pending).toEqual([]);
+});
+
+test("a disruption is pending after an outage that is over, unless the cluster was reset", async () => {
+  const history = await read(
+    campaign(1, "c", 3),
+    campaign(1, "b", 3),
+    [2, "b", lead(3)],
+    campaign(3, "c", 4),
+  );
+  expect(analyzeLogs(history).pending).toMatchObject([{ member: "c" }]);
+  expect(analyzeLogs(Object.assign(history, { reset: {} })).pending).toEqual([]);
+});
+
+test("the selected outage comes with the settings at its end", async () => {
+  const history = await read(
+    [0, "a", [...start(1), ...lead(2)]],
+    [1, "a", depose("c", 2, 3)],
+    [2, "a", [...start(3, "3.5.9"), ...lead(4)]],
+    [9, "a", start(4, "3.6.0")],
+  );
+  expect([1, 2].map((outage) => analyzeLogs(history, { outage }).settings.version)).toEqual([
+    "3.5.9",
+    "3.6.0",
+  ]);
+});
+
+test("without an outage, the settings are the last", async () => {
+  const history = await read([0, "a", start(1)], [9, "a", start(1, "3.5.9")]);
+  expect(analyzeLogs(history)).toMatchObject({ outage: null, settings: { version: "3.5.9" } });
+});
+
+test("the analysis blames the settings of the chosen outage", async () => {
+  const history = await read(
+    [0, "a", ["$ became pre-candidate at term 1", ...lead(2)]],
+    campaign(5, "c", 3),
+    [6, "a", depose("c", 2, 3)],
+  );
+  expect(analyzeLogs(history).differences).toMatchObject([{ kind: "mixedPreVote" }]);
+});
+
+const campaignOfTwo = [candidate(4), request(2, 9), ...lead(4)];
+
+test.for<[string, string[], string]>([
+  ["a campaign after a removal", ["removed member $c from cluster 5f", ...campaignOfTwo], "ab"],
+  ["a campaign after another event", ["peer $c became inactive", ...campaignOfTwo], "abc"],
+  [
+    "a campaign among as many others",
+    [candidate(4), request(2, 9), request(2, 9).replace("$b", "d".repeat(16)), ...lead(4)],
+    "abd",
+  ],
+  ["a shorter configuration", start(3).map((line) => line.replace(",$c", "")), "ab"],
+])("the voters from a second before %s", async ([, lines, expected]) => {
+  const { listVoters, facts } = prepareLogs(await read([0, "a", start(1)], [9, "a", lines]));
+  const { timeMs } = facts.at(-1)!;
+  const initials = [0, timeMs - 1001, timeMs - 999].map((ms) =>
+    listVoters(ms)
+      ?.map((id) => id.charAt(0))
+      .join(""),
+  );
+  expect(initials).toEqual(["abc", "abc", expected]);
+});
+
+test.for<[number | null, object]>([
+  [2, { voters: 2, isStated: true }],
+  [null, { voters: 4, isStated: false }],
+])(
+  "with one log, three other members and a stated size of %s, the cluster has %j",
+  async ([clusterSize, expected]) => {
+    const absent = ["b", "c", "d"].map((name) => ({ id: `${name}1`, name }));
+    const logs = prepareLogs(Object.assign(await read([0, "a", lead(2)]), { absent, clusterSize }));
+    expect(logs.clusterSize).toEqual(expected);
+    expect(["b1", "e1"].map(logs.nameOf)).toEqual(["b", "e1"]);
+  },
+);
+
+test.for<[string, object, number]>([
+  ["the logged one", {}, 1500],
+  ["both options", { heartbeatInterval: 200, electionTick: 7 }, 1400],
+  ["one option", { heartbeatInterval: 100 }, 1500],
+])("the election timeout: %s", async ([, options, expected]) => {
+  const logs = prepareLogs(await read([0, "a", ["election = 1500ms", ...lead(2)]]), options);
+  expect(logs.facts.map(logs.timeoutMsOf)).toEqual([expected]);
+});
+
+test("unstated timers are inferred from the campaigns that follow a timeout", async () => {
+  const history = await read(
+    ...[0, 5.5, 14.5, 21].map((seconds, i) => campaign(seconds, "c", 3 + i)),
+  );
+  expect(analyzeLogs(history).outages).toMatchObject([{ timeoutMs: 5000 }]);
+});
