@@ -1,5 +1,6 @@
 /** Tests which rows the table of remedies has, and what they say, without any search. */
 
+import { once } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { analyzeLogs } from "#checker/incident/explain/analysis.ts";
@@ -10,7 +11,8 @@ import type { CheckedRemedy } from "#checker/incident/remedies/check-remedies.ts
 import { listRemedies } from "#checker/incident/remedies/list-remedies.ts";
 import { listEpisodeLines } from "#checker/incident/reproduction/episodes.ts";
 import { describeRemedies } from "#checker/incident/wording/remedies.ts";
-import { listEpisodes } from "#test/checker/incident/helpers.ts";
+import { noNode } from "#model/raft/ids.ts";
+import { getVariantByName, listEpisodes } from "#test/checker/incident/helpers.ts";
 import {
   bootstrap,
   campaign,
@@ -84,10 +86,74 @@ test("each row changes only what it names", async () => {
   ]);
 });
 
+test("a guessed release is labeled as assumed", async () => {
+  const { analysis, match } = await assumeMatch(rejoin, {
+    ...slowTimers,
+    version: "3.3",
+    isVersionStated: false,
+  });
+  expect(listRemedies(analysis, match).map(({ label }) => label)).toEqual([
+    "etcd 3.3 (assumed), unchanged",
+    "etcd 3.3 with default timers",
+    "etcd 3.4 without PreVote",
+    "PreVote, added as the outage began",
+    "PreVote, enabled all along",
+  ]);
+});
+
+const matchRejoin = once(() => assumeMatch(rejoin, {}));
+const matchReplacement = once(() => assumeMatch(replacement, slowTimers));
+
+test.for<[string, object]>([
+  ["a start meanwhile", { facts: [{ kind: "started" }] }],
+  ["an exit meanwhile", { facts: [{ kind: "exited" }] }],
+  ["an error meanwhile", { facts: [{ kind: "failed" }] }],
+  ["a handover", { cause: { kind: "handover" } }],
+  ["no successor", { last: { kind: "campaign", member: "b" } }],
+  ["the same leader again", { last: { kind: "elected", member: "a" } }],
+  ["another leader in the trace", { formerLeader: "c" }],
+  ["a first line outside the trace", { first: { source: { line: { location: {} } } } }],
+])("a lost leader has no rows with %s", async ([, fields]) => {
+  const { analysis, match } = await matchReplacement();
+  expect(listRemedies({ ...analysis, outage: { ...analysis.outage!, ...fields } }, match)).toEqual(
+    [],
+  );
+});
+
+test("logs with a reset have no rows", async () => {
+  const { analysis, match } = await matchRejoin();
+  const logs = { history: { reset: {} } } as typeof analysis.logs;
+  expect(listRemedies({ ...analysis, logs }, match)).toEqual([]);
+});
+
+test.for<[string, object, string]>([
+  ["PreVote is on already", { variant: getVariantByName("etcd-3.4+prevote") }, ""],
+  [
+    "only one member has it",
+    { overrides: new Map([["a".repeat(16), { preVote: true }]]) },
+    "none prevote prevention",
+  ],
+])("rows if %s", async ([, fields, expected]) => {
+  const { analysis, match } = await matchRejoin();
+  const remedies = listRemedies(analysis, { ...match, model: { ...match.model, ...fields } });
+  expect(remedies.map(({ id }) => id).join(" ")).toBe(expected);
+});
+
+test("a rejoin starts after the campaign, with the leader still in office", async () => {
+  const { analysis, match } = await matchRejoin();
+  expect(listRemedies(analysis, match)[0]!.scenario.cluster).toMatchObject([
+    { role: "leader", term: 2 },
+    { name: "b" },
+    { name: "c", term: 3 },
+  ]);
+});
+
 test("a silent leader is down from the start", async () => {
-  const { analysis, match } = await assumeMatch(replacement, slowTimers);
+  const { analysis, match } = await matchReplacement();
   const { cluster } = listRemedies(analysis, match)[0]!.scenario;
-  expect(cluster!.filter(({ condition }) => condition === "down")).toMatchObject([{ name: "a" }]);
+  expect(cluster!.filter(({ condition }) => condition === "down")).toMatchObject([
+    { name: "a", role: "follower", lead: noNode },
+  ]);
 });
 
 function createChecked(fields: object): CheckedRemedy {
@@ -114,4 +180,88 @@ test.for<[string, number, string[], boolean]>([
     createChecked({ id, recovery: { meanMs: { value }, p99Ms: null, atLeast: [] } }),
   );
   expect(describeRemedies(remedies, { fixes }).fix !== null).toBe(expected);
+});
+
+test("a table has each row's figures, and the extent and chance of the first", () => {
+  const picture = { stateSpace: { boxes: [{ states: 1000 }, { states: 234 }] } };
+  const chance = { value: 0.001, low: 0.001, high: 0.001 };
+  const recovery = {
+    meanMs: { value: 1500 },
+    p99Ms: { value: 4000 },
+    atLeast: [{ chance }],
+    latencyMs: 2,
+  };
+  const remedies = [
+    {
+      label: "as it\nwas",
+      variant: { name: "etcd-3.4" },
+      stableLeader: { verdict: "violated", picture },
+      recovery,
+    },
+    {
+      id: "prevote",
+      safety: [{ verdict: "holds" }],
+      rounds: { verdict: "holds", worstCase: { value: 2 } },
+    },
+    { id: "upgrade", stableLeader: { verdict: "none found" } },
+    { id: "prevention", rounds: { verdict: "holds", worstCase: { value: 0 } } },
+  ];
+  expect(describeRemedies(remedies.map(createChecked), { fixes: [] })).toMatchObject({
+    rows: [
+      {
+        id: "none",
+        label: "as it was",
+        variant: "etcd-3.4",
+        verdict: "violated",
+        worstCase: "livelock",
+        mean: "1.5 s",
+        p99: "4.0 s",
+      },
+      { verdict: "holds", mean: null, p99: null },
+      { verdict: "unknown", worstCase: "unknown" },
+      { verdict: "holds" },
+    ],
+    chance: "The simulated chance of so long an outage was 1 in 1,000.",
+    fix: null,
+    checked: [
+      "Every interleaving from the start of the outage (1,234 states).",
+      "Safety holds. Elections can repeat forever, which is a livelock.",
+    ],
+    assumed: [
+      "Messages are instant, and there are no new faults or writes.",
+      "Outage times come from a simulation with 2 ms latency.",
+      "The last row cuts off one follower.",
+    ],
+  });
+});
+
+test("a table without a simulation mentions none", () => {
+  expect(describeRemedies([createChecked({})], { fixes: [] })).toMatchObject({
+    chance: null,
+    assumed: [expect.stringContaining("Messages are instant")],
+  });
+});
+
+test("a simulation of only the default timers is mentioned, but gives no advice", () => {
+  const recovery = { meanMs: { value: 1 }, p99Ms: null, latencyMs: 0 };
+  const { fix, assumed } = describeRemedies([{}, { id: "timers", recovery }].map(createChecked), {
+    fixes: [],
+  });
+  expect(fix).toBeNull();
+  expect(assumed[1]).toContain("0 ms latency");
+});
+
+test.for<[string, object, string]>([
+  ["liveness comes first", { verdict: "unknown", reason: "no time" }, "no time"],
+  ["safety, if liveness gives none", { verdict: "unknown" }, "no memory"],
+  ["never that of a decided result", { verdict: "holds", reason: "proved" }, "no memory"],
+])("the one reason for unknown results: %s", ([, stableLeader, expected]) => {
+  const remedy = createChecked({
+    stableLeader,
+    safety: [{ verdict: "unknown", reason: "no memory" }],
+  });
+  expect(describeRemedies([remedy], { fixes: [] }).checked.slice(1)).toEqual([
+    "Safety is unknown.",
+    `Some results are unknown: ${expected}.`,
+  ]);
 });

@@ -1,11 +1,12 @@
 /** Tests what is said about an outage, given its facts. */
 
-import { expect, test } from "vitest";
+import { expect, test, vi } from "vitest";
 
+import * as measuring from "#checker/incident/explain/outage.ts";
 import { describeCircumstances } from "#checker/incident/wording/circumstances.ts";
 import { listLastFacts } from "#checker/incident/wording/last-facts.ts";
 import { summarizeOutage } from "#checker/incident/wording/outage.ts";
-import { formatCitation } from "#checker/incident/wording/statement.ts";
+import { citeLines, formatCitation, formatTimeRange } from "#checker/incident/wording/statement.ts";
 import { tellStory } from "#checker/incident/wording/story.ts";
 import {
   continueTerm2,
@@ -13,8 +14,12 @@ import {
   findLastOutage,
   handOver,
   obstruct,
+  parseTimeline,
   timeOut,
 } from "#test/checker/incident/timeline.ts";
+import { addTimestamps, showWithLines } from "./helpers.ts";
+
+const othersUnknown = "The logs do not show whether the other members had a leader.";
 
 test.for<[string, string, string]>([
   ["a lost connection", `2000 b disconnected a; ${timeOut}`, "b lost contact with a."],
@@ -60,15 +65,73 @@ test.for<[string, string, string]>([
     "10 c campaign 3; 1010 b refused c lease; 2000 c campaign 4",
     "b still believed in a leader.",
   ],
-  [
-    "an earlier lease",
-    "10 c campaign 3; 1009 b refused c lease; 2000 c campaign 4",
-    "The logs do not show whether the other members had a leader.",
-  ],
+  ["an earlier lease", "10 c campaign 3; 1009 b refused c lease; 2000 c campaign 4", othersUnknown],
   [
     "the leader's lease",
     "10 c campaign 3; 1010 a refused c lease; 2000 c campaign 4",
-    "The logs do not show whether the other members had a leader.",
+    othersUnknown,
+  ],
+  ["its own lease", "10 c campaign 3; 1010 c refused b lease; 2000 c campaign 4", othersUnknown],
+  [
+    "another refusal",
+    "10 c campaign 3; 1010 b refused c staleLog; 2000 c campaign 4",
+    othersUnknown,
+  ],
+  ["a leader of a later term", "10 c campaign 3; 20 c follows 4 a", othersUnknown],
+  [
+    "a lost quorum leaves only stalls",
+    "5 c stalled 900; 6 c disconnected d; 10 a exited; 20 b exited",
+    "c reported that it had sent no heartbeat for 0.9 s.",
+  ],
+  ["a stall before the lead-in", `1999 a stalled 900; ${timeOut}`, ""],
+  [
+    "stalls of two members, up to the end",
+    `3000 a stalled 900; ${timeOut}; 6000 c stalled 600 disk; 6010 b elected 3; 9000 b stalled 900`,
+    "a reported that it had sent no heartbeat for 0.9 s. c reported that it had waited for its disk for 0.6 s.",
+  ],
+  ["the exit that is the cause", "10 a failed; 15 b disconnected a; 20 b campaign 3", ""],
+  ["an exit within the story", "10 b campaign 3; 15 d exited; 20 c campaign 3", ""],
+  [
+    "a return before the trigger",
+    "5 d exited; 10 b campaign 3; 15 b connected d; 20 c campaign 3",
+    "",
+  ],
+  [
+    "the step-down that is the cause",
+    "10 a lostQuorum 2; 10 a elected 3; 10 b enteredTerm 3 a",
+    "",
+  ],
+  ["a restart after a later stop", `${timeOut}; 6000 a stopped; 7000 a started 2`, ""],
+  ["a restart after a later error", `${timeOut}; 6000 a failed; 7000 a started 2`, ""],
+  [
+    "a restart after another election",
+    `10 a lostQuorum 2; 20 a elected 3; 5000 b campaign 4; 5010 c campaign 4; 6000 a started 3`,
+    "a restarted, and its log shows no exit.",
+  ],
+  [
+    "a restart of a leader that only others name",
+    "5 b follows 3 d; 10 b campaign 4; 20 c campaign 4; 30 d started 3",
+    "d restarted, and its log shows no exit.",
+  ],
+  [
+    "a connection lost during the outage",
+    `${timeOut}; 5005 b disconnected a; 5010 b elected 3`,
+    "b lost contact with a.",
+  ],
+  [
+    "late reports in an ongoing outage",
+    `${timeOut}; 6000 b disconnected d; 6001 b disconnected a`,
+    "b lost contact with a and d.",
+  ],
+  [
+    "different reporters",
+    `${timeOut}; 6000 b disconnected a; 6001 c disconnected d`,
+    "b lost contact with a. c lost contact with d.",
+  ],
+  [
+    "different failures",
+    `${timeOut}; 6000 b disconnected a; 6001 b disconnected d closed`,
+    "b lost contact with a. d closed or refused connections from b.",
   ],
 ])("circumstances: %s", ([, timeline, expected]) => {
   const statements = describeCircumstances(...findLastOutage(timeline));
@@ -134,6 +197,56 @@ test.for<[string, string, RegExp]>([
     "10 a failed; 20 a started 2; 30 a failed; 40 a started 2",
     /^a started \(2 times\)\. a exited with an error\.$/,
   ],
+  [
+    "events of several members",
+    `${timeOut}; 5001 a lostQuorum 2; 5002 a stopped; 5003 c stopped; 5010 b elected 3`,
+    /^a stepped down, because it heard from no quorum\. a was stopped\. c was stopped\./,
+  ],
+  [
+    "the leader's word for the campaigns",
+    "10 a refused c lease; 20 a refused c lease; 30 a deposed 2→4 c",
+    /^c campaigned 2 times, which/,
+  ],
+  [
+    "restarts around a campaign",
+    "5 c started 2; 10 c campaign 3; 20 c started 3; 25 c campaign 4; 30 a deposed 2→4 c",
+    /^While cut off/,
+  ],
+  [
+    "a campaign and a restart at once",
+    "10 c campaign 3; 10 c started 3; 30 a deposed 2→3 c",
+    /^While cut off/,
+  ],
+  [
+    "two deposers",
+    `${disrupt}; 6000 a elected 4; 6010 a deposed 4→5 b`,
+    /c's reply deposed a\. .* b's reply deposed a\.$/,
+  ],
+  [
+    "another's ignored requests",
+    `${disrupt}; 5010 b campaign 4; 5020 d refused b lease; 6000 a elected 5`,
+    /deposed a\. b called 1 election, which d ignored/,
+  ],
+  [
+    "a pre-vote is no election",
+    "10 a failed; 20 b preCampaign 2; 21 c refused b staleLog; 30 b campaign 3; 31 c refused b staleLog; 40 c elected 4",
+    /^b lost 1 pre-vote .* b lost 1 election .* c won term 4\.$/,
+  ],
+  [
+    "a lost election that resets no timer",
+    `10 a lostQuorum 2; ${obstruct(20, 3)}; 30 c campaign 4; 31 b refused c staleLog; 90 a elected 5`,
+    /^c lost 2 elections/,
+  ],
+  [
+    "voters of several rounds",
+    `${timeOut}; 5001 c refused b oldTerm; 5010 b campaign 4; 5011 a refused b oldTerm; 6000 c elected 9`,
+    /^b called 2 elections, which a and c ignored/,
+  ],
+  [
+    "timeouts after a failed handover",
+    `${handOver}; 6000 b campaign 4; 7000 b campaign 5; 7010 b elected 5`,
+    /^b campaigned 2 times without winning\. b timed out and won/,
+  ],
 ])("story: %s", ([, timeline, expected]) => {
   const [outage] = findLastOutage(timeline);
   const chapters = tellStory(outage, null);
@@ -157,6 +270,10 @@ test.for<[string, string, RegExp]>([
     `10 a lostQuorum 2; ${timeOut}`,
     /^a stepped down\. b campaigned\. c entered term 3/,
   ],
+  ["a start", "10 c started 2", /c started\.$/],
+  ["following after an error", "10 c failed; 20 c follows 2 a", /c exited with an error\.$/],
+  ["a pre-vote", "10 c preCampaign 2", /c campaigned\.$/],
+  ["a deposal", "10 a deposed 2→3 c", /^a stepped down\./],
 ])("last facts: %s", ([, timeline, expected]) => {
   const statements = listLastFacts(continueTerm2(timeline));
   expect(statements.map(({ text }) => text).join(" ")).toMatch(expected);
@@ -171,6 +288,12 @@ test.for<[string, string, string]>([
   ["less", "10 a exited; 20 b campaign 3; 510 b elected 3", "no stable leader for an unknown time"],
   ["ongoing", timeOut, "no stable leader for at least 0.8 s, until the logs end"],
   ["one member", "10 c campaign 3", "c had no leader for at least 0.8 s, until its log ends"],
+  ["a disruption", disrupt, "no stable leader for an unknown time, until the logs end"],
+  [
+    "a rejoin",
+    `4000 c started 2; ${disrupt}`,
+    "no stable leader for an unknown time after c rejoined, until the logs end",
+  ],
 ])("summary: %s", ([, timeline, expected]) => {
   expect(summarizeOutage(...findLastOutage(timeline), false).text).toBe(expected);
 });
@@ -184,4 +307,166 @@ test.for<[string, number[], string[], string]>([
 ])("citation: %s", ([, numbers, others, expected]) => {
   const lines = numbers.map((line) => ({ file: "x/a.log", line, text: "" }));
   expect(formatCitation({ text: "", lines }, ["x/a.log", ...others])).toBe(expected);
+});
+
+test("a line that is cited twice is listed once", () => {
+  const lines = ["a.log", "b.log", "a.log"].map((file) => ({ file, line: 7, text: "" }));
+  expect(formatCitation({ text: "", lines }, ["a.log", "b.log"])).toBe("a.log:7 b.log:7");
+});
+
+test("no text, quote or file name can control the terminal", () => {
+  const text = "a\u001B[2J";
+  const statement = citeLines(text, [{ text, location: { file: text, line: 1 } }]);
+  const [outage, logs] = findLastOutage("10 c campaign 3");
+  expect(showWithLines(statement)).not.toContain(text);
+  expect(formatCitation(statement, [text, "b.log"])).not.toContain(text);
+  expect(summarizeOutage({ ...outage, members: [text] }, logs, false).text).not.toContain(text);
+});
+
+test.for<[string, number[], string]>([
+  ["one second", [9000, 9900], "00:00:09"],
+  ["one minute", [9000, 10_000, 14_000], "00:00:09-14"],
+  ["two minutes", [9000, 74_000], "00:00:09"],
+  ["a clock that is behind", [9000, 8000], "00:00:09"],
+])("time range: %s", ([, times, expected]) => {
+  const logs = parseTimeline(times.map((ms) => `${ms} a failed`).join("; "));
+  addTimestamps(logs);
+  expect(formatTimeRange(logs.facts)).toBe(expected);
+});
+
+test.for<[string, string, string]>([
+  ["an exit", `1000 d failed; ${timeOut}`, "d had exited at 00:00:01. [1000 d failed]"],
+  [
+    "a stall",
+    `3000 a stalled 900; ${timeOut}`,
+    "at 00:00:03 that it had sent no heartbeat for 0.9 s. [3000 a stalled 900]",
+  ],
+  [
+    "a restart",
+    `${timeOut}; 6000 a started 2; 7000 a started 2`,
+    "at 00:00:06, and its log shows no exit. [6000 a started 2]",
+  ],
+  [
+    "a step-down",
+    `${timeOut}; 6000 a lostQuorum 2`,
+    "at 00:00:06, because it heard from no quorum. [6000 a lostQuorum 2]",
+  ],
+  [
+    "each member's first report",
+    `2000 c disconnected a; 3000 b disconnected a; 4000 c disconnected a; ${timeOut}`,
+    "b and c lost contact with a at 00:00:02. [2000 c disconnected a; 3000 b disconnected a]",
+  ],
+  [
+    "a return to the latest leader",
+    "5 c follows 3 b; 10 c preCampaign 3; 1000 c follows 3 b; 2000 c follows 4 a",
+    "again at 00:00:01, still in term 3. [1000 c follows 3 b]",
+  ],
+  [
+    "the last lease",
+    "10 c campaign 3; 1500 b refused c lease; 2000 b refused c lease; 2500 c campaign 4",
+    "at 00:00:02. [2000 b refused c lease]",
+  ],
+])("time and lines of a circumstance: %s", ([, timeline, expected]) => {
+  const [outage, logs] = findLastOutage(timeline);
+  addTimestamps(logs);
+  expect(describeCircumstances(outage, logs).map(showWithLines).join(" ")).toContain(expected);
+});
+
+test.for<[string, string, RegExp]>([
+  ["a timeout may continue an older outage", timeOut, /^No line names the last leader/],
+  ["a start does not", "10 b started 2; 20 c started 2", /^$/],
+])("without a known leader, %s", ([, timeline, expected]) => {
+  const [outage, logs] = findLastOutage(timeline);
+  expect(
+    describeCircumstances({ ...outage, formerLeader: null }, logs)
+      .map(showWithLines)
+      .join(),
+  ).toMatch(expected);
+});
+
+test("the last facts cover a member without a log, if others report on it", () => {
+  const logs = continueTerm2("1000 b disconnected d; 2000 a disconnected d; 3000 b disconnected d");
+  addTimestamps(logs);
+  const history = { ...logs.history, absent: ["d", "e"].map((id) => ({ id, name: id })) };
+  expect(
+    listLastFacts({ ...logs, history })
+      .slice(2)
+      .map(showWithLines),
+  ).toEqual([
+    "c followed a in term 2 at 00:00:00. [0 c follows 2 a]",
+    "a and b lost contact with d at 00:00:01. [1000 b disconnected d; 2000 a disconnected d]",
+  ]);
+});
+
+test.for(["1 a elected 2", "1 a connected b"])(
+  "silent members do not disagree with %s",
+  (timeline) => {
+    expect(listLastFacts(parseTimeline(timeline))).toEqual([]);
+  },
+);
+
+test("loops are numbered and labeled, and each chapter has its facts in order", () => {
+  const [outage] = findLastOutage(
+    `${disrupt}; 5010 c campaign 4; 5020 b refused c lease; 6000 a elected 4; 6010 a deposed 4→5 c; ${obstruct(7000, 6)}; ${obstruct(8000, 7)}; 9000 b follows 8 a`,
+  );
+  const chapters = tellStory(outage, null);
+  expect(chapters.map(({ facts, loop }) => [facts.map(({ timeMs }) => timeMs), loop])).toEqual([
+    [[4900], undefined],
+    [[5000, 5020, 6010], { label: "Loop 1: c deposes each new leader", deposes: true }],
+    [[7000, 7002, 8000, 8002], { label: "Loop 2: c loses, and resets timers", deposes: false }],
+    [[9000], undefined],
+  ]);
+  expect(chapters[1]!.text).toMatch(/c's replies deposed 2 leaders\. The others believed/);
+  expect(chapters[2]!.text).toMatch(/^Loop 2: .* Each reset the election timers/);
+});
+
+test.for<[string, boolean, RegExp]>([
+  ["the cluster tells every round", true, /^b campaigned once.* c campaigned once/],
+  ["one member tells only its own", false, /^c campaigned once without winning\.$/],
+])("the story of %s", ([, isClusterWide, expected]) => {
+  const [outage] = findLastOutage("10 b campaign 3; 20 c campaign 3");
+  const chapters = tellStory({ ...outage, isClusterWide, members: ["c"] }, null);
+  expect(chapters.map(({ text }) => text).join(" ")).toMatch(expected);
+});
+
+test.for<[string, ms: number, isExact: boolean, resolutionMs: number, string]>([
+  ["below the resolution", 499, true, 1000, "a moment"],
+  ["half of it", 500, true, 1000, "1 s"],
+  ["whole seconds", 19_400, true, 1000, "19 s"],
+  ["minutes", 180_000, true, 1000, "3 min"],
+  ["finer timestamps", 1400, true, 1, "1.4 s"],
+  ["a weak bound after a timeout", 499, false, 1, "about an election timeout or more"],
+])("length: %s", ([, ms, isExact, resolutionMs, text]) => {
+  const [outage, logs] = findLastOutage(timeOut);
+  addTimestamps(logs, resolutionMs);
+  vi.spyOn(measuring, "measureOutage").mockReturnValue({ ms, isExact });
+  expect(summarizeOutage(outage, logs, false).length).toEqual({ ms, isExact, text });
+});
+
+test("a summary has the time of the trigger, sorted members and whole milliseconds", () => {
+  const [outage, logs] = findLastOutage(`${timeOut}; 6000.6 b campaign 4`);
+  addTimestamps(logs);
+  expect(
+    summarizeOutage({ ...outage, isClusterWide: false, members: ["c", "b"] }, logs, false),
+  ).toMatchObject({
+    text: "b and c had no leader for at least 1.8 s, until the logs end",
+    time: "00:00:05",
+    members: ["b", "c"],
+    isClusterWide: false,
+    isOngoing: true,
+    length: { ms: 1800 },
+    cause: { kind: "timeout" },
+  });
+});
+
+test("an outage without times has no length", () => {
+  const [outage, logs] = findLastOutage(timeOut);
+  Object.assign(outage.trigger.source, { ms: null });
+  expect(summarizeOutage(outage, logs, false).length).toBeNull();
+});
+
+test("an outage that a reset cuts short does not last until the logs end", () => {
+  const [outage, logs] = findLastOutage(timeOut);
+  Object.assign(logs.history, { reset: {} });
+  expect(summarizeOutage(outage, logs, false).text).not.toContain("until");
 });

@@ -1,0 +1,129 @@
+/** Tests how a cause is worded, and which lines prove it. */
+
+import { expect, test } from "vitest";
+
+import type { Disruption } from "#checker/incident/explain/disruption.ts";
+import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
+import { describeCause, describeDifference } from "#checker/incident/wording/cause.ts";
+import { disrupt, findLastOutage, handOver, timeOut } from "#test/checker/incident/timeline.ts";
+import type { MemberHistory } from "#traces/logs/history/history.ts";
+import { createLine, showWithLines } from "./helpers.ts";
+
+test.for<[string, string, number[]]>([
+  ["an exit", "10 a exited", [10]],
+  ["an error", "10 a failed", [10]],
+  ["a restart", "10 a started 2", [10]],
+  ["a start", "10 b started 2; 20 c started 2", [20]],
+  ["a step-down", "10 a lostQuorum 2", [10]],
+  ["a deposal", "10 a deposed 2→3 c", [10]],
+  ["a higher term", "10 b enteredTerm 3 a; 20 c enteredTerm 3 a", [20]],
+  ["timeouts", "10 b campaign 3; 20 c campaign 3", [10, 20]],
+  ["a handover", `${handOver}; 5010 b elected 3`, [4990]],
+  ["a stop and a handover", `4900 a stopped; ${handOver}; 5010 b elected 3`, [4900, 4990]],
+  ["an unfinished handover", handOver, [4990]],
+  ["a lost quorum", "10 a exited; 20 b exited", [10, 20]],
+  [
+    "the campaign for the deposing term",
+    "10 c campaign 3; 20 c campaign 4; 30 c campaign 5; 40 a deposed 2→4 c",
+    [20, 40],
+  ],
+  [
+    "a term that was taken on",
+    "10 c enteredTerm 3 b; 20 c campaign 4; 30 a deposed 2→3 c",
+    [10, 30],
+  ],
+  [
+    "the last sign of a term whose rise is unseen",
+    "10 a refused c lease; 20 a refused c lease; 30 a deposed 2→4 c",
+    [20, 30],
+  ],
+])("times of the cited lines: %s", ([, timeline, expected]) => {
+  const { lines } = describeCause(findLastOutage(timeline)[0]);
+  expect(lines.map(({ text }) => Number.parseInt(text))).toEqual(expected);
+});
+
+const refusal = "10 a exited; 20 c disconnected b closed";
+
+test.for<[string, string, Partial<ExplainedOutage>, RegExp]>([
+  ["a handover by an unknown leader", handOver, { formerLeader: null }, /^The leader asked b/],
+  ["the silence of an unknown leader", timeOut, { formerLeader: null }, /from a leader and/],
+  [
+    "an exit and a refusal",
+    refusal,
+    { isClusterWide: true, members: ["a", "c"] },
+    /^a had exited, and b closed or refused connections, which left no quorum\.$/,
+  ],
+  [
+    "a refusal that only some have seen",
+    refusal,
+    { isClusterWide: false, members: ["d", "a", "c"] },
+    /left c and d without a quorum\.$/,
+  ],
+  [
+    "a refusal without survivors",
+    refusal,
+    { isClusterWide: false, members: ["a"] },
+    /left no quorum/,
+  ],
+  [
+    "exits are certain",
+    "10 a exited; 20 b exited",
+    { isClusterWide: false, members: ["c"] },
+    /left no quorum/,
+  ],
+  [
+    "only refusals",
+    "10 a lostQuorum 2; 20 a disconnected b closed; 30 a disconnected c closed",
+    {},
+    /^b and c closed or refused/,
+  ],
+])("cause: %s", ([, timeline, fields, expected]) => {
+  expect(describeCause({ ...findLastOutage(timeline)[0], ...fields }).text).toMatch(expected);
+});
+
+test.for<[string, boolean, boolean, string]>([
+  ["rejoins with a stale log", true, true, "(3 > 2) and a stale log."],
+  ["falls behind after its rejoin", true, false, "which deposed the leader, a."],
+  ["was never away", false, true, "which deposed the leader, a."],
+])("an obstructor that %s", ([, hasRejoined, hadStaleLog, expected]) => {
+  const [outage, { facts }] = findLastOutage(`${disrupt}; 6000 a refused c staleLog`);
+  const cause = {
+    ...outage.cause,
+    hasRejoined,
+    hadStaleLog,
+    obstruction: facts.at(-1),
+  } as Disruption;
+  expect(showWithLines(describeCause({ ...outage, cause }))).toContain(
+    `${expected} It could not win an election, but kept the others from leading. [${disrupt}; 6000 a refused c staleLog]`,
+  );
+});
+
+const createProcess = (name: string, stated: object[], kinds: string[] = []) =>
+  ({
+    name,
+    settings: Object.assign({}, ...stated) as object,
+    server: stated.map((settings) => ({
+      ...createLine(Object.entries(settings).flat().join("=")),
+      event: { kind: "setting", settings },
+    })),
+    raft: kinds.map((kind, i) => ({ ...createLine(`${kind} ${i}`), parsed: { kind } })),
+  }) as unknown as MemberHistory;
+
+test("unequal timers cite the last line that states each timeout", () => {
+  const fastest = createProcess("a", [{ electionMs: 700 }, { electionMs: 500 }]);
+  const slowest = createProcess("b", [{ electionMs: 5000 }, { heartbeatMs: 600 }]);
+  expect(showWithLines(describeDifference({ kind: "unequalTimers", fastest, slowest }))).toContain(
+    "b sends a heartbeat only every 0.6 s. [electionMs=500; electionMs=5000]",
+  );
+});
+
+test("mixed PreVote cites the setting, or else the first campaign", () => {
+  const off = [
+    createProcess("a", [{ preVote: false }], ["becameCandidate"]),
+    createProcess("b", [], ["becameFollower", "becameCandidate"]),
+  ];
+  const on = [createProcess("c", [{ preVote: null }], ["becamePreCandidate", "becameCandidate"])];
+  expect(showWithLines(describeDifference({ kind: "mixedPreVote", off, on }))).toContain(
+    "[preVote=false; becameCandidate 1; becamePreCandidate 0]",
+  );
+});
