@@ -9,7 +9,11 @@ import { expect, test, vi } from "vitest";
 import { afterLimit } from "#checker/check/decide-verdict.ts";
 import type { Result } from "#checker/check/result.ts";
 import * as traceInput from "#checker/cli/commands/trace-input.ts";
-import { formatReplayAnswer } from "#checker/cli/output/replay-report.ts";
+import {
+  formatReplayAnswer,
+  formatReplayTable,
+  type ReplayAnswer,
+} from "#checker/cli/output/replay-report.ts";
 import * as otherVariant from "#checker/library/replay/other-variant.ts";
 import * as verify from "#checker/library/replay/verify.ts";
 import {
@@ -152,4 +156,103 @@ test.for([
   const screen = formatReplayAnswer({ ...row, trace: example }, comparison, undefined).join(" ");
   expect(/repeated too\. The first event that differs/.test(screen)).toBe(differs);
   expect(screen).not.toContain("No step");
+});
+
+const finite: Trace = { ...start, claim: { kind: "counterexample", property: "NoPanic" } };
+
+function buildAnswer(trace: Trace, ...results: Result[]): ReplayAnswer {
+  const row = buildRow("etcd-3.5", results, { properties: [stable.property] });
+  return { ...row, question: { ...row.question, label: "a.json" }, trace };
+}
+
+const flatten = (lines: readonly string[]): string => lines.join(" ").replaceAll(/ +/g, " ");
+
+test.for([
+  ["instant", true],
+  ["beforeSend", false],
+] as const)(
+  "with fsync=%s, a pass despite a stalled disk has a caveat: %s",
+  ([fsync, hasCaveat]) => {
+    const stall = { ...start.steps[0]!, action: { kind: "stallDisk", member: "mn-1" } } as const;
+    const answer = buildAnswer({ ...finite, steps: [...start.steps, stall] }, safe);
+    const { variant } = answer.question;
+    const question = {
+      ...answer.question,
+      variant: { ...variant, rules: { ...variant.rules, fsync } },
+    };
+    const screen = flatten(formatReplayAnswer({ ...answer, question }, null, undefined));
+    expect(screen.includes("does not say when it syncs")).toBe(hasCaveat);
+  },
+);
+
+const bounds = { members: [3] };
+
+test.for<[string, Trace, Result[], RegExp]>([
+  [
+    "names the property that a search has cleared",
+    example,
+    [stable],
+    /^PASS etcd-3.5: no violation of EventuallyStableLeader found from/,
+  ],
+  [
+    "gives the worst case, notes and assumptions of the first result",
+    example,
+    [{ ...oneRound, bounds, notes: ["it is slow"], assumes: ["it is pure"] }, safe],
+    /Checked ElectionRounds: at most 1\* in every interleaving\. Bounds: 3 members\. It is slow\. \* If it is pure/,
+  ],
+  [
+    "gives only the bounds of what is undecided",
+    example,
+    [safe, { ...open, bounds }],
+    /Checked Bounds: 3 members\.$/,
+  ],
+  [
+    "names the undecided property",
+    finite,
+    [undecided("LogMatching")],
+    /may still violate LogMatching/,
+  ],
+  [
+    "shows the steps of a trace without a claim",
+    start,
+    [],
+    /No step of the trace differs\. To search/,
+  ],
+  [
+    "shows the steps, events and file of a violation",
+    finite,
+    [livelock],
+    /actions: it goes on\. No step.*repeat forever.* Trace out.a\.json$/,
+  ],
+])("the answer %s", ([, trace, results, expected]) => {
+  const files = new Map(results.includes(livelock) ? [[trace, "a.json"]] : []);
+  const comparison = { trace: start, positions: [0, 1] };
+  const answer = buildAnswer({ ...trace, steps: start.steps }, ...results);
+  expect(
+    flatten(formatReplayAnswer(answer, comparison, { directory: "out", traces: files })),
+  ).toMatch(expected);
+});
+
+test("the answer has the details of a step that differs", () => {
+  const comparison = { trace: start, positions: [0, null] };
+  expect(flatten(formatReplayAnswer(buildAnswer(finite, safe), comparison, undefined))).toMatch(
+    /at step 2\. step 2 trace .* replay Skipped/,
+  );
+});
+
+test.for<[string, Result]>([
+  ["fails 2 of 3 traces.", panic],
+  ["leaves 2 of 3 traces undecided.", open],
+])("a table says that the variant %s", ([headline, result]) => {
+  const lines = formatReplayTable(
+    [safe, result, result].map((each) => buildAnswer(finite, each)),
+    undefined,
+  );
+  expect(lines[0]).toContain(`etcd-3.5 ${headline}`);
+  expect(lines.slice(-4)).toEqual([
+    "a.json",
+    "  PASS  etcd-3.5 does not violate NoPanic with these actions.",
+    "",
+    "For the details of a trace, replay it alone.",
+  ]);
 });
