@@ -48,6 +48,12 @@ async function assumeMatch(steps: Step[], settings: Partial<Settings>) {
 test.for<[string, Step[], Partial<Settings>, string]>([
   ["a rejoin", rejoin, {}, "none prevote prevention"],
   ["with slow timers", rejoin, slowTimers, "none timers prevote prevention"],
+  [
+    "with fast timers",
+    rejoin,
+    { timers: { ...slowTimers.timers, tickMs: 150 } },
+    "none prevote prevention",
+  ],
   ["before 3.4", rejoin, { version: "3.3.15" }, "none upgrade prevote prevention"],
   ["unequal heartbeats", [[0.1, "b", ["heartbeat = 50ms"]], ...rejoin], {}, ""],
   ["unequal timeouts", [[0.1, "b", ["election = 5000ms"]], ...rejoin], slowTimers, "none prevote"],
