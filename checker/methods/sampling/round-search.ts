@@ -18,7 +18,7 @@ import {
 } from "#checker/core/exhaustive/reductions.ts";
 import { recordSteps } from "#checker/core/exhaustive/traces/record-steps.ts";
 import { claimViolation } from "#checker/core/findings/finding.ts";
-import { type Method } from "#checker/core/findings/method.ts";
+import type { Method } from "#checker/core/findings/method.ts";
 import { findViolations } from "#checker/core/judge/invariants.ts";
 import { isCollision } from "#checker/core/judge/collisions.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";

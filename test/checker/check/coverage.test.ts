@@ -38,7 +38,7 @@ async function measure(...runs: Run[]) {
         .then(rejectPartialProof),
     );
   }
-  return { ...meter.read()!, outcomes };
+  return { ...meter.read(), outcomes };
 }
 
 async function listUnreached(run: Run): Promise<string> {
@@ -94,7 +94,7 @@ test.for([
   { restartTicks: "electionTickLess1AtOnce" },
   { fsync: "never" },
 ] as const)("the server's rule %j differs without any step", (rules) => {
-  expect(createMeter(defineChange("etcd-3.6", rules)).read()!.differs).toBe(true);
+  expect(createMeter(defineChange("etcd-3.6", rules)).read().differs).toBe(true);
 });
 
 test("a proof that has failed keeps its own reason", () => {
