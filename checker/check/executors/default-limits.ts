@@ -37,7 +37,7 @@ export function startLimits(asked: SearchLimitOptions): Limits {
     collectGarbage();
     return measureMemoryMb() > liveShare * maxMb ? "machine" : null;
   };
-  // Deadlines are set by this clock. In a worker that runs for days, a monotonic one drifts away from it.
+  // `computeDeadlineMs` sets deadlines by this clock, so they must be tested by it too.
   const nowMs = () => Date.now();
   const limits = new Limits({ maxStates: asked.maxStates ?? Infinity, findFullMemory, nowMs });
   const deadlineMs = limits.options.nowMs() + 1000 * (asked.maxSeconds ?? defaultMaxSeconds);
