@@ -110,6 +110,12 @@ describe("an attempt to recover", () => {
       'input.message?.type === "MsgReadIndex"',
       dropped,
     ],
+    [
+      "the leader ignores reads until somebody writes",
+      "read",
+      'input.kind === "readIndex" && node.role === "leader" && node.commit === 2',
+      dropped,
+    ],
     ["the leader refuses too", "read", 'input.kind === "readIndex"', dropped],
   ])("in which %s misses %s", ([, missed, condition, result]) => {
     const file = writeModule(`if (${condition}) return ${result}`);
