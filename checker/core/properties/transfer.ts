@@ -7,6 +7,9 @@
  *
  * A leader *accepts* a transfer by setting `leadTransferee`. It need not accept any. A lost message makes a
  * transfer fail in etcd too, so the property is meant for scenarios without faults.
+ *
+ * The target need not win its election. Some designs accept a lost one on purpose, and the leadership then
+ * goes to whoever times out first.
  */
 
 import type { ObservableMemberState } from "#model/cluster/member.ts";
@@ -18,9 +21,9 @@ import { lastEntryIndexOfLog, type ClusterInvariant } from "./invariants.ts";
 /** As in etcd, the ID 0 stands for no member. */
 const noNode = 0 as NodeId;
 
-export const transferSucceeds: ClusterInvariant = {
+export const noTransferTimeoutOrStaleTarget: ClusterInvariant = {
   kind: "transfer",
-  name: "TransferSucceeds",
+  name: "NoTransferTimeoutOrStaleTarget",
   description:
     "A transfer that the leader has accepted does not time out, and its target does not campaign with a shorter log than all others.",
   source: "Raft dissertation §3.10",

@@ -4,7 +4,7 @@ import { builtInScenarios } from "#model/cluster/scenarios.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { findClosestVariant } from "#traces/render/configuration.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
-import { findProperty } from "#checker/core/properties/properties.ts";
+import { describeRenaming, findProperty } from "#checker/core/properties/properties.ts";
 import { hasUserModule, mutantVariants } from "#checker/variants/mutants.ts";
 import { findBuiltInVariant } from "#checker/options/variant-files.ts";
 
@@ -23,6 +23,8 @@ export function findMisusedName({ variant, rules, scenarioSettings, claim }: Tra
     return `scenarioSettings.${field}: this is not the built-in scenario ${scenarioSettings.name}; expected another name.`;
   if (claim.propertyFile !== undefined && findProperty(claim.property) !== null)
     return `claim.propertyFile: ${claim.property} is a built-in property; expected no file.`;
+  const renaming = claim.propertyFile === undefined ? describeRenaming(claim.property) : null;
+  if (renaming !== null) return `claim.property: ${renaming}`;
   return null;
 }
 

@@ -266,8 +266,14 @@ test("a property that is named twice is checked once", () => {
 
 test("a transfer and a user's liveness each get a task", () => {
   const goal = { name: "Goal", description: "", eventually: () => true };
-  const { tasks } = planFor(change, { transfers: 1, properties: ["TransferSucceeds", goal] });
-  expect(tasks).toMatchObject([{ properties: ["TransferSucceeds"] }, { properties: ["Goal"] }]);
+  const { tasks } = planFor(change, {
+    transfers: 1,
+    properties: ["NoTransferTimeoutOrStaleTarget", goal],
+  });
+  expect(tasks).toMatchObject([
+    { properties: ["NoTransferTimeoutOrStaleTarget"] },
+    { properties: ["Goal"] },
+  ]);
 });
 
 test("the suite leaves out only what an asked task has in the same search", () => {

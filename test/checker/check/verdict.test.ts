@@ -360,18 +360,18 @@ specify("an attempt", conclude, {
   },
 });
 
-const transfer = { properties: ["TransferSucceeds"] };
+const transfer = { properties: ["NoTransferTimeoutOrStaleTarget"] };
 const noStep = { verdict: "vacuous", reason: "no member ever takes a step" } as const;
 
 test.for<[string, Case, Decision]>([
   [
     "the suite demands no transfer",
-    [{ ...attempt, ...transfer }, vacuous("TransferSucceeds")],
+    [{ ...attempt, ...transfer }, vacuous("NoTransferTimeoutOrStaleTarget")],
     { verdict: "not checked", reason: "the leader accepts no transfer" },
   ],
   [
     "a transfer that the user asks about must occur",
-    [transfer, vacuous("TransferSucceeds")],
+    [transfer, vacuous("NoTransferTimeoutOrStaleTarget")],
     noStep,
   ],
   ["any other property of an attempt stays vacuous", [attempt, vacuous()], noStep],

@@ -63,7 +63,7 @@ test.for<[string, Result[]]>([
   ],
   [
     "Everyday faults | not checked | it refuses",
-    everyday(searched("TransferSucceeds", "not checked", { reason: "it refuses" })),
+    everyday(searched("NoTransferTimeoutOrStaleTarget", "not checked", { reason: "it refuses" })),
   ],
   [
     "Everyday faults | hold | in every interleaving of 1 small scenario; the change never ran there",

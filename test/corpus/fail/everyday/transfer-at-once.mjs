@@ -1,5 +1,5 @@
 // The leader tells the target of a transfer to campaign, without sending it the entries that it lacks.
-// Expected: FAIL, TransferSucceeds. The target deposes the leader, and cannot win.
+// Expected: FAIL, NoTransferTimeoutOrStaleTarget. The target deposes the leader, and cannot win.
 import { send } from "quorate";
 
 export const variant = {

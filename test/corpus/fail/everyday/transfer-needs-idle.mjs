@@ -1,5 +1,5 @@
 // The leader tells the target of a transfer to campaign only if that has its whole log at once.
-// Expected: FAIL, TransferSucceeds. Right after a write, the transfer times out.
+// Expected: FAIL, NoTransferTimeoutOrStaleTarget. Right after a write, the transfer times out.
 import { isMessage } from "quorate";
 
 export const variant = {

@@ -1,4 +1,4 @@
-// Expected: FAIL TransferSucceeds. A target that had to catch up is never told to campaign, and the leader
+// Expected: FAIL NoTransferTimeoutOrStaleTarget. A target that had to catch up is never told to campaign, and the leader
 // gives up one tick before etcd would.
 import { isMessage, update } from "quorate";
 

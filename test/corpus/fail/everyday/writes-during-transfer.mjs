@@ -1,5 +1,5 @@
 // The leader keeps accepting writes while it hands over.
-// Expected: FAIL, TransferSucceeds. The target campaigns without the last entry, and cannot win.
+// Expected: FAIL, NoTransferTimeoutOrStaleTarget. The target campaigns without the last entry, and cannot win.
 import { update } from "quorate";
 
 export const variant = {
