@@ -2,10 +2,11 @@
 
 import { check, replay } from "quorate";
 
-const report = await check(
-  { variant: "etcd-3.1.4", scenario: "rejoin", electionTick: 3, network: "sync" },
-  { properties: ["ElectionSafety", "StepDowns"], maxSeconds: 60 },
-);
+const report = await check("etcd-3.1.4", {
+  scenario: "rejoin",
+  electionTick: 3,
+  property: ["ElectionSafety", "StepDowns"],
+});
 for (const [property, { verdict, worst }] of Object.entries(report.summary.properties))
   console.log(property, verdict, worst ?? "");
 const lasso = report.traces["StepDowns"];

@@ -2,7 +2,7 @@
 
 import { createCluster } from "quorate";
 
-const cluster = createCluster({ variant: "etcd-3.4+prevote", scenario: "bootstrap" });
+const cluster = createCluster("etcd-3.4+prevote", { scenario: "bootstrap" });
 let state = cluster.initial;
 while (state.members.some(({ commit }) => commit === 0)) {
   const actions = cluster.listActions(state);

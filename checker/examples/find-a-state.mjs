@@ -5,18 +5,14 @@
 
 import { check, exportTrace } from "quorate";
 
-const { traces } = await check(
-  { variant: "etcd-3.4+prevote", network: "sync" },
-  {
-    properties: [
-      {
-        name: "NeverLeads",
-        description: "mn-0 never leads.",
-        checkState: ({ members }) => (members[0]?.role === "leader" ? "mn-0 leads" : null),
-      },
-    ],
+const { traces } = await check("etcd-3.4+prevote", {
+  scenario: "rejoin",
+  property: {
+    name: "NeverLeads",
+    description: "mn-0 never leads.",
+    checkState: ({ members }) => (members[0]?.role === "leader" ? "mn-0 leads" : null),
   },
-);
+});
 const trace = traces["NeverLeads"];
 if (trace === undefined) throw new Error("mn-0 cannot become leader");
 console.log(trace.reason, "after", trace.steps.at(-1)?.action.kind);

@@ -32,7 +32,7 @@ const parseMs = (text: string) => (/^0(m?s)?$/.test(text) ? 0 : parseDurationMs(
 const textParsers = {
   set: splitList,
   skip: splitList,
-  properties: splitList,
+  property: splitList,
   heartbeatInterval: parseMs,
   electionTimeout: parseMs,
   latency: parseMs,
@@ -48,7 +48,7 @@ export type WithText<Options> = {
 };
 
 /** Whatever is malformed is left for the schema to reject. */
-function parseTexts(options: object): object {
+export function parseTexts(options: object): object {
   if (!isPlainObject(options)) return options;
   return mapValues(options, (value: unknown, name) => {
     if (typeof value !== "string" || !Object.hasOwn(textParsers, name)) return value;

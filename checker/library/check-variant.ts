@@ -1,56 +1,86 @@
 /** The library's counterpart of `quorate check`. */
 
+import { isPlainObject, pick } from "es-toolkit";
+
 import { runCheck } from "#checker/check/run-plan.ts";
 import { computeDeadlineMs } from "#checker/check/executors/default-limits.ts";
 import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
-import { checkOptionSchemas, type CheckOptions } from "#checker/check/check-options.ts";
-import { nameOrDocumentSchema, type SearchLimitOptions } from "#checker/options/schema.ts";
+import {
+  checkOptionSchemas,
+  type CheckOptions as QuestionOptions,
+} from "#checker/check/check-options.ts";
+import { createOptionsValidator } from "#checker/options/options-validator.ts";
+import { nameOrDocumentSchema, settingNames } from "#checker/options/schema.ts";
 import { planCheck } from "#checker/check/plan.ts";
 import { createQuestion } from "#checker/check/question.ts";
-import { summarizeRow } from "#checker/check/report/json.ts";
-import type { RowSummary } from "#checker/check/report/schema.ts";
+import { listSearchResults, summarizeRow } from "#checker/check/report/json.ts";
+import type { RowSummary, SearchResult } from "#checker/check/report/schema.ts";
 import type { Row } from "#checker/check/result.ts";
 import {
   findFatalError,
   selectForEachProperty,
   type Answer,
 } from "#checker/check/decide-answer.ts";
+import type { UserProperty } from "#checker/core/properties/user-property.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
-import { createArgumentReader, toVariant, type ModelConfig, type WithText } from "./arguments.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { parseTexts, toVariant, type ModelConfig, type WithText } from "./arguments.ts";
 
-/** Limits on a check, and a way to stop it. */
-export interface SearchOptions extends SearchLimitOptions {
+/** The flags of the command, apart from `--property` and those about its output and its threads. */
+export const flagNames = [
+  "maxRounds",
+  "skip",
+  "quick",
+  "effort",
+  "seed",
+  "members",
+  "heartbeatInterval",
+  "electionTimeout",
+  "electionTick",
+  "latency",
+  "scenario",
+  "set",
+  "delay",
+  "crashes",
+  "restarts",
+  "proposals",
+  "loss",
+  "maxEntries",
+  "maxStates",
+  "maxSeconds",
+] as const;
+
+/** The options of {@link check}. Each has the name of the command's flag, in camelCase. */
+export interface CheckOptions extends WithText<Pick<QuestionOptions, (typeof flagNames)[number]>> {
+  /**
+   * The only properties to check: built-in names, the groups "safety" and "liveness", custom
+   * properties, or the paths of files that export some. Each must be decided.
+   */
+  readonly property?: string | UserProperty | readonly (string | UserProperty)[];
   /** An `AbortSignal` that stops the search. The promise then resolves with the results found so far. */
   readonly signal?: { readonly aborted: boolean };
 }
 
 /** The result of {@link check}. */
-export interface CheckResult extends Pick<Row, "results" | "besideBase"> {
+export interface CheckResult {
   readonly verdict: Answer;
-  /** One verdict for each property. `results` has those of every search. */
+  /** The verdict and the scopes of each property. It is one entry of `summary` in report.json. */
   readonly summary: RowSummary;
   /** The trace of the most important violation, or null unless the verdict is "fail". */
   readonly counterexample: Trace | null;
-  /** The counterexample or the worst case of each property that has one. */
+  /** By the name of each property that has one: its counterexample, or else its worst case. */
   readonly traces: Readonly<Record<string, Trace>>;
   /** The number of states that were searched exhaustively. */
   readonly states: number;
+  /** @experimental The result of each property in each search. */
+  readonly results: readonly SearchResult[];
 }
-
-type CheckConfig = Pick<ModelConfig, "variant"> & CheckOptions & SearchOptions;
-
-const readCheckArguments = createArgumentReader<CheckConfig>({
-  variant: nameOrDocumentSchema,
-  ...checkOptionSchemas,
-  signal: { type: "object", required: ["aborted"], description: "an AbortSignal" },
-});
 
 /**
  * Checks one variant like `quorate check`, but on the caller's thread.
  *
- * @param config - A variant, or an object with the variant and any options.
- * @param options - Further options, which take precedence.
+ * @param variant - A name such as "etcd-3.6", the path of a module or JSON file, or the contents of either.
  * @returns The verdicts with their traces and bounds. A violation is a result, not an error.
  * @throws UsageError if an option is unknown, invalid or without effect, or if a module or a
  *   property throws before a violation is found.
@@ -62,32 +92,74 @@ const readCheckArguments = createArgumentReader<CheckConfig>({
  * ```
  */
 export async function check(
-  config: ModelConfig["variant"] | WithText<CheckConfig>,
-  options: WithText<CheckOptions & SearchOptions> = {},
+  variant: ModelConfig["variant"],
+  options: CheckOptions = {},
 ): Promise<CheckResult> {
-  const { variant, signal, ...given } = readCheckArguments(config, options);
-  const question = createQuestion(toVariant(variant), given);
+  rejectMisplacedOptions(variant, options);
+  validateVariant({ variant });
+  const { property, signal, ...others } = validateOptions(parseTexts(options)) as CheckOptions;
+  const asked = property === undefined ? others : { ...others, properties: [property].flat() };
+  return toCheckResult(await checkOnThisThread(variant, asked as QuestionOptions, signal));
+}
+
+const validateVariant = createOptionsValidator("check", { variant: nameOrDocumentSchema }, [
+  "variant",
+]);
+
+const validateOptions = createOptionsValidator("options", {
+  property: {
+    type: ["array", "object"],
+    minItems: 1,
+    description: "a name, a property, or an array of one or more of them",
+  },
+  ...pick(checkOptionSchemas, flagNames),
+  signal: { type: "object", required: ["aborted"], description: "an AbortSignal" },
+});
+
+/** Says what to write instead, where the schema could only call a field unknown. */
+function rejectMisplacedOptions(variant: unknown, options: unknown): void {
+  if (isPlainObject(variant) && typeof variant["variant"] === "string")
+    throw new UsageError(
+      `check: expected the variant first, as in check("${variant["variant"]}", options).`,
+    );
+
+  for (const [name, value] of Object.entries(isPlainObject(options) ? options : {})) {
+    if (name === "properties")
+      throw new UsageError('options: unknown field "properties"; did you mean "property"?');
+    const isSetting = settingNames.includes(name) || name === "preVote";
+    if (isSetting && !flagNames.some((flag) => flag === name))
+      throw new UsageError(`options: unknown field "${name}"; write set: "${name}=${value}".`);
+  }
+}
+
+/** @throws UsageError like {@link check}. */
+export async function checkOnThisThread(
+  variant: ModelConfig["variant"],
+  options: QuestionOptions,
+  signal?: CheckOptions["signal"],
+): Promise<Row> {
+  const question = createQuestion(toVariant(variant), options);
   const execute = createLocalExecutor(
-    { deadlineMs: computeDeadlineMs(given), signal },
+    { deadlineMs: computeDeadlineMs(options), signal },
     question.customProperties,
   );
   const row = await runCheck(planCheck(question), execute);
   const fatalError = findFatalError(row);
   if (fatalError !== undefined) throw fatalError;
+  return row;
+}
 
-  const { results, besideBase } = row;
+export function toCheckResult(row: Row): CheckResult {
   const summary = summarizeRow(row);
   const traces: Record<string, Trace> = {};
-  for (const { property, trace } of selectForEachProperty(results))
+  for (const { property, trace } of selectForEachProperty(row.results))
     if (trace) traces[property] = withEvents(trace);
-  const counterexample = summary.verdict === "fail" ? traces[summary.culprit!]! : null;
   return {
     verdict: summary.verdict,
     summary,
-    counterexample,
+    counterexample: summary.verdict === "fail" ? traces[summary.culprit!]! : null,
     traces,
     states: summary.states,
-    results,
-    besideBase,
+    results: listSearchResults(row),
   };
 }

@@ -1,22 +1,26 @@
 /**
  * Saves the files of a check. Their names are fixed, so a later check replaces them:
  *
- *     index.html   the counterexample of a check that fails, and otherwise its results
- *     trace.json   the first counterexample or, without one, an execution that attains a worst case
+ *     index.html    the counterexample of a check that fails, and otherwise its results
+ *     report.json   the results, for a script
+ *     junit.xml     the results, for a CI
+ *     trace.json    the first counterexample or, without one, an execution that attains a worst case
  *
- * The page of a comparison also links to row-1.html, row-1-loop-1.html and so on. In the default directory,
- * a later check removes those that it does not replace, so that no old counterexample lies beside a PASS.
+ * A comparison adds row-2.json, row-1.html, row-1-loop-1.html and so on. Before a check begins, it empties
+ * its default directory of all these. So even if it is killed, no earlier PASS is taken for its answer.
  */
 
 import { readdirSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 
-import { uniq } from "es-toolkit";
+import { attempt, omit, uniq } from "es-toolkit";
 
+import type { Question } from "#checker/check/question.ts";
 import { isViolation, sortResults, type Row } from "#checker/check/result.ts";
-import { decideAnswer, findCulprit } from "#checker/check/decide-answer.ts";
+import { findCulprit } from "#checker/check/decide-answer.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import {
+  isReportFile,
   removeReportFile,
   sanitizeFileName,
   saveReportFiles,
@@ -24,24 +28,21 @@ import {
 } from "#traces/format/write.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import { toSharedPath } from "#traces/util/shared-path.ts";
-
-export interface SavedFiles {
-  readonly directory: string;
-  /** The names of the page and of each trace's JSON in that directory. */
-  readonly page?: string;
-  readonly traces: ReadonlyMap<Trace, string>;
-}
+import { buildReport } from "./json.ts";
+import { formatJunitReport } from "./junit.ts";
+import type { SavedFiles } from "./saved-files.ts";
 
 /** The playground draws a trace. It builds on the checker, so the command passes it in. */
 type RenderTracePage = (trace: Trace, options?: { jsonPath: string }) => Promise<string>;
 
-/** The names that only some checks write. */
-const optionalFileName = /^(trace\.json|row-\d+\.json|row-\d+(-loop-\d+)?\.html)$/;
+/** Every name that a check can write. */
+const checkFileName =
+  /^(index\.html|report\.json|junit\.xml|trace\.json|row-\d+\.json|row-\d+(-loop-\d+)?\.html)$/;
 
 export const namesTraceFile = (out: string): boolean => /\.json$/i.test(out);
 
 /** Returns a path such as traces-out/etcd-3.4-vs-etcd-3.5. */
-export function nameDirectory(rows: readonly Row[]): string {
+export function nameDirectory(rows: readonly { readonly question: Question }[]): string {
   const variants = uniq(rows.map(({ question }) => question.variant.name));
   return join("traces-out", sanitizeFileName(variants.join("-vs-")));
 }
@@ -75,7 +76,6 @@ export async function saveDirectory(
   rows: readonly Row[],
   directory: string,
   renderTrace: RenderTracePage,
-  { removesOutdated = false } = {},
 ): Promise<SavedFiles> {
   const traces = new Map<Trace, string>();
   const main = selectTrace(rows);
@@ -105,10 +105,28 @@ export async function saveDirectory(
     texts.set("index.html", await renderResultPage(rows, pages));
   }
 
+  const saved = { directory, page: "index.html", traces };
+  // The folder gets shared and moved, so its own report does not say where it was.
+  const report = omit(buildReport(rows, saved), ["traceDirectory"]);
+  texts.set("report.json", serializeQuorateDocument(report, directory));
+  texts.set("junit.xml", `${formatJunitReport(rows)}\n`);
   saveReportFiles(directory, texts);
-  // A check without an answer outdates nothing, and a user may collect traces in a directory of their own.
-  if (removesOutdated && decideAnswer(...rows) !== "unknown")
-    for (const name of readdirSync(directory))
-      if (optionalFileName.test(name) && !texts.has(name)) removeReportFile(join(directory, name));
-  return { directory, page: "index.html", traces };
+
+  const others = listCheckFiles(directory).filter((name) => !texts.has(name));
+  return { ...saved, earlier: others.filter((name) => isReportFile(join(directory, name))) };
+}
+
+/**
+ * Removes what earlier checks have written to a directory. Inputs and other people's files stay.
+ *
+ * @throws UsageError if a file cannot be removed.
+ */
+export function clearDirectory(directory: string): void {
+  for (const name of listCheckFiles(directory)) removeReportFile(join(directory, name));
+}
+
+function listCheckFiles(directory: string): string[] {
+  // A directory that cannot be read is reported when the check writes to it.
+  const [, names] = attempt(() => readdirSync(directory));
+  return (names ?? []).filter((name) => checkFileName.test(name));
 }

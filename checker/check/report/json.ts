@@ -1,50 +1,63 @@
 /**
- * Builds the JSON report. checker/docs/compatibility.md promises its `verdict` and `summary`, which give
- * scripts one verdict for each property:
+ * Builds the JSON report. Its `summary` gives each property one verdict, and lists the *scopes* in which it
+ * was examined. So a script can tell a proof from any state from a search of one scenario:
  *
- *     "ElectionRounds": { "verdict": "holds", "worst": 1, "basis": "exhaustive", "bounds": "3 members; …" }
+ *     "EventuallyStableLeader": { "verdict": "holds", "scopes": [
+ *       { "kind": "anyState", "verdict": "holds", "bounds": { "members": [3], "delayTicks": 1 }, … },
+ *       { "kind": "scenario", "scenario": "rejoin", "verdict": "holds", … } ] }
  */
 
-import { compact } from "es-toolkit";
+import { compact, omit, pick, sortBy, sumBy, uniq } from "es-toolkit";
 
-import { formatBounds } from "#checker/check/bounds.ts";
-import { isLivelock, isViolation, type Result, type Row } from "#checker/check/result.ts";
+import { formatBounds, type Bounds } from "#checker/check/bounds.ts";
+import {
+  isLivelock,
+  isViolation,
+  scopeKinds,
+  sortResults,
+  verdicts,
+  type Result,
+  type Row,
+  type ScopeName,
+  type SearchName,
+} from "#checker/check/result.ts";
 import { decideAnswer, findCulprit, selectForEachProperty } from "#checker/check/decide-answer.ts";
 import type { Writable } from "#model/raft/update.ts";
+import { groupToMap } from "#traces/util/group.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
-import type { SavedFiles } from "./files.ts";
-import { countStates } from "./remarks.ts";
-import type { CheckReport, PropertySummary, RowSummary } from "./schema.ts";
+import { countStates, nameUnit } from "./remarks.ts";
+import type { SavedFiles } from "./saved-files.ts";
+import {
+  recoveryFields,
+  type CheckReport,
+  type Figures,
+  type PropertySummary,
+  type RowSummary,
+  type ScopeBounds,
+  type ScopeSummary,
+  type SearchResult,
+} from "./schema.ts";
 import { missesChange } from "./search-lines.ts";
 
 export function buildReport(rows: readonly Row[], saved?: SavedFiles): CheckReport {
-  const results = rows.flatMap((row) =>
-    [...row.results, ...row.besideBase].map((result) => ({
-      label: row.question.label,
-      kind: result.search.kind,
-      search: result.search.id,
-      property: result.property,
-      ...summarizeResult(result, saved),
-      ...pickDefined(result, ["notes", "compared"]),
-    })),
-  );
   return {
     format: "quorate-report",
-    version: 5,
+    version: 6,
     verdict: decideAnswer(...rows),
     summary: rows.map((row) => summarizeRow(row, saved)),
     ...(saved && { traceDirectory: saved.directory }),
-    results,
+    results: rows.flatMap((row) => listSearchResults(row, saved)),
   };
 }
 
 export function summarizeRow(row: Row, saved?: SavedFiles): RowSummary {
   const culprit = findCulprit(row);
   const properties = selectForEachProperty(row.results).map(
-    (result) => [result.property, summarizeResult(result, saved)] as const,
+    (result) => [result.property, summarizeProperty(result, row, saved)] as const,
   );
   return {
     label: row.question.label,
+    variant: row.question.variant.name,
     verdict: decideAnswer(row),
     ...(culprit && { culprit: culprit.property }),
     states: countStates(row.results.filter(({ basis }) => basis === "exhaustive")),
@@ -52,34 +65,143 @@ export function summarizeRow(row: Row, saved?: SavedFiles): RowSummary {
   };
 }
 
-const worstCaseFields = { exact: "worst", atMost: "upperBound", atLeast: "atLeast" } as const;
+export const listSearchResults = (row: Row, saved?: SavedFiles): SearchResult[] =>
+  [...row.results, ...row.besideBase].map((result) => ({
+    label: row.question.label,
+    property: result.property,
+    search: result.search.id,
+    kind: result.search.kind,
+    ...omit(summarizeResult(result, saved), ["recovery"]),
+    ...pickDefined(result, ["recovery", "compared"]),
+  }));
 
-export function summarizeResult(result: Result, saved?: SavedFiles): PropertySummary {
-  const { search, verdict, basis, states, bounds, assumes, worstCase, trace } = result;
-  const summary: Writable<PropertySummary> = {
-    verdict,
-    scope: search.where,
-    ...pickDefined(result, ["reason", "basis", "recovery"]),
+// A property
+
+/** @param prevailing - The result that stands for the property. */
+function summarizeProperty(prevailing: Result, row: Row, saved?: SavedFiles): PropertySummary {
+  const examined = row.results.filter(
+    ({ property, cause }) =>
+      property === prevailing.property && cause !== "skipped" && cause !== "ended",
+  );
+  const scopes = sortResults(examined).map((result) => ({
+    ...nameScope(result.search),
+    ...summarizeResult(result, saved),
+  }));
+
+  // A worst case is valid only in its own scope, so that of one must not seem to cover the others.
+  const measured = examined.filter(({ worstCase, recovery }) => worstCase ?? recovery);
+  const hasOwnFigures = measured.length === 1 && measured[0] === prevailing;
+  return {
+    ...summarizeOutcome(prevailing, saved),
+    ...(hasOwnFigures && listFigures(prevailing)),
+    scopes: sortBy(mergeParts(scopes), [
+      ({ verdict }) => verdicts.indexOf(verdict),
+      ({ kind }) => scopeKinds.indexOf(kind),
+    ]),
   };
-  // What a sample calls `states` is the number of its steps, which may visit a state many times.
-  if (states !== undefined && basis !== "sample") summary.states = states;
+}
 
-  if (bounds !== undefined) {
-    summary.bounds = compact([
-      formatBounds(bounds),
-      worstCase?.withoutCollisions && "the count applies only if no timeouts collide",
-      assumes && `if ${assumes.join(", and if ")}, which was only tested`,
-      missesChange(result) && "the change never ran",
-    ]).join("; ");
+function nameScope({ kind, id, scope }: SearchName): ScopeName {
+  if (scope !== undefined) return scope;
+  switch (kind) {
+    case "scenario":
+    case "otherScenario":
+      return { kind: "scenario", scenario: id };
+    case "everydayFault":
+      return { kind, scenario: id };
+    case "generatedStarts":
+      return { kind: "randomStarts" };
+    case "randomFaults":
+    case "anyNetwork":
+    case "anyState":
+    case "wholeCheck":
+      return { kind };
+    default:
+      throw new Error(`a search of the kind ${kind} affects no verdict, and has no scope`);
   }
+}
 
-  if (worstCase?.value === "unbounded") summary.worst = worstCase.value;
-  else if (worstCase !== undefined && !isLivelock(result)) {
-    summary[worstCaseFields[worstCase.bound]] = worstCase.value;
-    if (worstCase.withoutCollisions) summary.withoutCollisions = true;
+/** A sample is split into tasks only so that threads can share it. Its parts are one scope. */
+function mergeParts(scopes: readonly ScopeSummary[]): ScopeSummary[] {
+  const groups = groupToMap(scopes, (scope) =>
+    scope.basis === "sample" ? JSON.stringify(omit(scope, ["states", "steps"])) : scope,
+  );
+  return [...groups.values()].map((parts) => {
+    const first = parts[0]!;
+    if (parts.length === 1) return first;
+    const unit = first.steps === undefined ? "states" : "steps";
+    return { ...first, [unit]: sumBy(parts, (part) => part[unit] ?? 0) };
+  });
+}
+
+// A result
+
+export function summarizeResult(
+  result: Result,
+  saved?: SavedFiles,
+): Omit<ScopeSummary, keyof ScopeName> {
+  const { states, bounds = {}, assumes, notes = [] } = result;
+  const unit = nameUnit(result) === "states" ? "states" : "steps";
+  return {
+    ...summarizeOutcome(result, saved),
+    ...listFigures(result),
+    ...pickDefined(result, ["basis"]),
+    ...(states !== undefined && { [unit]: states }),
+    bounds: selectMainBounds(bounds),
+    text: describeConditions(result),
+    ...(assumes && { assumptions: assumes }),
+    ...(notes.length > 0 && { notes }),
+  };
+}
+
+function summarizeOutcome(result: Result, saved: SavedFiles | undefined) {
+  const counterexample = isViolation(result) ? saved?.traces.get(result.trace) : undefined;
+  return {
+    verdict: result.verdict,
+    ...pickDefined(result, ["reason"]),
+    ...(counterexample !== undefined && { counterexample }),
+  };
+}
+
+const worstCaseFields = { exact: "worst", atMost: "upperBound", atLeast: "lowerBound" } as const;
+
+function listFigures(result: Result): Figures {
+  const { worstCase, recovery } = result;
+  if (recovery !== undefined) return { recovery: pick(recovery, recoveryFields) };
+  if (worstCase?.value === "unbounded") return { worst: worstCase.value };
+  // A finite count beside a livelock is no worst case.
+  if (worstCase === undefined || isLivelock(result)) return {};
+  return {
+    [worstCaseFields[worstCase.bound]]: worstCase.value,
+    ...(worstCase.withoutCollisions && { withoutCollisions: true }),
+  };
+}
+
+function selectMainBounds(bounds: Bounds): ScopeBounds {
+  const { members, timeout, delay, skew, events, recurring } = bounds;
+  const main: Writable<ScopeBounds> = {};
+  if (members !== undefined) main.members = uniq(members).sort((a, b) => a - b);
+  if (timeout !== undefined) {
+    main.heartbeatIntervalMs = timeout.tickMs;
+    main.electionTimeoutMs = timeout.electionTick * timeout.tickMs;
   }
+  if (delay !== undefined) main.delayTicks = delay;
+  if (skew !== undefined) main.skewTicks = skew;
+  if (events !== undefined)
+    main.budgets = Object.fromEntries(events.map(({ name, count }) => [name, count]));
+  if (recurring) main.unlimitedFaults = true;
+  for (const name of ["latencyMs", "maxCampaigns", "maxEntries"] as const)
+    if (bounds[name] !== undefined) main[name] = bounds[name];
+  return main;
+}
 
-  const file = isViolation(result) ? saved?.traces.get(trace!) : undefined;
-  if (file !== undefined) summary.counterexample = file;
-  return summary;
+function describeConditions(result: Result): string {
+  const { bounds, worstCase, assumes } = result;
+  if (bounds === undefined) return "";
+  return compact([
+    formatBounds(bounds),
+    worstCase?.withoutCollisions && "the count applies only if no timeouts collide",
+    assumes && `if ${assumes.join(", and if ")}, which was only tested`,
+    missesChange(result) && "the change never ran",
+  ]).join("; ");
 }

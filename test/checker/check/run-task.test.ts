@@ -376,7 +376,11 @@ test.for<[string, Finding[], object]>([
     [holds(rounds, worst("atMost", 5)), holds(rounds, worst("exact"))],
     { worst: 3 },
   ],
-  ["a partial search", [{ ...unknown(rounds), ...worst("atLeast", 1) } as Finding], { atLeast: 1 }],
+  [
+    "a partial search",
+    [{ ...unknown(rounds), ...worst("atLeast", 1) } as Finding],
+    { lowerBound: 1 },
+  ],
   ["a cycle", [violated(rounds, worst("atLeast", "unbounded")), livelock], { worst: "unbounded" }],
   [
     "an exceeded limit",
@@ -388,7 +392,7 @@ test.for<[string, Finding[], object]>([
 ])("the worst case from %s claims no more than was shown", async ([, findings, expected]) => {
   const [result] = await run({ properties: [rounds], exact: finds(holds(stable), ...findings) });
   expect(
-    pick(summarizeResult(result!), ["worst", "upperBound", "atLeast", "withoutCollisions"]),
+    pick(summarizeResult(result!), ["worst", "upperBound", "lowerBound", "withoutCollisions"]),
   ).toEqual(expected);
 });
 

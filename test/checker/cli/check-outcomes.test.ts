@@ -51,23 +51,54 @@ test.for<[string, string[], Result[]]>([
   expect(err.includes("nothing was written")).toBe(names.length === 0);
 });
 
+const usualDirectory = join("traces-out", "etcd-3.1.4");
+
 test.for([
-  ["--verbose", [[join("traces-out", "etcd-3.1.4"), { removesOutdated: true }]]],
-  ["--out=mine", [["mine", { removesOutdated: false }]]],
-  ["--out=-", []],
-  ["--no-out", []],
-] as const)("only the default directory is tidied: %s", async ([flag, expected]) => {
+  ["--verbose", [usualDirectory], [usualDirectory]],
+  ["--out=mine", [], ["mine"]],
+  [`--out=${usualDirectory}`, [], [usualDirectory]],
+  ["--out=-", [], []],
+  ["--no-out", [], []],
+] as const)("only the default directory is cleared: %s", async ([flag, cleared, written]) => {
   answerWith(safe);
+  const clear = vi.spyOn(files, "clearDirectory").mockReturnValue();
   const save = vi
     .spyOn(files, "saveDirectory")
     .mockResolvedValue({ directory: "", traces: new Map() });
   const { code } = await runWithoutDefaults("check", "--scenario=rejoin", "--quiet", flag);
   expect(code).toBe(0);
-  expect(save.mock.calls.map(([, directory, , options]) => [directory, options])).toEqual(expected);
+  expect(clear.mock.calls.flat()).toEqual(cleared);
+  expect(save.mock.calls.map(([, directory]) => directory)).toEqual(written);
+});
+
+test("a check that ends in an error leaves no earlier answer in the default directory", async () => {
+  answerWith(thrown);
+  const clear = vi.spyOn(files, "clearDirectory").mockReturnValue();
+  const { code } = await runWithoutDefaults("check", "--scenario=rejoin", "--quiet");
+  expect([code, clear.mock.calls.flat()]).toEqual([2, [usualDirectory]]);
 });
 
 test.for([
+  ["", "still has trace.json from an earlier check"],
+  ["trace.json", "The earlier file is still there"],
+] as const)(
+  "--out DIRECTORY/%s keeps an earlier trace, and says so",
+  async ([name, note], context) => {
+    const directory = createTempDirectory(context);
+    files.saveTrace(oneRound.trace!, join(directory, "trace.json"));
+    const { err } = await check([safe], "--out", join(directory, name));
+    expect(err).toContain(note);
+    expect(readdirSync(directory)).toContain("trace.json");
+  },
+);
+
+test.for([
   ["--out a.HTML", "expected a directory"],
+  ["--out junit.xml", "--format junit > junit.xml"],
+  ["--format junit --out a.XML", "--format junit > a.XML"],
+  ["--json --out report.json", "--json > report.json"],
+  ["--json --out results.json", "--json > results.json"],
+  ["--out out/report.json", "would get the trace"],
   ["--out - --format json", "both write to standard output"],
   ["--out - --format junit", "both write to standard output"],
   ["--verbose --format json", "--verbose has no effect"],

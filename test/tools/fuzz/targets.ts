@@ -20,7 +20,7 @@ import { escapeControlCharacters } from "#checker/cli/output/terminal.ts";
 import { readScenarioFile } from "#checker/options/scenario-files.ts";
 import { readVariantFile } from "#checker/options/variant-files.ts";
 import type { SeededRandom } from "#test/support/random-walks.ts";
-import { formatJunitReport } from "#checker/cli/output/junit.ts";
+import { formatJunitReport } from "#checker/check/report/junit.ts";
 import { findCliOutcomeProblem, captureCommandOutcome } from "./oracle.ts";
 import { mutateBytes, mutateJson, pickRandomElement, injectionStrings } from "./mutate.ts";
 import * as seeds from "./seeds.ts";

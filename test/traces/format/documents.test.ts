@@ -7,7 +7,7 @@ import fc from "fast-check";
 import { expect, test, type TestContext } from "vitest";
 
 import { replay } from "#checker/api.ts";
-import { verdicts, searchKinds } from "#checker/check/result.ts";
+import { verdicts, scopeKinds, searchKinds } from "#checker/check/result.ts";
 import { etcdVariants } from "#model/cluster/variants.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import type { CheckReport } from "#checker/check/report/schema.ts";
@@ -44,16 +44,12 @@ const recovery: fc.Arbitrary<RecoveryTimeEstimate> = fc.record({
   horizonMs: count,
 });
 
-const propertyFields = {
-  verdict,
-  scope: name,
-  reason: name,
+const outcomeFields = { verdict, reason: name, counterexample: name, worst, lowerBound: count };
+const scopeFields = {
+  ...outcomeFields,
   states: count,
-  bounds: name,
-  counterexample: name,
-  worst,
-  atLeast: count,
-  recovery,
+  bounds: fc.record({ members: fc.array(count, { maxLength: 2 }), delayTicks: count }),
+  text: name,
 };
 
 const result = fc.record(
@@ -63,22 +59,27 @@ const result = fc.record(
     search: name,
     property: name,
     notes: fc.array(name, { maxLength: 2 }),
-    ...propertyFields,
+    recovery,
+    ...scopeFields,
   },
-  { requiredKeys: ["label", "kind", "search", "property", "verdict", "scope"] },
+  { requiredKeys: ["label", "kind", "search", "property", "verdict", "bounds", "text"] },
 );
+
+const scope = fc.record({ kind: fc.constantFrom(...scopeKinds), ...scopeFields });
+const property = fc.record({ ...outcomeFields, scopes: fc.array(scope, { maxLength: 2 }) });
 
 const answer = fc.constantFrom("pass", "fail", "unknown");
 const row = fc.record({
   label: name,
+  variant: name,
   verdict: answer,
   states: count,
-  properties: fc.dictionary(name, fc.record(propertyFields), { maxKeys: 2 }),
+  properties: fc.dictionary(name, property, { maxKeys: 2 }),
 });
 
 const report: fc.Arbitrary<CheckReport> = fc.record({
   format: fc.constant("quorate-report"),
-  version: fc.constant(5),
+  version: fc.constant(6),
   verdict: answer,
   summary: fc.array(row, { maxLength: 2 }),
   results: fc.array(result, { maxLength: 3 }),

@@ -50,7 +50,7 @@ test("reports the location and the expected value when schema validation fails",
     [{ version: 3 }, "version: expected 2, got 3."],
     [
       { format: "quorate-report" },
-      'format: expected "quorate-variant", got "quorate-report". A report names its traces in results[].trace.',
+      'format: expected "quorate-variant", got "quorate-report". The trace of a check is the file trace.json beside its report.',
     ],
     [{ format: 7 }, 'format: expected "quorate-variant", got 7.'],
     [

@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 
 import {
+  clearDirectory,
   nameDirectory,
   namesTraceFile,
   saveDirectory,
@@ -98,14 +99,20 @@ test("each loop has a page, and a page names its JSON if that was saved", async 
   );
 
   expect(saved.page).toBe("index.html");
-  expect(readdirSync(directory)).toEqual(["index.html", "row-1-loop-2.html", "trace.json"]);
+  expect(readdirSync(directory)).toEqual([
+    "index.html",
+    "junit.xml",
+    "report.json",
+    "row-1-loop-2.html",
+    "trace.json",
+  ]);
   expect(readFileSync(join(directory, "index.html"), "utf8")).toBe(
     toSharedPath(join(directory, "trace.json")),
   );
   expect(readFileSync(join(directory, "row-1-loop-2.html"), "utf8")).toBe("none");
 });
 
-test("on request, a failing check removes the files of any row or loop, but no copy and not its own", async (context) => {
+test("a check lists the earlier files of any row or loop, and clearing removes them, but no copy", async (context) => {
   const directory = createTempDirectory(context);
   const page = await renderResultPage([buildRow(mine, [safe])], new Map());
   for (const name of ["row-10.html", "row-1-loop-10.html", "my-row-1.html", "row-1.html.html"])
@@ -113,15 +120,10 @@ test("on request, a failing check removes the files of any row or loop, but no c
   writeFileSync(join(directory, "row-10.json"), serializeTrace(short));
 
   const failing = [buildRow(mine, [failure])];
-  await saveDirectory(failing, directory, async () => page);
-  expect(readdirSync(directory)).toContain("row-10.html");
-  await saveDirectory(failing, directory, async () => page, { removesOutdated: true });
-  expect(readdirSync(directory)).toEqual([
-    "index.html",
-    "my-row-1.html",
-    "row-1.html.html",
-    "trace.json",
-  ]);
+  const { earlier } = await saveDirectory(failing, directory, async () => page);
+  expect(earlier).toEqual(["row-1-loop-10.html", "row-10.html", "row-10.json"]);
+  clearDirectory(directory);
+  expect(readdirSync(directory)).toEqual(["my-row-1.html", "row-1.html.html"]);
 });
 
 test("a single trace is saved under its name, and without a page", (context) => {
@@ -133,7 +135,7 @@ test("a single trace is saved under its name, and without a page", (context) => 
 test("the page of a failing check is its counterexample", async (context) => {
   const directory = createTempDirectory(context);
   await saveDirectory([buildRow(mine, livelocking)], directory, renderTrace);
-  expect(readdirSync(directory)).toEqual(["index.html", "trace.json"]);
+  expect(readdirSync(directory)).toEqual(["index.html", "junit.xml", "report.json", "trace.json"]);
   expect(readFileSync(join(directory, "index.html"), "utf8")).toBe("a page of a lasso");
 });
 
@@ -144,6 +146,8 @@ test("the page and the JSON of a comparison lead to each row's own counterexampl
 
   expect(readdirSync(directory)).toEqual([
     "index.html",
+    "junit.xml",
+    "report.json",
     "row-2.html",
     "row-3.html",
     "row-3.json",
@@ -166,10 +170,14 @@ test("the page and the JSON of a comparison lead to each row's own counterexampl
       },
     ],
   });
-  expect(parseDocument(checkReportSchema, JSON.stringify(report))).toMatchObject({ ok: true });
+  const { traceDirectory, ...withoutPath } = report;
+  expect(parseDocument(checkReportSchema, read("report.json"))).toMatchObject({
+    value: withoutPath,
+  });
+  expect(read("junit.xml")).toContain('<testcase classname="mine" name="NoPanic">');
 });
 
-test("a later check removes what it does not replace, but no input and no file of the user", async (context) => {
+test("clearing removes the files of a check, but no input and no file of the user", async (context) => {
   const directory = createTempDirectory(context);
   const locate = (name: string) => join(directory, name);
   await saveDirectory(rows, directory, () => renderResultPage(rows, new Map()));
@@ -179,21 +187,26 @@ test("a later check removes what it does not replace, but no input and no file o
   writeFileSync(locate("row-6.json"), serializeQuorateDocument({ format: "quorate-scenario" }));
   mkdirSync(locate("row-7.json"));
 
-  const save = (result: Result, removesOutdated: boolean) =>
-    saveDirectory([buildRow(mine, [result])], directory, renderTrace, { removesOutdated });
-  await save(safe, false);
-  await save(undecided("NoPanic"), true);
-  expect(readdirSync(directory)).toContain("trace.json");
+  const { earlier } = await saveDirectory([buildRow(mine, [safe])], directory, renderTrace);
+  expect(earlier).toEqual(["row-2.html", "row-3.html", "row-3.json", "row-4.json", "trace.json"]);
 
-  await save(safe, true);
+  clearDirectory(directory);
   expect(readdirSync(directory)).toEqual([
-    "index.html",
     "kept.json",
     "row-4.json",
     "row-5.html",
     "row-6.json",
     "row-7.json",
   ]);
+});
+
+test("a check replaces an empty report.json, but not another tool's junit.xml", async (context) => {
+  const directory = createTempDirectory(context);
+  const save = () => saveDirectory([buildRow(mine, [safe])], directory, renderTrace);
+  writeFileSync(join(directory, "report.json"), "");
+  await save();
+  writeFileSync(join(directory, "junit.xml"), '<?xml version="1.0"?>\n<testsuites name="jest">');
+  await expect(save()).rejects.toThrow("junit.xml: was not written by quorate");
 });
 
 test("a trace replaces an earlier one, but no other file", (context) => {
@@ -228,11 +241,11 @@ test.for<[object, Result]>([
     { ...oneRound, worstCase: { value: 2, bound: "atMost", withoutCollisions: true } },
   ],
   [
-    { atLeast: 2, reason: "it is too large" },
+    { lowerBound: 2, reason: "it is too large" },
     undecided("ElectionRounds", { worstCase: { value: 2, bound: "atLeast" } }),
   ],
   [
-    { bounds: "3 members; if it is pure, which was only tested" },
+    { assumptions: ["it is pure"], text: "3 members; if it is pure, which was only tested" },
     { ...safe, bounds: { members: [3] }, assumes: ["it is pure"] },
   ],
 ])("the JSON of a result has %j", ([expected, result]) => {

@@ -2,15 +2,17 @@
 
 import { expect, test } from "vitest";
 
-import type { SavedFiles } from "#checker/check/report/files.ts";
+import { listBounds } from "#checker/check/bounds.ts";
+import type { SavedFiles } from "#checker/check/report/saved-files.ts";
 import { buildReport, summarizeResult, summarizeRow } from "#checker/check/report/json.ts";
 import { checkReportSchema } from "#checker/check/report/schema.ts";
 import type { Result } from "#checker/check/result.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { buildRow } from "#test/checker/check/support.ts";
 import { buildTrace } from "#test/support/findings.ts";
 import { nameSearch, buildResult } from "#test/support/results.ts";
 import { parseDocument } from "#traces/format/read.ts";
-import { livelock, simulated } from "./rows.ts";
+import { livelock, moveTo, notRun, sampled, simulated } from "./rows.ts";
 
 const searched = {
   basis: "exhaustive",
@@ -40,35 +42,91 @@ test("a report has one verdict, a summary of each row, and every result", () => 
   expect(report).toMatchObject({ verdict: "fail", traceDirectory: "out" });
 
   const holds = {
+    kind: "scenario",
     verdict: "holds",
-    scope: "in scenario",
     basis: "exhaustive",
     states: 10,
-    bounds: "3 members",
+    bounds: { members: [3] },
+    text: "3 members",
   };
+  const outcome = { verdict: "violated", reason: "it panics", counterexample: "panic.json" };
   const violated = {
-    verdict: "violated",
-    scope: "in sample",
+    kind: "randomFaults",
+    ...outcome,
     basis: "sample",
-    reason: "it panics",
-    counterexample: "panic.json",
+    steps: 99,
+    bounds: {},
+    text: "",
+    notes: ["a note"],
   };
+  const row = { label: "mine", variant: "mine", states: 10 };
+  const ofScenario = { ...holds, scenario: "scenario" };
   expect(report.summary).toEqual([
-    { label: "mine", verdict: "pass", states: 10, properties: { NoPanic: holds } },
     {
-      label: "mine",
+      ...row,
+      verdict: "pass",
+      properties: { NoPanic: { verdict: "holds", scopes: [ofScenario] } },
+    },
+    {
+      ...row,
       verdict: "fail",
       culprit: "NoPanic",
-      states: 10,
-      properties: { NoPanic: violated },
+      properties: { NoPanic: { ...outcome, scopes: [violated, ofScenario] } },
     },
   ]);
   expect(report.results).toMatchObject([
     holds,
     { kind: "base" },
     holds,
-    { label: "mine", search: "sample", property: "NoPanic", notes: ["a note"], ...violated },
+    { label: "mine", search: "sample", property: "NoPanic", ...violated },
   ]);
+});
+
+const summarize = (...results: Result[]) => summarizeRow(buildRow(results)).properties["NoPanic"]!;
+
+test("a proof has a scope of its own, and so has one that fails", () => {
+  const proof = moveTo("anyNetwork", { ...safe, basis: "proof" });
+  const failed = { ...proof, verdict: "not checked", reason: "it gave up" } as const;
+  const list = (result: Result) =>
+    summarize(safe, result).scopes.map(({ kind, verdict }) => `${kind} ${verdict}`);
+  expect(list(proof)).toEqual(["anyNetwork holds", "scenario holds"]);
+  expect(list(failed)).toEqual(["scenario holds", "anyNetwork not checked"]);
+});
+
+test.for(["skipped", "ended"] as const)("a search that was %s is no scope", (cause) => {
+  const outcome = { verdict: "not checked", reason: "why" } as const;
+  expect(summarize(notRun("NoPanic", { ...outcome, cause }))).toEqual({ ...outcome, scopes: [] });
+});
+
+test("the parts of a sample are one scope, unless their bounds differ", () => {
+  const part = (id: string, members: number[]) =>
+    moveTo("randomFaults", { ...sampled, property: "NoPanic", bounds: { members } }, id);
+  const { scopes } = summarize(part("1", [5, 3, 3]), part("2", [5, 3, 3]), part("3", [5]));
+  expect(scopes.map(({ steps, bounds }) => [steps, bounds.members])).toEqual([
+    [100_000, [3, 5]],
+    [50_000, [5]],
+  ]);
+});
+
+test("a property has a worst case only if a single scope has one", () => {
+  const count = (value: number): Result => ({ ...safe, worstCase: { bound: "exact", value } });
+  expect(summarize(count(1)).worst).toBe(1);
+  const both = summarize(count(1), moveTo("everydayFault", count(2)));
+  expect([both.worst, ...both.scopes.map(({ worst }) => worst)]).toEqual([undefined, 1, 2]);
+});
+
+test("the main bounds are data", () => {
+  const setup = buildModel("etcd-3.6", { delay: 1, skew: 2, crashes: 1, loss: 2, maxCampaigns: 3 });
+  const bounds = listBounds({ kind: "scenario" }, setup);
+  expect(summarizeResult({ ...safe, bounds }).bounds).toStrictEqual({
+    members: [3],
+    heartbeatIntervalMs: 300,
+    electionTimeoutMs: 1500,
+    delayTicks: 1,
+    skewTicks: 2,
+    budgets: { crashes: 1, loss: 2 },
+    maxCampaigns: 3,
+  });
 });
 
 test("a search that decides two properties counts once, and a proof not at all", () => {
@@ -101,7 +159,7 @@ test.for<[Partial<Result>, string]>([
   [{ coverage: { unreached: [], differs: true, isExact: true, triesEveryStep: false } }, ""],
   [{ assumes: ["A", "B"] }, "; if A, and if B, which was only tested"],
 ])('%j adds "%s" to the bounds', ([fields, text]) => {
-  expect(summarizeResult({ ...safe, ...fields } as Result).bounds).toBe(`3 members${text}`);
+  expect(summarizeResult({ ...safe, ...fields } as Result).text).toBe(`3 members${text}`);
 });
 
 test("a simulation has its estimates, and its comparison with the base", () => {
@@ -123,7 +181,7 @@ test.for<[Partial<Result>, object]>([
     { basis: "proof", states: 0 },
     { basis: "proof", states: 0 },
   ],
-  [{ worstCase: { bound: "atLeast", value: 0 } }, { atLeast: 0 }],
+  [{ worstCase: { bound: "atLeast", value: 0 } }, { lowerBound: 0 }],
   [
     { worstCase: { bound: "atMost", value: 2, withoutCollisions: true } },
     { upperBound: 2, withoutCollisions: true },
@@ -132,7 +190,8 @@ test.for<[Partial<Result>, object]>([
   const result = buildResult("StepDowns", "unknown", fields);
   expect(summarizeResult(result)).toStrictEqual({
     verdict: "unknown",
-    scope: "in scenario",
+    bounds: {},
+    text: "",
     ...expected,
   });
   expect(

@@ -5,7 +5,8 @@
 
 import { expect, test } from "vitest";
 
-import type { CheckOptions, ModelConfig, ScenarioFile } from "#checker/api.ts";
+import type { ModelConfig, ScenarioFile } from "#checker/api.ts";
+import type { CheckOptions } from "#checker/check/check-options.ts";
 import { formatBounds } from "#checker/check/bounds.ts";
 import { checkModel } from "#checker/core/check-model.ts";
 import { Limits } from "#checker/core/explore/limits.ts";

@@ -1,17 +1,27 @@
-/** Formats the results of a check as JUnit XML, with one test case for each property of each row. */
+/**
+ * Formats the results of a check as JUnit XML, with one test case for each property of each row. Its output
+ * has a line for each scope of the JSON report:
+ *
+ *     anyState: holds (proof): 3 members; a delay of up to 1 tick; …
+ *     scenario rejoin: holds (exhaustive): 3 members; instant messages; …
+ */
 
 import { compact, sumBy } from "es-toolkit";
 
-import { summarizeResult } from "#checker/check/report/json.ts";
-import { describeCell } from "#checker/check/report/table.ts";
 import type { Result, Row } from "#checker/check/result.ts";
 import { listCulprits, selectForEachProperty } from "#checker/check/decide-answer.ts";
 import { quorateVersion } from "#traces/util/version.ts";
+import { summarizeRow } from "./json.ts";
+import type { ScopeSummary } from "./schema.ts";
+import { describeCell } from "./table.ts";
 
 export function formatJunitReport(rows: readonly Row[]): string {
-  const cases = rows.flatMap((row) =>
-    selectForEachProperty(row.results).map((result) => formatTestCase(result, row)),
-  );
+  const cases = rows.flatMap((row) => {
+    const { properties } = summarizeRow(row);
+    return selectForEachProperty(row.results).map((result) =>
+      formatTestCase(result, properties[result.property]!.scopes, row),
+    );
+  });
   const counts = `tests="${cases.length}" failures="${sumBy(rows, (row) => listCulprits(row).length)}"`;
   return [
     '<?xml version="1.0" encoding="UTF-8"?>',
@@ -25,17 +35,23 @@ export function formatJunitReport(rows: readonly Row[]): string {
 }
 
 /** Only "holds" is a success. Whatever else allows a PASS, such as "none found", is shown as skipped. */
-function formatTestCase(result: Result, row: Row): string[] {
-  const { scope, reason, bounds } = summarizeResult(result);
-  const outcome = `${describeCell(result)} ${scope}`;
+function formatTestCase(result: Result, scopes: readonly ScopeSummary[], row: Row): string[] {
+  const outcome = `${describeCell(result)} ${result.search.where}`;
+  const output = scopes.map((scope) => escapeXml(describeScope(scope))).join("\n");
   const element = listCulprits(row).includes(result) ? "failure" : "skipped";
   return compact([
     `    <testcase classname="${escapeXml(row.question.label)}" name="${escapeXml(result.property)}">`,
     result.verdict !== "holds" &&
-      `      <${element} message="${escapeXml(compact([outcome, reason]).join(": "))}"/>`,
-    bounds && `      <system-out>${escapeXml(`${outcome}: ${bounds}`)}</system-out>`,
+      `      <${element} message="${escapeXml(compact([outcome, result.reason]).join(": "))}"/>`,
+    output && `      <system-out>${output}</system-out>`,
     "    </testcase>",
   ]);
+}
+
+function describeScope({ kind, scenario, verdict, basis, worst, text }: ScopeSummary): string {
+  const name = compact([kind, scenario]).join(" ");
+  const details = compact([basis, worst !== undefined && `worst case ${worst}`]).join(", ");
+  return compact([name, details === "" ? verdict : `${verdict} (${details})`, text]).join(": ");
 }
 
 /**

@@ -1,0 +1,12 @@
+/** Says where a check has saved its files (see files.ts), so that its screen and its report can name them. */
+
+import type { Trace } from "#traces/format/documents.ts";
+
+export interface SavedFiles {
+  readonly directory: string;
+  /** The names of the page and of each trace's JSON in that directory. */
+  readonly page?: string;
+  readonly traces: ReadonlyMap<Trace, string>;
+  /** The files of an earlier check that are still there. */
+  readonly earlier?: readonly string[];
+}
