@@ -107,16 +107,18 @@ export const updateMatchIndex = (peer: PeerProgress, index: LogIndex): PeerProgr
 
 /**
  * Updates the progress after an accepted append. The peer enters the replicate state if it can.
- * Otherwise, the acknowledged appends are removed from its in-flight window.
+ * Otherwise, the acknowledged appends are removed from its in-flight window. Up to etcd 3.3, a peer that
+ * has confirmed its snapshot is probed first.
  */
 export function updateProgressOnAppendAck(
   peer: PeerProgress,
   index: LogIndex,
   stillNeedsPendingSnapshot: boolean,
+  { appendsAfterAccept }: RaftRules,
 ): PeerProgress {
-  const startsReplicating =
-    peer.state === "probe" || (peer.state === "snapshot" && !stillNeedsPendingSnapshot);
-  return startsReplicating
+  const endsSnapshot = peer.state === "snapshot" && !stillNeedsPendingSnapshot;
+  if (endsSnapshot && appendsAfterAccept === "once") return becomeProbe(peer);
+  return peer.state === "probe" || endsSnapshot
     ? becomeReplicate(peer)
     : copyProgress(peer, { inflights: peer.inflights.filter((last) => last > index) });
 }

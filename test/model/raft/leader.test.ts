@@ -238,6 +238,9 @@ test("resumes replication after a snapshot is acknowledged or its status is repo
   const recovered = { peer: { state: "replicate" }, logged: ["recoveredFromSnapshot"] };
   assertFieldsEqual(respond(node, "MsgAppResp", { index: 5 }), recovered);
   assertFieldsEqual(respond(node, "MsgAppResp", { index: 3 }, etcd3_6RaftRules), recovered);
+  assertFieldsEqual(respond(node, "MsgAppResp", { index: 5 }, etcd3_1_4RaftRules), {
+    peer: { state: "probe", match: 5, next: 6, paused: true },
+  });
   assertFieldsEqual(respond(node, "MsgAppResp", { index: 3 }), {
     peer: { state: "snapshot" },
     logged: [],
