@@ -1,50 +1,55 @@
 /** Runs the commands in checker/examples/bugs/README.md, and checks the verdicts that it states. */
 
-import { readdirSync, readFileSync } from "node:fs";
-import { fileURLToPath } from "node:url";
+import { readdirSync } from "node:fs";
+import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
 import type { CheckReport } from "#checker/check/report/schema.ts";
+import { refuteUnsafeStart } from "#checker/core/exhaustive/invariants/unsafe-start.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
+import { bugsDirectory, knownBugs } from "./known-bugs.ts";
 
-const repositoryRoot = new URL("../../../", import.meta.url);
-const directory = new URL("checker/examples/bugs/", repositoryRoot);
-const readme = readFileSync(new URL("README.md", directory), "utf8");
-
-/** Runs `quorate check` with `args`, and asserts the verdict of the property that they name. */
-async function assertVerdict(args: readonly string[], verdict: string): Promise<void> {
-  const property = args[args.indexOf("--property") + 1]!;
-  const resolved = args.map((arg) =>
-    arg.startsWith("checker/") ? fileURLToPath(new URL(arg, repositoryRoot)) : arg,
-  );
-  const { out, err } = await runQuorate("check", ...resolved, "--json", "--quiet");
-  const command = `quorate check ${args.join(" ")}\n${err}`;
-  expect(out, command).not.toBe("");
-  const [row] = (JSON.parse(out) as CheckReport).summary;
-  expect(row!.properties[property]!.verdict, command).toBe(verdict);
-  expect(row!.verdict, command).toBe(verdict === "holds" ? "pass" : "fail");
+/** Runs `quorate check`, and returns its one row with the names of the violated properties. */
+async function check(variant: string, options: readonly string[]) {
+  const { out, err } = await runQuorate("check", variant, ...options, "--json", "--quiet");
+  expect(out, err).not.toBe("");
+  const row = (JSON.parse(out) as CheckReport).summary[0]!;
+  const names = Object.keys(row.properties);
+  return { ...row, violated: names.filter((name) => row.properties[name]!.verdict === "violated") };
 }
 
-const rows = readme.split("\n").filter((line) => line.includes(" --property "));
-
-for (const row of rows) {
-  const cells = row.split("|").map((cell) => cell.trim().replaceAll("`", ""));
-  const [, title, , command, verdict, fixedVariant, fixedVerdict] = cells;
+for (const { title, variant, options, violates, fixedVariant } of knownBugs) {
   // This row takes twice as long as all the others together.
-  const defineTest = title!.includes("retried ReadIndex") ? extendedTest : slowTest;
+  const defineTest = title.includes("retried ReadIndex") ? extendedTest : slowTest;
   defineTest(`known bug: ${title}`, async () => {
-    const [variant, ...options] = command!.split(" ");
-    await assertVerdict([variant!, ...options], verdict!);
-    if (fixedVariant !== "none")
-      await assertVerdict([...fixedVariant!.split(" "), ...options], fixedVerdict!);
+    const asked = options[options.indexOf("--property") + 1]!;
+    expect(violates[0]).toBe(asked);
+    // A further violation would mean that the example fails for another reason than the one it tells.
+    const broken = await check(variant, options);
+    expect([broken.verdict, ...broken.violated]).toStrictEqual(["fail", ...violates]);
+
+    if (fixedVariant === null) return;
+    const fixed = await check(fixedVariant, options);
+    expect([fixed.verdict, fixed.properties[asked]!.verdict]).toStrictEqual(["pass", "holds"]);
   });
 }
 
+const files = readdirSync(bugsDirectory).filter((name) => name !== "README.md");
+
+test.for(files.filter((name) => name.endsWith(".scenario.json")))("%s starts safe", (name) => {
+  const { scenario, ...setup } = buildModel("etcd-3.6+joint", {
+    scenario: join(bugsDirectory, name),
+  });
+  // A snapshot would hide a conflict between the entries that it replaces.
+  const cluster = scenario.cluster?.map(({ compacted, ...member }) => member);
+  const uncompacted = { ...setup, scenario: { ...scenario, ...(cluster && { cluster }) } };
+  expect(refuteUnsafeStart(uncompacted, [])).toBeNull();
+});
+
 test("every example file is used by a row of the README", () => {
-  const unused = readdirSync(directory).filter(
-    (name) => name !== "README.md" && !rows.some((row) => row.includes(`/${name}`)),
-  );
-  expect(unused).toStrictEqual([]);
+  const used = knownBugs.flatMap((bug) => [bug.variant, ...bug.options, bug.fixedVariant]).join();
+  expect(files.filter((name) => !used.includes(name))).toStrictEqual([]);
 });

@@ -1,0 +1,47 @@
+/**
+ * Refutes a scenario whose initial state already violates an invariant of safety.
+ *
+ * Suppose that two members begin with different committed entries, and only liveness is asked. The judge
+ * would report the conflict along with a livelock, so a variant with one would seem to be unsafe. A variant
+ * without one has no trace to judge, and would pass. So the initial state is tested first, whatever is asked.
+ */
+
+import { sortBy } from "es-toolkit";
+
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { recordTrace } from "#traces/format/record.ts";
+import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
+import { createUnreducedStateMachine } from "#checker/core/exhaustive/traces/concretize.ts";
+import { claimViolation } from "#checker/core/findings/finding.ts";
+import type { Method } from "#checker/core/findings/method.ts";
+import { findViolations } from "#checker/core/judge/invariants.ts";
+import { rankByHarm, safetyProperties } from "#checker/core/properties/properties.ts";
+import { invariantSearch } from "./invariant-search.ts";
+
+/**
+ * Returns a method that reports the violations of the initial state, or null if there are none.
+ *
+ * @param skipped - The names of the invariants that the user has left out.
+ */
+export function refuteUnsafeStart(given: ModelSetup, skipped: readonly string[]): Method | null {
+  if (given.scenario.cluster === undefined) return null;
+  const setup = { ...given, searchConfig: withoutStateSpaceReductions(given.searchConfig) };
+  const cluster = createCluster(setup);
+  const machine = createUnreducedStateMachine(cluster);
+
+  const invariants = safetyProperties.filter(({ name }) => !skipped.includes(name));
+  const violations = findViolations(cluster, { initial: machine.initial, steps: [] }, invariants);
+  if (violations.length === 0) return null;
+
+  const findings = sortBy(violations, [({ invariant }) => rankByHarm(invariant)]).map(
+    ({ invariant, claim, reason }) =>
+      claimViolation(invariant, recordTrace({ ...setup, claim, reason }, machine, [])),
+  );
+  return {
+    name: invariantSearch.name,
+    kind: invariantSearch.kind,
+    accepts: () => true,
+    run: () => Promise.resolve({ findings, searches: [{ states: 1, stopReason: null }] }),
+  };
+}
