@@ -27,6 +27,7 @@ import { formatOptionName, type ModelOptions } from "./schema.ts";
 import { findUnusableBudgets, listInitialMembers } from "./unusable-budgets.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
+import { describeBorrowedRules } from "#model/cluster/borrowed-rules.ts";
 import { listBudgets, listTargetedBudgets } from "#model/cluster/budgets.ts";
 import { findModule } from "#model/cluster/variant-modules.ts";
 
@@ -42,6 +43,7 @@ export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions)
     throw new UsageError(`${location} has no effect: ${problem}.`);
   };
 
+  rejectBorrowedRules(setup);
   rejectUnusableBudgets(setup, reject);
   rejectIneffectiveFaultSettings(scenario, given, reject);
   rejectImpossibleChanges(setup);
@@ -49,6 +51,12 @@ export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions)
   if (given.fairTimeouts === false && typeof searchConfig.network.delay !== "number")
     reject("fairTimeouts", "it applies only with --delay N");
   rejectOverriddenOptions(scenario, given, reject);
+}
+
+/** Rejects a model that would answer for one release with the rules of another. */
+export function rejectBorrowedRules(setup: ModelSetup): void {
+  const problem = describeBorrowedRules(setup);
+  if (problem !== null) throw new UsageError(problem);
 }
 
 /** Throws a `UsageError` that names the option or the field of the scenario. */

@@ -3,10 +3,12 @@
  * For example, a branch in etcd-3.4 goes on in etcd-3.4+prevote. No member restarts for that.
  */
 
+import { modelsMembership } from "#model/cluster/borrowed-rules.ts";
 import {
   appendTimeRules,
   appendTimeSuffix,
   etcdVariants,
+  explainLackOfJoint,
   jointSuffix,
   selectJointRules,
   withSetting,
@@ -41,6 +43,8 @@ function keepMembershipRules(branch: Branch, release: RaftVariant): RaftVariant 
   const nodes = state.localStates.map(({ node }) => node);
   const hasMembershipChanges = nodes[0]!.applied !== undefined;
   if (!hasMembershipChanges) return release;
+  if (!modelsMembership(release.rules))
+    throw new UsageError("The model has no learners or membership changes before etcd 3.4.");
 
   // A change takes effect either when it is applied, as in etcd, or when it is appended, as in the paper.
   const countsAppended = release.rules.changeCounts === "onceAppended";
@@ -53,7 +57,7 @@ function keepMembershipRules(branch: Branch, release: RaftVariant): RaftVariant 
       : release;
 
   if (!cluster.memberRules.some(allowsJointChanges)) return variant;
-  const rules = selectJointRules(release.rules);
-  if (rules === null) throw new UsageError(`${release.name} has no joint consensus.`);
-  return withSetting(variant, jointSuffix, rules);
+  const problem = explainLackOfJoint(release);
+  if (problem !== null) throw new UsageError(`${release.name} cannot go on: ${problem}.`);
+  return withSetting(variant, jointSuffix, selectJointRules(release.rules));
 }

@@ -101,7 +101,9 @@ test("each kind of search has its bounds", async () => {
 });
 
 test.for<[string, string, AnyVariant]>([
-  ["random-faults", "etcd#12134", defineChange("etcd-3.3")],
+  ["random-faults", "etcd#12134", defineChange("etcd-3.4")],
+  ["random-faults", "no learners or membership changes", "etcd-3.3"],
+  ["generated-starts", "no learners or membership changes", defineChange("etcd-3.3")],
   ["random-faults", "; power losses", "etcd-3.6+no-fsync"],
   ["rejoin", "members begin as init says", defineModule({ init: () => ({}) })],
   ["follower-returns", "only deposed leaders count", "etcd-3.6"],

@@ -28,7 +28,7 @@ const describeScenario = (fields: Partial<ScenarioFile>): ScenarioFile => ({
 });
 
 for (const [variant, changes] of [
-  ["etcd-3.4+prevote+joint", [enter]],
+  ["etcd-3.5+joint", [enter]],
   ["etcd-3.6+append-time+joint", [{ ...enter, autoLeave: false }, leave]],
 ] as const) {
   test(`in ${variant}, a removed voter stops once joint consensus is left`, async () => {
@@ -54,8 +54,9 @@ for (const [variant, changes] of [
     const switchTo = (argument: string) =>
       makeMove({ branch: openBranch(trace), moves: [] }, { after: 1, kind: "release", argument });
     const { name } = getTip(switchTo("etcd-3.7").branch).setup.variant;
-    expect(name).toBe(variant.replace(/3\.\d(\+prevote)?/, "3.7"));
-    expect(() => switchTo("etcd-3.1.4")).toThrow(/no joint consensus/);
+    expect(name).toBe(variant.replace(/3\.\d/, "3.7"));
+    expect(() => switchTo("etcd-3.1.4")).toThrow(/no learners or membership changes before/);
+    expect(() => switchTo("etcd-3.4")).toThrow(/joint consensus of etcd 3\.5/);
     if (!name.includes("append")) expect(() => switchTo("raft-basic")).toThrow(/cannot switch/);
   });
 }
@@ -64,7 +65,7 @@ test("impossible joint changes are errors", () => {
   const resolve = (variant: string, fields: Partial<ScenarioFile>) => () =>
     resolveModelOptions(variant, { scenario: describeScenario(fields) });
   const joint = "etcd-3.6+joint";
-  expect(() => resolveVariant("etcd-3.3+joint")).toThrow(/expected etcd 3\.4 or later/);
+  expect(() => resolveVariant("etcd-3.3+joint")).toThrow(/expected etcd 3\.5 or later/);
   expect(resolve("etcd-3.6", { changes: [enter] })).toThrow(/but etcd-3\.6 does not/);
   expect(resolve(joint, { changes: [enter, leave] })).toThrow(/change 2 is already in effect/);
   const unleft = [

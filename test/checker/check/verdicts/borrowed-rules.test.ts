@@ -1,0 +1,61 @@
+/** A verdict about a release must not rest on the rules of another. */
+
+import { range } from "es-toolkit";
+import { expect, test } from "vitest";
+
+import { Dice } from "#checker/methods/dice.ts";
+import { drawStart } from "#checker/methods/sampling/starts.ts";
+import type { ModelOptions } from "#checker/options/schema.ts";
+import { resolveModelOptions, resolveVariant } from "#checker/options/setup.ts";
+import { describeBorrowedRules } from "#model/cluster/borrowed-rules.ts";
+import { resolveWholeSample } from "#test/support/plan.ts";
+
+test.for(["etcd-3.4", "etcd-3.4.23", "etcd-3.4+prevote", "etcd-3.4+append-time"])(
+  "%s has no +joint, because its library would panic where the model does not",
+  (name) => {
+    expect(() => resolveVariant(`${name}+joint`)).toThrow(/then panics; expected etcd 3\.5/);
+  },
+);
+
+test.for(["etcd-3.5.0+joint", "raft-basic+joint"])("%s exists", (name) => {
+  expect(resolveVariant(name).rules.jointChanges).toBe("appendsLeave");
+});
+
+const cluster = ["a", "b", "c"].map((name) => ({ name, term: 1, log: [{ term: 1, last: 1 }] }));
+const withVoters = (...voters: string[]): ModelOptions => ({
+  scenario: { format: "quorate-scenario", version: 2, cluster, voters },
+});
+
+test.for<[string, ModelOptions]>([
+  ["planned changes", { scenario: "replace-member" }],
+  ["a change in a log", { scenario: "competing-changes", reconfigurations: 0 }],
+  ["a budget of changes", { reconfigurations: 1 }],
+  ["a learner", withVoters("a", "b")],
+])("a scenario with %s needs etcd 3.4", ([, options]) => {
+  for (const variant of ["etcd-3.1.4", "etcd-3.2", "etcd-3.3+prevote"])
+    expect(() => resolveModelOptions(variant, options)).toThrow(/expected etcd 3\.4 or later/);
+  expect(() => resolveModelOptions("etcd-3.4", options)).not.toThrow();
+});
+
+test("a list of voters that names every member needs no later rules", () => {
+  expect(() => resolveModelOptions("etcd-3.3", withVoters("a", "b", "c"))).not.toThrow();
+});
+
+test("no release has lease reads without CheckQuorum", () => {
+  expect(() => resolveModelOptions("etcd-3.6+lease-reads+no-check-quorum", {})).toThrow(
+    /library refuses/,
+  );
+});
+
+test("the random search changes the membership only from etcd 3.4 on", () => {
+  const old = resolveVariant("etcd-3.3");
+  function countChanging(name: string): number {
+    const { setup, scope } = resolveWholeSample(name);
+    const dice = new Dice(1);
+    return range(20)
+      .map((i) => drawStart({ ...scope, setup }, dice, i % 2 === 0).setup.scenario)
+      .filter((scenario) => describeBorrowedRules({ variant: old, scenario }) !== null).length;
+  }
+  expect(countChanging("etcd-3.3")).toBe(0);
+  expect(countChanging("etcd-3.4")).toBeGreaterThanOrEqual(10);
+});
