@@ -14,21 +14,14 @@ import type { Executor } from "#checker/check/task.ts";
 import type { Answer } from "#checker/check/decide-answer.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
-import { analyzeLogs, type Analysis, type AnalysisOptions } from "./explain/analysis.ts";
-import { matchOutage, type Match } from "./explain/match.ts";
-import { checkRemedies, type CheckedRemedy } from "./remedies/check-remedies.ts";
+import { analyzeLogs, type AnalysisOptions } from "./explain/analysis.ts";
+import { matchOutage } from "./explain/match.ts";
+import { checkRemedies } from "./remedies/check-remedies.ts";
 import { listRemedies } from "./remedies/list-remedies.ts";
 import type { IncidentReport } from "./schema.ts";
+import type { Incident } from "./types.ts";
 import { describeAnalysis } from "./wording/explanation.ts";
 import { describeRemedies } from "./wording/remedies.ts";
-
-/** A report, and the results behind it. */
-export interface Incident {
-  readonly report: IncidentReport;
-  readonly analysis: Analysis;
-  readonly match: Match | null;
-  readonly remedies: readonly CheckedRemedy[];
-}
 
 /** @throws UsageError if the selected outage does not exist. */
 export async function explainIncident(

@@ -13,18 +13,14 @@ import { createProgressReporter } from "#checker/cli/output/status-line.ts";
 import { runInterruptibly } from "#checker/cli/interrupt.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { AnalysisOptions } from "#checker/incident/explain/analysis.ts";
-import {
-  compareRemedies,
-  explainIncident,
-  judgeIncident,
-  type Incident,
-} from "#checker/incident/incident.ts";
+import { compareRemedies, explainIncident, judgeIncident } from "#checker/incident/incident.ts";
 import {
   fileNames,
   isReportFileName,
   listTraces,
   traceNames,
 } from "#checker/incident/report/traces.ts";
+import type { Incident } from "#checker/incident/types.ts";
 import { exitCodes } from "#checker/check/decide-answer.ts";
 import { saveReportFiles, serializeQuorateDocument } from "#traces/format/write.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";

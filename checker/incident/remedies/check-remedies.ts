@@ -7,20 +7,10 @@
 import { planCheck } from "#checker/check/plan.ts";
 import { runCheck } from "#checker/check/run-plan.ts";
 import { createQuestion, type Question } from "#checker/check/question.ts";
-import { isAboutSafety, type Result } from "#checker/check/result.ts";
+import { isAboutSafety } from "#checker/check/result.ts";
 import type { Executor } from "#checker/check/task.ts";
-import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
+import type { CheckedRemedy, Remedy } from "#checker/incident/types.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
-import type { Remedy } from "./list-remedies.ts";
-
-export interface CheckedRemedy extends Remedy {
-  readonly stableLeader: Result;
-  /** These are checked only for some remedies. */
-  readonly rounds: Result | undefined;
-  readonly safety: readonly Result[];
-  readonly slowest: Result | undefined;
-  readonly recovery: RecoveryTimeEstimate | undefined;
-}
 
 /** @param outageMs - The real outage's length, if it is known. The chance of so long a one is estimated. */
 export function checkRemedies(

@@ -2,8 +2,7 @@
 
 import { RecoveryPlot } from "#checker/check/figures/recovery-plot.tsx";
 import { StateSpaces } from "#checker/check/figures/state-spaces.tsx";
-import type { Incident } from "#checker/incident/incident.ts";
-import type { CheckedRemedy } from "#checker/incident/remedies/check-remedies.ts";
+import type { CheckedRemedy, Incident } from "#checker/incident/types.ts";
 import type { Chapter } from "#checker/incident/wording/story.ts";
 import { CommandBlock } from "#traces/render/html/page-helpers.tsx";
 import { TableHead } from "./parts.tsx";

@@ -7,8 +7,7 @@
  *     unsafe           a violation of safety, if the model has one
  */
 
-import type { Incident } from "#checker/incident/incident.ts";
-import type { CheckedRemedy } from "#checker/incident/remedies/check-remedies.ts";
+import type { CheckedRemedy, Incident } from "#checker/incident/types.ts";
 import { listInputPaths } from "#checker/incident/wording/explanation.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";

@@ -4,7 +4,7 @@ import { compact, sumBy, uniq } from "es-toolkit";
 
 import { formatChance } from "#checker/check/report/estimate.ts";
 import { formatSeconds } from "#checker/check/report/table.ts";
-import type { CheckedRemedy } from "#checker/incident/remedies/check-remedies.ts";
+import type { CheckedRemedy } from "#checker/incident/types.ts";
 import type { IncidentReport, RemedyRow, RemedyTable } from "#checker/incident/schema.ts";
 import {
   formatCountWithNoun,

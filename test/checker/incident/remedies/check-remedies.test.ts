@@ -6,7 +6,7 @@ import * as planning from "#checker/check/plan.ts";
 import type { Result } from "#checker/check/result.ts";
 import * as running from "#checker/check/run-plan.ts";
 import { checkRemedies } from "#checker/incident/remedies/check-remedies.ts";
-import type { Remedy } from "#checker/incident/remedies/list-remedies.ts";
+import type { Remedy } from "#checker/incident/types.ts";
 import { builtInScenarios } from "#model/cluster/scenarios.ts";
 import { getVariantByName } from "#test/checker/incident/helpers.ts";
 

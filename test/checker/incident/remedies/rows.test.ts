@@ -7,7 +7,7 @@ import { analyzeLogs } from "#checker/incident/explain/analysis.ts";
 import type { Match } from "#checker/incident/explain/match.ts";
 import { listModels } from "#checker/incident/explain/models.ts";
 import type { Settings } from "#checker/incident/explain/settings.ts";
-import type { CheckedRemedy } from "#checker/incident/remedies/check-remedies.ts";
+import type { CheckedRemedy } from "#checker/incident/types.ts";
 import { listRemedies } from "#checker/incident/remedies/list-remedies.ts";
 import { listEpisodeLines } from "#checker/incident/reproduction/episodes.ts";
 import { describeRemedies } from "#checker/incident/wording/remedies.ts";
