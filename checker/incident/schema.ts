@@ -91,7 +91,7 @@ export const incidentReportSchema = createDocumentSchema(
     unexplained: Type.Array(statement),
     /** The signs that lines are missing. */
     gaps: Type.Array(statement),
-    /** What may cause an outage, although it has not yet. */
+    /** What may cause an outage, and the stalls and lost connections that no other field has. */
     warnings: Type.Array(statement),
     fixes: Type.Array(text),
     /** What each member logged last. It is empty if all ended with the same leader. */
@@ -109,7 +109,7 @@ export const incidentReportSchema = createDocumentSchema(
     /** The search for an execution of the model that prints the same election lines. */
     match: orNull(
       strictObject({
-        result: stringEnum("found", "notFound", "stopped", "noElection", "unsupportedSize"),
+        result: stringEnum("found", "notFound", "stopped", "notSought", "unsupportedSize"),
         ...statementFields,
       }),
     ),
@@ -118,6 +118,6 @@ export const incidentReportSchema = createDocumentSchema(
     /** It is null without a match, or if no remedy applies to the cause. */
     remedies: orNull(remedies),
   },
-  7,
+  8,
 );
 export type IncidentReport = InferReadonly<typeof incidentReportSchema>;

@@ -33,7 +33,7 @@ export interface Match {
 
 export type MatchResult =
   | Match
-  | { readonly kind: "noElection" | "unsupportedSize" | "stopped" }
+  | { readonly kind: "notSought" | "unsupportedSize" | "stopped" }
   /** How far the likeliest model came, and the first line that it could not print. */
   | {
       readonly kind: "notFound";
@@ -52,7 +52,7 @@ export async function matchOutage(
   limits: Limits,
 ): Promise<MatchResult> {
   const episode = selectEpisode(outage, logs);
-  if (episode === undefined) return { kind: "noElection" };
+  if (episode === undefined) return { kind: "notSought" };
   const size = episode.members.length;
   if (size < minTraceMembers || size > maxClusterSize) return { kind: "unsupportedSize" };
 

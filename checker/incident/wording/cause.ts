@@ -10,7 +10,7 @@ import { compact, partition } from "es-toolkit";
 import type { Absence } from "#checker/incident/explain/absences.ts";
 import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import type { Disruption } from "#checker/incident/explain/disruption.ts";
-import { selectFacts } from "#checker/incident/explain/facts.ts";
+import { selectFacts, sliceByTime } from "#checker/incident/explain/facts.ts";
 import type { Difference } from "#checker/incident/explain/settings.ts";
 import type { Statement } from "#checker/incident/schema.ts";
 import type { LoggedServerSettings, LogLine, MemberHistory } from "#traces/logs/history/history.ts";
@@ -46,8 +46,14 @@ export function describeCause(outage: ExplainedOutage): Statement {
       return citeFacts(`The ${leader} restarted. The outage may have begun long before that.`, [
         cause.start,
       ]);
-    case "startedWithoutLeader":
-      return citeFacts(`${cause.start.member} started, and found no leader.`, [cause.start]);
+    case "startedWithoutLeader": {
+      const { facts, members, timeoutMs } = outage;
+      const early = sliceByTime(facts, 0, cause.start.timeMs + timeoutMs);
+      const starts = selectFacts(early, "started").filter(
+        (start) => start === cause.start || members.includes(start.member),
+      );
+      return citeFacts(`${formatMembers(starts)} started, and found no leader.`, starts);
+    }
     case "leaderHeardNoQuorum":
       return citeFacts(
         `The leader, ${cause.stepDown.member}, stepped down, because it heard from no quorum.`,

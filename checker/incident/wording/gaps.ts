@@ -3,6 +3,7 @@
  * names a leader, or the loss of one. So with a gap, no all-clear is given.
  */
 
+import { leaderOf } from "#checker/incident/explain/facts.ts";
 import { leaveNoQuorum, type Logs } from "#checker/incident/explain/logs.ts";
 import { maxLinesInStep, readFormerLeader } from "#checker/incident/explain/read-facts.ts";
 import type { Statement } from "#checker/incident/schema.ts";
@@ -14,18 +15,20 @@ import {
 } from "#traces/logs/history/missing-lines.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 import { citeFacts, citeLines, formatMembers } from "./statement.ts";
+import { isReplayed } from "./unexplained.ts";
 
 /** Lists the files, and the parts of files, that were not read. What the other lines show still holds. */
-export function listUnreadInput({ sources, skipped, unattributedStop }: LogHistory): Statement[] {
+export function listUnreadInput({ sources, skipped, unattributed }: LogHistory): Statement[] {
   const texts = [
     ...skipped.filter(({ mayBeLog }) => mayBeLog).map(({ file, reason }) => `${file}: ${reason}.`),
     ...sources.flatMap(({ file, warnings }) => warnings.map((warning) => `${file}: ${warning}.`)),
   ];
   const gaps = texts.map((text) => citeLines(text, []));
-  if (unattributedStop !== undefined)
+  const stop = unattributed.find(({ event }) => event.kind === "stopping");
+  if (stop !== undefined)
     gaps.push(
       citeLines("This file has several member IDs, so it is unknown which member was stopped.", [
-        unattributedStop,
+        stop,
       ]),
     );
   return gaps;
@@ -90,6 +93,7 @@ export const listSignsOfUnseenOutage = (logs: Logs): Statement[] =>
         ...findPartialElection(logs.history),
         ...findMissingQuorum(logs),
         ...findDoubtfulStarts(logs),
+        ...findStartsWithoutLeader(logs),
       ]
     : [];
 
@@ -115,11 +119,33 @@ function findMissingQuorum(logs: Logs): Statement[] {
 
 /** Members that have lost their disks look like a new cluster, until the log of another shows the old one. */
 function findDoubtfulStarts({ history, listFacts }: Logs): Statement[] {
-  const starts = listFacts("started").filter(({ term }) => term === 0);
-  if (starts.length === 0 || starts.length >= history.members.length + history.absent.length)
-    return [];
-  const text = `${formatMembers(starts)} started without data. The logs of the others do not show whether that was a first start.`;
+  const empty = listFacts("started").filter(({ term }) => term === 0);
+  if (empty.length >= history.members.length + history.absent.length) return [];
+  const starts = empty.filter(({ source }) => !wasAdded(source.member.id, history));
+  if (starts.length === 0) return [];
+  const text = `${formatMembers(starts)} started without data. To tell whether that was a first start, quorate needs the first lines of every member.`;
   return [citeFacts(text, starts)];
+}
+
+/** Tests whether a member that was running has logged the addition of another. */
+const wasAdded = (id: string, { members }: LogHistory): boolean =>
+  members.some(
+    (member) =>
+      member.id !== id &&
+      member.server.some(
+        (line) =>
+          line.event.kind === "memberMap" &&
+          line.text.startsWith("added member") &&
+          line.event.entries.some((entry) => entry.kind === "idAndUrl" && entry.id === id) &&
+          !isReplayed(line, member),
+      ),
+  );
+
+/** Logs that end right after a start lose no leader, but they never had one. */
+function findStartsWithoutLeader({ facts, listFacts }: Logs): Statement[] {
+  const starts = listFacts("started");
+  if (starts.length === 0 || facts.some((fact) => leaderOf(fact) !== null)) return [];
+  return [citeFacts(`${formatMembers(starts)} started, but no line names a leader.`, starts)];
 }
 
 function findPartialElection({ members }: LogHistory): Statement[] {

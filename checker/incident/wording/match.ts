@@ -23,8 +23,11 @@ export function describeMatch(result: MatchResult): Statement {
   switch (result.kind) {
     case "found":
       return citeLines(describeMatchedLines(result), []);
-    case "noElection":
-      return citeLines("The outage has no election for a trace to match.", []);
+    case "notSought":
+      return citeLines(
+        "No trace was sought. The search covers only elections among members that have run before.",
+        [],
+      );
     case "unsupportedSize":
       return citeLines(`A trace needs ${minTraceMembers} to ${maxClusterSize} members.`, []);
     case "stopped":
@@ -54,7 +57,7 @@ export function listAssumptions(
   if (outage === null) return [];
   const { voters, isStated } = logs.clusterSize;
   const sentences = [
-    !isStated && `The cluster has ${voters} voters (no line lists them).`,
+    !isStated && `The cluster has ${voters} voters (a guess that fits the logs).`,
     describeTimers(match?.model.timers ?? settings.timers),
     match && describeRelease(match, settings),
     match && describeFaults(match.trace),
@@ -67,7 +70,7 @@ const timerSources: Readonly<Record<ResolvedTimers["source"], string | null>> = 
   options: null,
   estimate: "estimated from the logs",
   guess: "a guess that fits the logs",
-  defaults: "no line states it",
+  defaults: "a guess based on etcd's defaults",
 };
 
 function describeTimers({ source, tickMs, electionTick }: ResolvedTimers): string | null {

@@ -11,6 +11,7 @@ import {
   formatWithThousandsSeparators,
   toPlainLine,
 } from "#traces/util/format.ts";
+import { adviseOnRestarts } from "./fix.ts";
 
 /** @param remedies - The first is the cluster as it was. */
 export function describeRemedies(
@@ -124,5 +125,5 @@ function adviseOnTimers(remedies: readonly CheckedRemedy[]): string | null {
   );
   if (beforeMs === undefined || afterMs === undefined || afterMs > helpfulFraction * beforeMs)
     return null;
-  return "etcd's default timers would shorten such an outage, but not prevent it. With them, a slow disk or network deposes a healthy leader sooner.";
+  return `etcd's default timers would shorten such an outage, but not prevent it. With them, a slow disk or network deposes a healthy leader sooner. ${adviseOnRestarts([])}`;
 }

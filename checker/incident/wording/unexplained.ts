@@ -19,7 +19,7 @@ import { groupToMap } from "#traces/util/group.ts";
 import { citeLines } from "./statement.ts";
 
 export const referral = {
-  text: "quorate explains only elections. Stop client writes and copy every data directory before you start, remove or restore a member. See",
+  text: "quorate explains only elections. If a member or its data needs repair, see",
   url: "https://etcd.io/docs/v3.6/op-guide/recovery/",
 };
 
@@ -73,7 +73,7 @@ function quoteRemovals({ history, nameOf }: Logs): Statement[] {
 }
 
 /** A member that starts replays all past removals, before it has found a leader. */
-function isReplayed(line: ServerLogLine, { raft }: MemberHistory): boolean {
+export function isReplayed(line: ServerLogLine, { raft }: MemberHistory): boolean {
   const latest = raft.findLast(
     ({ order, parsed }) =>
       order < line.order && (parsed.kind === "newRaft" || parsed.source === "node"),

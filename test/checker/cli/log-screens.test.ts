@@ -26,7 +26,7 @@ const outage: OutageSummary = {
 };
 const quiet: IncidentReport = {
   format: "quorate-incident",
-  version: 7,
+  version: 8,
   quorateVersion: "1",
   title: "Title",
   files: ["logs/a.log"],

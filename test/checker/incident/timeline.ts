@@ -20,7 +20,12 @@ const detailReaders: Record<Fact["kind"], (...words: string[]) => object> = {
   failed: () => ({}),
   stalled: (ms, where) => ({ durationMs: Number(ms), isDisk: where === "disk" }),
   connected: (peer) => ({ peer }),
-  disconnected: (peer, how) => ({ peer, isClosedByPeer: how === "closed", isProbe: false }),
+  disconnected: (peer, how) => ({
+    peer,
+    isClosedByPeer: how === "closed",
+    isProbe: false,
+    isFirstContact: how === "first",
+  }),
   campaign: readCampaign,
   preCampaign: readCampaign,
   enteredTerm: (term, from) => ({ ...readTerm(term), from }),
@@ -52,7 +57,7 @@ export function parseTimeline(timeline: string): Logs {
   const facts = timeline.split("; ").map(parseFact);
   const all = facts.map(({ source }) => source);
   return {
-    history: { members: voters.map(createMember), absent: [], reset: null },
+    history: { members: voters.map(createMember), absent: [], unattributed: [], reset: null },
     order: { all, byMember: groupToMap(all, ({ member }) => member.id) },
     facts,
     listFacts: (kind: Fact["kind"]) => selectFacts(facts, kind),

@@ -21,14 +21,20 @@ export interface LogHistory {
   readonly reset: Reset | null;
   readonly sources: readonly FileParseReport[];
   readonly skipped: readonly SkippedFile[];
-  /** The first request to stop whose writer is unknown, and that was therefore ignored. */
-  readonly unattributedStop?: Pick<LogLine, "location" | "text"> | undefined;
+  /** The server's lines whose writer is unknown, because their file has several. No member has them. */
+  readonly unattributed: readonly UnattributedLine[];
 }
+
+export type UnattributedLine = Pick<ServerLogLine, "location" | "timestamp" | "text" | "event">;
 
 /** A start with which a member has left the history of its cluster. See parse/reset.ts. */
 export interface Reset {
-  /** With "seemsEmptied", only the log and the clock of another host show that the member ran before. */
-  readonly kind: "forced" | "restored" | "emptied" | "seemsEmptied" | "otherCluster";
+  /**
+   * With "seemsEmptied", only the log and the clock of another host show that the member ran before.
+   * With "otherCluster", two lines state different cluster IDs. With "otherVoters", only the members differ.
+   */
+  readonly kind:
+    "forced" | "restored" | "emptied" | "seemsEmptied" | "otherCluster" | "otherVoters";
   readonly member: MemberName;
   readonly version: string | null;
   readonly line: LogLine;

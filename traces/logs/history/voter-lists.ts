@@ -84,7 +84,8 @@ function readConfigurations(
   return lists;
 }
 
-function listConfiguredVoters({ kind, fields }: ParsedRaftLine): MemberId[] {
+/** Lists the voters that one line names. During a replay, those are not all. */
+export function listConfiguredVoters({ kind, fields }: ParsedRaftLine): MemberId[] {
   if (kind === "newRaft") return fields.peers.filter((peer) => peer !== "");
   return "voters" in fields ? fields.voters.filter((voter) => voter !== noMemberId) : [];
 }

@@ -79,7 +79,7 @@ export async function readLogs(
     reset,
     sources: logs.map(({ report }) => report),
     skipped,
-    unattributedStop: unattributed.find(({ event }) => event?.kind === "stopping"),
+    unattributed: unattributed.filter((record) => record.source === "server"),
   };
 }
 

@@ -116,11 +116,14 @@ const threats = new RegExp(
 );
 
 function findThreat(text: string): string | null {
-  // Any client or port scanner can cause these.
-  if (/on client endpoint|didn't provide a certificate/.test(text)) return null;
+  // Any port scanner can cause this.
+  if (text.includes("didn't provide a certificate")) return null;
   // A warning about a request quotes its keys, which may contain any word, such as "corrupt".
   const withoutKeys = text.replaceAll(/(?:key|range_end):(?:\\*"[^"]*|\S+)/g, "");
-  return threats.exec(withoutKeys)?.[0] ?? null;
+  const threat = threats.exec(withoutKeys)?.[0];
+  if (threat === undefined) return null;
+  // Each threat is quoted once, and a client's bad certificate must not hide a peer's.
+  return text.includes("on client endpoint") ? `client: ${threat}` : threat;
 }
 
 /** Cuts the middle out of a long message, since Go puts the reason for an error at the end. */

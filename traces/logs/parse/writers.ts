@@ -28,9 +28,12 @@ export function attributeRecords(logs: readonly ParsedLogFile[]) {
   if (count > maxMembers)
     throw new UnreadableLogsError(`the logs have ${count} members, too many for one cluster`);
 
-  const attributed = new Set(memberLogs.flatMap(({ records }) => records));
+  const settled = new Set([
+    ...memberLogs.flatMap(({ records }) => records),
+    ...logs.flatMap(listStopsOfFailedStarts),
+  ]);
   const all = logs.flatMap(({ records }) => records);
-  return { memberLogs, unattributed: all.filter((record) => !attributed.has(record)) };
+  return { memberLogs, unattributed: all.filter((record) => !settled.has(record)) };
 }
 
 function splitByWriter(log: ParsedLogFile): MemberLogRecords[] {
@@ -39,10 +42,24 @@ function splitByWriter(log: ParsedLogFile): MemberLogRecords[] {
   if (records.length === 0) return [];
   if (listStatedIds(records).length === 0) return [{ file, id: file, records }];
 
-  const streams = [...groupToMap(records, ({ origin }) => origin).values()];
-  const writers = new Map(streams.flatMap((stream) => [...findWriters(stream)]));
+  const writers = new Map(splitIntoStreams(records).flatMap((stream) => [...findWriters(stream)]));
   const byWriter = groupToMap(records, (record) => writers.get(record));
   return [...byWriter].flatMap(([id, own]) => (id === undefined ? [] : { file, id, records: own }));
+}
+
+const splitIntoStreams = (records: readonly LogRecord[]): (readonly LogRecord[])[] => [
+  ...groupToMap(records, ({ origin }) => origin).values(),
+];
+
+/** A process that ends before it has logged an ID never ran Raft, so it does not matter whose it was. */
+function listStopsOfFailedStarts({ records }: ParsedLogFile): LogRecord[] {
+  const hasFailedToStart = (process: readonly LogRecord[]) =>
+    process.some(({ startupStage }) => startupStage !== null) &&
+    listStatedIds(process).length === 0;
+  return splitIntoStreams(records)
+    .flatMap(splitAtStarts)
+    .filter(hasFailedToStart)
+    .flatMap((process) => process.filter(({ event }) => event?.kind === "stopping"));
 }
 
 /** A log can begin in the middle of an ID, as after `tail -c`. The rest of that ID is no further member. */

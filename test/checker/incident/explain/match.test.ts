@@ -79,7 +79,7 @@ async function match({
 type Situation = Parameters<typeof match>[0];
 
 test.for<[string, Situation, object]>([
-  ["no election", { timeline: "10 a exited" }, { kind: "noElection" }],
+  ["no election", { timeline: "10 a exited" }, { kind: "notSought" }],
   ["only a campaign", { timeline: "10 c campaign 3" }, { kind: "found" }],
   ["only a pre-vote", { timeline: "10 c preCampaign 2" }, { kind: "found" }],
   ["only a deposal", { timeline: "10 a deposed 2→3 c" }, { kind: "found" }],

@@ -389,6 +389,8 @@ test.for<[string, string, number]>([
     "1 a campaign 2; 2 b campaign 2; 3 a elected 2; 4 c started 0",
     1,
   ],
+  ["a first election in three timeouts", "1 a started 0; 2 b started 0; 3002 a elected 2", 0],
+  ["a later one", "1 a started 0; 2 b started 0; 2000 b campaign 2; 3003 a elected 3", 1],
 ])("outages before the first leader: %s", ([, timeline, expected]) => {
   expect(findOutages(parseTimeline(timeline))).toHaveLength(expected);
 });
@@ -433,4 +435,49 @@ test.for<[string, object, string, number | undefined]>([
   for (const { member } of logs.order.all)
     Object.assign(member, { sharedEvents: [{ kind: "setting", settings }] });
   expect(measureOutage(findClusterOutages(logs)[0]!, logs)?.ms).toBe(expected);
+});
+
+test.for<[string, string, number]>([
+  ["hides no lost leader", "20000 a exited; 20001 b campaign 4; 20010 b elected 4", 20_000],
+  [
+    "counts more than a handover",
+    "20000 b campaign 4 transfer; 20001 a deposed 3→4 b request; 20010 b elected 4",
+    2,
+  ],
+])("a slow first election %s", ([, later, expected]) => {
+  const first = "1 a started 0; 2 b started 0; 2500 b campaign 2; 5000 a elected 3";
+  expect(chooseOutage(findOutages(parseTimeline(`${first}; ${later}`)))!.trigger.timeMs).toBe(
+    expected,
+  );
+});
+
+test.for<[string, string, string]>([
+  [
+    "together",
+    "10 d campaign 3; 20 e campaign 3; 900 d follows 2 a; 990 e follows 2 a",
+    "d,e 20-900",
+  ],
+  [
+    "in turn",
+    "10 d campaign 3; 20 d follows 2 a; 30 e campaign 3; 40 e follows 2 a",
+    "d 10-20; e 30-40",
+  ],
+  [
+    "one for much longer",
+    "10 d campaign 3; 20 e campaign 3; 30 d follows 2 a; 2000 e campaign 4; 4000 e follows 2 a",
+    "d 10-30; e 20-4000",
+  ],
+])("two of five members lose the leader: %s", ([, timeline, expected]) => {
+  const voters = ["a", "b", "c", "d", "e"];
+  const logs = continueTerm2(timeline);
+  const history = {
+    ...logs.history,
+    members: voters.map((name) => ({ ...logs.history.members[0]!, name })),
+  };
+  const outages = findOutages({ ...logs, history, listVoters: () => voters });
+  expect(
+    outages
+      .map(({ members, trigger, last }) => `${members.join()} ${trigger.timeMs}-${last.timeMs}`)
+      .join("; "),
+  ).toBe(expected);
 });

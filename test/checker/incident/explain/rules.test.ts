@@ -98,7 +98,7 @@ describe("outages", () => {
 
   test("a guessed size of the cluster is stated as an assumption", async () => {
     const { assumed } = await explainLogs(writeLogs([1, "a", depose("c", 2, 5)]));
-    expect(assumed).toContain("The cluster has 3 voters (no line lists them).");
+    expect(assumed).toContain("The cluster has 3 voters (a guess that fits the logs).");
   });
 });
 
@@ -106,7 +106,15 @@ describe("causes", () => {
   test("a rejoin gets PreVote as its advice, without any trace", async () => {
     const { title, fixes } = await explain(...rejoin, ...elect(15, "a", 6, "c"));
     expect(title).toMatch(/no stable leader for 1\.0 s after c rejoined$/);
-    expect(fixes.join()).toMatch(/^Enable PreVote.*Set --pre-vote on every member\.$/);
+    expect(fixes.join()).toMatch(
+      /^Enable PreVote.*Set --pre-vote on every member\. Begin only when/,
+    );
+  });
+
+  test("so does a rejoin without the member's log, if the others had no newer leader", async () => {
+    const logs = writeLogs(...bootstrap, ...rejoin, ...elect(15, "a", 6, "b"));
+    const { fixes } = await explainLogs(logs.filter(({ name }) => name !== "c.log"));
+    expect(fixes.join()).toMatch(/^Enable PreVote/);
   });
 
   test("so does a loop whose beginning is missing", async () => {
@@ -173,6 +181,12 @@ describe("causes", () => {
       ...lonelyCampaigns,
     );
     expect(outages[0]!.cause.kind).toBe("timeout");
+  });
+
+  test("a later probe shows a partition, even if no stream was lost", async () => {
+    const probe = "health check for peer $c could not connect: dial tcp: i/o timeout";
+    const { lastFacts } = await explain([16, "a", [probe]]);
+    expect(lastFacts.at(-1)!.text).toMatch(/a lost contact with it at 10:00:16\.$/);
   });
 
   test("a member that still raises its term gets a warning", async () => {

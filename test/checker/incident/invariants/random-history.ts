@@ -107,6 +107,7 @@ function runCluster(cluster: SimulatedCluster, steps: number, next: () => void):
     reset: null,
     sources: [],
     skipped: [],
+    unattributed: [],
   };
 }
 

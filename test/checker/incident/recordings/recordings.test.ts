@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 
+import { formatExplanation } from "#checker/cli/output/incident-screen.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { explainIncident } from "#checker/incident/incident.ts";
 import { validateLogs } from "#checker/incident/invariants/validate.ts";
@@ -36,10 +37,59 @@ test.for([
   ["separate-wal", /more than an election problem/, /etcd exited.*etcd exited/s],
   ["restored-alone", /cp1 was restored from a snapshot/, /PreVote/],
   ["two-empty-last", /cp1 started without data/, /PreVote/],
+  [
+    "slow-first-election",
+    /no stable leader for at least 16\.4 s.*cp2 and cp3 could not reach cp1/s,
+    /no line shows|before the logs/,
+  ],
+  ["only-startup-lines", /cp1 and cp2 started, and found no leader/, /second cluster/],
+  [
+    "follower-still-cut-off",
+    /--pre-vote.* Begin only when cp2 has a leader again and every member is healthy, and restart one at a time/,
+    /do not show/,
+  ],
+  [
+    "majority-loses-power",
+    /cp4 and cp5 had no leader for at least 24 s.*cp1, cp2 and cp3 restarted.* their logs show no exit/s,
+    /do not show/,
+  ],
+  ["rejoin-without-its-log", /Enable PreVote/, /rejoined/],
+  ["replaced-under-its-name", /etcd exited: "discovery failed/, /several member IDs/],
+  ["pasted-stall", /An unidentified member .* 12\.1 s .*"slow fdatasync"/, /waited for its disk/],
+  ["expired-client-certificate", /client endpoint.*certificate has expired/, /no line shows/],
+  [
+    "partition-during-maintenance",
+    /cp5 had exited.*cp1 and cp2 lost contact with cp3 and cp4/s,
+    /cp5 closed/,
+  ],
 ] as const)("%s: %s", async ([name, expected, unwanted]) => {
   const answer = await summarize(findSituation(name));
   expect(answer).toMatch(expected);
   expect(answer).not.toMatch(unwanted);
+});
+
+test("the election after a power loss is the end of the survivors' outage", async () => {
+  expect((await explainLogs(findSituation("majority-loses-power"))).outages).toHaveLength(1);
+});
+
+test("one time does not stand for reports that are half a minute apart", async () => {
+  const { lastFacts } = await explainLogs(findSituation("reports-at-two-times"));
+  expect(lastFacts.at(-1)!.text).toMatch(
+    /cp2 lost contact with it at 11:35:53\. cp1 could not reach it at 11:36:20\.$/,
+  );
+});
+
+test("a replacement is quoted with a link, and without an order to stop writes", async () => {
+  const screen = formatExplanation(await explainLogs(findSituation("healthy-replacement")));
+  expect(screen).toMatch(/cp2 was removed.*etcd\.io/s);
+  expect(screen).not.toMatch(/writes|Missing|Warning/);
+});
+
+test("an outage whose elections were not searched is not said to have none", async () => {
+  const history = await readLogs(findSituation("second-voter-starts-late"));
+  const { story, match } = (await explainIncident(history, {}, new Limits())).report;
+  expect(story.at(-1)!.text).toBe("cp1 timed out and won term 3.");
+  expect(match!.text).toMatch(/^No trace was sought/);
 });
 
 slowTest("each situation gets the answer that was reviewed", async () => {
@@ -50,9 +100,10 @@ slowTest("each situation gets the answer that was reviewed", async () => {
 });
 
 slowTest("no answer contradicts the faults that were injected", async () => {
-  for (const { logs, truth } of readIncidentCorpus()) {
+  for (const recording of readIncidentCorpus()) {
+    const { logs, truth } = recording;
     const seed = String(truth.schedule.seed);
-    expect(listFalseStatements(await explainLogs(logs), truth), seed).toEqual([]);
+    expect(listFalseStatements(await explainLogs(logs), recording), seed).toEqual([]);
     expect(validateLogs(await readLogs(logs)).verdict, seed).toBe("consistent");
   }
 });
@@ -66,7 +117,7 @@ extendedTest("fewer lines, or other clocks and files, may only weaken an answer"
       ...generateRearrangedLogs(recording),
     ]) {
       const statements = await explainLogs(logs).then(
-        (report) => listFalseStatements(report, truth),
+        (report) => listFalseStatements(report, recording, logs),
         (error: unknown) => (error instanceof NoLogError ? [] : [String(error)]),
       );
       problems.push(...statements.map((text) => `${truth.schedule.seed}, ${label}: ${text}`));

@@ -58,3 +58,14 @@ slowTest("PreVote gets no credit for equal timers", async () => {
   for (const { scenario } of remedies)
     expect(toScenarioFile(scenario).memberOverrides).toMatchObject({ kv2: { electionTick: 10 } });
 });
+
+slowTest("shorter timers are no remedy for a disk that stalls", async () => {
+  const logs = findSituation("stalled-leader");
+  expect((await listFor(logs)).remedies).toEqual([]);
+
+  const withoutStall = logs.map(({ name, text }) => ({
+    name,
+    text: text.replaceAll(/^.*slow (?:fdatasync|disk).*\n/gm, ""),
+  }));
+  expect((await listFor(withoutStall)).remedies.map(({ id }) => id)).toEqual(["none", "timers"]);
+});

@@ -13,7 +13,7 @@ test.for<[string, string, number[]]>([
   ["an exit", "10 a exited", [10]],
   ["an error", "10 a failed", [10]],
   ["a restart", "10 a started 2", [10]],
-  ["a start", "10 b started 2; 20 c started 2", [20]],
+  ["a start", "10 b started 2; 20 c started 2", [10, 20]],
   ["a step-down", "10 a lostQuorum 2", [10]],
   ["a deposal", "10 a deposed 2→3 c", [10]],
   ["a higher term", "10 b enteredTerm 3 a; 20 c enteredTerm 3 a", [20]],

@@ -43,13 +43,14 @@ function analyze(timeline: string, history: object = {}, ofSettings: object = {}
     outages,
     outage: outages.at(-1) ?? null,
     differences: [],
-    pending: findPendingDisruptions(logs),
+    pending: "reset" in history ? [] : findPendingDisruptions(logs),
     settings: { version: null, processes: [], timers, ...ofSettings },
   } as unknown as Analysis;
 }
 
 test.for<[string, string, object, RegExp]>([
   ["no outage", calm, {}, /^etcd: no line shows the loss of a leader\.$/],
+  ["a stall", "10 b stalled 2000 disk", {}, /leader, but some show other trouble\.$/],
   ["a sign of an unseen outage", "10 b exited; 20 c exited", {}, /too incomplete/],
   ["an unread part", calm, { sources: [{ ...file, warnings: ["binary"] }] }, /too incomplete/],
   [
@@ -151,7 +152,7 @@ test.for<[string, MatchResult, string]>([
   ["undated lines", createMatch([]), "A trace matches 3 election log lines."],
   ["one second", createMatch([1, 1, 1]), "all 3 election log lines at 00:00:01."],
   ["several seconds", createMatch([1, 2, 3]), "from 00:00:01 to 00:00:03."],
-  ["no election", { kind: "noElection" }, "has no election"],
+  ["no election", { kind: "notSought" }, "No trace was sought"],
   ["an unsupported size", { kind: "unsupportedSize" }, "A trace needs 2 to 7 members."],
   ["a limit", { kind: "stopped" }, "reached its limit"],
   [
@@ -218,8 +219,8 @@ test.for<[string, string, string[]]>([
     "an outage",
     timeOut,
     [
-      "The cluster has 5 voters (no line lists them).",
-      "The election timeout is 1.0 s (no line states it).",
+      "The cluster has 5 voters (a guess that fits the logs).",
+      "The election timeout is 1.0 s (a guess based on etcd's defaults).",
     ],
   ],
   ["no outage", calm, []],
@@ -235,6 +236,7 @@ test.for(["beside an outage", "without one"])(
     const analysis = analyze(campaigns);
     const warnings = listWarnings(
       when === "without one" ? { ...analysis, outage: null } : analysis,
+      [],
     );
     expect(warnings.map(showWithLines).join()).toMatch(
       /at least 3 times.*\[10 c campaign 3; 30 c campaign 5\]$/,
@@ -248,14 +250,32 @@ const runWith = (byName: Record<string, object>) => ({
 });
 
 test.for<[string, string, object, RegExp]>([
-  ["a release with the flag", disrupt, { version: "3.4" }, /Set --pre-vote on every member\.$/],
-  ["one that may have it", disrupt, { version: "3.3-3.4" }, /needs etcd 3\.4 or later\.$/],
+  [
+    "a release with the flag",
+    disrupt,
+    { version: "3.4" },
+    /Set --pre-vote on every member\. Begin/,
+  ],
+  ["one that may have it", disrupt, { version: "3.3-3.4" }, /needs etcd 3\.4 or later\. Begin/],
   [
     "one without it",
     disrupt,
     { version: "3.3" },
     /Upgrade to etcd 3\.4\.\d+ with --pre-vote, or to 3\.5\.\d+ or 3\.6\.\d+\./,
   ],
+  [
+    "a disruptor without a log loses an election",
+    "10 a deposed 2→8 d; 20 a refused d staleLog; 30 a elected 9",
+    {},
+    /^Enable PreVote/,
+  ],
+  [
+    "it loses a pre-vote",
+    "10 a deposed 2→8 d; 20 a refused d staleLog preVote; 30 a elected 9",
+    {},
+    /^$/,
+  ],
+  ["it may have followed a newer leader", "10 a deposed 2→8 d; 20 a follows 8 b", {}, /^$/],
   ["repeated obstructions", `10 a lostQuorum 2; ${obstructions}`, {}, /^Enable PreVote/],
   ["the same after a lost quorum", `10 a exited; 20 b exited; ${obstructions}`, {}, /^$/],
   [

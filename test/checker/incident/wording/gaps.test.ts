@@ -126,7 +126,7 @@ test("unread input is a gap, unless it cannot be a log", () => {
       { file: "README", reason: "prose", mayBeLog: false },
     ],
     sources: [{ file: "a.log", warnings: ["binary", "too long"] }],
-    unattributedStop: createLine("stop"),
+    unattributed: [{ ...createLine("stop"), event: { kind: "stopping" } }],
   } as unknown as LogHistory;
   expect(listUnreadInput(history).map(showWithLines)).toEqual([
     "b.log: empty. []",
@@ -174,15 +174,16 @@ test.for<[string, string, object, RegExp]>([
     {},
     /^a and b exited or refused.*\[1 a exited; 2 c disconnected b closed\]$/,
   ],
-  ["one of it returns", "1 a exited; 2 b exited; 3 b started 2", {}, /^$/],
+  ["one of it returns", "1 a exited; 2 b exited; 3 b started 2; 4 b elected 3", {}, /^$/],
   ["exits before a reset", "1 a exited; 2 b exited", { reset: {} }, /^$/],
   [
     "one start without data",
-    "1 a started 0; 2 b started 1",
+    "1 a started 0; 2 b started 1; 3 b elected 2",
     {},
     /^a started without data.*\[1 a started 0\]$/,
   ],
-  ["a new cluster", freshStarts, {}, /^$/],
+  ["a new cluster", `${freshStarts}; 4 a elected 2`, {}, /^$/],
+  ["a start and no more", "1 a started 2", {}, /^a started, but no line names a leader/],
   [
     "one with a member whose log is missing",
     freshStarts,

@@ -27,6 +27,11 @@ const rejoin: Step[] = [
   [10.5, "a", depose("c", 2, 3)],
   ...elect(12, "a", 4, "c"),
 ];
+const stall = "sync duration of 2s, expected less than 1s";
+const loseAndRegain = (lostAt: number, regainedAt: number): Step[] => [
+  [lostAt, "a", ["peer $b became inactive"]],
+  [regainedAt, "a", ["peer $b became active"]],
+];
 const slowMember: Step = [0.1, "b", ["election = 2000ms"]];
 
 test.for<[string, Step[], "unexplained" | "gaps" | "warnings" | "fixes", RegExp]>([
@@ -42,17 +47,34 @@ test.for<[string, Step[], "unexplained" | "gaps" | "warnings" | "fixes", RegExp]
     "gaps",
     /the reason is missing/,
   ],
-  [
-    "a stall without an outage",
-    [[5, "b", ["sync duration of 2s, expected less than 1s"]]],
-    "warnings",
-    /its disk/,
-  ],
+  ["a stall without an outage", [[5, "b", [stall]]], "warnings", /its disk/],
   [
     "a stall beside an outage",
-    [[5, "b", ["sync duration of 2s, expected less than 1s"]], ...rejoin],
+    [[5, "b", [stall]], ...rejoin],
     "warnings",
-    /^$/,
+    /^b reported .* its disk for 2\.0 s\.$/,
+  ],
+  ["a stall that is among the causes", [[10, "b", [stall]], ...rejoin], "warnings", /^$/],
+  [
+    "a lost connection",
+    loseAndRegain(30, 30.1),
+    "warnings",
+    /^a lost contact with b at 10:00:30\.$/,
+  ],
+  [
+    "a link that flaps",
+    [30, 40, 50].flatMap((seconds) => loseAndRegain(seconds, seconds + 2)),
+    "warnings",
+    /^a lost contact with b, first at 10:00:30 and last at 10:00:50\.$/,
+  ],
+  ["a connection that is replaced after a start", loseAndRegain(5, 5.1), "warnings", /^$/],
+  ["one that stays down after a start", loseAndRegain(5, 8), "warnings", /^a lost contact/],
+  ["one to a stopped member", [[29, "b", stop], ...loseAndRegain(30, 40)], "warnings", /^$/],
+  [
+    "one to a member that is back, without its log",
+    [[19, "b", stop], ...loseAndRegain(20, 25), ...loseAndRegain(30, 40)],
+    "warnings",
+    /^a lost contact with b at 10:00:30\.$/,
   ],
   ["timers that still differ", [slowMember, ...rejoin], "fixes", /^Give every member the same/],
   [

@@ -3,6 +3,7 @@
 import { expect, test, vi } from "vitest";
 
 import * as measuring from "#checker/incident/explain/outage.ts";
+import { findOutages } from "#checker/incident/explain/outages.ts";
 import { describeCircumstances } from "#checker/incident/wording/circumstances.ts";
 import { listLastFacts } from "#checker/incident/wording/last-facts.ts";
 import { summarizeOutage } from "#checker/incident/wording/outage.ts";
@@ -20,6 +21,7 @@ import {
 import { addTimestamps, showWithLines } from "./helpers.ts";
 
 const othersUnknown = "The logs do not show whether the other members had a leader.";
+const noChange = (member: string) => `${member} logged no change of leader meanwhile.`;
 
 test.for<[string, string, string]>([
   ["a lost connection", `2000 b disconnected a; ${timeOut}`, "b lost contact with a."],
@@ -27,8 +29,8 @@ test.for<[string, string, string]>([
   ["one after the end", `${timeOut}; 5010 b elected 3; 5011 b disconnected a`, ""],
   [
     "a closed one says more",
-    `3000 b disconnected a; 3001 c disconnected a closed; ${timeOut}`,
-    "a closed or refused connections from c.",
+    `3000 b disconnected a; 3000 c disconnected a; 3001 c disconnected a closed; ${timeOut}`,
+    "a closed or refused connections from c. b lost contact with a.",
   ],
   ["an exit says most", "10 c exited; 20 b disconnected c; 30 a lostQuorum 2", "c had exited."],
   [
@@ -54,7 +56,8 @@ test.for<[string, string, string]>([
     "a had not exited. It stepped down, because it heard of a higher term.",
   ],
   ["a handover", `4000 a stalled 900; ${handOver}; 5010 b elected 3`, ""],
-  ["a disruption", `4000 b disconnected c; ${disrupt}`, ""],
+  ["a disruption", `4000 b disconnected c; ${disrupt}`, "b lost contact with c."],
+  ["a first attempt", `${timeOut}; 5001 b disconnected a first`, "b could not reach a."],
   [
     "the same term again",
     "10 c preCampaign 2; 20 c follows 2 a",
@@ -65,23 +68,24 @@ test.for<[string, string, string]>([
     "10 c campaign 3; 1010 b refused c lease; 2000 c campaign 4",
     "b still believed in a leader.",
   ],
-  ["an earlier lease", "10 c campaign 3; 1009 b refused c lease; 2000 c campaign 4", othersUnknown],
+  ["an earlier lease", "10 c campaign 3; 1009 b refused c lease; 2000 c campaign 4", noChange("b")],
   [
     "the leader's lease",
     "10 c campaign 3; 1010 a refused c lease; 2000 c campaign 4",
-    othersUnknown,
+    noChange("a"),
   ],
   ["its own lease", "10 c campaign 3; 1010 c refused b lease; 2000 c campaign 4", othersUnknown],
   [
     "another refusal",
     "10 c campaign 3; 1010 b refused c staleLog; 2000 c campaign 4",
-    othersUnknown,
+    noChange("b"),
   ],
+  ["another's restart", "10 c campaign 3; 20 b stopped; 2000 c campaign 4", ""],
   ["a leader of a later term", "10 c campaign 3; 20 c follows 4 a", othersUnknown],
   [
-    "a lost quorum leaves only stalls",
-    "5 c stalled 900; 6 c disconnected d; 10 a exited; 20 b exited",
-    "c reported that it had sent no heartbeat for 0.9 s.",
+    "a lost quorum leaves the stalls, and the members that it does not name",
+    "5 c stalled 900; 6 c disconnected d; 10 a exited; 15 c disconnected b closed",
+    "c reported that it had sent no heartbeat for 0.9 s. c lost contact with d.",
   ],
   ["a stall before the lead-in", `1999 a stalled 900; ${timeOut}`, ""],
   [
@@ -111,7 +115,7 @@ test.for<[string, string, string]>([
   [
     "a restart of a leader that only others name",
     "5 b follows 3 d; 10 b campaign 4; 20 c campaign 4; 30 d started 3",
-    "d restarted, and its log shows no exit.",
+    "d restarted.",
   ],
   [
     "a connection lost during the outage",
@@ -354,7 +358,7 @@ test.for<[string, string, string]>([
   [
     "each member's first report",
     `2000 c disconnected a; 3000 b disconnected a; 4000 c disconnected a; ${timeOut}`,
-    "b and c lost contact with a at 00:00:02. [2000 c disconnected a; 3000 b disconnected a]",
+    "b and c lost contact with a, first at 00:00:02 and last at 00:00:03. [2000 c disconnected a; 3000 b disconnected a]",
   ],
   [
     "a return to the latest leader",
@@ -372,16 +376,16 @@ test.for<[string, string, string]>([
   expect(describeCircumstances(outage, logs).map(showWithLines).join(" ")).toContain(expected);
 });
 
-test.for<[string, string, RegExp]>([
-  ["a timeout may continue an older outage", timeOut, /^No line names the last leader/],
-  ["a start does not", "10 b started 2; 20 c started 2", /^$/],
+test.for<[string, string, boolean]>([
+  ["a timeout may continue an older outage", timeOut, true],
+  ["a start does not", "10 b started 2; 20 c started 2", false],
+  ["nor does the timeout of a new member", `10 b started 0; ${timeOut}`, false],
+  ["another log may name it", `0 a elected 2; ${timeOut}`, false],
 ])("without a known leader, %s", ([, timeline, expected]) => {
-  const [outage, logs] = findLastOutage(timeline);
-  expect(
-    describeCircumstances({ ...outage, formerLeader: null }, logs)
-      .map(showWithLines)
-      .join(),
-  ).toMatch(expected);
+  const logs = parseTimeline(timeline);
+  const outage = { ...findOutages(logs).at(-1)!, formerLeader: null };
+  const text = describeCircumstances(outage, logs).map(showWithLines).join();
+  expect(text.startsWith("No earlier line names a leader")).toBe(expected);
 });
 
 test("the last facts cover a member without a log, if others report on it", () => {
@@ -394,7 +398,7 @@ test("the last facts cover a member without a log, if others report on it", () =
       .map(showWithLines),
   ).toEqual([
     "c followed a in term 2 at 00:00:00. [0 c follows 2 a]",
-    "a and b lost contact with d at 00:00:01. [1000 b disconnected d; 2000 a disconnected d]",
+    "a and b lost contact with d, first at 00:00:01 and last at 00:00:02. [1000 b disconnected d; 2000 a disconnected d]",
   ]);
 });
 

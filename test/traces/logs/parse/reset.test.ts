@@ -51,8 +51,26 @@ test("a copy in another format is an error, and no restart", async () => {
   await expect(readLogs([log!, copy])).rejects.toThrow(/has lines of the same member/);
 });
 
-test("voters that the others never mention are a second cluster", async () => {
+test("voters that the others never mention may be a second cluster", async () => {
   const [log] = writeLogs(...elect(1, "a", 7));
   const other = { name: "other.log", text: log!.text.replaceAll(/\b[abc](?=[abc]{15})/g, "d") };
-  expect((await readLogs([log!, other])).reset?.kind).toBe("otherCluster");
+  expect((await readLogs([log!, other])).reset?.kind).toBe("otherVoters");
+});
+
+test.for([
+  ["their voters", (member: string): Step => [0, member, start(7)]],
+  [
+    "their cluster ID, although all voters were replaced",
+    (member: string): Step => [
+      0,
+      member,
+      [
+        "restarting member $ in cluster 5f at commit index 9",
+        "$ became follower at term 7",
+        "newRaft $ [peers: [$], term: 7, commit: 9, applied: 5, lastindex: 9, lastterm: 7]",
+      ],
+    ],
+  ],
+] as const)("logs with only start-up lines are of one cluster by %s", async ([, toStep]) => {
+  expect((await readLogs(writeLogs(toStep("a"), toStep("b")))).reset).toBeNull();
 });

@@ -29,7 +29,7 @@ test("in interleaved logs, a line without an ID belongs to nobody", async () => 
     ),
   );
   expect(listLineNumbers(history)).toEqual({ [a]: [1, 3], [b]: [2] });
-  expect(history.unattributedStop?.location.line).toBe(4);
+  expect(history.unattributed.map(({ location }) => location.line)).toEqual([4]);
 });
 
 test("an ID that was cut at the beginning of a log is no further member", async () => {

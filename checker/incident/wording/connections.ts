@@ -1,0 +1,72 @@
+/**
+ * Words the *reports* of members that they cannot reach a peer. For example:
+ *
+ *     a closed or refused connections from b and c at 10:41:07.
+ *     a and b lost contact with c and d, first at 10:41:07 and last at 10:41:09.
+ *     d could not reach a at 10:41:30.
+ */
+
+import { uniq } from "es-toolkit";
+
+import {
+  findLastByTime,
+  isKind,
+  selectFacts,
+  sliceByTime,
+  type FactOf,
+} from "#checker/incident/explain/facts.ts";
+import type { Logs } from "#checker/incident/explain/logs.ts";
+import type { Statement } from "#checker/incident/schema.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import { formatList } from "#traces/util/format.ts";
+import { groupToMap } from "#traces/util/group.ts";
+import { citeFacts, formatAtTimes, formatMembers } from "./statement.ts";
+
+export type Report = FactOf<"disconnected">;
+
+/**
+ * Tests whether the peer's own log explains a report: it was being stopped, or had exited. A timeout allows
+ * for clocks that differ, and for a report that comes just after the peer is back.
+ */
+export function isAboutExit(report: Report, logs: Logs): boolean {
+  const marginMs = logs.timeoutMsOf(report);
+  const events = listStartsAndExits(logs).get(report.peer) ?? [];
+  const around = [
+    findLastByTime(events, report.timeMs - marginMs),
+    ...sliceByTime(events, report.timeMs - marginMs, report.timeMs + marginMs),
+  ];
+  return around.some((event) => event && isKind(event, "stopped", "exited", "failed"));
+}
+
+/** A connection to a member shows that it runs again, even if its next log is missing. */
+const listStartsAndExits = memoizeByObject(({ facts }: Logs) =>
+  groupToMap(selectFacts(facts, "started", "connected", "stopped", "exited", "failed"), (fact) =>
+    fact.kind === "connected" ? fact.peer : fact.member,
+  ),
+);
+
+/** A sentence names several reporters and peers only if each of them has reported that of each. */
+export function describeReports(reports: readonly Report[]): Statement[] {
+  const byPeer = groupToMap(reports, (report) => `${classifyReport(report)} ${report.peer}`);
+  const alike = groupToMap(
+    [...byPeer.values()],
+    (own) => `${classifyReport(own[0]!)} ${formatMembers(own)}`,
+  );
+  return [...alike.values()].map((groups) => describeAlike(groups.flat()));
+}
+
+function classifyReport({ isClosedByPeer, isFirstContact }: Report) {
+  if (isClosedByPeer) return "closed";
+  return isFirstContact ? "unreached" : "lost";
+}
+
+function describeAlike(reports: readonly Report[]): Statement {
+  const reporters = formatMembers(reports);
+  const peers = formatList(uniq(reports.map(({ peer }) => peer)).sort());
+  const clauses = {
+    closed: `${peers} closed or refused connections from ${reporters}`,
+    unreached: `${reporters} could not reach ${peers}`,
+    lost: `${reporters} lost contact with ${peers}`,
+  };
+  return citeFacts(`${clauses[classifyReport(reports[0]!)]}${formatAtTimes(reports)}.`, reports);
+}

@@ -1,0 +1,103 @@
+/**
+ * Grades what a report says besides its main answer. A reader acts on "cp1 lost contact with cp3 at 11:35:53"
+ * or "The logs do not show…" as on the first line, so those are claims too.
+ *
+ * Each rule sets the words on the screen against the raw lines or the injected faults. None uses the
+ * analysis under test.
+ */
+
+import { compact } from "es-toolkit";
+
+import type { IncidentReport, Statement } from "#checker/incident/schema.ts";
+import type { IncidentGroundTruth, IncidentRecording, RecordedLogFile } from "./recording.ts";
+import type { ScheduledFault } from "./schedule.ts";
+import { splitIntoTimedLines } from "./timed-lines.ts";
+
+type Logs = readonly RecordedLogFile[];
+
+/** @param given - The logs that the report is about, which may be an excerpt of the recording's. */
+export function listFalseSideStatements(
+  report: IncidentReport,
+  { truth, logs }: IncidentRecording,
+  given: Logs,
+): string[] {
+  const { circumstances, warnings, lastFacts, story, gaps, fixes, remedies } = report;
+  const isWhole = given === logs;
+  const statements = [...circumstances, ...warnings, ...lastFacts, ...story].filter(
+    (statement) =>
+      misdatesLine(statement, given) ||
+      inventsExit(statement, truth) ||
+      (isWhole && deniesEvidence(statement, report, logs)),
+  );
+  return [
+    ...[...statements, ...(isWhole ? gaps : [])].map(({ text }) => text),
+    ...compact([...fixes, remedies?.fix]).filter((fix) => isBadAdvice(fix, truth)),
+  ];
+}
+
+const timeOfDay = /\d\d:\d\d:\d\d/g;
+
+/** Tests whether a statement that gives times cites a line from before the first, or after the last. */
+function misdatesLine({ text, lines }: Statement, logs: Logs): boolean {
+  const times = text.match(timeOfDay)?.toSorted();
+  if (times === undefined) return false;
+  return lines.some(({ file, line }) => {
+    const raw = logs.find(({ name }) => name === file)!.text.split("\n")[line - 1]!;
+    const own = raw.match(timeOfDay);
+    return own?.every((time) => time < times[0]! || time > times.at(-1)!) ?? false;
+  });
+}
+
+type Test = (fault: ScheduledFault) => boolean;
+
+const isKillAndRestart: Test = (fault) => fault.kind === "restart" && fault.signal === "SIGKILL";
+const isStop: Test = (fault) =>
+  ["stop", "rollingRestart", "removeMember"].includes(fault.kind) ||
+  (fault.kind === "restart" && fault.signal === "SIGTERM");
+
+/** The words that follow the names of members, and the fault that must have struck each of those. */
+const claimsAboutExits: readonly [RegExp, Test][] = [
+  [/ restarted.* shows? no exit/, isKillAndRestart],
+  [/ (?:was stopped|had exited)/, isStop],
+];
+
+function inventsExit({ text }: Statement, { aliases, faults }: IncidentGroundTruth): boolean {
+  return claimsAboutExits.some(([claim, isRequired]) => {
+    const offset = text.search(claim);
+    if (offset === -1) return false;
+    return listNamedMembers(text.slice(0, offset), aliases).some(
+      (name) => !faults.some(({ fault, members }) => isRequired(fault) && members.includes(name)),
+    );
+  });
+}
+
+export const listNamedMembers = (text: string, aliases: IncidentGroundTruth["aliases"]): string[] =>
+  Object.keys(aliases).filter((name) =>
+    [name, ...aliases[name]!].some((alias) => text.includes(alias)),
+  );
+
+const electionLine = /became (?:pre-candidate|candidate|leader)|(?:elected|changed|lost) leader/;
+
+/** Tests whether the logs are said to be silent about the others, although one logged an election meanwhile. */
+function deniesEvidence({ text }: Statement, report: IncidentReport, logs: Logs): boolean {
+  if (!/do not show whether the other|logged no change of leader/.test(text)) return false;
+  const { members, cause } = report.outages[report.explained!]!;
+  const linesByFile = new Map(logs.map((log) => [log.name, splitIntoTimedLines(log)]));
+  const timesMs = [cause, ...report.story]
+    .flatMap(({ lines }) => lines)
+    .map(({ file, line }) => linesByFile.get(file)![line - 1]!.timeMs);
+  const [startMs, endMs] = [Math.min(...timesMs), Math.max(...timesMs)];
+
+  return [...linesByFile]
+    .filter(([file]) => !members.some((name) => file.includes(name)))
+    .flatMap(([, lines]) => lines)
+    .some((line) => line.timeMs > startMs && line.timeMs < endMs && electionLine.test(line.text));
+}
+
+function isBadAdvice(fix: string, { schedule, faults }: IncidentGroundTruth): boolean {
+  if (!/only when .*every member is healthy.* one at a time/.test(fix)) return true;
+  if (fix.includes("Enable PreVote")) return schedule.preVote;
+  // All members of a recording have the same timers.
+  if (fix.includes("the same --heartbeat-interval")) return true;
+  return fix.includes("default timers") && faults.some(({ fault }) => fault.kind === "slowDisks");
+}
