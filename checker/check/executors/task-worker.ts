@@ -13,10 +13,11 @@ const port = parentPort!;
 const post = (response: Response) => port.postMessage(response);
 const customProperties = loadProperties(workerData as string[]);
 
-async function serve({ task, deadlineMs, stopFlag }: Request): Promise<void> {
+async function serve({ task, deadlineMs, stopFlag, pauseFlag }: Request): Promise<void> {
   const limits = startLimits({}).with({
     deadlineMs,
     isInterrupted: () => Atomics.load(stopFlag, 0) === 1,
+    awaitTurn: () => void Atomics.wait(pauseFlag, 0, 1),
     label: `${task.setup.variant.name} ${task.search.where}`,
     progress: { ...silentProgressReporter, note: (text) => post({ kind: "progress", text }) },
   });

@@ -34,6 +34,8 @@ export interface LimitsOptions {
   readonly findFullMemory: (tableBytes: number) => MemoryLimit | null;
   readonly hasEnded: () => boolean;
   readonly isInterrupted: () => boolean;
+  /** Is called from time to time, and may hold up the work while other work has its turn. */
+  readonly awaitTurn: () => void | Promise<void>;
   /** Is called whenever some work is told that it has reached a limit other than its size. */
   readonly onStop: (reason: StopReason) => void;
   readonly nowMs: () => number;
@@ -56,6 +58,7 @@ const unlimited: LimitsOptions = {
   findFullMemory: () => null,
   hasEnded: () => false,
   isInterrupted: () => false,
+  awaitTurn: () => undefined,
   onStop: () => undefined,
   nowMs: () => performance.timeOrigin + performance.now(),
   progress: silentProgressReporter,
@@ -141,6 +144,7 @@ export class Limits {
     if (states !== undefined && states > 1)
       this.progress.note(`${this.options.label}: ${states.toLocaleString("en")} states`);
     await new Promise((resume) => setImmediate(resume));
+    await this.options.awaitTurn();
     this.#yieldedMs = this.options.nowMs();
   }
 

@@ -165,3 +165,46 @@ test.for<[string, string, unknown]>([
   worker.emit(event, detail);
   expect(await readAnswer()).toMatchObject([violation, { property: "LogMatching", cause }]);
 });
+
+test("with a time limit, a long task pauses for those that wait, and then resumes", async () => {
+  const { submit, workers } = createPool({ threads: 1, deadlineMs: 20_000 });
+  const long = await submit();
+  const short = await submit();
+  const isPaused = () => long.worker.requests[0]!.pauseFlag[0] === 1;
+
+  await elapse(1900);
+  expect([isPaused(), workers.length]).toEqual([false, 1]);
+  await elapse(200);
+  expect([isPaused(), workers.length]).toEqual([true, 2]);
+
+  await workers[1]!.respond(done);
+  expect(await short.readAnswer()).toEqual(results);
+  await elapse(5000);
+  expect(isPaused()).toBe(false);
+});
+
+test("a paused task wakes up to be cancelled, and leaves no thread taken", async () => {
+  const { submit, workers, countTasks } = createPool({ threads: 1, deadlineMs: 20_000 });
+  const long = await submit();
+  await submit();
+  await elapse(2100);
+
+  long.cancellation.abort();
+  await elapse(20);
+  const [{ pauseFlag, stopFlag }] = long.worker.requests as [threads.Request];
+  expect([pauseFlag[0], stopFlag[0]]).toEqual([0, 1]);
+
+  for (const worker of workers) await worker.respond(done);
+  await submit();
+  await submit();
+  await elapse(20);
+  expect(countTasks()).toEqual([2, 1]);
+});
+
+test("without a time limit, no task pauses", async () => {
+  const { submit, countTasks } = createPool({ threads: 1 });
+  await submit();
+  await submit();
+  await elapse(100_000);
+  expect(countTasks()).toEqual([1]);
+});
