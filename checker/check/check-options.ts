@@ -31,7 +31,7 @@ export interface CheckOptions extends Omit<ModelOptions, "noReduction">, SearchL
   readonly skip?: readonly string[];
   /** Runs only the first searches of the suite. Default: false. */
   readonly quick?: boolean;
-  /** Multiplies the number of random steps. Default: 1. */
+  /** Multiplies the number of random steps, and the size at which a search of the suite gives up. Default: 1. */
   readonly effort?: number;
   /** The seed of the random searches and simulations. Default: 1. */
   readonly seed?: number;

@@ -13,6 +13,8 @@ import { compact, intersectionBy } from "es-toolkit";
 import { findProperty } from "#checker/core/properties/properties.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
+import { describeBug, listFoundBugs } from "./known-bugs.ts";
+import { isAboutOneScenario } from "./question.ts";
 import {
   formatLocations,
   isAboutSafety,
@@ -94,6 +96,35 @@ function preventsPass(result: Result, named: readonly string[]): boolean {
   }
 }
 
+/** Tests whether the results of a proof let a check pass without the fallbacks for that proof. */
+export const sparesFallbacks = (ofProof: readonly Result[]): boolean =>
+  ofProof.every(({ verdict }) => verdict === "holds");
+
+// The known bugs of a release
+
+const wholeCheck = { kind: "wholeCheck", id: "whole-check", where: "in the whole check" } as const;
+
+/**
+ * Keeps a release from passing a suite that has merely missed one of its known bugs, as can happen with more
+ * members or longer timers. A check of one scenario, or of other properties, claims nothing about that bug.
+ *
+ * @returns A result for each such bug.
+ */
+export function assessKnownBugs({ question, results }: Row): Result[] {
+  if (isAboutOneScenario(question) || results.some(isViolation)) return [];
+  return listFoundBugs(question.variant)
+    .filter((bug) =>
+      results.some((each) => each.property === bug.property && each.cause !== "skipped"),
+    )
+    .map((bug) => ({
+      search: wholeCheck,
+      property: bug.property,
+      verdict: "unknown",
+      reason: `this release ${describeBug(bug)}, and no search has found or ruled out a case of that`,
+      cause: "suspicion",
+    }));
+}
+
 // The coverage of a change
 
 /** The property "the searches have run all of the change". Reports and JUnit list it like any other. */
@@ -115,7 +146,7 @@ export function assessCoverage(row: Row): Result[] {
   const ofSafety = measured.filter(testsSafety);
   const mustRunAll = ofSafety.some(({ coverage }) => coverage!.triesEveryStep);
   const coverages = (mustRunAll ? ofSafety : measured).map(({ coverage }) => coverage!);
-  const search = { kind: "wholeCheck", id: "whole-check", where: "in the whole check" } as const;
+  const search = wholeCheck;
 
   if (coverages.some(({ isExact }) => isExact) && !coverages.some(({ differs }) => differs)) {
     const differsElsewhere = measured.some(({ coverage }) => coverage!.differs);

@@ -5,18 +5,68 @@
 
 import { isResourceLimit, type StopReason } from "#checker/core/explore/limits.ts";
 import type { Conclusion } from "#checker/core/findings/conclusion.ts";
-import type { Undecided } from "#checker/core/findings/finding.ts";
-import type { MethodRun } from "#checker/core/findings/method.ts";
+import { coversScope, type Undecided } from "#checker/core/findings/finding.ts";
+import type { MethodOutcome, MethodRun } from "#checker/core/findings/method.ts";
 import {
   allowsPass,
   describeReason,
   stopDescriptions,
   vacuityDescriptions,
 } from "#checker/core/findings/reasons.ts";
+import type { MethodKind } from "#checker/core/findings/search-statistics.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import type { Policy } from "./policy.ts";
-import type { Decision } from "./result.ts";
+import { formatLocations, type Decision, type Statement } from "./result.ts";
 import type { Task } from "./task.ts";
+
+// What a task reports
+
+/**
+ * Makes a panic count in every task of a check that asks about NoPanic, even in one that searches for
+ * something else. Any other check only mentions it, since it is the right response to some faults, such as a
+ * lost disk.
+ */
+export function decideAboutPanics(tasks: readonly Task[]): readonly Task[] {
+  if (tasks.some(({ properties }) => properties.includes("NoPanic"))) return tasks;
+  return tasks.map(toleratePanics);
+}
+
+export const toleratePanics = ({ tolerates = [], ...task }: Task): Task => ({
+  ...task,
+  tolerates: [...tolerates, "unrecordedPanic"],
+});
+
+/** Tests whether a conclusion becomes a result. It does unless it is skipped, or its suspicion is tolerated. */
+export function isReported(task: Task, { finding, suspicion }: Conclusion): boolean {
+  if (task.skipped.includes(finding.property.name)) return false;
+  return suspicion === undefined || !task.tolerates?.includes(suspicion.kind);
+}
+
+/** One run of a method on a change (see coverage.ts). */
+export interface MeasuredRun {
+  readonly kind: MethodKind;
+  readonly outcome: MethodOutcome;
+  readonly unreached: readonly Statement[];
+  /** Whether the change is a module, and has acted like its base in this run, apart from its log lines. */
+  readonly missesChange: boolean;
+}
+
+/**
+ * Makes a proof fail if it has not run all of a module's code, or has never seen it make a difference. Its
+ * abstraction may lack the very step that the module changes. Any other outcome is returned as it is.
+ */
+export function rejectPartialProof(run: MeasuredRun): MethodOutcome {
+  const { kind, outcome, unreached, missesChange } = run;
+  if (kind !== "proof" || !outcome.findings.some(coversScope)) return outcome;
+  if (unreached.length === 0 && !missesChange) return outcome;
+
+  const failure =
+    unreached.length > 0
+      ? `it never ran the code at ${formatLocations(unreached)}`
+      : "the module acted like its base in all of its steps";
+  const findings = outcome.findings.filter((finding) => !coversScope(finding));
+  return { findings, searches: [{ states: 0, stopReason: null, failure }] };
+}
 
 // A task that has run
 
@@ -69,7 +119,11 @@ export function decideVerdict(
 function decideIncomplete(task: Task, { reasons }: Undecided, run: MethodRun): Decision {
   const gap = reasons.find((each) => !allowsPass(each) && !task.tolerates?.includes(each.kind));
   const reason = describeReason(gap ?? reasons[0]);
-  if (gap !== undefined || task.mustDecide) return { verdict: "unknown", reason };
+  if (gap !== undefined) return { verdict: "unknown", reason };
+  if (task.mustDecide) {
+    const cause = run.stopReason === "states" && { cause: run.stopReason };
+    return { verdict: "unknown", reason, ...cause };
+  }
 
   // A proof that fails has looked at no real execution, and a simulation looks for no violation.
   const hasSearched = run.kind !== "proof" && task.scope.kind !== "latency";
@@ -114,7 +168,7 @@ export interface Obstacle {
   /**
    * - "skipped": `--skip` names it;
    * - "notPromised": the variant never claimed it there, as when its quorums need the member that fails;
-   * - "evaded": the module rules out an ordinary cluster, and must not pass by doing so;
+   * - "evaded": the module rules out every cluster for this search, and must not pass by doing so;
    * - "undecidable": the question makes sense, but no method can answer it.
    */
   readonly kind: "skipped" | "notPromised" | "evaded" | "undecidable";

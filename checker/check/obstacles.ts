@@ -10,7 +10,7 @@ import { findTimingConflict } from "#model/cluster/timing.ts";
 import type { Obstacle } from "./decide-verdict.ts";
 import type { Search } from "./searches.ts";
 
-export const excludesStart = "the module's allowsStart excludes the initial state";
+export const excludesStart = "the module's allowsStart or quorum excludes the initial state";
 
 export function findObstacle(
   { scope, setup, obstacle }: Search,
@@ -24,7 +24,10 @@ export function findObstacle(
 
   const hasOneStart =
     !isSampledScope(scope) && scope.kind !== "anyState" && scope.kind !== "againstBase";
-  if (hasOneStart && !isStartAllowed(setup)) return { kind: "notPromised", reason: excludesStart };
+  if (hasOneStart && !isStartAllowed(setup)) {
+    // A proof may always give up, and its fallbacks then run.
+    return { kind: scope.kind === "anyNetwork" ? "notPromised" : "evaded", reason: excludesStart };
+  }
 
   const undecidable = scope.kind === "scenario" ? explainUndecidable(setup, property) : null;
   if (undecidable !== null) return { kind: "undecidable", reason: undecidable };

@@ -16,7 +16,7 @@ import type { Plan } from "./plan.ts";
 import { isEndedBy } from "./policy.ts";
 import type { Result, Row } from "./result.ts";
 import { leaveOpen, type Executor, type Task } from "./task.ts";
-import { assessCoverage, decideAnswer } from "./decide-answer.ts";
+import { assessCoverage, assessKnownBugs, decideAnswer, sparesFallbacks } from "./decide-answer.ts";
 
 /** Is called after each task, with what is known and the tasks that may still run. */
 type OnProgress = (soFar: Row, pending: readonly Task[]) => void;
@@ -64,7 +64,7 @@ async function runPlan(plan: Plan, execute: Executor, onProgress: OnProgress): P
     onProgress(row, plan.tasks.slice(i + 1));
   }
 
-  const gaps = plan.assessesCoverage ? assessCoverage(row) : [];
+  const gaps = plan.assessesCoverage ? [...assessKnownBugs(row), ...assessCoverage(row)] : [];
   return { ...row, results: [...row.results, ...gaps] };
 }
 
@@ -80,7 +80,7 @@ function startTask(task: Task, earlier: readonly StartedTask[], execute: Executo
   const cancellation = new AbortController();
 
   async function run(): Promise<Result[]> {
-    if (proof && (await proof.answer).every(({ verdict }) => verdict === "holds")) return [];
+    if (proof && sparesFallbacks(await proof.answer)) return [];
     return cancellation.signal.aborted ? [] : await execute(task, cancellation.signal);
   }
   return {

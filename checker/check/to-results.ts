@@ -15,24 +15,25 @@ import { budgetDefinitions } from "#model/cluster/budgets.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
-import { listBounds } from "./bounds.ts";
+import { listBounds, withSizes } from "./bounds.ts";
 import type { Coverage, Evidence, Provenance, Result } from "./result.ts";
 import { markCutShort, type Task } from "./task.ts";
-import { decideVerdict } from "./decide-verdict.ts";
+import { decideVerdict, isReported } from "./decide-verdict.ts";
 
-/** Returns a result for each conclusion, unless its property is skipped or its suspicion tolerated. */
+/** Returns a result for each conclusion that the task reports. */
 export function toResults(
   task: Task,
   { conclusions, runs }: CheckedModel,
   coverage: Coverage | undefined,
 ): Result[] {
-  const bounds = listBounds(task.scope, task.setup, task.properties);
+  // A module may exclude some of the sizes that a sample was planned for.
+  const sampledSizes = runs.flatMap(({ searches }) => searches.flatMap(({ sizes = [] }) => sizes));
+  const bounds = withSizes(listBounds(task.scope, task.setup, task.properties), sampledSizes);
   const lackedResources = runs.some(({ stopReason }) => isResourceLimit(stopReason));
   const picture = runs.findLast(({ folded }) => folded)?.folded;
 
   return conclusions
-    .filter(({ finding }) => !task.skipped.includes(finding.property.name))
-    .filter(({ suspicion }) => !(suspicion && task.tolerates?.includes(suspicion.kind)))
+    .filter((conclusion) => isReported(task, conclusion))
     .map((conclusion) => {
       const result = {
         search: task.search,

@@ -44,13 +44,13 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
   readonly members?: number;
   /** Overrides the variant's PreVote setting. */
   readonly preVote?: boolean;
-  /** The length of a tick, in milliseconds. */
+  /** The length of a tick, in milliseconds. The election timeout keeps its length, as in etcd. */
   readonly heartbeatInterval?: number;
   /** The base election timeout, in ticks. */
   readonly electionTick?: number;
   /**
-   * The base election timeout, in milliseconds. It is rounded down to whole ticks, as in etcd. If etcd
-   * would refuse it with the scenario's tick, and no other timer is given, the tick is shortened.
+   * The base election timeout, in milliseconds. It is rounded down to whole ticks, as in etcd, and must
+   * be at least five of them. The heartbeat interval stays as it is.
    */
   readonly electionTimeout?: number;
   /**

@@ -1,16 +1,79 @@
-/** Converts an election timeout that is given as a time into ticks. */
+/**
+ * Applies the options for the timers to a scenario. As in etcd, each option changes only itself:
+ *
+ *     rejoin                          a heartbeat every 300 ms, a timeout of 1.5 s (5 ticks)
+ *     --heartbeat-interval 100ms      a heartbeat every 100 ms, a timeout of 1.5 s (15 ticks)
+ *     --election-timeout 3s           a heartbeat every 300 ms, a timeout of 3 s (10 ticks)
+ *
+ * `--election-tick` counts the timeout in heartbeat intervals. It also accepts fewer than etcd does, which
+ * makes a model much smaller.
+ */
+
+import { mapValues } from "es-toolkit";
 
 import type { Scenario } from "#model/cluster/scenarios.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 import type { ModelOptions } from "./schema.ts";
 
-/** etcd's server does not start with a shorter election timeout. */
-const minServerElectionTick = 5;
+// etcd's server does not start outside these limits (`Validate` in server/embed/config.go).
+export const minServerElectionTick = 5;
+const maxServerTimeoutMs = 50_000;
 
-/** Returns the length of a tick. The scenario's is shortened if etcd would refuse it with the given timeout. */
-export function resolveTickMs(options: ModelOptions, { tickMs }: Scenario): number {
-  const { heartbeatInterval, electionTimeout, electionTick } = options;
-  if (heartbeatInterval !== undefined) return heartbeatInterval;
-  if (electionTimeout === undefined || electionTick !== undefined) return tickMs;
-  const longestMs = Math.floor(electionTimeout / minServerElectionTick);
-  return longestMs < 1 ? tickMs : Math.min(tickMs, longestMs);
+/** @throws UsageError if the options contradict each other, or etcd would refuse the resulting times. */
+export function withTimers(scenario: Scenario, options: ModelOptions): Scenario {
+  const tickMs = options.heartbeatInterval ?? scenario.tickMs;
+  const electionTick = resolveElectionTick(scenario, options, tickMs);
+  const { memberOverrides } = scenario;
+  if (memberOverrides === undefined || tickMs === scenario.tickMs)
+    return { ...scenario, tickMs, electionTick };
+
+  // A member's own timeout keeps its length too.
+  const rescaled = mapValues(memberOverrides, (own) =>
+    own.electionTick === undefined
+      ? own
+      : { ...own, electionTick: countTicks(own.electionTick * scenario.tickMs, tickMs) },
+  );
+  return { ...scenario, tickMs, electionTick, memberOverrides: rescaled };
+}
+
+function resolveElectionTick(
+  scenario: Scenario,
+  { electionTick, electionTimeout }: ModelOptions,
+  tickMs: number,
+): number {
+  if (electionTimeout === undefined) {
+    if (electionTick !== undefined) return electionTick;
+    if (tickMs === scenario.tickMs) return scenario.electionTick;
+    return countTicks(scenario.electionTick * scenario.tickMs, tickMs);
+  }
+
+  const ticks = Math.floor(electionTimeout / tickMs);
+  if (electionTick !== undefined && electionTick !== ticks)
+    throw new UsageError(
+      `--election-tick ${electionTick} conflicts with --election-timeout ${electionTimeout}ms ` +
+        `(${ticks} ticks of ${tickMs} ms). Specify only one of them.`,
+    );
+  return countTicks(electionTimeout, tickMs);
+}
+
+/** Like etcd, this rounds a timeout down to whole ticks. */
+function countTicks(timeoutMs: number, tickMs: number): number {
+  const advice = `Try ${proposeTimers(timeoutMs)}.`;
+  if (timeoutMs > maxServerTimeoutMs)
+    throw new UsageError(
+      `etcd refuses an election timeout of ${timeoutMs}ms; expected at most ${maxServerTimeoutMs}ms. ${advice}`,
+    );
+  if (timeoutMs < minServerElectionTick * tickMs)
+    throw new UsageError(
+      `etcd refuses an election timeout of ${timeoutMs}ms with a heartbeat interval of ${tickMs}ms; ` +
+        `expected at least ${minServerElectionTick} intervals. ${advice}`,
+      "To search a shorter timeout anyway, give it with --election-tick.",
+    );
+  return Math.floor(timeoutMs / tickMs);
+}
+
+/** Returns the flags for the nearest timeout that etcd accepts, with its default ratio of 1 to 10. */
+function proposeTimers(wantedMs: number): string {
+  const timeoutMs = Math.min(Math.max(wantedMs, 10), maxServerTimeoutMs);
+  return `--heartbeat-interval ${Math.floor(timeoutMs / 10)}ms --election-timeout ${timeoutMs}ms`;
 }

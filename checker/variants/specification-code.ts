@@ -36,13 +36,22 @@ export function listSpecificationCode(program: Program): Node[] {
 }
 
 function listSpecifications(program: Program): Node[] {
+  // A module may take its step from another, as in `const variant = { ...other, init }`. If two
+  // files declare that name, esbuild appends a number to one.
+  const variants: Node[] = [];
+  simple(program, {
+    VariableDeclarator({ id, init }) {
+      if (init && id.type === "Identifier" && /^variant\d*$/.test(id.name)) variants.push(init);
+    },
+  });
+
   const specifications: Node[] = [];
   simple(program, {
     ObjectExpression(object) {
       const find = (...names: string[]) =>
         object.properties.filter((each) => hasKey(each, ...names));
       const isInvariant = find("checkState", "checkTransition").length > 0;
-      const isModule = find("step", "quorum").length > 0;
+      const isModule = find("step", "quorum").length > 0 || variants.includes(object);
 
       if (isInvariant) specifications.push(object);
       specifications.push(...find("allowsStart"));

@@ -132,6 +132,14 @@ export function findImpliedBugFix({ release, rules }: RaftVariant): BugFix | nul
   return hasBug ? null : { ...fixed.fixes, fixedIn: `${release.minor}.${fixed.from}` };
 }
 
+/** Returns the first release from this minor version on in which a sole voter loses no write (etcd#14370). */
+export function findSoleVoterFix(minor: string): string {
+  const [version, { syncsBeforeCommitFrom }] = Object.entries(releases).find(
+    ([each, { syncsBeforeCommitFrom }]) => each >= minor && syncsBeforeCommitFrom < Infinity,
+  )!;
+  return `${version}.${syncsBeforeCommitFrom}`;
+}
+
 /** Returns the order in which a variant's release writes and sends. */
 export function selectParallelFsync({ release }: RaftVariant): Pick<VersionRules, "fsync"> {
   if (release === undefined) return { fsync: "parallel" };

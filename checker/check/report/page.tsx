@@ -5,12 +5,12 @@ import { compact } from "es-toolkit";
 import { RecoveryPlot } from "#checker/check/figures/recovery-plot.tsx";
 import { StateSpaces } from "#checker/check/figures/state-spaces.tsx";
 import type { Row, Verdict } from "#checker/check/result.ts";
-import { decideAnswer } from "#checker/check/decide-answer.ts";
+import { decideAnswer, findCulprit } from "#checker/check/decide-answer.ts";
 import type { StateSpace } from "#checker/core/findings/state-space.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { renderDocument } from "#traces/render/html/page.tsx";
-import { stateAnswer, stateComparison } from "./answer.ts";
+import { stateHeadline, stateRowAnswer } from "./answer.ts";
 import { describeDifferences } from "./differences.ts";
 import {
   describeAssumptions,
@@ -21,16 +21,14 @@ import {
   recommendPlainCheck,
 } from "./remarks.ts";
 import { listSearchLines } from "./search-lines.ts";
-import { describeCell, tabulate } from "./table.ts";
+import { coversOneScenario, describeCell, tabulate } from "./table.ts";
 
 /** The file name of each trace that has a page. */
 type Pages = ReadonlyMap<Trace, string>;
 
 export async function renderResultPage(rows: readonly Row[], pages: Pages): Promise<string> {
-  const title =
-    rows.length > 1
-      ? stateComparison(rows)
-      : `${decideAnswer(...rows).toUpperCase()} · ${stateAnswer(rows[0]!)}`;
+  const { answer, text: headline } = stateHeadline(rows);
+  const title = answer === undefined ? headline : `${answer.toUpperCase()} · ${headline}`;
   const figures = rows.map((row) => ({
     label: row.question.label,
     recovery: row.results.find(({ recovery }) => recovery)?.recovery,
@@ -56,7 +54,11 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
           <p class="bounds">
             <Prose text={describeScenarioBounds(rows)} />
           </p>
-          {rows.length === 1 && <SearchLines row={rows[0]!} />}
+          {rows.length === 1 ? (
+            <SearchLines row={rows[0]!} />
+          ) : (
+            <Suites rows={rows} pages={pages} />
+          )}
           {remarks.map((text) => (
             <p class="bounds">
               <Prose text={text} />
@@ -125,6 +127,29 @@ function Table({ rows, pages }: { readonly rows: readonly Row[]; readonly pages:
         ))}
       </tbody>
     </table>
+  );
+}
+
+/** Gives each row that has run the suite its answer, and a line for each kind of search. */
+function Suites({ rows, pages }: { readonly rows: readonly Row[]; readonly pages: Pages }) {
+  if (rows.every(coversOneScenario)) return null;
+  return (
+    <>
+      {rows.map((row) => {
+        const trace = findCulprit(row)?.trace;
+        const page = trace && pages.get(trace);
+        return (
+          <>
+            <p>
+              <strong>{decideAnswer(row).toUpperCase()}</strong>
+              {" · "}
+              <Prose text={stateRowAnswer(row)} /> {page && <a href={page}>Counterexample</a>}
+            </p>
+            <SearchLines row={row} />
+          </>
+        );
+      })}
+    </>
   );
 }
 

@@ -52,16 +52,21 @@ export function findInitialStateIndex(
 /** Returns the statistics of a search, as a method reports them. */
 export function toStatistics({ setup, explored }: SearchSnapshot) {
   const { states, frontier, stopReason, boundHits, actions } = explored;
-  const panicked = explored.flagStates((_, { panic }) => panic !== null).indexOf(1);
-  const members = panicked === -1 ? [] : explored.stateAt(panicked).localStates;
-  const [panic] = members.flatMap((member) => member.panic ?? []);
   return {
     states,
     frontier,
     stopReason,
-    ...(panic !== undefined && { panic }),
+    ...findPanic(explored),
     reductions: selectReductions(setup),
     boundHits,
     actions,
   };
+}
+
+/** Returns the field `panic` for the statistics of a search, which is absent if no member has panicked. */
+export function findPanic(explored: SearchSnapshot["explored"]): { panic?: string } {
+  const panicked = explored.flagStates((_, { panic }) => panic !== null).indexOf(1);
+  const members = panicked === -1 ? [] : explored.stateAt(panicked).localStates;
+  const [panic] = members.flatMap((member) => member.panic ?? []);
+  return panic === undefined ? {} : { panic };
 }

@@ -27,6 +27,8 @@ export class StepWatcher {
   // About the whole search
   steps = 0;
   differingSteps = 0;
+  /** The first panic. An execution that does not test NoPanic only leaves out that step. */
+  panic: string | null = null;
   hasAnsweredRead = false;
   /** Whether the variant has answered a read that its base would not have answered in that way. */
   hasChangedRead = false;
@@ -48,6 +50,7 @@ export class StepWatcher {
     const { unchecked, base } = this.variantSteps;
     this.steps += 1;
     const result = unchecked(node, input, rules);
+    this.panic ??= result.panic;
     const answersRead = (result.readStates?.length ?? 0) > 0;
     this.hasAnsweredRead ||= answersRead;
     this.isRisky ||= node.role === "leader" && result.node.commit > node.commit;

@@ -2,7 +2,8 @@
 
 import { expect, test, vi } from "vitest";
 
-import { CoverageMeter, rejectPartialProof } from "#checker/check/coverage.ts";
+import { CoverageMeter } from "#checker/check/coverage.ts";
+import { rejectPartialProof } from "#checker/check/decide-verdict.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import type { MethodKind, SearchStatistics } from "#checker/core/findings/search-statistics.ts";
@@ -30,7 +31,7 @@ async function measure(...runs: Run[]) {
   for (const [kind, statements, ...findings] of runs) {
     vi.spyOn(recording, "recordCoverage").mockImplementation((run) => [
       run(),
-      { statements, differs: (statements & 1n) > 0 },
+      { statements, differs: (statements & 1n) > 0, changesLog: false },
     ]);
     outcomes.push(
       await meter
@@ -103,7 +104,9 @@ test("a proof that has failed keeps its own reason", () => {
     searches: [buildSearch({ failure: "it is too large" })],
   };
   const unreached = [{ id: 0, location: "mine.ts:1", isAssertion: false }];
-  expect(rejectPartialProof({ kind: "proof", outcome, unreached })).toBe(outcome);
+  expect(rejectPartialProof({ kind: "proof", outcome, unreached, missesChange: true })).toBe(
+    outcome,
+  );
 });
 
 test("a supervised proof is rejected for a line that it has not run, which is named once", async () => {

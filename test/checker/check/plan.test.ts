@@ -5,7 +5,8 @@ import { expect, test } from "vitest";
 
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
-import { planCheck, toleratePanics, type Plan } from "#checker/check/plan.ts";
+import { toleratePanics } from "#checker/check/decide-verdict.ts";
+import { planCheck, type Plan } from "#checker/check/plan.ts";
 import { listQuestions } from "#checker/check/question.ts";
 import type { Task } from "#checker/check/task.ts";
 import { safetyProperties } from "#checker/core/properties/properties.ts";
@@ -47,7 +48,7 @@ test.for<CheckOptions>([
 test.for<[CheckOptions, object]>([
   [{ scenario: "partition", members: 4 }, { scenario: { name: "partition", members: 4 } }],
   [{ scenario: "rejoin", preVote: false }, { variant: { rules: { preVote: false } } }],
-  [{ scenario: "rejoin", electionTimeout: 1000 }, { scenario: { electionTick: 5, tickMs: 200 } }],
+  [{ scenario: "rejoin", electionTimeout: 3000 }, { scenario: { electionTick: 10, tickMs: 300 } }],
   [
     { crashes: 2, restarts: 1, proposals: 3, targets: ["1"] },
     { scenario: { budgets: { crashes: 2, restarts: 1, proposals: 3 }, targets: [1] } },
@@ -136,7 +137,11 @@ test.for<[CheckOptions, RegExp, AnyVariant?]>([
     /only safety is checked/,
     "etcd-3.6+no-fsync",
   ],
-  [{ scenario: "rejoin" }, /allowsStart excludes/, defineModule({ allowsStart: () => false })],
+  [
+    { scenario: "rejoin" },
+    /allowsStart or quorum excludes/,
+    defineModule({ allowsStart: () => false }),
+  ],
   [
     { scenario: "reads", skew: 3, delay: 1, properties: [reads] },
     /cannot be checked/,
@@ -158,16 +163,19 @@ test("invariants need no time", () => {
 
 // Comparisons
 
-test("each row of a comparison has its label and its options, and searches only rejoin", () => {
+test("each row of a comparison has its label and its options, and a picture of its states", () => {
   const variants = ["etcd-3.4", "etcd-3.6"].map(resolveVariant);
-  const questions = listQuestions(variants, { electionTick: 4 }, [{ members: 3 }, { members: 5 }]);
+  const questions = listQuestions(variants, { scenario: "rejoin", electionTick: 4 }, [
+    { members: 3 },
+    { members: 5 },
+  ]);
   expect(questions.map(({ label }) => label)).toEqual([
     "etcd-3.4 / members=3",
     "etcd-3.4 / members=5",
     "etcd-3.6 / members=3",
     "etcd-3.6 / members=5",
   ]);
-  expect(questions[1]!.changes).toEqual(["election-tick=4"]);
+  expect(questions[1]!.changes).toEqual(["heartbeat-interval=300ms", "election-tick=4 (1200ms)"]);
 
   const { tasks } = planCheck(questions[1]!);
   expect(tasks[0]!.setup.scenario).toMatchObject({ name: "rejoin", members: 5, electionTick: 4 });
@@ -211,12 +219,17 @@ test("only an asked task has a limit on time, or the user's limit on states", ()
   expect([timed!.maxStates, timed!.maxSeconds]).toEqual([undefined, undefined]);
 });
 
-test("an effort repeats each sample under a new name and seed, and nothing else", () => {
+test("an effort repeats each sample under a new name and seed, and raises every other size", () => {
   const usual = planFor(change).tasks;
   const { tasks } = planFor(change, { effort: 3 });
-  expect(tasks.slice(0, usual.length)).toEqual(usual);
-
   const isSample = ({ scope }: Task) => scope.kind === "sample" || scope.kind === "starts";
+  const readSize = ({ scope, maxStates }: Task) =>
+    scope.kind === "anyNetwork" ? scope.maxProofStates : maxStates;
+  for (const [i, task] of usual.entries()) {
+    if (isSample(task) || task.scope.kind === "againstBase") expect(tasks[i]).toEqual(task);
+    else expect(readSize(tasks[i]!), task.search.id).toBe(3 * (readSize(task) ?? 1));
+  }
+
   const count = usual.filter(isSample).length;
   expect(tasks).toHaveLength(usual.length + 2 * count);
   expect(listIds(tasks.filter(isSample))).toHaveLength(3 * count);

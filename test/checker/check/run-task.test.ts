@@ -407,7 +407,7 @@ test("a task without a size has no limit on states, and can name a user's proper
 test("a result that is passed on early has its coverage", async () => {
   const early: Result[] = [];
   await run(
-    { ...both, setup: ofModule, proof: finds(holds()), exact: finds() },
+    { ...both, setup: ofModule, proof: finds(), exact: finds(holds()) },
     { onDecided: (results) => early.push(...results) },
   );
   expect(early[0]).toHaveProperty("coverage");

@@ -123,14 +123,14 @@ specify("the members at the start of an everyday fault", describeStart, {
 
 test.for<[string, object, ...Case]>([
   [
-    "a large cluster has one outage",
-    [{ scope: { isLarge: true } }],
+    "a large cluster has as many outages",
+    Array(3).fill({ scope: { isLarge: true } }),
     faults.memberDown,
     { members: 4 },
   ],
   [
-    "a large cluster has one removal",
-    [{ scope: { isLarge: true } }],
+    "a large cluster has as many removals",
+    Array(3).fill({ scope: { isLarge: true } }),
     faults.jointRemoval,
     { members: 4 },
   ],
@@ -353,8 +353,10 @@ specify(
         {},
         lease,
       ],
-      "a module excludes a scenario's start": [stable, searches.scenario(), {}, withoutStarts],
       "the quorum needs the victim": [stable, faults.followerReturns, { members: 2 }],
+    },
+    evaded: {
+      "a module excludes a scenario's start": [stable, searches.scenario(), {}, withoutStarts],
     },
     undecidable: {
       "a limit meets power losses": ["ElectionRounds:1", ...losingPower],

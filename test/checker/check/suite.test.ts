@@ -94,7 +94,8 @@ function describeSearch([id, variant, options]: [string, AnyVariant, CheckOption
 const withoutStarts = defineModule({ allowsStart: () => false });
 
 specify("a search", describeSearch, {
-  attempt: {
+  attempt: { "a sample chooses its own starts": ["random-faults/3", withoutStarts] },
+  required: {
     "a release answers reads early": ["reads", "etcd-3.1.1"],
     "it repeats their IDs": ["reads", "etcd-3.5.20"],
     "it serves them from a lease": ["reads", "etcd-3.6+lease-reads"],
@@ -103,7 +104,6 @@ specify("a search", describeSearch, {
       defineChange("etcd-3.6", { earlyRead: "answered" }),
     ],
     "it can lose writes": ["power-loss", "etcd-3.6+no-fsync"],
-    "a sample chooses its own starts": ["random-faults/3", withoutStarts],
     "a large cluster loses a member": ["member-down/mn-0", change, { members: 5 }],
   },
   extra: { "one scenario is simulated": ["simulation", change, { scenario: "rejoin" }] },
@@ -120,13 +120,16 @@ specify("a search", describeSearch, {
   },
   "not checked": {
     "etcd itself would fail": ["tied-votes", change, { electionTick: 4 }],
-    "the module excludes rejoin": ["rejoin", withoutStarts],
     "it needs every member": [
       "member-down/mn-0",
       defineModule({ quorum: ({ ids, voters }) => ids.length === voters.length }),
     ],
   },
-  unknown: { "the module excludes an everyday fault": ["member-down/mn-0", withoutStarts] },
+  unknown: {
+    "the module excludes an everyday fault": ["member-down/mn-0", withoutStarts],
+    "it excludes rejoin": ["rejoin", withoutStarts],
+    "it excludes a transfer": ["transfer/after-write", withoutStarts],
+  },
 });
 
 test.for(["etcd-3.4", "etcd-3.6+no-check-quorum"])(
@@ -182,16 +185,19 @@ test("without a timing, every sample tests a module's invariants, and those of s
 });
 
 test.for([
-  ["release", "etcd-3.6"],
-  ["change", change],
+  ["release", "etcd-3.6", "main"],
+  ["change", change, "required"],
 ] as const)(
   "in a large cluster, a %s is searched for a livelock before its safety",
-  ([, variant]) => {
+  ([, variant, ofLiveness]) => {
     const plan = planFor(variant, { members: 4 });
-    expect(selectTasks(plan, "rejoin").tasks.map(namePolicy)).toEqual(["main", "required"]);
-    expect(plan.tasks.filter(({ search }) => search.id.startsWith("member-down"))).toMatchObject([
-      { ...policies.attempt, properties: ["EventuallyStableLeader", "EventuallyCommitted"] },
-    ]);
+    expect(selectTasks(plan, "rejoin").tasks.map(namePolicy)).toEqual([ofLiveness, "required"]);
+    expect(plan.tasks.filter(({ search }) => search.id.startsWith("member-down"))).toMatchObject(
+      Array(3).fill({
+        ...policies.required,
+        properties: ["EventuallyStableLeader", "EventuallyCommitted"],
+      }),
+    );
   },
 );
 

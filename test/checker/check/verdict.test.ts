@@ -323,9 +323,9 @@ for (const role of ["main", "required"] as const)
       unknown: {
         "no network exercises it": [{ ...vacuous(), vacuity: "onAnyNetwork" } as Finding],
         "a sample finds nothing": [sampled(unknown())],
-        "a search reaches its size": [stopped("states")],
         "every method gives up": [proved()],
       },
+      "unknown (states)": { "a search reaches its size": [stopped("states")] },
     },
   );
 

@@ -47,7 +47,7 @@ test.for([
   ["check --loss 0.1", "a number of messages"],
   ["check --max-seconds soon", "a positive duration, such as 90s"],
   ["check --max-states 0", "--max-states: expected a positive integer"],
-  ["check --election-timeout 200ms --heartbeat-interval 300ms", "at least two heartbeat"],
+  ["check --election-timeout 200ms --heartbeat-interval 300ms", "at least 5 intervals"],
   ["check --set election-timeout=1s", "the option --election-timeout"],
   ["check --set network=async", "--delay async"],
   ["check --set targets=mn-1", "only a scenario file"],

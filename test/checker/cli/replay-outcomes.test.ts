@@ -136,8 +136,8 @@ test.for([
 
 test.for<[string, Result]>([
   ["does not violate NoPanic with these actions.", safe],
-  ["may still violate NoPanic: it is too large.", undecided("NoPanic")],
-  ["still violates NoPanic: mn-1 panics.", panic],
+  ["may still violate NoPanic with these actions: it is too large.", undecided("NoPanic")],
+  ["still violates NoPanic with these actions: mn-1 panics.", panic],
   ["violates LogMatching with these actions", { ...panic, property: "LogMatching" }],
 ])("with a finite counterexample, a variant %s", ([headline, result]) => {
   const trace: Trace = { ...start, claim: { ...panic.trace!.claim, property: "NoPanic" } };

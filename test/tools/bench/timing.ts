@@ -17,7 +17,10 @@ const keepTimer = "checker/examples/variants/keep-timer.variant.ts";
 /** The commands for which users wait most often. */
 export const commands = [
   { name: "npm run incident", exitCode: 0 },
-  { name: "npm run check -- etcd-3.1.4 etcd-3.4+prevote", exitCode: exitCodes.fail },
+  {
+    name: "npm run check -- etcd-3.1.4 etcd-3.4+prevote --scenario rejoin",
+    exitCode: exitCodes.fail,
+  },
   { name: `npm run check -- ${keepTimer} --quick`, exitCode: exitCodes.pass },
   { name: `npm run check -- ${keepTimer}`, exitCode: exitCodes.pass },
   { name: "npm test", exitCode: 0 },
@@ -32,7 +35,7 @@ export const checks = [
   "etcd-3.1.4",
   "etcd-3.6",
   "etcd-3.5 --members 5",
-  "etcd-3.1.4 etcd-3.4+prevote",
+  "etcd-3.1.4 etcd-3.4+prevote --scenario rejoin",
   `${keepTimer} --quick`,
   `etcd-3.6 ${liveness} --members 7 ${etcdTimers}`,
   `etcd-3.1.4+prevote ${liveness} --members 7`,

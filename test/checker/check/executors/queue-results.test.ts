@@ -11,6 +11,7 @@ import { runTask } from "#checker/check/run-task.ts";
 import { leaveOpen } from "#checker/check/task.ts";
 import { afterError, afterLimit } from "#checker/check/decide-verdict.ts";
 import * as confirm from "#checker/core/confirm.ts";
+import * as askedSettings from "#checker/core/exhaustive/traces/asked-settings.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
 import * as design from "#checker/variants/design.ts";
@@ -55,6 +56,20 @@ test("a real counterexample is accepted, but only for its own variant", async ()
   const livelock = await findLivelock();
   expect(readAllResults([livelock], task)).toEqual([{ ...livelock, verdict: "violated" }]);
   expect(() => readAllResults([livelock], planTask("etcd-3.6"))).toThrow("does not confirm");
+});
+
+test("a real counterexample is rejected for another scenario or property", async () => {
+  const livelock = await findLivelock();
+  const options = { scenario: "rejoin", electionTick: 3, properties: [livelock.property] };
+  for (const other of [{ electionTick: 4 }, { set: ["mn-1.term=151"] }, { delay: 1 }]) {
+    const [otherTask] = planFor("etcd-3.4", { ...options, ...other }).tasks;
+    expect(() => readAllResults([livelock], otherTask!)).toThrow("does not confirm");
+  }
+
+  const ofSafety = planTask("etcd-3.4", "NoPanic");
+  const holds = buildResult("NoPanic", "holds");
+  for (const forged of [[{ ...livelock, property: "NoPanic" }], [holds, livelock]])
+    expect(() => readAllResults(forged, ofSafety)).toThrow("does not confirm");
 });
 
 test.for<[string, (real: Result) => unknown]>([
@@ -188,6 +203,7 @@ function isViolationAccepted({
     ok,
     ruling: { outcome, isViolation },
   } as never);
+  vi.spyOn(askedSettings, "readAskedSetup").mockReturnValue(task.setup);
   const trace = buildTrace(property, { rules: task.setup.variant.rules });
   const violation = buildResult(property, "violated", { trace });
   return attempt(() => readAllResults([plain, violation], task))[0] === null;

@@ -51,7 +51,7 @@ test.for<[string, Result[], CheckOptions?]>([
     { skip: ["StepDowns"] },
   ],
   [
-    "mine: the recovery time in the scenario rejoin was estimated. Nothing else was checked.",
+    "Estimated time until mine has a stable leader in the scenario rejoin. No property was checked.",
     [simulated(1)],
     { properties: ["RecoveryTime"] },
   ],

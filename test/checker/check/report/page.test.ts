@@ -34,8 +34,8 @@ test("one check has its answer and a line for each search, but no empty table", 
   for (const tag of ["title", "h1"])
     expect(listTexts(html, tag)).toEqual(["PASS · mine: no violation found."]);
   expect(listTexts(html, "dd")).toEqual([
-    "none found · in 50,000 steps with 3 to 5 members",
-    "not proved",
+    "none found · in 50,000 steps with 3 to 5 members, avoiding etcd's known bugs",
+    "not proved · it is incomplete",
   ]);
   expect(html).not.toMatch(/<table|searches far more/);
 });
@@ -49,7 +49,7 @@ test("a comparison has its finding, and the remarks and details of every row", a
     expect.stringMatching(/^In rejoin, a follower/),
     "mine is a module that extends etcd-3.4.",
     "mine: a trifle.",
-    "A check of mine alone searches far more.",
+    "A plain check of mine searches far more.",
     "* If it is pure. That was tested, not proved.",
     "etcd-3.4 in the scenario rejoin",
     "mine in the scenario rejoin",

@@ -58,6 +58,7 @@ export const searched = (
     basis: "exhaustive",
     states: 1000,
     bounds,
+    ...(verdict === "none found" && { reason: "it is incomplete" }),
     ...(verdict === "violated" && { trace: readExample("prevote") }),
     ...fields,
   }) as Result;

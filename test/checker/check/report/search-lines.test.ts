@@ -47,15 +47,15 @@ const outages = (...compared: ComparedEvent[]) => [
 
 test.for<[string, Result[]]>([
   [
-    "Everyday faults | hold* | in every interleaving of 2 small scenarios",
+    "Everyday faults | hold* | in every interleaving of 2 small scenarios with 3 members",
     everyday(stable, { ...stable, assumes: ["it is pure"] }),
   ],
   [
-    "Everyday faults | none found | in 2 small scenarios; 1 not searched completely",
+    "Everyday faults | none found | in 2 small scenarios with 3 members; 1 not searched completely",
     everyday(stable, searched("StepDowns", "none found")),
   ],
   [
-    "Everyday faults | hold | in every interleaving of 1 small scenario; 1 left out, because it needs all members",
+    "Everyday faults | hold | in every interleaving of 1 small scenario with 3 members; 1 left out, because it needs all members",
     everyday(
       stable,
       notRun("StepDowns", { verdict: "not checked", reason: "it needs all members" }),
@@ -66,7 +66,7 @@ test.for<[string, Result[]]>([
     everyday(searched("NoTransferTimeoutOrStaleTarget", "not checked", { reason: "it refuses" })),
   ],
   [
-    "Everyday faults | hold | in every interleaving of 1 small scenario; the change never ran there",
+    "Everyday faults | hold | in every interleaving of 1 small scenario with 3 members; the change never ran there",
     everyday({
       ...stable,
       coverage: { differs: false, isExact: true, triesEveryStep: false, unreached: [] },
@@ -78,17 +78,17 @@ test.for<[string, Result[]]>([
   ],
   ["", everyday(skipped("StepDowns"), notRun("NoPanic", afterEnd))],
   [
-    "Other scenarios | hold | in every interleaving of reads",
+    "Other scenarios | hold | in every interleaving of reads with 3 members",
     [moveTo("otherScenario", safe, "reads")],
   ],
   [
-    "Random faults | none found | in 100,000 steps with 3 to 5 members",
+    "Random faults | none found | in 100,000 steps with 3 to 5 members, avoiding etcd's known bugs",
     [sampled, { ...sampled, property: "NoPanic" }, moveTo("randomFaults", sampled, "second")],
   ],
   ["Any network | safe | proved for 3 members and logs of up to 2 entries", [proof]],
   [
-    "Any network | not proved | ",
-    [proof, { ...proof, property: "NoPanic", verdict: "not checked", reason: "" }],
+    "Any network | not proved | it gave up",
+    [proof, { ...proof, property: "NoPanic", verdict: "not checked", reason: "it gave up" }],
   ],
   [
     "Other outages | slower | after a dead leader, a mean of 3.1 s instead of 2.1 s (simulated)",
@@ -100,10 +100,6 @@ test.for<[string, Result[]]>([
   ],
   ["Other outages | not compared | it never boots", outages(omitted)],
   [
-    "Any network | safe | proved for 3 members and logs of up to 2 entries; the change never ran there",
-    [missingChange(proof)],
-  ],
-  [
     "Any network | safe* | proved for 3 members and logs of up to 2 entries",
     [missingChange(proof), { ...proof, property: "NoPanic", assumes: ["it is pure"] }],
   ],
@@ -112,7 +108,7 @@ test.for<[string, Result[]]>([
     [moveTo("anyNetwork", notChecked("NoPanic", "it reads clocks"))],
   ],
   [
-    "Any state | not proved | ",
+    "Any state | not proved | it is incomplete",
     [moveTo("anyState", searched("EventuallyStableLeader", "none found"))],
   ],
   ["Random faults | violated | mn-1 panics", [sampled, moveTo("randomFaults", panic)]],
@@ -121,7 +117,7 @@ test.for<[string, Result[]]>([
     [moveTo("randomFaults", undecided("NoPanic", { cause: "suspicion" }))],
   ],
   [
-    "Random faults | none found | in 50,000 steps with 3 to 5 members; the change never ran there",
+    "Random faults | none found | in 50,000 steps with 3 to 5 members, avoiding etcd's known bugs; the change never ran there",
     [missingChange(sampled), moveTo("randomFaults", notChecked("NoPanic", "no start"), "second")],
   ],
   [
@@ -136,34 +132,34 @@ test.for<[string, Result[]]>([
     everyday(searched("StepDowns", "vacuous", { reason: "nobody leads" })),
   ],
   [
-    "Everyday faults | hold | in every interleaving of 2 small scenarios",
+    "Everyday faults | hold | in every interleaving of 2 small scenarios with 3 members",
     everyday(missingChange(stable), searched("StepDowns", "vacuous")),
   ],
   [
-    "Everyday faults | hold | in every interleaving of 1 small scenario",
+    "Everyday faults | hold | in every interleaving of 1 small scenario with 3 members",
     [stable, notChecked("StepDowns", "nobody leads")].map((each) => moveTo("everydayFault", each)),
   ],
   [
-    "Everyday faults | none found | in 1 small scenario; 1 not searched completely",
+    "Everyday faults | none found | in 1 small scenario with 3 to 5 members; 1 not searched completely",
     [stable, sampled].map((each) => moveTo("everydayFault", each)),
   ],
   [
-    "Everyday faults | hold | in every interleaving of 1 small scenario; 1 left out, because it is too large",
+    "Everyday faults | hold | in every interleaving of 1 small scenario with 3 members; 1 left out, because it is too large",
     everyday(stable, searched("StepDowns", "not checked", { reason: "it is too large" })),
   ],
   [
-    "Everyday faults | hold | in every interleaving of 1 small scenario; 3 left out, because A, or B; the change never ran there",
+    "Everyday faults | hold | in every interleaving of 1 small scenario with 3 members; 3 left out, because A, or B; the change never ran there",
     everyday(
       missingChange(stable),
       ...["A", "B", "A"].map((reason) => notChecked("StepDowns", reason)),
     ),
   ],
   [
-    "Other scenarios | hold | in every interleaving of reads and writes",
+    "Other scenarios | hold | in every interleaving of reads and writes with 3 members",
     ["reads", "writes"].map((id) => moveTo("otherScenario", safe, id)),
   ],
   [
-    "Other code | not checked | line 7 never ran",
+    "Left open | not checked | line 7 never ran",
     [moveTo("wholeCheck", notChecked("CodeCoverage", "line 7 never ran"))],
   ],
 ])("the line is '%s'", ([expected, results]) => {

@@ -42,7 +42,7 @@ const atLeast3 = { value: 3, bound: "atLeast" } as const;
 test.for<[string, Result]>([
   ["holds*", { ...safe, assumes: ["it is pure"] }],
   ["at most 1*", { ...oneRound, assumes: ["it is pure"] }],
-  ["at most 1 tick", { ...oneRound, property: "TimeToStableLeader" }],
+  ["at most 1 tick (0.3 s)", { ...oneRound, property: "TimeToStableLeader" }],
   [
     "at most 2 if no timeouts collide",
     { ...oneRound, worstCase: { value: 2, bound: "exact", withoutCollisions: true } },
@@ -61,7 +61,7 @@ test.for<[string, Result]>([
     simulated(1, { atLeast: [{ ms: 13_000, chance: { value: 0, low: 0, high: 0.0025 } }] }),
   ],
   [
-    "none found, at least 3 ticks if no timeouts collide",
+    "none found, at least 3 ticks (0.9 s) if no timeouts collide",
     searched("TimeToStableLeader", "none found", {
       worstCase: { ...atLeast3, withoutCollisions: true },
     }),
@@ -153,7 +153,7 @@ test.for<[string, Result[]]>([
   [`What holds covers every interleaving of ${usual}`, [safe, searched("StepDowns", "none found")]],
   ["", [searched("NoPanic", "not checked")]],
   [
-    `Every interleaving of ${usual} For progress, the election timeout was raised to 6 or 8 ticks.`,
+    `Every interleaving of ${usual} For progress, the election timeout was raised to 6 ticks (1.8 s) or 8 ticks (2.4 s).`,
     [...[4, 5, 6, 6, 8].map(withTimeout), moveTo("everydayFault", withTimeout(9))],
   ],
   [
@@ -284,7 +284,7 @@ test("a comparison has a row's problems, then its known bug, then its notes", ()
 
 test("a plain check is recommended once for each change, and never for a release", () => {
   const rows = [mine, mine, { ...mine, name: "yours" }].map((variant) => buildRow(variant, []));
-  expect(recommendPlainCheck(rows)).toBe("A check of mine or yours alone searches far more.");
+  expect(recommendPlainCheck(rows)).toBe("A plain check of mine or yours searches far more.");
   expect(recommendPlainCheck([buildRow("etcd-3.4", [])])).toBeNull();
 });
 

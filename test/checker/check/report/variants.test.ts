@@ -64,12 +64,12 @@ test("a module is related to its base, whatever the other rows are", () => {
 
 test.for([
   ["etcd-3.1.1", ["#9464", "#12134", "#7331"]],
-  ["etcd-3.1.4+prevote", ["#8243", "#8501", "#10355", "#12134"]],
+  ["etcd-3.1.4+prevote", ["#12134", "#8243", "#8501", "#10355"]],
   ["etcd-3.4.41+prevote", ["#12134", "#20418"]],
-  ["etcd-3.5.4+parallel-fsync", ["#14370", "#20418"]],
+  ["etcd-3.5.4+parallel-fsync", ["#20418", "#14370"]],
   ["etcd-3.5.28", null],
   ["raft-basic", null],
-  ["etcd-3.3.0+prevote", ["#8501", "#10355", "#12134"]],
+  ["etcd-3.3.0+prevote", ["#12134", "#8501", "#10355"]],
   ["etcd-3.6.9+parallel-fsync", null],
 ] as const)("the known bugs of %s are %j", ([name, reports]) => {
   expect(listKnownBugs(resolveVariant(name)).join().match(/#\d+/g)).toEqual(reports);

@@ -1,5 +1,5 @@
 /**
- * The five laws of test/README.md, which say that less evidence may only weaken an answer.
+ * The first five laws of test/README.md, which say that less evidence may only weaken an answer.
  * Each runs on the inputs that once broke it, and then on generated ones until enough of those were
  * risky. QUORATE_EFFORT multiplies that number.
  */
