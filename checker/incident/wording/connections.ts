@@ -2,7 +2,7 @@
  * Words the *reports* of members that they cannot reach a peer. For example:
  *
  *     a closed or refused connections from b and c at 10:41:07.
- *     a and b lost contact with c and d, first at 10:41:07 and last at 10:41:09.
+ *     a and b lost contact with c and d between 10:41:07 and 10:41:09.
  *     d could not reach a at 10:41:30.
  */
 
@@ -55,9 +55,9 @@ export function describeReports(reports: readonly Report[]): Statement[] {
   return [...alike.values()].map((groups) => describeAlike(groups.flat()));
 }
 
-function classifyReport({ isClosedByPeer, isFirstContact }: Report) {
+function classifyReport({ isClosedByPeer, wasOutOfContact }: Report) {
   if (isClosedByPeer) return "closed";
-  return isFirstContact ? "unreached" : "lost";
+  return wasOutOfContact ? "unreached" : "lost";
 }
 
 function describeAlike(reports: readonly Report[]): Statement {

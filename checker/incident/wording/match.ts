@@ -57,7 +57,7 @@ export function listAssumptions(
   if (outage === null) return [];
   const { voters, isStated } = logs.clusterSize;
   const sentences = [
-    !isStated && `The cluster has ${voters} voters (a guess that fits the logs).`,
+    !isStated && `The cluster has ${voters} voters (a guess).`,
     describeTimers(match?.model.timers ?? settings.timers),
     match && describeRelease(match, settings),
     match && describeFaults(match.trace),

@@ -24,7 +24,7 @@ const detailReaders: Record<Fact["kind"], (...words: string[]) => object> = {
     peer,
     isClosedByPeer: how === "closed",
     isProbe: false,
-    isFirstContact: how === "first",
+    wasOutOfContact: how === "first",
   }),
   campaign: readCampaign,
   preCampaign: readCampaign,

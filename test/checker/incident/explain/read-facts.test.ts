@@ -85,7 +85,7 @@ test.for<[string, string[], object[]]>([
   [
     "a probe after a disconnection",
     [active, inactive, probe],
-    kinds("connected", "disconnected", "disconnected"),
+    [{ kind: "connected" }, { wasOutOfContact: false }, { wasOutOfContact: true }],
   ],
   [
     "a pre-vote",

@@ -98,8 +98,18 @@ describe("outages", () => {
 
   test("a guessed size of the cluster is stated as an assumption", async () => {
     const { assumed } = await explainLogs(writeLogs([1, "a", depose("c", 2, 5)]));
-    expect(assumed).toContain("The cluster has 3 voters (a guess that fits the logs).");
+    expect(assumed).toContain("The cluster has 3 voters (a guess).");
   });
+});
+
+test("two members that start are no majority of the five that they list", async () => {
+  const lines = [
+    "initial cluster = a=http://a:2380,b=http://b:2380,c=http://c:2380,d=http://d:2380,e=http://e:2380",
+    "$ became follower at term 3",
+    "newRaft $ [peers: [], term: 3, commit: 9, applied: 0, lastindex: 9, lastterm: 3]",
+  ];
+  const { title } = await explainLogs(writeLogs([1, "a", lines], [1, "b", lines]));
+  expect(title).toMatch(/too incomplete/);
 });
 
 describe("causes", () => {
@@ -111,10 +121,16 @@ describe("causes", () => {
     );
   });
 
-  test("so does a rejoin without the member's log, if the others had no newer leader", async () => {
+  test.for([[["a.log", "b.log"]], [["a.log"]]])("so does a rejoin in only %s", async ([files]) => {
     const logs = writeLogs(...bootstrap, ...rejoin, ...elect(15, "a", 6, "b"));
-    const { fixes } = await explainLogs(logs.filter(({ name }) => name !== "c.log"));
+    const { fixes } = await explainLogs(logs.filter(({ name }) => files!.includes(name)));
     expect(fixes.join()).toMatch(/^Enable PreVote/);
+  });
+
+  test("a leader that hears of its successor through a reply does not", async () => {
+    const follow: Step = [14.1, "a", ["raft.node: $ elected leader $b at term 5"]];
+    const [log] = writeLogs(...bootstrap, [14, "a", depose("c", 2, 5)], follow);
+    expect((await explainLogs([log!])).fixes).toEqual([]);
   });
 
   test("so does a loop whose beginning is missing", async () => {

@@ -219,7 +219,7 @@ test.for<[string, string, string[]]>([
     "an outage",
     timeOut,
     [
-      "The cluster has 5 voters (a guess that fits the logs).",
+      "The cluster has 5 voters (a guess).",
       "The election timeout is 1.0 s (a guess based on etcd's defaults).",
     ],
   ],

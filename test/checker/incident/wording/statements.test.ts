@@ -358,7 +358,7 @@ test.for<[string, string, string]>([
   [
     "each member's first report",
     `2000 c disconnected a; 3000 b disconnected a; 4000 c disconnected a; ${timeOut}`,
-    "b and c lost contact with a, first at 00:00:02 and last at 00:00:03. [2000 c disconnected a; 3000 b disconnected a]",
+    "b and c lost contact with a between 00:00:02 and 00:00:03. [2000 c disconnected a; 3000 b disconnected a]",
   ],
   [
     "a return to the latest leader",
@@ -398,7 +398,7 @@ test("the last facts cover a member without a log, if others report on it", () =
       .map(showWithLines),
   ).toEqual([
     "c followed a in term 2 at 00:00:00. [0 c follows 2 a]",
-    "a and b lost contact with d, first at 00:00:01 and last at 00:00:02. [1000 b disconnected d; 2000 a disconnected d]",
+    "a and b lost contact with d between 00:00:01 and 00:00:02. [1000 b disconnected d; 2000 a disconnected d]",
   ]);
 });
 
