@@ -79,7 +79,7 @@ const searches: Record<Obligation, (execution: Execution, claim: TraceClaim) => 
 /** Shows that the cluster cannot recover from the state in which the trace's faults stop. */
 function showGoalIsUnreachable({ setup, path }: Execution, claim: TraceClaim): Answer {
   const goal = recoveryGoals.find(({ name }) => name === claim.goal)!;
-  const { outcome } = searchWayOut(setup, path.steps[claim.step!]!.after.localStates, goal);
+  const { outcome } = searchWayOut(setup, path.steps[claim.step! - 1]!.after.localStates, goal);
   if (outcome === "undecided") return "undecided";
   return outcome === "trap" ? "shown" : "refuted";
 }

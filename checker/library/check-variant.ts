@@ -22,7 +22,7 @@ import {
   type Answer,
 } from "#checker/check/decide-answer.ts";
 import type { UserProperty } from "#checker/core/properties/user-property.ts";
-import type { Trace } from "#traces/format/documents.ts";
+import type { TraceWithEvents } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { parseTexts, toVariant, type ModelConfig, type WithText } from "./arguments.ts";
@@ -68,9 +68,9 @@ export interface CheckResult {
   /** The verdict and the scopes of each property. It is one entry of `summary` in report.json. */
   readonly summary: RowSummary;
   /** The trace of the most important violation, or null unless the verdict is "fail". */
-  readonly counterexample: Trace | null;
+  readonly counterexample: TraceWithEvents | null;
   /** By the name of each property that has one: its counterexample, or else its worst case. */
-  readonly traces: Readonly<Record<string, Trace>>;
+  readonly traces: Readonly<Record<string, TraceWithEvents>>;
   /** The number of states that were searched exhaustively. */
   readonly states: number;
   /** @experimental The result of each property in each search. */
@@ -151,7 +151,7 @@ export async function checkOnThisThread(
 
 export function toCheckResult(row: Row): CheckResult {
   const summary = summarizeRow(row);
-  const traces: Record<string, Trace> = {};
+  const traces: Record<string, TraceWithEvents> = {};
   for (const { property, trace } of selectForEachProperty(row.results))
     if (trace) traces[property] = withEvents(trace);
   return {

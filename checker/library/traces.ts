@@ -26,7 +26,7 @@ function prepareTrace(given: Trace, variant: string | VariantModule | undefined)
  *
  * @param text - The contents of a `.trace.json` file.
  * @returns The trace.
- * @throws {@link UsageError} if the text is not a trace of the current format version.
+ * @throws {@link UsageError} if the text is not a trace that this release can read.
  * @example
  * ```ts
  * const trace = parseTrace(readFileSync("traces/examples/incident.trace.json", "utf8"));
@@ -63,15 +63,15 @@ export async function exportTrace(
 /** The result of {@link replay}. */
 export type ReplayResult =
   /**
-   * `states` holds the initial state and the state after each step. If only the steps could be
+   * `states[0]` is the initial state, and `states[n]` that after step n. If only the steps could be
    * verified, `unverified` says why the claim could not.
    */
   | { readonly ok: true; readonly states: readonly StateView[]; readonly unverified?: string }
   /**
-   * `step` is the index of the first step that differs from the model, or -1 if the mismatch
+   * `step` is the number of the first step that differs from the model, or null if the mismatch
    * concerns the whole trace.
    */
-  | { readonly ok: false; readonly step: number; readonly error: string };
+  | { readonly ok: false; readonly step: number | null; readonly error: string };
 
 /**
  * Re-executes a trace in the model, like `quorate replay`. Every state, message and log line must

@@ -42,8 +42,11 @@ export function presentPosition(embedded: TracePageData, position: Position | nu
     timeline,
     header: buildBranchHeader(data, position.branch),
     violations: violations.map(({ claim, reason }) => {
-      const step = claim.step ?? -1;
-      return { step, text: `Step ${step + 1} violates ${claim.property}: ${endSentence(reason)}` };
+      const number = claim.step ?? 0;
+      return {
+        step: number - 1,
+        text: `Step ${number} violates ${claim.property}: ${endSentence(reason)}`,
+      };
     }),
   };
 }

@@ -4,7 +4,6 @@ import { execSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { isEqual } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { parseTrace, replay, type TraceStep } from "#checker/api.ts";
@@ -27,18 +26,20 @@ expect.assert(replayed.ok);
 
 test("the twelve events", () => {
   expect(events?.length).toBe(12);
-  expect(events).toStrictEqual(incident.events?.map(({ timeMs, text }) => ({ timeMs, text })));
+  expect(events).toStrictEqual(
+    incident.events?.map(({ number, kind, member, term }) => ({ number, kind, member, term })),
+  );
 });
 
 test("every member's term and role after a step", () => {
-  const { members } = replayed.states[41]!;
+  const { members } = replayed.states[40]!;
   const expected = members.map(({ name, up, term, role }) => [name, { up, term, role }]);
   expect(afterStep).toStrictEqual([Object.fromEntries(expected)]);
 });
 
 test("the time of each change of leader", () => {
   const elections = incident.steps
-    .filter(({ log }) => log.some((line) => line.includes("became leader")))
+    .filter(({ logLines }) => logLines.some((line) => line.includes("became leader")))
     .map(({ timeMs, member }) => ({ timeMs, leader: member }));
   const changes = leaderChanges as Pick<TraceStep, "timeMs" | "leader">[];
   expect(changes.filter(({ leader }) => leader !== null)).toStrictEqual(elections);
@@ -63,9 +64,6 @@ test("the delay of each message", () => {
 });
 
 test("the steps of the cycle", () => {
-  const { steps } = parseTrace(read("traces/examples/livelock.trace.json"));
-  expect.assert(cycle !== undefined && cycle.length > 0);
-  expect(isEqual(cycle, steps.slice(-2 * cycle.length, -cycle.length))).toBe(true);
-  const listMembers = (part: readonly TraceStep[]): string[] => part.map(({ member }) => member);
-  expect(listMembers(cycle as TraceStep[])).toStrictEqual(listMembers(steps.slice(-cycle.length)));
+  const { steps, claim } = parseTrace(read("traces/examples/livelock.trace.json"));
+  expect(cycle).toStrictEqual(steps.slice(claim.cycle!.firstStep - 1));
 });

@@ -6,7 +6,7 @@
  *     commit: 3 (base: 2)
  */
 
-import { groupBy } from "es-toolkit";
+import { groupBy, partition } from "es-toolkit";
 
 import type { TraceStep } from "#traces/format/documents.ts";
 import { isVoteRequest, receivedMessageOf } from "./messages.ts";
@@ -31,12 +31,14 @@ export function describeDifferences(step: TraceStep): string[] {
   if (differences.length === 0)
     return (step.differs ?? []).map((field) => `${field} differs from the base`);
 
-  const byValues = groupBy(differences, ({ field, value, base }) =>
-    field === "own" ? `${value}, on which a later step depends` : `${value} (base: ${base})`,
-  );
-  return Object.entries(byValues).map(
-    ([values, group]) => `${group.map(({ field }) => field).join(", ")}: ${values}`,
-  );
+  const [own, others] = partition(differences, ({ field }) => field === "own");
+  const byValues = groupBy(others, ({ value, base }) => `${value} (base: ${base})`);
+  return [
+    ...Object.entries(byValues).map(
+      ([values, group]) => `${group.map(({ field }) => field).join(", ")}: ${values}`,
+    ),
+    ...own.map(({ value }) => `own state becomes ${value}`),
+  ];
 }
 
 /** Describes what a step may have depended on, beyond what its sentence tells. The text may be empty. */

@@ -8,5 +8,7 @@ import type { Trace } from "#traces/format/documents.ts";
  */
 export const formatTraceAsLogLines = (trace: Trace): string =>
   trace.steps
-    .flatMap(({ tick, member, log }) => log.map((text) => `tick ${tick} ${member}: ${text}\n`))
+    .flatMap(({ tick, member, logLines }) =>
+      logLines.map((text) => `tick ${tick} ${member}: ${text}\n`),
+    )
     .join("");

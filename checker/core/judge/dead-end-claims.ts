@@ -157,7 +157,7 @@ export function judgeTrap(execution: Execution, name: string, goal: RecoveryGoal
 
   const confirmation = {
     outcome: "confirmed",
-    claim: { kind: "trap", property: name, step, goal: goal.name },
+    claim: { kind: "trap", property: name, step: step + 1, goal: goal.name },
     reason: `after faults stop with a majority connected, the cluster can never ${goal.task}`,
     isViolation: true,
   } as const;

@@ -15,7 +15,7 @@ type ObservedCluster = Pick<
   "members" | "pastNodes" | "observe" | "observeShared"
 >;
 
-/** The first violation of an invariant. `claim.step` is null if the initial state violates it. */
+/** The first violation of an invariant. `claim.step` is 0 if the initial state violates it. */
 export interface Violation extends Pick<Trace, "claim" | "reason"> {
   readonly invariant: ClusterInvariant;
   readonly parties: readonly Party[];
@@ -32,7 +32,7 @@ export function findViolations(
   invariants: readonly ClusterInvariant[],
 ): Violation[] {
   const violations: Violation[] = [];
-  function judgeMoment(step: number | null, moment: Moment): void {
+  function judgeMoment(step: number, moment: Moment): void {
     for (const invariant of invariants) {
       if (violations.some((known) => known.invariant === invariant)) continue;
       const breach = findBreach(invariant, moment);
@@ -41,11 +41,11 @@ export function findViolations(
   }
 
   let moment = observeStart(cluster, initial, invariants);
-  judgeMoment(null, moment);
+  judgeMoment(0, moment);
   for (const [index, step] of steps.entries()) {
     if (violations.length === invariants.length) break;
     moment = observeStep(cluster, moment, step);
-    judgeMoment(index, moment);
+    judgeMoment(index + 1, moment);
   }
   return violations;
 }
@@ -123,7 +123,7 @@ function findBreach(
 function describeViolation(
   cluster: Pick<ClusterTransitionSystem, "members">,
   invariant: ClusterInvariant,
-  step: number | null,
+  step: number,
   breach: Breach | string,
 ): Violation {
   const claim = { kind: "counterexample", property: invariant.name, step } as const;

@@ -1,7 +1,7 @@
 /**
  * Judges the claim that an execution violates a progress property by going on forever.
  *
- * Such a trace is a *lasso*: a path, and then a cycle, of which it shows two iterations. For example, a
+ * Such a trace is a *lasso*: a path, and then a cycle. For example, a
  * stale member deposes the leader, another member wins, and the stale one deposes that leader too. The
  * claim stands if the answer to three questions is yes:
  *
@@ -57,15 +57,15 @@ type Evidence =
   /** The cycle is fair. The property is violated if no stable leader can be reached from it. */
   | "fairCycle";
 
-/** Judges an execution that ends with two iterations of a cycle. */
+/** Judges an execution that ends with the claimed cycle, and then a second iteration (see `repeatOnce`). */
 export function judgeLasso(
   execution: Execution,
   { kind, property: name, cycle }: TraceClaim,
   property: LivenessProperty,
 ): Ruling {
-  const { start, end } = cycle!;
-  const first = execution.path.steps.slice(start, end);
-  const second = execution.path.steps.slice(end);
+  const { firstStep, lastStep } = cycle!;
+  const first = execution.path.steps.slice(firstStep - 1, lastStep);
+  const second = execution.path.steps.slice(lastStep);
 
   const evidence = examineIteration(execution, second, property);
   if (evidence === "nothing") return refute(`the cycle does not violate ${name}`);
@@ -80,7 +80,7 @@ export function judgeLasso(
   if (repetition.later.some((steps) => examineIteration(execution, steps, property) !== evidence))
     return refute(`later iterations of the cycle do not violate ${name}`);
 
-  const claim = { kind, property: name, cycle: { start, end } };
+  const claim = { kind, property: name, cycle: { firstStep, lastStep } };
   const ruling = ruleOnEvidence(execution, claim, property, evidence);
   if (ruling.outcome !== "confirmed" || !assumesThatCollisionsStop(execution, property))
     return ruling;
@@ -95,7 +95,7 @@ function ruleOnEvidence(
   property: LivenessProperty,
   evidence: Exclude<Evidence, "nothing">,
 ): Ruling {
-  const second = execution.path.steps.slice(claim.cycle!.end);
+  const second = execution.path.steps.slice(claim.cycle!.lastStep);
   switch (evidence) {
     case "violation":
       return confirmLiveness(claim, property);

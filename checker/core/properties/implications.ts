@@ -31,7 +31,7 @@ const implications: readonly Implication[] = [
 /** Tests whether a cycle has a leader that lasts, undisturbed, and so can only lack a majority. */
 function keepsLeader({ claim, steps }: Trace): boolean {
   if (claim.cycle === undefined) return false;
-  const [first, ...others] = steps.slice(claim.cycle.start);
+  const [first, ...others] = steps.slice(claim.cycle.firstStep - 1);
   return first!.leader !== null && others.every(({ members }) => isEqual(members, first!.members));
 }
 

@@ -74,9 +74,11 @@ export async function matchOutage(
   return { kind: "notFound", lines, matchedLines, blockingLine: blocking?.line };
 }
 
-/** Returns a function that gives the step in which a trace prints a line, if it does. */
+/** Returns a function that gives the index of the step in which a trace prints a line, if it does. */
 export function indexSteps({ history }: Trace): (line: SourceLocation) => number | undefined {
-  const steps = new Map(history?.lines.map(({ file, line, step }) => [`${file}:${line}`, step]));
+  const steps = new Map(
+    history?.lines.map(({ file, line, step }) => [`${file}:${line}`, step - 1]),
+  );
   return ({ file, line }) => steps.get(`${file}:${line}`);
 }
 

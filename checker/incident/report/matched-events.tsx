@@ -4,7 +4,7 @@ import { citeLines } from "#checker/incident/wording/statement.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { parseRaftLine } from "#traces/format/raft-lines.ts";
 import type { SourceLocation } from "#traces/logs/history/history.ts";
-import { outlineCounterexample } from "#traces/render/counterexample.ts";
+import { listEvents } from "#traces/render/counterexample.ts";
 import { getTraceTimeline } from "#traces/render/html/page-data.ts";
 import { formatStepUrlHash, Prose, renderLink } from "#traces/render/html/page-helpers.tsx";
 import { abridgeLine } from "#traces/render/html/step-list.tsx";
@@ -20,7 +20,7 @@ const maxUnfoldedEvents = 20;
 /** The events are those that `replay` prints. */
 export function MatchedEvents({ trace, files }: { trace: Trace; files: readonly string[] }) {
   const timeline = getTraceTimeline(trace);
-  const { events } = outlineCounterexample(trace, timeline);
+  const events = listEvents(trace, timeline);
   return (
     <details open={events.length <= maxUnfoldedEvents}>
       <summary>
@@ -29,11 +29,11 @@ export function MatchedEvents({ trace, files }: { trace: Trace; files: readonly 
       <table class="matched">
         <TableHead titles={["No.", "Time", "Event", "What each member logged"]} />
         <tbody>
-          {events.map((event, i) => (
+          {events.map((event) => (
             <EventRow
               key={event.last.index}
               event={event}
-              number={i + 1}
+              number={event.number}
               timeline={timeline}
               files={files}
             />

@@ -71,13 +71,13 @@ export async function recordExecution(
   return { ...header, steps: recorded, history };
 }
 
-/** Lists the lines of the logs, each with the index of the step that prints it. */
+/** Lists the lines of the logs, each with the number of the step that prints it. */
 function locateMatchedLines({ members }: LogEpisode, steps: readonly GuidedStep[]) {
-  return steps.flatMap(({ cursors, previous }, step) =>
+  return steps.flatMap(({ cursors, previous }, index) =>
     members
       .flatMap(({ lines }, i) => lines?.slice(previous?.cursors[i] ?? 0, cursors[i]) ?? [])
       .map(({ line }) => ({
-        step,
+        step: index + 1,
         ...line.location,
         text: formatValue(line.text),
         timestamp: formatTimestamp(line.timestamp),

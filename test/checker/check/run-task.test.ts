@@ -91,7 +91,7 @@ const format = (results: readonly Result[]): string =>
 
 const livelock = violated(stable, {
   trace: buildTrace(stable, {
-    claim: { property: stable, cycle: { start: 0 } },
+    claim: { property: stable, cycle: { firstStep: 1 } },
     steps: [{ leader: null, members: [] }],
   }),
 });

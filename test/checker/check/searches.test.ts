@@ -50,7 +50,7 @@ test.for<[string, ...Case]>([
   ["base: in the scenario rejoin", searches.ofBase(searches.scenario())],
   ["otherScenario: in the scenario reads", searches.scenarioWithinTiming("reads")],
   ["otherScenario: in the scenario partition", searches.builtIn("partition")],
-  ["otherScenario: in the scenario rejoin-2-behind", searches.shortRejoin],
+  ["scenario: in the scenario rejoin-2-behind", searches.shortRejoin],
   ["anyState: from any state", searches.anyState],
   ["anyNetwork: on any network", searches.anyNetwork()],
   ["randomFaults: under random faults", searches.randomFaults(sample)],

@@ -457,7 +457,7 @@ const asking = (...properties: string[]) => ({ properties });
 const cycling = (...leaders: (string | null)[]) =>
   violated(stable, {
     trace: buildTrace(stable, {
-      claim: { property: stable, cycle: { start: 0 } },
+      claim: { property: stable, cycle: { firstStep: 1 } },
       steps: leaders.map((leader) => ({ leader, members: [leader] })),
     }),
   });

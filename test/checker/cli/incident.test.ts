@@ -35,7 +35,7 @@ test("the trace of etcd#9464 reproduces every Raft log line after the reboot", a
     expect(
       trace.steps
         .filter(({ member }) => member === name)
-        .flatMap((step) => step.log.map(normalize)),
+        .flatMap((step) => step.logLines.map(normalize)),
     ).toStrictEqual(
       logged.filter(([, member]) => member === name).map(([, , line = ""]) => normalize(line)),
     );

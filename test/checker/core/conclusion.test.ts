@@ -68,7 +68,7 @@ test.for<[string, Finding, object]>([
 
 const ofPremise = (reason: Reason): Reason => ({ ...reason, concernsPremise: true });
 const lastingLeader = buildTrace(stable, {
-  claim: { cycle: { start: 0 } },
+  claim: { cycle: { firstStep: 1 } },
   steps: [{ leader: "a" }],
 });
 

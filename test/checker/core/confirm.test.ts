@@ -22,7 +22,7 @@ const cluster = createConcreteCluster(setup);
 const path = startPath(cluster);
 while (path.steps.length < 3) path.take(() => true);
 
-const claim: TraceClaim = { kind: "counterexample", property: "NoPanic", step: 2 };
+const claim: TraceClaim = { kind: "counterexample", property: "NoPanic", step: 3 };
 const trace = recordTrace(
   { ...setup, claim, reason: "" },
   createUnreducedStateMachine(cluster),
@@ -91,7 +91,7 @@ test("a rejected finding loses its trace, keeps its notes, and says why", () => 
 test.for([confirmed, harmless, refute("it ends")])(
   "other violations of a trace survive any ruling, cut at their step (%#)",
   (ruling) => {
-    const others = [null, 1].map((step) => ({
+    const others = [0, 2].map((step) => ({
       claim: { ...claim, property: "LogMatching", step },
       reason: "logs differ",
     }));
@@ -114,7 +114,7 @@ test("a trace is judged by the property that it names", () => {
 test("two lassos share a replay only if they differ in nothing but their property", () => {
   const replay = vi.spyOn(replaying, "replayTraceSteps");
   const buildLasso = (property: string, start: number) =>
-    withClaim({ kind: "lasso", property, cycle: { start, end: 2 } });
+    withClaim({ kind: "lasso", property, cycle: { firstStep: start + 1, lastStep: 2 } });
   const lassos = [
     buildLasso("A", 0),
     buildLasso("B", 0),

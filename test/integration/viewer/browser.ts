@@ -135,7 +135,7 @@ export async function readShownStep(page: Page): Promise<number> {
   if (step === 0) return step;
   assert.match(await page.innerText(".moment"), new RegExp(`^After step ${step}\\b`));
   assert.match(await page.innerText(".step-panel h2"), new RegExp(`^Steps? (\\d+ to )?${step}\\b`));
-  const row = (await page.innerText("[aria-current] .step-number")).split("–").map(Number);
+  const row = (await page.innerText("[aria-current] .step-number")).match(/\d+/g)!.map(Number);
   assert.ok(
     row[0]! <= step && step <= row.at(-1)!,
     `step ${step} is not in the row ${row.join("–")}`,

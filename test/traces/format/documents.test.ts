@@ -121,7 +121,7 @@ test("a trace that an earlier release wrote in version 3 replays, with message I
     parseTraceDocument(String(text).replace('"bug": null', `"bug": ${bug}`));
   const parsed = parse("null");
   expect.assert(parsed.ok);
-  expect(parsed.value.version).toBe(4);
+  expect(parsed.value.version).toBe(5);
   expect(replay(parsed.value).ok).toBe(true);
   expect(parse('"minorityQuorum"').ok).toBe(false);
 });

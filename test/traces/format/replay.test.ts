@@ -73,7 +73,7 @@ function perturb(value: Json): Json {
 const isRecomputed = ([first, position]: Path): boolean =>
   ["members", "initial"].includes(String(first)) ||
   (first === "claim" && position === "cycle") ||
-  (first === "steps" && Number(position ?? 0) < toyLassoTrace.claim.cycle!.start);
+  (first === "steps" && Number(position ?? 0) < toyLassoTrace.claim.cycle!.firstStep - 1);
 
 test("parses and replays a recorded lasso", () => {
   const parsed = parseTraceDocument(serializeQuorateDocument(toyLassoTrace));
@@ -119,18 +119,14 @@ test("reports the path of a mismatch with the recorded and computed values", () 
   const position: Path = ["steps", 6];
   const term: Path = [...position, "changes", "members", "mn-0", "term"];
   const cases: readonly (readonly [Path, Json, RegExp])[] = [
-    [[...position, "hash"], "0123456789ab", /^steps\[6\]\.hash: recorded "0123456789ab", comp/],
+    [[...position, "hash"], "0123456789ab", /^step 7: hash: recorded "0123456789ab", comp/],
     [
-      [...position, "log", 1],
+      [...position, "logLines", 1],
       "x",
-      /^steps\[6\]\.log\[1\]: recorded "x", computed "4bc\w+ became cand/,
+      /^step 7: logLines\[1\]: recorded "x", computed "4bc\w+ became cand/,
     ],
-    [term, [151, 153], /^steps\[6\]\.changes\..+"\]\.term\[1\]: recorded 153, computed 152\.$/],
-    [
-      [...position, "sent", 0, "term"],
-      151,
-      /^steps\[6\]\.sent\[0\]\.term: recorded 151, computed 152/,
-    ],
+    [term, [151, 153], /^step 7: changes\..+"\]\.term\[1\]: recorded 153, computed 152\.$/],
+    [[...position, "sent", 0, "term"], 151, /^step 7: sent\[0\]\.term: recorded 151, computed 152/],
     [["initial", "members", "sn-2", "term"], 150, /^initial\..+\.term: recorded 150, computed 151/],
     [["initial", "hash"], "0123456789ab", /^initial\.hash: recorded/],
     [["members", 1, "id"], "8296553e8d2c027e", /^members\[1\]\.id: recorded "8296553e8d2c027e", c/],
@@ -148,7 +144,7 @@ test("reports a disabled action with the bounds that apply", () => {
   const action: Path = ["steps", position, "action"];
   const old = editPath(original, [...action, "message", "term"], () => 150);
   expect(findReplayError(JSON.stringify(old))).toBe(
-    `steps[${position}].action: mn-1 cannot deliver this MsgVote in this state. ` +
+    `step ${position + 1}: action: mn-1 cannot deliver this MsgVote in this state. ` +
       "These bounds disable some steps here: delay.",
   );
   const early = editPath(
@@ -157,7 +153,7 @@ test("reports a disabled action with the bounds that apply", () => {
     () => (original as { steps: Json[] }).steps[0] ?? null,
   );
   expect(findReplayError(JSON.stringify(early))).toBe(
-    'steps[1].action: mn-0 cannot take this "tick" action in this state. ' +
+    'step 2: action: mn-0 cannot take this "tick" action in this state. ' +
       "These bounds disable some steps here: skew.",
   );
 });
@@ -166,7 +162,5 @@ test("rejects a lasso if its cycle does not return to an equivalent state or a m
   const early = recordToyLasso(toyMachine, toyLassoPath, 1);
   const unclosed = replayTraceSteps(early, toyMachine);
   expect.assert(!unclosed.ok);
-  expect(unclosed.error).toMatch(
-    /^claim\.cycle: after iteration 1 \(steps\[28\]\) the cluster has not returned/,
-  );
+  expect(unclosed.error).toMatch(/^claim\.cycle: after step 38, the cluster has not returned/);
 });

@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 
 import { runReplayCommand } from "#checker/cli/commands/replay.ts";
 import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
+import { verifyTrace } from "#checker/library/replay/verify.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { formatCounterexample, withEvents } from "#traces/render/counterexample.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
@@ -17,7 +18,7 @@ import { findCounterexample } from "./traces.ts";
 const path = "traces/examples/livelock.trace.json";
 const livelock = readTraceFile(path);
 
-test("a livelock is told from its first lap, with the terms of the incident", () => {
+test("a livelock is told up to the end of its cycle, with the terms of the incident", () => {
   expect(formatCounterexample(livelock).join("\n")).toMatchInlineSnapshot(`
     "   # time/s                                                  mn-0   mn-1   sn-2
        0    0.0  start                                           F 151  F 152  L 151
@@ -33,56 +34,99 @@ test("a livelock is told from its first lap, with the terms of the incident", ()
        6    3.3  sn-2 campaigns, and is elected by mn-0          .      .      L 153
        7    3.3  mn-1's reply deposes sn-2, which mistakes mn-1  .      .      F 154
                    for the leader
-    ----         events 2 to 7 repeat forever, every 3.0 s, 2 terms higher
+       8    3.3  mn-1 campaigns; mn-0 and sn-2 ignore it         .      C 155  .
+                   (lease)
+       9    4.8  mn-0 campaigns, and is elected by sn-2          L 154  .      .
+      10    4.8  mn-1's reply deposes mn-0, which mistakes mn-1  F 155  .      .
+                   for the leader
+      11    4.8  mn-1 campaigns; mn-0 and sn-2 ignore it         .      C 156  .
+                   (lease)
+      12    6.3  sn-2 campaigns, and is elected by mn-0          .      .      L 155
+    ----         the cycle of steps 98 to 145 begins
+      13    6.3  mn-1's reply deposes sn-2, which mistakes mn-1  .      .      F 156
+                   for the leader
+      14    6.3  mn-1 campaigns; mn-0 and sn-2 ignore it         .      C 157  .
+                   (lease)
+      15    7.8  mn-0 campaigns, and is elected by sn-2          L 156  .      .
+      16    7.8  mn-1's reply deposes mn-0, which mistakes mn-1  F 157  .      .
+                   for the leader
+      17    7.8  mn-1 campaigns; mn-0 and sn-2 ignore it         .      C 158  .
+                   (lease)
+      18    9.3  sn-2 campaigns, and is elected by mn-0          .      .      L 157
+    ----         events 13 to 18 repeat forever, every 3.0 s, 2 terms higher
       Cells show role (Follower, Candidate, Leader) and term. A dot means no change.
       (lease) means that a member believes that it still has a leader."
   `);
 });
 
-test("the file has every event, and all after the first lap repeat it", () => {
-  const events = withEvents(livelock).events!;
-  expect(events.map(({ number }) => number)).toEqual(range(1, events.length + 1));
-  expect(events.filter(({ repeats }) => repeats).map(({ number }) => number)).toEqual(range(2, 8));
-  for (const { stepNumber, steps } of events) expect(steps.at(-1)).toBe(stepNumber - 1);
+test("the file, the screen, the page and replay name the same cycle", async () => {
+  const { firstStep, lastStep } = livelock.claim.cycle!;
+  expect(lastStep).toBe(livelock.steps.at(-1)!.number);
+  const { events } = withEvents(livelock);
+  for (const { steps, repeats } of events)
+    for (const step of steps) expect(step >= firstStep).toBe(repeats);
 
-  const elections = livelock.steps.filter(({ changes }) => changes.leader?.[1]);
-  expect(events.filter(({ text }) => text.includes("is elected"))).toHaveLength(elections.length);
-  // The trace may end within its last event.
-  for (const i of range(7, events.length - 1)) {
-    const { text, timeMs } = events[i - 6]!;
-    expect(events[i]).toMatchObject({ text, timeMs: timeMs! + 3000 });
-  }
-});
-
-test("an event that does not recur at the pace of the cycle is not part of the lap", () => {
-  const end = withEvents(livelock).events![3]!.stepNumber;
-  const steps = livelock.steps.map((step) =>
-    step.index < end ? { ...step, timeMs: step.timeMs! / 2 } : step,
-  );
-  expect(formatCounterexample({ ...livelock, steps }).join()).toContain(
-    "events 5 to 10 repeat forever",
-  );
-});
-
-test("replay counts the steps of the file's cycle from 1", () => {
-  const { start, end } = livelock.claim.cycle!;
+  const repeated = events.filter(({ repeats }) => repeats).map(({ number }) => number);
   const lines: string[] = [];
   runReplayCommand(path, (line) => lines.push(line));
-  expect(lines[0]).toContain(`cycle of steps ${start + 1} to ${end}`);
+  const cycle = `cycle of steps ${firstStep} to ${lastStep}`;
+  expect(lines[0]).toContain(cycle);
+  for (const text of [formatCounterexample(livelock).join(), await renderTracePage(livelock)]) {
+    expect(text).toContain(cycle);
+    expect(text).toContain(`events ${repeated[0]} to ${repeated.at(-1)} repeat forever`);
+  }
+  expect(getTraceTimeline(livelock).cycleStart).toBe(firstStep - 1);
 });
 
-test("a page marks the lap that the screen tells", async () => {
-  const starts = withEvents(livelock).events!.map(({ steps }) => steps[0]!);
-  const [start, end] = [starts[1]!, starts[7]!];
-  expect(end).toBeLessThan(livelock.claim.cycle!.start);
-  expect(getTraceTimeline(livelock).loop).toStrictEqual({ from: start, length: end - start });
-  expect(await renderTracePage(livelock)).toContain(`steps ${start + 1} to ${end} repeat forever`);
+test("no earlier lap of a livelock is confirmed, unless it begins within an election", () => {
+  const { firstStep, lastStep } = livelock.claim.cycle!;
+  const isConfirmed = (shift: number) =>
+    verifyTrace({
+      ...livelock,
+      claim: {
+        ...livelock.claim,
+        cycle: { firstStep: firstStep - shift, lastStep: lastStep - shift },
+      },
+      steps: livelock.steps.slice(0, lastStep - shift),
+    }).ok;
+  // An election takes four steps, and a state that recurs has a successor that does.
+  expect([0, 4].map(isConfirmed)).toEqual([true, false]);
 });
 
-test("a cycle that ends within a campaign shows that campaign", async () => {
+test("an event has the same number and steps in the file and on the page", async () => {
+  const { events } = withEvents(livelock);
+  expect(events.map(({ number }) => number)).toEqual(range(1, events.length + 1));
+  expect(events[2]).toEqual({
+    number: 3,
+    timeMs: 1800,
+    kind: "elected",
+    member: "mn-0",
+    term: 152,
+    text: "mn-0 campaigns, and is elected by sn-2",
+    steps: [22, 23, 24, 25],
+    repeats: false,
+  });
+  expect(await renderTracePage(livelock)).toMatch(/>steps 22–\d+<\/span><span[^>]*>Event 3</);
+});
+
+test("the events of the kinds elected and deposed are the changes of leader", () => {
+  const select = (kind: string) =>
+    withEvents(livelock)
+      .events.filter((event) => event.kind === kind)
+      .map(({ member, term }) => [member, term]);
+  const listChanges = (side: 0 | 1) =>
+    livelock.steps
+      .filter(({ changes }) => changes.leader?.[side])
+      .map(({ member, members }) => [member, members[member]!.term]);
+  expect(select("deposed")).toEqual(listChanges(0));
+  expect(select("elected")).toEqual(listChanges(1));
+});
+
+test("a cycle has whole campaigns", async () => {
   const trace = await findCounterexample("etcd-3.1.4+no-lease", "EventuallyStableLeader");
-  const repeated = withEvents(trace).events!.filter(({ repeats }) => repeats);
+  const repeated = withEvents(trace).events.filter(({ repeats }) => repeats);
   expect(repeated.map(({ text }) => text).join()).toContain("mn-1 campaigns");
+  expect(repeated.map(({ kind }) => kind)).not.toContain("voteRefused");
   expect(formatCounterexample(trace).join()).toMatch(/repeats? forever.*1 term higher/);
 });
 
@@ -116,7 +160,10 @@ test("a row says so if a member grants a vote that its state does not record", (
     sent.some(({ type, reject }) => type === "MsgVoteResp" && !reject),
   )!;
   const members = { [step.member]: omit(step.changes.members[step.member]!, ["vote"]) };
-  const steps = livelock.steps.with(step.index, { ...step, changes: { ...step.changes, members } });
+  const steps = livelock.steps.with(step.number - 1, {
+    ...step,
+    changes: { ...step.changes, members },
+  });
   const tell = (trace: Trace) =>
     summarizeStepRanges(buildTraceTimeline(trace))
       .map(({ description }) => description)
@@ -131,9 +178,9 @@ test("a row says so if a member wins with a vote of another term", () => {
   const action = { ...step.action, message: { ...step.action.message, term: 1 } };
   const { steps } = buildTraceTimeline({
     ...livelock,
-    steps: livelock.steps.with(step.index, { ...step, action }),
+    steps: livelock.steps.with(step.number - 1, { ...step, action }),
   });
-  expect(steps[step.index]!.description).toMatch(
+  expect(steps[step.number - 1]!.description).toMatch(
     /is elected without another member's vote for term 152/,
   );
 });

@@ -17,5 +17,8 @@ export const injectMarkupIntoTrace = (trace: Trace): Trace => ({
   ...trace,
   reason: `${lines[0]} ${lines[1]}`,
   claim: { ...trace.claim, property: `<b onclick="window.wasRun = 1">${trace.claim.property}</b>` },
-  steps: trace.steps.map((step) => ({ ...step, log: step.log.length === 0 ? [] : lines })),
+  steps: trace.steps.map((step) => ({
+    ...step,
+    logLines: step.logLines.length === 0 ? [] : lines,
+  })),
 });

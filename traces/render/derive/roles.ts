@@ -92,6 +92,17 @@ function findSuccessor(
   return message.from === chosen || message.type === "MsgAppResp" ? chosen : null;
 }
 
+/** Derives that a leader no longer waits for the member that it has chosen to succeed it. */
+export function deriveAbandonedTransfer(transition: Transition): TimelineEvent[] {
+  const { member, action, before, after, differs = [] } = transition;
+  const to = before.leadTransferee;
+  const staysLeader = after.up && after.role === "leader" && after.term === before.term;
+  if (to === null || after.leadTransferee !== null || !staysLeader) return [];
+  // On a tick, etcd ends a transfer only after an election timeout. A module may have another reason.
+  const isTimeout = action.kind === "tick" && !differs.includes("leadTransferee");
+  return [{ kind: "abandonedTransfer", member, to, isTimeout }];
+}
+
 /** Derives that a member requests pre-votes, campaigns or wins. A sole voter does several in one step. */
 export function deriveCampaign(transition: Transition, record: ElectionRecord): TimelineEvent[] {
   const { member, before, after, sent } = transition;

@@ -3,7 +3,7 @@
  *
  *     5  b votes for a
  *          on MsgVote {term 1}; lead was none
- *     *  own: {hasTimer false}, on which a later step depends
+ *     *  own state becomes {hasTimer false}
  *        never delivered: MsgPreVote (a to c), MsgVoteResp (2 links)
  */
 
@@ -35,6 +35,8 @@ export function listStartRows(initial: MemberStatesByName): Row[] {
 /** An event with its position in the story of a trace, counted from 1. */
 export interface NumberedEvent extends TableEvent {
   readonly number: number;
+  /** Whether it belongs to the cycle of a lasso. */
+  readonly repeats: boolean;
 }
 
 /** Returns a row for each event, followed by its differences from the base unless those were told before. */

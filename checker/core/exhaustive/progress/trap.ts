@@ -198,16 +198,16 @@ const leaderIsIdle: TrapInvariant = {
 /**
  * Returns the claim of a trace and its wording, or null unless the search has shown a trap.
  *
- * @param step - The index of the step "stopFaults".
+ * @param index - The index of the step "stopFaults".
  */
 export function describeTrap(
   { outcome, states }: TrapSearchResult,
   goal: RecoveryGoal,
-  step: number,
+  index: number,
 ): Pick<Trace, "claim" | "reason"> | null {
   if (outcome !== "trap") return null;
   return {
-    claim: { kind: "trap", property: eventuallyRecovers.name, step, goal: goal.name },
+    claim: { kind: "trap", property: eventuallyRecovers.name, step: index + 1, goal: goal.name },
     reason:
       `after faults stop with a majority connected, the cluster can never ${goal.task} ` +
       `(exhaustive search, ${formatCountWithNoun(states, "state")})`,

@@ -35,6 +35,7 @@ import {
   type Finding,
 } from "#checker/core/findings/finding.ts";
 import { ofKind, type Method, type MethodOutcome } from "#checker/core/findings/method.ts";
+import { repeatOnce } from "#checker/core/judge/cycle.ts";
 import { repeatCycle, sampledCycleNote } from "#checker/core/properties/growing-cycle.ts";
 import {
   userLivenessViolationText,
@@ -101,8 +102,10 @@ function evaluateOnConcreteStates(
   if (!replayed.ok) return "unconfirmed";
 
   // A trace without a cycle ends with every member down, and stays in its last state.
-  const { states } = replayed.path;
   const { cycle } = trace.claim;
-  const repeated = cycle === undefined ? states.slice(-1) : states.slice(cycle.start);
-  return repeatCycle(property, repeated, cluster);
+  if (cycle === undefined) return repeatCycle(property, [replayed.path.state], cluster);
+
+  const twice = repeatOnce(cluster, replayed.path, cycle.firstStep);
+  if (twice === null) return "unconfirmed";
+  return repeatCycle(property, twice.states.slice(cycle.firstStep - 1), cluster);
 }

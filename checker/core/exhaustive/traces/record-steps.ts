@@ -31,6 +31,6 @@ export function recordViolation({ setup, cluster, path }: Execution, violation: 
     ? { ...violation.claim, propertyFile: basename(invariant.origin) }
     : violation.claim;
   // The path may go on, because the history can show a violation before a state does.
-  const steps = path.steps.slice(0, (claim.step ?? -1) + 1);
+  const steps = path.steps.slice(0, claim.step);
   return recordSteps({ ...setup, claim, reason }, cluster, steps);
 }

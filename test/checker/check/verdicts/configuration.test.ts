@@ -50,8 +50,8 @@ const downMembers = ["mn-0", "mn-1", "sn-2"].map(
 test("the API rejects unknown keys and invalid values", async () => {
   const variant = "etcd-3.5";
   const cases: [config: unknown, options: unknown, expected: RegExp][] = [
-    [3.5, {}, /^config: .*an object/],
-    [{}, {}, /"variant"/],
+    [3.5, {}, /^variant: .*an object/],
+    [{}, {}, /^variant: .*"extends"/],
     [{ variant: { rules: {} } }, {}, /variant: .*missing required field "extends"/],
     [{ variant, prevote: false }, {}, /"preVote"/],
     [{ variant, regime: { delay: 0 } }, {}, /"regime"/],

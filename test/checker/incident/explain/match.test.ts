@@ -153,5 +153,5 @@ test("a line's step is found by its file and number", () => {
     { file: "b.log", line: 7 },
     { file: "a.log", line: 8 },
   ];
-  expect(lines.map(indexSteps(trace))).toEqual([1, 2, undefined]);
+  expect(lines.map(indexSteps(trace))).toEqual([0, 1, undefined]);
 });

@@ -35,10 +35,12 @@ function runAtRandom(variant: string, seed: number) {
     states.push(cluster.step(states.at(-1)!, choices[random.below(choices.length)]!));
   }
 
-  const lines = cluster.recordTrace(states.at(-1)!).steps.flatMap(({ member, log, timeMs }, i) => {
-    const time = new Date(Date.UTC(2026, 0) + timeMs!).toISOString();
-    return log.map((text) => ({ text: `${time} ${member} etcd[1]: ${text}`, step: i + 1 }));
-  });
+  const lines = cluster
+    .recordTrace(states.at(-1)!)
+    .steps.flatMap(({ member, logLines, timeMs }, i) => {
+      const time = new Date(Date.UTC(2026, 0) + timeMs!).toISOString();
+      return logLines.map((text) => ({ text: `${time} ${member} etcd[1]: ${text}`, step: i + 1 }));
+    });
   const stepOf = ({ source }: Fact) => lines[source.line.location.line - 1]!.step;
   return { text: lines.map(({ text }) => text).join("\n"), states, stepOf };
 }

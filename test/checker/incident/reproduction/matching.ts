@@ -24,17 +24,17 @@ export function assertTraceMatchesLogs(trace: Trace, history: LogHistory): void 
   expect(stepTimesMs).toStrictEqual(stepTimesMs.toSorted((a, b) => a - b));
 
   for (const { step, file, line } of lines) {
-    const { member, log } = trace.steps[step]!;
+    const { member, logLines } = trace.steps[step - 1]!;
     const logged = history.members
       .find(({ name }) => name === member)
       ?.raft.find(
         ({ location: place }) => basename(place.file) === basename(file) && place.line === line,
       );
     expect.assert(
-      logged?.timestamp != null && log.includes(logged.text.trim()),
+      logged?.timestamp != null && logLines.includes(logged.text.trim()),
       `${file}:${line} is not printed by the trace`,
     );
-    const lateMs = clockStartMs[member]! + stepTimesMs[step]! - Math.floor(logged.timestamp.ms);
+    const lateMs = clockStartMs[member]! + stepTimesMs[step - 1]! - Math.floor(logged.timestamp.ms);
     expect(
       lateMs >= -toleranceMs && lateMs < logged.timestamp.resolutionMs,
       `${file}:${line} is ${lateMs} ms late`,

@@ -17,13 +17,14 @@ import type { Trace } from "#traces/format/documents.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import { recordTrace } from "#traces/format/record.ts";
 import { buildPageHeaderData } from "#traces/render/html/page-data.ts";
+import { upgradeTrace } from "#traces/format/upgrade.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { findCase } from "#test/support/corpus.ts";
 
 function readForged(name: string): Trace {
   const packed = readFileSync(findCase(`forged-${name}.trace.json.gz`));
-  return JSON.parse(gunzipSync(packed).toString()) as Trace;
+  return upgradeTrace(JSON.parse(gunzipSync(packed).toString())) as Trace;
 }
 
 function assertRejected(trace: Trace, error: RegExp): void {
@@ -68,11 +69,11 @@ test("a cycle on which no time passes is no livelock", () => {
   const setup = buildModel("etcd-3.4", { scenario: "bootstrap", flapping: ["mn-0--mn-1"] });
   const machine = createUnreducedStateMachine(createCluster(setup));
   const path: ClusterStep[] = [];
-  while (path.length < 4) {
+  while (path.length < 2) {
     const enabled = machine.successors(path.at(-1)?.after ?? machine.initial);
     path.push(enabled.find(({ action }) => "link" in action)!);
   }
-  const cycle = { start: 0, end: 2 };
+  const cycle = { firstStep: 1, lastStep: 2 };
   const claim = { kind: "lasso", property: "EventuallyStableLeader", cycle } as const;
   const trace = recordTrace({ ...setup, claim, reason: "" }, machine, path);
   assertRejected(trace, /the cycle does not violate EventuallyStableLeader/);

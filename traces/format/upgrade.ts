@@ -1,0 +1,82 @@
+/**
+ * Rewrites a trace of an earlier version in the current one, so that it still replays. The file has not been
+ * validated yet. Whatever is malformed is therefore left as it is, for the schema to report.
+ */
+
+import { isPlainObject, mapKeys, omit } from "es-toolkit";
+
+type Fields = Record<string, unknown>;
+
+/** Returns any other value unchanged. The messages of version 3 still need their IDs afterwards. */
+export function upgradeTrace(json: unknown): unknown {
+  if (!isPlainObject(json)) return json;
+  if (json["version"] === 3) return upgradeVersion4(upgradeVersion3(json));
+  return json["version"] === 4 ? upgradeVersion4(json) : json;
+}
+
+/** Version 3 wrote `"bug": null` where version 4 omits the field. */
+const upgradeVersion3 = (trace: Fields): Fields => ({
+  ...trace,
+  rules: mapObject(trace["rules"], (rules) =>
+    rules["bug"] === null ? omit(rules, ["bug"]) : rules,
+  ),
+});
+
+/** Version 4 counted steps from 0. Its events lack fields, and are derived anew where they are needed. */
+function upgradeVersion4({ events, ...trace }: Fields): Fields {
+  const upgraded: Fields = {
+    ...trace,
+    version: 5,
+    claim: mapObject(trace["claim"], upgradeClaim),
+    steps: mapObjects(trace["steps"], upgradeStep),
+  };
+  if ("history" in trace)
+    upgraded["history"] = mapObject(trace["history"], (history) => ({
+      ...history,
+      lines: mapObjects(history["lines"], renumberStep),
+    }));
+  return endWithCycle(upgraded);
+}
+
+function upgradeClaim(claim: Fields): Fields {
+  const wasRenamed = claim["property"] === "TransferSucceeds" && !("propertyFile" in claim);
+  return renumberStep(
+    wasRenamed ? { ...claim, property: "NoTransferTimeoutOrStaleTarget" } : claim,
+  );
+}
+
+const upgradeStep = ({ index, ...step }: Fields): Fields => ({
+  number: toStepNumber(index),
+  ...mapKeys(step, (_, name) => (name === "log" ? "logLines" : name)),
+});
+
+/** A lasso of version 4 went on for a second iteration of its cycle. A replay now takes that by itself. */
+function endWithCycle(trace: Fields): Fields {
+  const { claim, steps } = trace;
+  if (!isPlainObject(claim) || !isPlainObject(claim["cycle"]) || !Array.isArray(steps))
+    return trace;
+  const { start, end, ...others } = claim["cycle"] as Fields;
+  if (typeof start !== "number" || typeof end !== "number") return trace;
+
+  const hasTwoIterations = steps.length === end + (end - start);
+  return {
+    ...trace,
+    claim: { ...claim, cycle: { firstStep: start + 1, lastStep: end, ...others } },
+    steps: hasTwoIterations ? steps.slice(0, end) : steps,
+  };
+}
+
+const renumberStep = (fields: Fields): Fields =>
+  "step" in fields ? { ...fields, step: toStepNumber(fields["step"]) } : fields;
+
+/** The index null stood for the initial state. */
+function toStepNumber(index: unknown): unknown {
+  if (index === null) return 0;
+  return typeof index === "number" ? index + 1 : index;
+}
+
+const mapObject = (value: unknown, map: (fields: Fields) => Fields): unknown =>
+  isPlainObject(value) ? map(value) : value;
+
+const mapObjects = (value: unknown, map: (fields: Fields) => Fields): unknown =>
+  Array.isArray(value) ? value.map((item) => mapObject(item, map)) : value;
