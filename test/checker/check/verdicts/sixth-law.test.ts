@@ -134,15 +134,21 @@ slowTest("a sample states the sizes that it has run", async () => {
   expect(listSearchLines(outcome)[0]!.text).toContain("with 3 or 5 members");
 });
 
+slowTest("generated starts are searched even if all of them are large", async () => {
+  const plan = planFor("etcd-3.3+prevote", { members: 5 });
+  const { results } = await searchPart(plan, "generated-starts/first", 0.05);
+  expect(results[0]!.states).toBeGreaterThan(0);
+});
+
 slowTest("a panic counts in a sample that does not ask about it", async () => {
-  const panicsOnRead = defineModule({
+  const panicsOnTransfer = defineModule({
     step: (node, input, rules, base) => ({
       ...base(node, input, rules),
-      ...(input.kind === "propose" && { panic: "no writes" }),
+      ...(input.kind === "transferLeader" && { panic: "no transfers" }),
     }),
   });
-  const { line } = await searchPart(planFor(panicsOnRead), "after-faults/1", 0.05);
-  expect(line).toMatch(/^UNKNOWN .* may violate NoPanic .*"no writes"/);
+  const { line } = await searchPart(planFor(panicsOnTransfer), "after-faults/1", 0.05);
+  expect(line).toMatch(/^UNKNOWN .* may violate NoPanic .*"no transfers"/);
 });
 
 // The known bugs of a release
