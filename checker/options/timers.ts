@@ -53,7 +53,7 @@ function resolveElectionTick(
       `--election-tick ${electionTick} conflicts with --election-timeout ${electionTimeout}ms ` +
         `(${ticks} ticks of ${tickMs} ms). Specify only one of them.`,
     );
-  return countTicks(electionTimeout, tickMs);
+  return electionTick ?? countTicks(electionTimeout, tickMs);
 }
 
 /** Like etcd, this rounds a timeout down to whole ticks. */

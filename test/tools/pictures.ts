@@ -23,7 +23,7 @@ async function teachMinority(page: Page): Promise<void> {
 
 const starts = listStarts(resolveVariant("raft-basic"), {});
 const report = generateIncidentCaseStudyFiles();
-const comparison = generateFiles(["check", "etcd-3.1.4", "etcd-3.4", "etcd-3.4+prevote"], 1);
+const comparison = generateFiles(["compare", "etcd-3.1.4", "etcd-3.4", "etcd-3.4+prevote"], 1);
 const pictures = [
   {
     file: "comparison.png",

@@ -20,7 +20,7 @@ afterAll(() => rmSync(directory, { recursive: true }));
 const read = (name: string, from = directory) => readFileSync(join(from, name), "utf8");
 
 const compare = once(async () => {
-  await runQuorate("check", "etcd-3.1.4", "etcd-3.4", "etcd-3.4+prevote", "--out", directory);
+  await runQuorate("compare", "etcd-3.1.4", "etcd-3.4", "etcd-3.4+prevote", "--out", directory);
   return read("index.html");
 });
 
