@@ -28,17 +28,22 @@ export class CheckProgress {
     this.#pending.set(soFar.question, pending.length);
     if (!soFar.question.isCompared)
       this.#finishedParts = formatFinishedParts(soFar, pending).map(stripVTControlCharacters);
-    this.showActivity("");
+    // In a pipe, this may be the only line for half a minute, so the count alone would say too little.
+    this.showActivity(this.#countPending() > 0 ? "searching…" : "writing the report…");
   };
 
   readonly showActivity = (activity: string): void => {
-    const done = this.#total - sum([...this.#pending.values()]);
+    const done = this.#total - this.#countPending();
     this.reporter.note(
       [...this.#finishedParts, `[${done} of at most ${this.#total} searches] ${activity}`].join(
         "\n",
       ),
     );
   };
+
+  #countPending(): number {
+    return sum([...this.#pending.values()]);
+  }
 
   clear(): void {
     this.reporter.done();
