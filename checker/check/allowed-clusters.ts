@@ -6,11 +6,12 @@
  * never leads gets the scenario rejoin with another leader. If no cluster is left, the check is UNKNOWN.
  */
 
-import { attempt, range, union } from "es-toolkit";
+import { attempt, intersection, range, union } from "es-toolkit";
 
 import { findLoadedModule } from "#checker/core/variant-steps/loaded-module.ts";
 import { Dice } from "#checker/methods/dice.ts";
 import { drawStart } from "#checker/methods/sampling/starts.ts";
+import { buildModel } from "#checker/options/setup.ts";
 import { isStartAllowed } from "#checker/variants/design.ts";
 import {
   initialStatesByScenario,
@@ -18,6 +19,9 @@ import {
   type InitialMemberSpec,
 } from "#model/cluster/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
+import type { RaftVariant } from "#model/cluster/variants.ts";
+import { noNode } from "#model/raft/ids.ts";
+import { memoizeByObject } from "#model/memoize.ts";
 import type { Question } from "./question.ts";
 
 export const usualSize = 3;
@@ -26,14 +30,18 @@ export const usualSize = 3;
 const otherSizes = [3, 4, 5, 6, 7, 2];
 
 /** Lists the sizes that a search may have, the best first. With `--members`, there is only that one. */
-export const listSizes = ({ options }: Question, preferred: readonly number[]): number[] =>
+const listSizes = ({ options }: Question, preferred: readonly number[]): number[] =>
   options.members === undefined ? union(preferred, otherSizes) : [options.members];
 
-/** A design's `allowsStart` may take a third member for granted, and throw without it. */
-export const isAllowed = (setup: ModelSetup): boolean =>
-  setup.scenario.members >= usualSize
-    ? isStartAllowed(setup)
-    : attempt(() => isStartAllowed(setup))[1] === true;
+/**
+ * A design's `allowsStart` may take a third member for granted, and throw without it. Nor need it expect more
+ * than the five members of a random search.
+ */
+export function isAllowed(setup: ModelSetup): boolean {
+  const { members } = setup.scenario;
+  const isExpected = members >= usualSize && members <= 5;
+  return isExpected ? isStartAllowed(setup) : attempt(() => isStartAllowed(setup))[1] === true;
+}
 
 /**
  * Returns the first form of a built-in scenario that the module allows: with its members in other roles, or
@@ -56,13 +64,12 @@ export function selectAllowedSetup(
 /** Returns the state of each member of a scenario. */
 export function listMemberStates(setup: ModelSetup): readonly InitialMemberSpec[] {
   const { cluster, start, term } = setup.scenario;
-  return (
-    cluster ??
-    listScenarioMembers(setup.scenario).map(({ node, name }) => ({
-      name,
-      ...initialStatesByScenario[start].member(node, term, resolveSetupRules(setup)),
-    }))
-  );
+  if (cluster !== undefined) return cluster;
+  return listScenarioMembers(setup.scenario).map(({ node, name }) => {
+    const state = initialStatesByScenario[start].member(node, term, resolveSetupRules(setup));
+    // A restart forgets the leader, and a trace that still names one is invalid.
+    return { name, ...state, lead: state.condition === "restarted" ? noNode : state.lead };
+  });
 }
 
 /** Passes the members' states around the cluster, in both directions. For three, those are all orders. */
@@ -71,8 +78,8 @@ function listArrangements(setup: ModelSetup): ModelSetup[] {
   const states = listMemberStates(setup);
   return [1, members - 1].flatMap((stride) =>
     range(members).map((shift) => {
-      // The ID 0 stands for no member.
-      const move = (id: number) => (id === 0 ? 0 : (((id - 1) * stride + shift) % members) + 1);
+      const move = (id: number) =>
+        id === noNode ? id : (((id - 1) * stride + shift) % members) + 1;
       const cluster = states.map((member, i) => {
         const state = states.find((_, j) => move(j + 1) === i + 1)!;
         return { ...state, name: member.name, vote: move(state.vote), lead: move(state.lead) };
@@ -87,26 +94,32 @@ function listArrangements(setup: ModelSetup): ModelSetup[] {
 /** The number of random initial states by which to judge whether a module allows a size. */
 const probes = 50;
 
+/** Like {@link listSizes}, but without those of which the module allows no cluster, unless that leaves none. */
+export function listAllowedSizes(question: Question, preferred: readonly number[]): number[] {
+  const sizes = listSizes(question, preferred);
+  if (sizes.length === 1) return sizes;
+  const allowed = intersection(sizes, probeSizes(question.variant));
+  return allowed.length > 0 ? allowed : sizes;
+}
+
+const probeSizes = memoizeByObject((variant: RaftVariant): number[] => {
+  if (findLoadedModule(variant.rules.module)?.design.allowsStart === undefined) return otherSizes;
+  const setup = buildModel(variant, { scenario: "bootstrap" });
+  const sampling = { setup, seed: 1, effort: 1, electionTicks: [setup.scenario.electionTick] };
+  const dice = new Dice(1);
+  const allowsOne = (size: number) =>
+    isAllowed(drawStart({ ...sampling, sizes: [size] }, dice).setup);
+  return otherSizes.filter((size) => range(probes).some(() => allowsOne(size)));
+});
+
 /**
  * Returns the sizes for a random search: the preferred ones if the module allows any of them, and otherwise
  * the first that it does allow. The search passes over excluded states, and reports the sizes that it ran.
- *
- * @param setup - The empty cluster from which a random search draws its initial states.
  */
 export function selectSampledSizes(
   question: Question,
-  setup: ModelSetup,
   preferred: readonly number[],
 ): readonly number[] {
-  const { members } = question.options;
-  if (members !== undefined) return [members];
-  if (findLoadedModule(setup.variant.rules.module)?.design.allowsStart === undefined)
-    return preferred;
-
-  const dice = new Dice(1);
-  const sampling = { setup, seed: 1, effort: 1, electionTicks: [setup.scenario.electionTick] };
-  const first = listSizes(question, preferred).find((size) =>
-    range(probes).some(() => isAllowed(drawStart({ ...sampling, sizes: [size] }, dice).setup)),
-  );
-  return first === undefined || preferred.includes(first) ? preferred : [first];
+  const first = listAllowedSizes(question, preferred)[0]!;
+  return question.options.members === undefined && preferred.includes(first) ? preferred : [first];
 }

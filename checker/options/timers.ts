@@ -38,12 +38,12 @@ export function withTimers(scenario: Scenario, options: ModelOptions): Scenario 
 
 function resolveElectionTick(
   scenario: Scenario,
-  { electionTick, electionTimeout }: ModelOptions,
+  { heartbeatInterval, electionTick, electionTimeout }: ModelOptions,
   tickMs: number,
 ): number {
   if (electionTimeout === undefined) {
     if (electionTick !== undefined) return electionTick;
-    if (tickMs === scenario.tickMs) return scenario.electionTick;
+    if (heartbeatInterval === undefined) return scenario.electionTick;
     return countTicks(scenario.electionTick * scenario.tickMs, tickMs);
   }
 

@@ -3,23 +3,28 @@
  *
  * With a time limit, that order could starve a small search. Suppose that there is one thread and 20 s, and
  * that the search for safety would take minutes. The livelock that the next task finds in 2 s would then stay
- * unknown. So a task that has had a tenth of the time pauses, and resumes after those that are waiting.
+ * unknown. So a task that has had a tenth of the remaining time pauses, and resumes after those that are waiting.
  */
 
 import { Semaphore } from "es-toolkit";
 
-/** A paused search keeps its memory. At most this many can be paused for each thread. */
-const slices = 10;
+/** The share of the remaining time that a turn lasts. So some is always left, however many tasks are large. */
+const shareOfRest = 1 / 10;
+/** A paused search keeps its thread and its memory, so a turn lasts at least this share of the whole time. */
+const minShare = 1 / 50;
 
 export class Turns {
   readonly #semaphore: Semaphore;
-  readonly #sliceMs: number;
+  readonly #minTurnMs: number;
   #waiting = 0;
 
   /** @param deadlineMs - The end of the command's time, in milliseconds since the epoch. */
-  constructor(threads: number, deadlineMs = Infinity) {
+  constructor(
+    threads: number,
+    private readonly deadlineMs = Infinity,
+  ) {
     this.#semaphore = new Semaphore(threads);
-    this.#sliceMs = (deadlineMs - Date.now()) / slices;
+    this.#minTurnMs = minShare * (deadlineMs - Date.now());
   }
 
   /** Waits until a task may begin. */
@@ -41,7 +46,8 @@ export class Turns {
 
   /** Tests whether a task that has run for this long should let others run. */
   isOver(elapsedMs: number): boolean {
-    return this.#waiting > 0 && elapsedMs >= this.#sliceMs;
+    const restMs = this.deadlineMs - Date.now() + elapsedMs;
+    return this.#waiting > 0 && elapsedMs >= Math.max(shareOfRest * restMs, this.#minTurnMs);
   }
 }
 

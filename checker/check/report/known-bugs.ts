@@ -55,11 +55,12 @@ export function describeKnownBug(row: Row): string | null {
 
   // No single rule is to blame for a livelock or a lost write, so the bugs are only named beside it.
   const culprit = findCulprit(row);
-  if (coversOneScenario(row) || culprit === undefined || !isViolation(culprit)) return null;
-  if (isAboutSafety(culprit)) return listAll(bugs.filter(isAboutSafety));
-  if (culprit.property === "LinearizableReads") return null;
-  if (base === undefined && !rules.preVote && question.options.members !== undefined)
+  if (coversOneScenario(row) || culprit === undefined) return null;
+  const isLarge = base === undefined && question.options.members !== undefined;
+  if (isLarge && !rules.preVote && !(isViolation(culprit) && isAboutSafety(culprit)))
     return `${disruption} PreVote fixes that.`;
+  if (!isViolation(culprit) || culprit.property === "LinearizableReads") return null;
+  if (isAboutSafety(culprit)) return listAll(bugs.filter(isAboutSafety));
   return listAll(bugs.filter(({ property }) => property === eventuallyStableLeader.name));
 }
 

@@ -27,6 +27,7 @@ test.for<[ModelOptions, number, number, string]>([
 test.for<[ModelOptions, number, number]>([
   [{ electionTimeout: 1000 }, 100, 1000],
   [{ heartbeatInterval: 400 }, 150, 1500],
+  [{ scenario: "bootstrap", heartbeatInterval: 500 }, 100, 1000],
   [{ electionTimeout: 60_000 }, 5000, 50_000],
   [{ heartbeatInterval: 1, electionTimeout: 4 }, 1, 10],
 ])("etcd refuses %j, and accepts the proposal", ([options, heartbeatInterval, electionTimeout]) => {

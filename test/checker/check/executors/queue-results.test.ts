@@ -5,7 +5,11 @@ import { expect, test, vi } from "vitest";
 
 import { listBounds } from "#checker/check/bounds.ts";
 import { nameJob } from "#checker/check/executors/queue-connection.ts";
-import { isReusable, readAllResults } from "#checker/check/executors/queue-results.ts";
+import {
+  isReusable,
+  readAllResults,
+  readSomeResults,
+} from "#checker/check/executors/queue-results.ts";
 import type { Result } from "#checker/check/result.ts";
 import { runTask } from "#checker/check/run-task.ts";
 import { leaveOpen } from "#checker/check/task.ts";
@@ -21,6 +25,7 @@ import { buildTrace } from "#test/support/findings.ts";
 import { planFor } from "#test/support/plan.ts";
 import { buildResult } from "#test/support/results.ts";
 import { specify } from "#test/support/specify.ts";
+import { slowTest } from "#test/support/suite.ts";
 import * as reading from "#traces/format/read.ts";
 
 const throughJson = <Value>(value: Value) => JSON.parse(JSON.stringify(value)) as Value;
@@ -70,6 +75,14 @@ test("a real counterexample is rejected for another scenario or property", async
   const holds = buildResult("NoPanic", "holds");
   for (const forged of [[{ ...livelock, property: "NoPanic" }], [holds, livelock]])
     expect(() => readAllResults(forged, ofSafety)).toThrow("does not confirm");
+});
+
+slowTest("a real counterexample with other rules answers no task of the suite", async () => {
+  const [leased] = planFor("etcd-3.6", { scenario: "reads", set: ["readOnly=leaseBased"] }).tasks;
+  const results = throughJson(await runTask(leased!, { limits: new Limits() }));
+  expect(readAllResults(results, leased!)).toMatchObject([{ verdict: "violated" }]);
+  for (const each of planFor("etcd-3.6").tasks)
+    expect(() => readSomeResults(results, each), each.search.id).toThrow("does not confirm");
 });
 
 test.for<[string, (real: Result) => unknown]>([

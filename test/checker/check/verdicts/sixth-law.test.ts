@@ -7,6 +7,7 @@ import { difference, omit, uniq } from "es-toolkit";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 
+import type { VariantModule } from "#checker/api.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { assessKnownBugs, decideAnswer } from "#checker/check/decide-answer.ts";
 import { planCheck, type Plan } from "#checker/check/plan.ts";
@@ -21,6 +22,7 @@ import { findCase } from "#test/support/corpus.ts";
 import { planFor, runPlan, selectTasks } from "#test/support/plan.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 import { extendedTest, selectBySuite, slowTest } from "#test/support/suite.ts";
+import { parseTraceDocument } from "#traces/format/read.ts";
 
 const runs = selectBySuite({ fast: 5, slow: 40, extended: 300 });
 
@@ -97,7 +99,9 @@ test("another size or timer keeps every search, and every search that must decid
 
 test("a module that rules out clusters gets each search with one that it allows, or is unknown", (context) => {
   const usual = listSearched(planFor(defineModule()));
-  const anySizes = fc.subarray([2, 3, 4, 5, 6, 7], { minLength: 1 });
+  const anySizes = fc
+    .subarray([2, 3, 4, 5, 6, 7], { minLength: 1 })
+    .filter((sizes) => sizes.some((size) => size > 2));
 
   fc.assert(
     fc.property(anySizes, fc.nat(3), (sizes, neverLeads) => {
@@ -122,9 +126,47 @@ test("a module that rules out clusters gets each search with one that it allows,
   );
 });
 
+const quorumOf =
+  (count: number): NonNullable<VariantModule["quorum"]> =>
+  ({ ids, voters }) =>
+    ids.length >= Math.min(count, voters.length);
+
+test.for<[string, Partial<VariantModule>, CheckOptions, string]>([
+  [
+    "five members",
+    { allowsStart: ({ length }) => length === 5, quorum: quorumOf(3) },
+    {},
+    "mn-0 and sn-4 stay",
+  ],
+  ["four of five members", { quorum: quorumOf(4) }, { members: 5 }, "mn-0 stays"],
+])("a design that needs %s still loses one", ([, fields, options, down]) => {
+  const { tasks } = selectTasks(planFor(defineModule(fields), options), "member-down/mn-0");
+  expect(tasks).toMatchObject([{ search: { where: `if ${down} down` } }]);
+});
+
+test("a design for two members gets the searches of --members 2", () => {
+  const ofDesign = planFor(defineModule({ allowsStart: ({ length }) => length === 2 }));
+  expect(listSearched(ofDesign)).toEqual(listSearched(planFor(defineModule(), { members: 2 })));
+  expect(ofDesign.omitted.filter(({ verdict }) => verdict === "unknown")).toEqual([]);
+});
+
+test("an excluded size is unknown, also if a property is named", () => {
+  const variant = defineModule({ allowsStart: ({ length }) => length === 3 });
+  const { omitted } = planFor(variant, { members: 5, properties: ["ElectionRounds"] });
+  expect(omitted).toMatchObject([{ verdict: "unknown" }]);
+});
+
+slowTest("the counterexample of a rearranged scenario can be read back", async () => {
+  const allowsStart = (nodes: readonly { role: string }[]) => nodes[2]?.role !== "leader";
+  const variant = defineModule({ extends: "etcd-3.4", allowsStart });
+  const plan = planFor(variant, { properties: ["EventuallyStableLeader"], electionTick: 3 });
+  const { culprit } = await searchPart(plan, "rejoin-rearranged");
+  expect(parseTraceDocument(JSON.stringify(culprit!.trace))).toMatchObject({ ok: true });
+});
+
 slowTest("a module that needs three members does not escape the transfer of two", async () => {
   const { line } = await searchPart(planFor(findCase("needs-three")), "transfer/around-write");
-  expect(line).toMatch(/^FAIL .* if a transfer and a write coincide/);
+  expect(line).toMatch(/^FAIL .* campaigns with too short a log/);
 });
 
 slowTest("a sample states the sizes that it has run", async () => {
