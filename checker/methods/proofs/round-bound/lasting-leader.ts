@@ -6,13 +6,19 @@
  * the leader fails its quorum check, or a follower's lease ends. It is enough to test each member's next
  * deadline. Every later one leaves a full election timeout, and `checkAssumptions` ensures that a majority
  * receives and answers a heartbeat in less than that.
+ *
+ * Not every member need follow. If a majority holds the leader's lease, the others can time out or return, but
+ * can never win a pre-vote ({@link isProtectedByLeases}).
  */
 
 import type { Member } from "#model/cluster/member.ts";
 import type { ClusterState } from "#model/cluster/system.ts";
 import type { NodeId } from "#model/raft/ids.ts";
+import { lastTerm } from "#model/raft/log.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
+import { quorumSize } from "#model/raft/quorum.ts";
+import { hasLease } from "#model/raft/rules.ts";
 import { isQuorumActive } from "#model/raft/timers.ts";
 import { type Assumptions, countTicksToDeadline, isLeaseRenewalDue } from "./assumptions.ts";
 
@@ -21,19 +27,21 @@ export function hasLastingLeader(
   { localStates: members, shared }: ClusterState,
   assumptions: Assumptions,
 ): boolean {
-  // With PreVote, an isolated member cannot campaign, and no message can depose it. So it matters only
-  // if it can return.
-  const present = members.filter(({ up, isolated }) => up && !isolated);
   const { losses, crashes, partitions, restarts, heals } = shared.remainingBudget;
-  const mayFail = losses + crashes + partitions > 0;
-  const mayReturn = present.length < members.length && restarts + heals > 0;
-  if (mayFail || mayReturn) return false;
+  if (losses + crashes + partitions > 0) return false;
 
-  // The timing bounds do not cover the ticks by which etcd fast-forwards a restarted member.
-  if (present.some(({ pendingAdvanceTicks }) => pendingAdvanceTicks > 0)) return false;
-
+  const present = members.filter(({ up, isolated }) => up && !isolated);
   const leader = present.find(({ node }) => node.role === "leader");
   if (leader === undefined || !willPassQuorumCheck(leader, assumptions)) return false;
+
+  // The timing bounds do not cover the ticks by which etcd fast-forwards a restarted member.
+  const punctual = present.filter(({ pendingAdvanceTicks }) => pendingAdvanceTicks === 0);
+  if (isProtectedByLeases(leader, punctual, members, assumptions)) return true;
+
+  // With PreVote, an isolated member cannot campaign, and no message can depose it. So it matters only
+  // if it can return.
+  const mayReturn = present.length < members.length && restarts + heals > 0;
+  if (mayReturn || punctual.length < present.length) return false;
 
   const others = present.filter((member) => member !== leader);
   if (!others.every((member) => willFollow(member, leader.node, assumptions))) return false;
@@ -41,6 +49,45 @@ export function hasLastingLeader(
   const inFlight = present.flatMap(({ inbox }) => inbox);
   return !inFlight.some(({ message }) => mayChallenge(message, leader.node, members));
 }
+
+/**
+ * Tests whether a majority, the *holders*, will never grant a pre-vote. Each is in the leader's term, keeps its
+ * lease, and has an entry of that term. So it ignores a request for a later term, and a request for that same term
+ * comes with an older log. Unless a holder has granted one already, nobody can campaign, and no term can rise.
+ *
+ * @param punctual - The connected members whose timers are not being fast-forwarded.
+ */
+function isProtectedByLeases(
+  leader: Member,
+  punctual: readonly Member[],
+  members: readonly Member[],
+  assumptions: Assumptions,
+): boolean {
+  const { id, term } = leader.node;
+  if (!hasLease(assumptions.rules) || !punctual.includes(leader)) return false;
+
+  const holdsLease = (member: Member): boolean =>
+    member.node.term === term &&
+    member.node.lead === id &&
+    lastTerm(member.node.log) === term &&
+    (member === leader || willFollow(member, leader.node, assumptions));
+  const holders = punctual.filter(holdsLease).map(({ node }) => node.id);
+  if (!holders.includes(id) || holders.length < quorumSize(members.length)) return false;
+
+  const isHarmless = ({ type, from, reject, term: sentTerm }: Message): boolean => {
+    if (type === "MsgPreVoteResp" && !reject) return !holders.includes(from);
+    return type === "MsgPreVote" || sentTerm <= term;
+  };
+  return members.every(
+    ({ node, inbox }) =>
+      (node.id === id || !isRival(node, leader.node)) &&
+      !node.votes.some(({ from, granted }) => granted && holders.includes(from)) &&
+      inbox.every(({ message }) => isHarmless(message)),
+  );
+}
+
+const isRival = ({ term, role }: NodeState, leader: NodeState): boolean =>
+  term > leader.term || role === "candidate" || role === "leader";
 
 function willPassQuorumCheck(leader: Member, assumptions: Assumptions): boolean {
   const hasTimeForResponses =
@@ -51,8 +98,7 @@ function willPassQuorumCheck(leader: Member, assumptions: Assumptions): boolean 
 /** Tests whether a member is no rival of the leader, and will hear from the leader before it can time out. */
 function willFollow(member: Member, leader: NodeState, assumptions: Assumptions): boolean {
   const { node, inbox } = member;
-  const isRival = node.term > leader.term || node.role === "candidate" || node.role === "leader";
-  if (isRival) return false;
+  if (isRival(node, leader)) return false;
 
   const knowsThisLeader = node.term === leader.term && node.lead === leader.id;
   if (!knowsThisLeader) {

@@ -7,6 +7,7 @@ import {
   buildFixtureSetup,
   buildInFlightMessage,
   buildLeader,
+  buildLog,
   buildMember,
   buildMembers,
   buildMessage,
@@ -30,18 +31,24 @@ const awaiting = (type: Message["type"], fields: FixtureOverrides<Message> = {},
   inbox: [buildInFlightMessage(type, { from: 1, to: 2, ...fields }, age)],
 });
 
-/** Member 1 leads the other two in term 5. */
+/** Member 1 leads the other two in term 5. Unless `third` says so, member 3 has no entry of that term. */
 function isSettled({
   first,
   second,
+  third,
   budget,
 }: {
   first?: Fields;
   second?: Fields;
+  third?: Fields;
   budget?: Budget;
 }) {
   const cluster = createCluster(budget);
-  const localStates = buildMembers([{ ...buildLeader(), ...first }, { ...second }, {}]);
+  const localStates = buildMembers([
+    { ...buildLeader(), ...first },
+    { log: buildLog("4"), ...second },
+    { log: buildLog("4"), ...third },
+  ]);
   return cluster.isTerminal({ ...cluster.initial[0], localStates });
 }
 
@@ -101,6 +108,55 @@ specify("a leader is sure to last", isSettled, {
     },
     "a pre-vote is requested": { first: asked, second: asking },
     "a pre-vote is granted": { second: { ...asking, inbox: [...asking.inbox, ...grant] } },
+  },
+});
+
+const upToDate = { log: buildLog("45") };
+const holders = { first: upToDate, third: upToDate };
+const preCandidate = { lead: 0, role: "preCandidate" } as const;
+
+specify("if only a majority follows, a leader is sure to last", isSettled, {
+  yes: {
+    "the other may restart": { ...holders, second: { up: false }, budget: { restarts: 1 } },
+    "its timer is being advanced": { ...holders, second: { pendingAdvanceTicks: 1 } },
+    "it asks for pre-votes": { ...holders, first: { ...upToDate, ...asked }, second: preCandidate },
+    "it has its own pre-vote": {
+      ...holders,
+      second: { ...preCandidate, votes: [{ from: 2, granted: true }] },
+    },
+  },
+  no: {
+    "a holder lacks its entry": { first: upToDate, second: preCandidate },
+    "it lacks an entry of its term": {
+      first: { log: buildLog("4") },
+      second: preCandidate,
+      third: upToDate,
+    },
+    "a holder's lease may end": {
+      ...holders,
+      second: preCandidate,
+      third: { ...upToDate, ...late },
+    },
+    "a holder's timer is being advanced": {
+      ...holders,
+      second: preCandidate,
+      third: { ...upToDate, pendingAdvanceTicks: 1 },
+    },
+    "a holder's grant is in flight": { ...holders, second: { ...preCandidate, inbox: grant } },
+    "a holder's grant is recorded": {
+      ...holders,
+      second: { ...preCandidate, votes: [{ from: 3, granted: true }] },
+    },
+    "the other may return with a higher term": {
+      ...holders,
+      second: { up: false, term: 6 },
+      budget: { restarts: 1 },
+    },
+    "the other is a candidate": { ...holders, second: { lead: 0, role: "candidate" } },
+    "a message has a higher term": {
+      ...holders,
+      second: { ...preCandidate, ...awaiting("MsgAppResp", { term: 6 }) },
+    },
   },
 });
 
