@@ -37,7 +37,10 @@ export interface CheckOptions extends Omit<ModelOptions, "noReduction">, SearchL
   readonly seed?: number;
   /** The mean one-way latency of simulations, in milliseconds. Default for `RecoveryTime`: 10. */
   readonly latency?: number;
-  /** The longest log that the proof on any network covers. Default: 2, or 1 for 7 members. */
+  /**
+   * How many entries a log may gain in the proof on any network. Default: 2, or 1 for 7 members. In a scenario
+   * with a delay: one more than its writes, and at least 2 for up to three members.
+   */
   readonly maxEntries?: number;
 }
 

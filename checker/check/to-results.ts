@@ -15,7 +15,7 @@ import { budgetDefinitions } from "#model/cluster/budgets.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
-import { listBounds, withSizes } from "./bounds.ts";
+import { listBounds, withSizes, type Bounds } from "./bounds.ts";
 import type { Coverage, Evidence, Provenance, Result } from "./result.ts";
 import { markCutShort, type Task } from "./task.ts";
 import { decideVerdict, isReported } from "./decide-verdict.ts";
@@ -40,12 +40,18 @@ export function toResults(
         property: conclusion.finding.property.name,
         ...decideVerdict(task, conclusion),
         ...collectEvidence(conclusion, task.setup),
-        bounds,
+        bounds: narrowBounds(bounds, conclusion.finding),
         ...(picture && conclusion.finding.property === eventuallyStableLeader && { picture }),
         ...(coverage && { coverage }),
       };
       return lackedResources ? markCutShort(result) : result;
     });
+}
+
+/** A proof may cover less than its scope. */
+function narrowBounds(bounds: Bounds, finding: Finding): Bounds {
+  if (finding.verdict !== "holds" || finding.maxNewEntries === undefined) return bounds;
+  return { ...bounds, maxNewEntries: finding.maxNewEntries };
 }
 
 /** Copies what was found about a property, and how. */

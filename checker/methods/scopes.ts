@@ -30,6 +30,8 @@ export interface ScenarioScope {
    * those out, so it can then be refuted, but not shown to hold.
    */
   readonly isLarge?: boolean;
+  /** How many entries a log may gain, should safety have to be proved. Default: as the proof chooses. */
+  readonly maxNewEntries?: number;
 }
 
 /** Selects a set of random executions. */

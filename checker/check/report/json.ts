@@ -190,7 +190,7 @@ function selectMainBounds(bounds: Bounds): ScopeBounds {
   if (events !== undefined)
     main.budgets = Object.fromEntries(events.map(({ name, count }) => [name, count]));
   if (recurring) main.unlimitedFaults = true;
-  for (const name of ["latencyMs", "maxCampaigns", "maxEntries"] as const)
+  for (const name of ["latencyMs", "maxCampaigns", "maxEntries", "maxNewEntries"] as const)
     if (bounds[name] !== undefined) main[name] = bounds[name];
   return main;
 }

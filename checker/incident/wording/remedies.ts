@@ -5,6 +5,7 @@ import { compact, sumBy, uniq } from "es-toolkit";
 import { formatChance } from "#checker/check/report/estimate.ts";
 import { formatSeconds } from "#checker/check/report/table.ts";
 import type { CheckedRemedy } from "#checker/incident/types.ts";
+import { boundsNewEntries } from "#checker/check/result.ts";
 import type { IncidentReport, RemedyRow, RemedyTable } from "#checker/incident/schema.ts";
 import {
   formatCountWithNoun,
@@ -79,7 +80,8 @@ function judgeSafety(remedies: readonly CheckedRemedy[]): {
   const tested = results.filter(({ verdict }) => verdict !== "vacuous");
   if (tested.length === 0)
     return { verdict: "unknown", text: "No execution puts safety to the test." };
-  if (tested.every(({ verdict }) => verdict === "holds"))
+  // The table has no place for a proof's bound, and its searches have instant messages, which need none.
+  if (tested.every((result) => result.verdict === "holds" && !boundsNewEntries(result)))
     return { verdict: "holds", text: "Safety holds." };
   return { verdict: "unknown", text: "Safety is unknown." };
 }

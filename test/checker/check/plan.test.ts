@@ -34,7 +34,6 @@ test.for<CheckOptions>([
   { set: ["mn-1.term=151"] },
   { crashes: 1 },
   { crashes: 0 },
-  { delay: 1 },
   { set: ["dup=1"] },
   { broken: ["1--2"] },
 ])("%j limits a check to one scenario, which must decide all the usual properties", (options) => {
@@ -43,6 +42,25 @@ test.for<CheckOptions>([
     expect.stringMatching(/^rejoin/),
   ]);
   expect(listNames(listAsked(plan))).toEqual([...safety, stable, rounds, write]);
+});
+
+test("with a delay, a write gets a search of a fixed size, unless the user names it", () => {
+  const planWrite = (options: CheckOptions) =>
+    planFor(change, { delay: 1, ...options }).tasks.filter(({ properties }) =>
+      properties.includes(write),
+    );
+  expect(listNames(listAsked(planFor(change, { delay: 1 })))).toEqual([...safety, stable, rounds]);
+  expect(planWrite({})).toMatchObject([{ mustDecide: false, maxStates: 40_000 }]);
+  expect(planWrite({ effort: 2 })).toMatchObject([{ maxStates: 80_000 }]);
+
+  const named = planWrite({ properties: [write] });
+  expect(named).toMatchObject([{ mustDecide: true }]);
+  expect(named[0]).not.toHaveProperty("maxStates");
+});
+
+test("--max-entries reaches the proof of safety in a scenario with a delay", () => {
+  const { tasks } = planFor(change, { delay: 1, maxEntries: 3, properties: ["NoPanic"] });
+  expect(tasks).toMatchObject([{ scope: { kind: "scenario", maxNewEntries: 3 } }]);
 });
 
 test.for<[CheckOptions, object]>([

@@ -24,6 +24,8 @@ test.for<[CheckOptions, RegExp]>([
   [{ effort: 2, scenario: "bootstrap" }, /^--effort has no effect/],
   [{ latency: 1, skip: ["RecoveryTime"] }, /^--latency has no effect/],
   [{ maxEntries: 1, skip: ["safety"] }, /^--max-entries has no effect/],
+  [{ maxEntries: 1, delay: 1, ...rounds }, /^--max-entries has no effect/],
+  [{ maxEntries: 1, delay: 1, set: ["transfers=1"] }, /^--max-entries has no effect/],
   [{ maxEntries: 1, quick: true }, /^--max-entries has no effect/],
   [{ latency: 1, properties: ["EventuallyRecovers"] }, /^--latency has no effect/],
   [{ maxStates: 52_000 }, /^--max-states has no effect/],
@@ -42,6 +44,7 @@ test.for<CheckOptions>([
   { seed: 2, effort: 2, properties: ["EventuallyRecovers"] },
   { properties: ["RecoveryTime"] },
   { maxEntries: 1 },
+  { maxEntries: 3, delay: 0 },
   { quick: false, ...rejoin },
   {
     fairTimeouts: false,

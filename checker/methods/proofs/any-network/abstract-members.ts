@@ -7,23 +7,21 @@
  * addressed to ID 2, and answers under that ID. `route` then restores 3 as the sender of the answer.
  */
 
-import { asLogIndex, asNodeId, type NodeId } from "#model/raft/ids.ts";
+import { asNodeId, type NodeId } from "#model/raft/ids.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { IntegerSetInterner, memoizeByIds } from "#checker/methods/proofs/id-sets.ts";
 import type { AbstractProtocol } from "./abstract-protocol.ts";
 import type { BrokenAssumption } from "./assumptions.ts";
+import type { Cuts } from "./cuts.ts";
 import { PairChecker } from "./invariant-checks.ts";
 import { ClosureBuilder, type Closure } from "./local-closure.ts";
-import {
-  MemberTransitions,
-  type MessageSet,
-  type NodeNumber,
-  type NodeSet,
-} from "./member-transitions.ts";
+import { MemberTransitions, type MessageSet, type NodeSet } from "./member-transitions.ts";
+import { listLaterVotes, type ScenarioStart } from "./scenario-start.ts";
 import {
   createAbstractFollower,
   earlierTermsPlaceholder,
   onlyElectableNodeId,
+  stepDown,
   type LogAndCommitIndex,
 } from "./term-model.ts";
 
@@ -33,12 +31,13 @@ export class AbstractMembers {
   readonly pairChecker: PairChecker;
   readonly #closureBuilder: ClosureBuilder;
 
-  /** @param maxEntries - The bound on the length of each log. */
+  /** @param start - The state from which executions start. By default, all logs are empty. */
   constructor(
     readonly protocol: AbstractProtocol,
-    maxEntries: number,
+    private readonly cuts: Cuts,
+    readonly start?: ScenarioStart,
   ) {
-    this.transitions = new MemberTransitions(protocol, maxEntries);
+    this.transitions = new MemberTransitions(protocol, cuts);
     this.pairChecker = new PairChecker(this.sets, this.transitions.nodes);
     this.#closureBuilder = new ClosureBuilder(protocol.rules, this.transitions, this.sets);
   }
@@ -56,13 +55,20 @@ export class AbstractMembers {
   /** Returns the nodes with which a member starts a term: one for each commit index up to `commit`. */
   startNodes(id: NodeId, { log, commit }: LogAndCommitIndex): NodeSet {
     const { rules } = this.protocol;
-    const nodes: NodeNumber[] = [];
-    for (let lower = 0; lower <= commit; lower += 1) {
-      const replica = { log, commit: asLogIndex(lower) };
-      const node = createAbstractFollower(toSharedId(id), replica, earlierTermsPlaceholder, rules);
-      nodes.push(this.transitions.nodes.idOf(node));
+    const sharedId = toSharedId(id);
+    const votes = this.start === undefined ? [] : listLaterVotes(this.start, sharedId, rules);
+
+    const nodes: NodeState[] = [];
+    for (const lower of this.cuts.ends.filter((cut) => cut <= commit)) {
+      const replica = { log, commit: lower };
+      const node = createAbstractFollower(sharedId, replica, earlierTermsPlaceholder, rules);
+      nodes.push(node, ...votes.map((vote) => ({ ...stepDown(node, rules), vote })));
     }
-    return this.sets.of(nodes);
+    return this.toSet(nodes);
+  }
+
+  toSet(nodes: readonly NodeState[]): NodeSet {
+    return this.sets.of(nodes.map((node) => this.transitions.nodes.idOf(node)));
   }
 
   /** Returns all that a member can reach from `start` without changing its log. */

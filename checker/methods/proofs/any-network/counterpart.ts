@@ -38,6 +38,7 @@ import {
   isAssumedAlwaysInFlight,
   isPossibleAppend,
   listRivalVoteRequests,
+  listRunsWithSnapshot,
   listSpontaneousInputs,
   stepDown,
   tickInput,
@@ -130,7 +131,7 @@ export function listLogTerms(nodes: readonly NodeState[], messages: readonly Mes
   const add = (term: Term): void => {
     if (term !== noTerm && !terms.includes(term)) terms.push(term);
   };
-  for (const { log } of nodes) for (const { term } of log.runs) add(term);
+  for (const { log } of nodes) for (const { term } of listRunsWithSnapshot(log)) add(term);
   for (const { logTerm, entries } of messages) {
     add(logTerm);
     for (const { term } of entries) add(term);

@@ -33,16 +33,19 @@ export interface AbstractStateInTerm {
 /**
  * Yields the abstract states of a term that starts from `replicas`. A state is yielded again, as the
  * same object, whenever another path has added to its sets.
+ *
+ * @param nodes - The nodes of each member. By default, none has entered the term yet.
  */
 export function* exploreSingleTerm(
   members: AbstractMembers,
   replicas: readonly LogAndCommitIndex[],
+  nodes = members.protocol.rules.members.map((id, i) => members.startNodes(id, replicas[i]!)),
 ): Generator<AbstractStateInTerm> {
-  const { sets, transitions, protocol } = members;
+  const { sets, transitions } = members;
   const worklist = new Worklist(sets);
   worklist.add(
     replicas.map(({ log }) => transitions.numberLog(log)),
-    protocol.rules.members.map((id, i) => members.startNodes(id, replicas[i]!)),
+    nodes,
     replicas.map(() => sets.empty),
   );
 

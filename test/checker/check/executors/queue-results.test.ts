@@ -136,12 +136,17 @@ test.for([
 
 test("bounds come from the task, and nested text is escaped but keeps its lines", () => {
   const { scope, setup, properties, search } = task;
-  expect(readAllResults([plain, { ...plain, bounds: "none", notes: ["a\n\u001b"] }], task)).toEqual(
-    [
-      { ...plain, search },
-      { ...plain, search, bounds: listBounds(scope, setup, properties), notes: ["a\n\\u001b"] },
-    ],
-  );
+  expect(
+    readAllResults([plain, { ...plain, bounds: { delay: 9 }, notes: ["a\n\u001b"] }], task),
+  ).toEqual([
+    { ...plain, search },
+    { ...plain, search, bounds: listBounds(scope, setup, properties), notes: ["a\n\\u001b"] },
+  ]);
+});
+
+test("the bound of a proof is kept, since the task does not have it", () => {
+  const [result] = readAllResults([{ ...plain, bounds: { maxNewEntries: 2 } }], task);
+  expect(result!.bounds).toMatchObject({ maxNewEntries: 2 });
 });
 
 const isAccepted = (fields: object) =>

@@ -141,12 +141,27 @@ const withTimeout = (electionTick: number): Result => ({
   ...stable,
   bounds: { ...stable.bounds, timeout: { electionTick, tickMs: 300 } },
 });
+const bounded: Result = {
+  ...safe,
+  property: "LogMatching",
+  bounds: { ...safe.bounds, maxNewEntries: 2 },
+};
+
+test("safety has a proof's bound even if only one of its invariants does", () => {
+  const [cell] = tabulate([buildRow(mine, [safe, bounded])]).rows[0]!.cells;
+  expect(describeCell(cell!)).toBe("holds up to 2 new entries");
+});
+
 const usual = "rejoin: 3 members, instant messages, no new faults or requests.";
 
 test.for<[string, Result[]]>([
   [`Every interleaving of ${usual} Times are simulated.`, [safe, sampled, simulated(1)]],
   [`What holds covers every interleaving of ${usual}`, [safe, undecided("StepDowns")]],
   [`In ${usual}`, [panic, undecided("StepDowns")]],
+  [
+    `In ${usual} Safety is proved only while no log grows further than that beyond the longest initial one; --max-entries raises the bound.`,
+    [bounded, stable],
+  ],
   ["Simulated with 3 members, a latency of 5 to 15 ms.", [simulated(1)]],
   ["", [notRun("NoPanic", afterLimit("time"))]],
   [`Every interleaving of ${usual}`, [searched("StepDowns", "vacuous")]],

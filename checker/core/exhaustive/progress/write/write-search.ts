@@ -61,8 +61,7 @@ export async function searchClientWrite(
 ): Promise<MethodOutcome> {
   const { base } = request;
   const { settled, stable, early } = listWriteOrigins(base);
-  if (settled.length === 0)
-    return { findings: [markVacuous(provisional, "noStableLeader")], searches: [] };
+  if (settled.length === 0) return { findings: [concludeWithoutWrite(provisional)], searches: [] };
   const known = { ...provisional, includesPremise: keepsLeaderWithoutMajority(base, settled) };
 
   // The first search follows the write for as long as its leader lasts. A partial graph cannot show that
@@ -81,6 +80,14 @@ export async function searchClientWrite(
     findings: [final.committed, ...final.unsafe, ...unsafe],
     searches: [first.statistics, second.statistics],
   };
+}
+
+/** A partial graph may end before any leader has settled. "None found" must not seem to have tried a write. */
+function concludeWithoutWrite(provisional: Finding): Finding {
+  if (provisional.verdict !== "undecided") return markVacuous(provisional, "noStableLeader");
+  const [first, ...others] = provisional.reasons;
+  if (first.kind !== "searchStopped") return provisional;
+  return { ...provisional, reasons: [{ ...first, kind: "stoppedBeforeWrite" }, ...others] };
 }
 
 /**
