@@ -43,7 +43,7 @@ export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions)
     throw new UsageError(`${location} has no effect: ${problem}.`);
   };
 
-  rejectBorrowedRules(setup);
+  rejectBorrowedRules(setup, Boolean(scenario.budgets.reads) && searchConfig.network.dup > 0);
   rejectUnusableBudgets(setup, reject);
   rejectIneffectiveFaultSettings(scenario, given, reject);
   rejectImpossibleChanges(setup);
@@ -54,8 +54,8 @@ export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions)
 }
 
 /** Rejects a model that would answer for one release with the rules of another. */
-export function rejectBorrowedRules(setup: ModelSetup): void {
-  const problem = describeBorrowedRules(setup);
+export function rejectBorrowedRules(setup: ModelSetup, duplicatesReads: boolean): void {
+  const problem = describeBorrowedRules(setup, duplicatesReads);
   if (problem !== null) throw new UsageError(problem);
 }
 

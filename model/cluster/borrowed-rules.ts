@@ -9,13 +9,26 @@
 import type { VersionRules } from "#model/raft/rules.ts";
 import { resolveMemberRules, scenarioHasMembershipChanges } from "./scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "./setup.ts";
+import type { RaftVariant } from "./variants.ts";
 
 /** Tests whether the model has the learners and the membership changes of a release. */
 export const modelsMembership = ({ wording }: VersionRules): boolean => wording !== "3.1";
 
-/** Says what a model would have to borrow, and what to check instead. Returns null if it needs nothing. */
+/**
+ * Tests whether the model knows what a release does with a second copy of a forwarded read. Up to 3.1.4, a
+ * leader never forgets the ID of a read that it has answered, and so ignores the copy (read_only.go `advance`).
+ */
+export const modelsDuplicatedReads = ({ release }: RaftVariant): boolean =>
+  release?.minor !== "3.1" || (release.patch ?? Infinity) > 4;
+
+/**
+ * Says what a model would have to borrow, and what to check instead. Returns null if it needs nothing.
+ *
+ * @param duplicatesReads - Whether the network may deliver a forwarded read twice.
+ */
 export function describeBorrowedRules(
   setup: Pick<ModelSetup, "variant" | "scenario">,
+  duplicatesReads = false,
 ): string | null {
   const { variant, scenario } = setup;
   const memberRules = resolveMemberRules(resolveSetupRules(setup), scenario);
@@ -24,6 +37,9 @@ export function describeBorrowedRules(
   const needsMembership = hasNonVoter || scenarioHasMembershipChanges(scenario);
   if (needsMembership && !memberRules.every(modelsMembership))
     return `scenario ${scenario.name} has learners or membership changes, which etcd handles differently before 3.4, and the model has only the later rules; expected etcd 3.4 or later at every member.`;
+
+  if (duplicatesReads && !modelsDuplicatedReads(variant))
+    return `${variant.name}: up to 3.1.4, etcd handles a duplicated read differently, and the model has only the later rule; expected etcd 3.1.5 or later, or reads without duplicated messages.`;
 
   const isRelease = variant.release !== undefined && variant.base === undefined;
   if (isRelease && variant.rules.readOnly === "leaseBased" && !variant.rules.checkQuorum)

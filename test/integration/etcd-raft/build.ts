@@ -1,6 +1,6 @@
 /**
- * Builds the driver, a Go program that runs etcd's Raft library for the tests. It is built
- * against the release that driver/go.mod pins.
+ * Builds the driver, a Go program that runs etcd's Raft library for the tests. It is compiled with a copy
+ * of any release from 3.1 on, or of a fork, and never writes to the original.
  */
 
 import { spawnSync } from "node:child_process";
@@ -16,16 +16,24 @@ import {
 } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { fileURLToPath } from "node:url";
+
+import { compact, mapValues } from "es-toolkit";
 
 import { hashSourceTexts } from "#checker/variants/compile.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 
+/** The import path that the driver uses. The copy of a library with another path gets this one. */
 const modulePath = "go.etcd.io/raft/v3";
-const driverDirectory = fileURLToPath(new URL("driver", import.meta.url));
+const driverDirectory = join(import.meta.dirname, "driver");
+
+export const cacheDirectory = resolve(
+  process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"),
+  "quorate",
+);
 
 /**
  * With -trimpath, Go's build cache does not depend on a temporary directory. All commands need the
- * same flags to share that cache. Fewer garbage collections speed up the compiler and the self-test.
+ * same flags to share that cache. Fewer garbage collections speed up the compiler.
  */
 const goEnvironment = {
   GO111MODULE: "on",
@@ -39,31 +47,16 @@ const goEnvironment = {
 type Sources = Readonly<Record<string, string>>;
 
 /**
- * Returns the read-only directory of the pinned release, which Go downloads on first use.
+ * Compiles the driver with a library, unless it is cached, and returns the path of the program.
  *
- * @throws If Go is missing or too old, or if the download fails.
+ * @param checkout - The directory that has raft.go, or a checkout of etcd that has raft/raft.go.
+ * @throws UsageError if Go is missing, or if the directory has no library that the driver can run.
  */
-export function downloadEtcdRaft(): string {
-  const found = spawnSync("go", ["env", "GOVERSION"], { cwd: driverDirectory, encoding: "utf8" });
-  if (!(Number(/go1\.(\d+)/.exec(found.stdout)?.[1]) >= 26)) {
-    const problem = found.error
-      ? '"go" is not on the PATH'
-      : `found ${found.stdout || found.stderr}`;
-    throw new Error(
-      `These tests need Go 1.26 or later (https://go.dev/dl), but ${problem.trim()}.`,
-    );
-  }
-  const failure = `cannot download ${modulePath}`;
-  run(failure, ["go", "mod", "download", modulePath]);
-  return run(failure, ["go", "list", "-m", "-f", "{{.Dir}}", modulePath]).trim();
-}
-
-/** Compiles the driver with a copy of the library, unless it is cached, and returns its path. */
-export function buildDriver(): string {
-  const library = readSources(downloadEtcdRaft());
+export function buildDriver(checkout: string): string {
+  const library = readLibrary(checkout);
   const driver = readSources(driverDirectory);
-  const cache = resolve(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "quorate");
-  const binary = join(cache, "drivers", hashSourceTexts([library, driver].map(hashSources)));
+  const hash = hashSourceTexts([library, driver].map(hashSources));
+  const binary = join(cacheDirectory, "drivers", hash);
   if (existsSync(binary)) return binary;
 
   mkdirSync(dirname(binary), { recursive: true });
@@ -73,14 +66,12 @@ export function buildDriver(): string {
     writeFileSync(join(cwd, path), text);
   };
   try {
-    for (const [path, text] of Object.entries(library))
-      write(join("raft", path), text.replaceAll(/\bglobalRand\s*\.\s*Intn\b/g, "probeDraw"));
+    for (const [path, text] of Object.entries(library)) write(join("raft", path), text);
     for (const [path, text] of Object.entries(driver))
       write(path.replace("probe/", "raft/quorate_"), text);
     write("go.mod", `${driver["go.mod"]}\nreplace ${modulePath} => ./raft\n`);
-    const build = ["go", "build", "-mod=mod", "-buildvcs=false", "-ldflags=-s -w"];
-    run("the library does not compile with the driver for 3.7", build, { cwd });
-    run("the driver cannot save this library's state", [join(cwd, "driver"), "verify"]);
+    const flags = ["-mod=mod", "-buildvcs=false", "-ldflags=-s -w", `-tags=${selectTags(library)}`];
+    runGo(`${checkout}: the driver does not compile with it`, ["build", ...flags], cwd);
     renameSync(join(cwd, "driver"), binary);
     return binary;
   } finally {
@@ -88,12 +79,56 @@ export function buildDriver(): string {
   }
 }
 
-/** Returns the output of a command, or throws an error that begins with `failure`. */
-function run(
-  failure: string,
-  [program, ...args]: readonly string[],
-  { cwd = driverDirectory } = {},
-): string {
+/** Returns the sources of a library as a module that the driver can import and whose timeouts it chooses. */
+function readLibrary(checkout: string): Sources {
+  const directory = [checkout, join(checkout, "raft")].find((each) =>
+    existsSync(join(each, "raft.go")),
+  );
+  if (directory === undefined)
+    throw new UsageError(`${checkout}: no Raft library; expected raft.go or raft/raft.go in it.`);
+
+  const { "go.sum": _, ...sources } = readSources(directory);
+  const ownPath = /"(\S+)\/raftpb"/.exec(sources["raft.go"]!)?.[1];
+  const draw = /\bglobalRand\s*\.\s*Intn\b/g;
+  if (ownPath === undefined || !Object.values(sources).some((text) => text.match(draw)))
+    throw new UsageError(
+      `${directory}: expected a library that imports raftpb and draws its timeouts with globalRand.Intn, as etcd's does.`,
+    );
+
+  const adapted = mapValues(sources, (text) =>
+    text
+      .replaceAll(`"${ownPath}/`, `"${modulePath}/`)
+      .replaceAll('"golang.org/x/net/context"', '"context"')
+      .replaceAll(draw, "probeDraw"),
+  );
+  // The meaning of a loop depends on the version of the language. Go assumes 1.16 if none is stated.
+  const language = /^go \S+$/m.exec(sources["go.mod"] ?? "")?.[0] ?? "go 1.16";
+  return { ...adapted, "go.mod": `module ${modulePath}\n\n${language}\n` };
+}
+
+/** Selects those of the driver's files that fit a library (see driver/probe). */
+const selectTags = (library: Sources): string =>
+  compact([
+    "tracker/tracker.go" in library && "tracker",
+    library["read_only.go"]?.includes("unconfirmedReads") && "numberedreads",
+  ]).join();
+
+/** Returns the output of a command of Go, or throws a `UsageError` that begins with `failure`. */
+export function runGo(failure: string, args: readonly string[], cwd = driverDirectory): string {
+  const found = spawnSync("go", ["env", "GOVERSION"], { cwd: driverDirectory, encoding: "utf8" });
+  if (!(Number(/go1\.(\d+)/.exec(found.stdout)?.[1]) >= 26)) {
+    const problem = found.error
+      ? '"go" is not on the PATH'
+      : `found ${found.stdout || found.stderr}`;
+    throw new UsageError(
+      `the driver needs Go 1.26 or later (https://go.dev/dl), but ${problem.trim()}.`,
+    );
+  }
+  return run(failure, ["go", ...args], cwd);
+}
+
+/** Returns the output of a command, or throws a `UsageError` that begins with `failure`. */
+export function run(failure: string, [program, ...args]: readonly string[], cwd: string): string {
   const result = spawnSync(program!, args, {
     cwd,
     env: { ...process.env, ...goEnvironment },
@@ -101,9 +136,9 @@ function run(
     maxBuffer: Infinity,
   });
   if (result.status === 0) return result.stdout;
-  const lines = (result.error?.message ?? result.stderr).split("\n");
+  const lines = (result.error?.message ?? (result.stderr || result.stdout)).split("\n");
   const problems = lines.filter((line) => !/^($|#|go: downloading|exit status)/.test(line));
-  throw new Error(`${failure}: ${problems.slice(0, 5).join("; ")}`);
+  throw new UsageError(`${failure}: ${problems.slice(0, 5).join("; ")}`);
 }
 
 function readSources(directory: string): Sources {

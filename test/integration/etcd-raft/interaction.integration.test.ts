@@ -8,7 +8,7 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { downloadEtcdRaft } from "./build.ts";
+import { fetchLibrary } from "./libraries.ts";
 import {
   etcd3_4RaftRules,
   etcd3_5RaftRules,
@@ -33,7 +33,7 @@ const knownUnsupported = /^the option (async-storage-writes|max-committed-size-p
 
 const isVersion = (name = ""): name is keyof typeof versions => name in versions;
 
-for (const entry of [`3.7:${downloadEtcdRaft()}/testdata`, ...extraTestdata]) {
+for (const entry of [`3.7:${fetchLibrary("3.7.0")}/testdata`, ...extraTestdata]) {
   const [version, directory = ""] = entry.split(":");
   if (!isVersion(version))
     throw new Error(

@@ -41,6 +41,14 @@ test("a list of voters that names every member needs no later rules", () => {
   expect(() => resolveModelOptions("etcd-3.3", withVoters("a", "b", "c"))).not.toThrow();
 });
 
+test("duplicated reads need etcd 3.1.5", () => {
+  const options = { scenario: "reads", dup: 1 };
+  expect(() => resolveModelOptions("etcd-3.1.4", options)).toThrow(/expected etcd 3\.1\.5/);
+  expect(() => resolveModelOptions("etcd-3.1.4", { dup: 1 })).not.toThrow();
+  for (const later of ["etcd-3.1.5", "etcd-3.1", "etcd-3.2.0"])
+    expect(() => resolveModelOptions(later, options)).not.toThrow();
+});
+
 test("no release has lease reads without CheckQuorum", () => {
   expect(() => resolveModelOptions("etcd-3.6+lease-reads+no-check-quorum", {})).toThrow(
     /library refuses/,

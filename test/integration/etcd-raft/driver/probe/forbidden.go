@@ -1,3 +1,5 @@
+//go:build go1.26
+
 // A restored node takes its storage, its membership and its handlers from the model's state, which
 // would hide a step that leaves them otherwise. This file makes such a step end in a panic, which
 // then differs from the model's result.
@@ -5,8 +7,6 @@
 package raft
 
 import (
-	"fmt"
-	"maps"
 	"reflect"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -24,15 +24,24 @@ func probeForbid(isForbidden bool, problem string) {
 // checkDurability tests that Ready has asked to store what Raft needs on stable storage (Figure 2).
 func (s *probeServer) checkDurability() {
 	r := s.raw.raft
-	probeForbid(r.Term > s.hardState.GetTerm(), "the term is not on stable storage")
-	probeForbid(r.Vote != None && r.Vote != s.hardState.GetVote(), "the vote is not on stable storage")
+	probeForbid(r.Term > probeGet[uint64](s.hardState.Term), "the term is not on stable storage")
+	probeForbid(r.Vote != None && r.Vote != probeGet[uint64](s.hardState.Vote), "the vote is not on stable storage")
 	probeForbid(len(r.raftLog.unstable.entries) > 0, "entries are not on stable storage")
 	probeForbid(r.raftLog.committed < s.applied, "the commit index is below an applied entry")
 }
 
-func (s *probeServer) checkSync(ready Ready) {
-	isChanged := ready.HardState != nil && (ready.GetTerm() > s.hardState.GetTerm() || ready.GetVote() != None && ready.GetVote() != s.hardState.GetVote())
-	probeForbid(!ready.MustSync && (isChanged || len(ready.Entries) > 0), "a term, a vote or an entry is written without MustSync")
+func (s *probeServer) checkSync(ready *Ready) {
+	// In 3.1, the server decides that by itself.
+	mustSync := probeFind(ready, "MustSync")
+	if mustSync == nil || probeGet[bool](mustSync) {
+		return
+	}
+	isChanged := len(ready.Entries) > 0
+	if state := ready.HardState; !IsEmptyHardState(state) {
+		term, vote := probeGet[uint64](state.Term), probeGet[uint64](state.Vote)
+		isChanged = isChanged || term > probeGet[uint64](s.hardState.Term) || vote != None && vote != probeGet[uint64](s.hardState.Vote)
+	}
+	probeForbid(isChanged, "a term, a vote or an entry is written without MustSync")
 }
 
 // checkHandlers tests that ticks and messages do not go to the handlers of another role.
@@ -49,27 +58,10 @@ func (s *probeServer) checkHandlers() {
 	probeForbid(address(r.tick) == address(wrongTick), "ticks go to the handler of another role")
 }
 
-// checkMembership compares what the library believes about each member with the applied log.
-func (s *probeServer) checkMembership(node probeNode) {
-	used, logged := s.raw.raft.trk, node.deriveConfig(s.rules.Members)
-	for id := uint64(1); id <= s.rules.Members; id++ {
-		pr, standing := used.Progress[id], probeFindStanding(logged, id)
-		isRight := probeFindStanding(used.Config, id) == standing && (pr == nil) == (standing == probeAbsent) &&
-			(pr == nil || pr.IsLearner == (standing == probeLearner))
-		if !isRight {
-			probeForbid(true, fmt.Sprintf("the tracker disagrees with the log, in which member %d is %s", id, probeStandingNames[standing]))
-		}
-	}
-	isSame := maps.Equal(used.Voters[0], logged.Voters[0]) && maps.Equal(used.Voters[1], logged.Voters[1]) &&
-		maps.Equal(used.Learners, logged.Learners) && maps.Equal(used.LearnersNext, logged.LearnersNext)
-	if !isSame || used.AutoLeave != logged.AutoLeave {
-		probeForbid(true, fmt.Sprintf("the tracker has %s, but the log has %s", used.Config, logged))
-	}
-}
-
 // probeCheckAppend tests that the entries of a MsgApp follow its index without a gap.
 func probeCheckAppend(m *pb.Message) {
-	for i, entry := range m.GetEntries() {
-		probeForbid(entry.GetIndex() != m.GetIndex()+uint64(i)+1, "the entries of a MsgApp do not follow its index")
+	for i := range m.Entries {
+		isNext := probeGet[uint64](m.Entries[i].Index) == probeGet[uint64](m.Index)+uint64(i)+1
+		probeForbid(!isNext, "the entries of a MsgApp do not follow its index")
 	}
 }

@@ -1,16 +1,11 @@
+//go:build go1.26
+
 // This file converts messages and log entries between the library's types and the JSON form of the
 // model's types (model/raft/message.ts and node.ts).
 
 package raft
 
-import (
-	"encoding/binary"
-	"slices"
-	"strconv"
-
-	pb "go.etcd.io/raft/v3/raftpb"
-	"google.golang.org/protobuf/proto"
-)
+import pb "go.etcd.io/raft/v3/raftpb"
 
 // A probeChange has a member, or else enters or leaves joint consensus.
 type probeChange struct {
@@ -20,65 +15,12 @@ type probeChange struct {
 	AutoLeave *bool         `json:"autoLeave,omitempty"`
 }
 
-// probeChangeKinds is indexed by pb.ConfChangeType.
-var probeChangeKinds = []string{"addVoter", "remove", "update", "addLearner"}
-
-func (c probeChange) decodeType() *pb.ConfChangeType {
-	return new(pb.ConfChangeType(slices.Index(probeChangeKinds, c.Kind)))
-}
-
-func (c probeChange) decode() pb.ConfChangeI {
-	if c.Member != 0 {
-		return &pb.ConfChange{Type: c.decodeType(), NodeId: new(c.Member)}
-	}
-	joint := &pb.ConfChangeV2{}
-	for _, single := range c.Changes {
-		joint.Changes = append(joint.Changes, &pb.ConfChangeSingle{Type: single.decodeType(), NodeId: new(single.Member)})
-	}
-	if c.Kind == "enterJoint" && !*c.AutoLeave {
-		joint.Transition = pb.ConfChangeTransitionJointExplicit.Enum()
-	} else if len(c.Changes) == 1 {
-		joint.Transition = pb.ConfChangeTransitionJointImplicit.Enum()
-	}
-	return joint
-}
-
-// probeEncodeChange returns the membership change in an entry, or nil if there is none.
-func probeEncodeChange(entry *pb.Entry) *probeChange {
-	switch entry.GetType() {
-	case pb.EntryNormal:
-		return nil
-	case pb.EntryConfChange:
-		change := &pb.ConfChange{}
-		probeCheck(proto.Unmarshal(entry.GetData(), change))
-		return &probeChange{Kind: probeChangeKinds[change.GetType()], Member: change.GetNodeId()}
-	}
-	joint := &pb.ConfChangeV2{}
-	probeCheck(proto.Unmarshal(entry.GetData(), joint))
-	if len(joint.GetChanges()) == 0 {
-		return &probeChange{Kind: "leaveJoint"}
-	}
-	change := &probeChange{Kind: "enterJoint", AutoLeave: new(joint.GetTransition() != pb.ConfChangeTransitionJointExplicit)}
-	for _, single := range joint.GetChanges() {
-		change.Changes = append(change.Changes, probeChange{Kind: probeChangeKinds[single.GetType()], Member: single.GetNodeId()})
-	}
-	return change
-}
-
 // A probeMembership is the model's Membership, or the OutgoingVoters in one.
 type probeMembership struct {
 	Voters    []uint64         `json:"voters"`
 	Learners  []uint64         `json:"learners"`
 	Outgoing  *probeMembership `json:"outgoing,omitempty"`
 	AutoLeave *bool            `json:"autoLeave,omitempty"`
-}
-
-func probeEncodeMembership(conf *pb.ConfState) *probeMembership {
-	encoded := &probeMembership{Voters: append([]uint64{}, conf.GetVoters()...), Learners: append([]uint64{}, conf.GetLearners()...)}
-	if old := conf.GetVotersOutgoing(); len(old) > 0 {
-		encoded.Outgoing = &probeMembership{Voters: old, Learners: append([]uint64{}, conf.GetLearnersNext()...), AutoLeave: new(conf.GetAutoLeave())}
-	}
-	return encoded
 }
 
 // A probeRun is a run of entries, or a compaction point. Only the latter has a membership.
@@ -91,63 +33,57 @@ type probeRun struct {
 
 var probePayload = []byte("x")
 
-// probeDecodeEntries expands runs that begin after the given index.
-func probeDecodeEntries(runs []probeRun, after uint64) (entries []*pb.Entry) {
+// probeAppendRuns expands runs that begin after the given index.
+func probeAppendRuns[Entry any](entries *[]Entry, runs []probeRun, after uint64) {
 	for _, run := range runs {
 		// A forwarded proposal has one entry, which has no index.
-		first := min(after+1, run.Last)
-		// One allocation for the whole run keeps long logs cheap.
-		slots := make([]struct {
-			entry pb.Entry
-			index uint64
-		}, run.Last-first+1)
-		for i := range slots {
-			entry := &slots[i].entry
-			slots[i].index, entry.Term, entry.Index, entry.Data = first+uint64(i), &run.Term, &slots[i].index, probePayload
-			entries = append(entries, entry)
+		for index := min(after+1, run.Last); index <= run.Last; index++ {
+			entry := probeAppend[pb.Entry](entries)
+			probeSet(&entry.Term, run.Term)
+			probeSet(&entry.Index, index)
+			if entry.Data = probePayload; index == run.Last && run.Change != nil {
+				probeFillChange(entry, *run.Change)
+			}
 		}
-		if after = run.Last; run.Change != nil {
-			kind, data, err := pb.MarshalConfChange(run.Change.decode())
-			probeCheck(err)
-			entries[len(entries)-1].Type, entries[len(entries)-1].Data = kind.Enum(), data
-		}
+		after = run.Last
 	}
-	return entries
 }
 
 // probeEncodeEntries merges entries into runs. It omits proposals and read requests, which have no
 // index, unless they change the membership.
-func probeEncodeEntries(entries []*pb.Entry) []probeRun {
+func probeEncodeEntries[Entry any](entries []Entry) []probeRun {
 	runs := []probeRun{}
-	for i, entry := range entries {
-		change := probeEncodeChange(entry)
-		endsTerm := i+1 == len(entries) || entries[i+1].GetTerm() != entry.GetTerm()
-		if change != nil || endsTerm && entry.GetIndex() > 0 {
-			runs = append(runs, probeRun{Term: entry.GetTerm(), Last: entry.GetIndex(), Change: change})
+	for i := range entries {
+		entry := probeSlot[pb.Entry](&entries[i])
+		run := probeRun{Term: probeGet[uint64](entry.Term), Last: probeGet[uint64](entry.Index), Change: probeEncodeChange(entry)}
+		endsTerm := i+1 == len(entries) || probeGet[uint64](probeSlot[pb.Entry](&entries[i+1]).Term) != run.Term
+		if run.Change != nil || endsTerm && run.Last > 0 {
+			runs = append(runs, run)
 		}
 	}
 	return runs
 }
 
-func (s *probeServer) decodeSnapshot(point probeRun) *pb.Snapshot {
-	conf := &pb.ConfState{}
-	for id := range s.rules.Members {
-		conf.Voters = append(conf.Voters, id+1)
-	}
-	if point.Membership != nil {
-		conf = &pb.ConfState{Voters: point.Membership.Voters, Learners: point.Membership.Learners}
-		if old := point.Membership.Outgoing; old != nil {
-			conf.VotersOutgoing, conf.LearnersNext, conf.AutoLeave = old.Voters, old.Learners, old.AutoLeave
+func (s *probeServer) fillSnapshot(snapshot *pb.Snapshot, point probeRun) {
+	membership := point.Membership
+	if membership == nil {
+		membership = &probeMembership{}
+		for id := range s.rules.Members {
+			membership.Voters = append(membership.Voters, id+1)
 		}
 	}
-	return &pb.Snapshot{Metadata: &pb.SnapshotMetadata{Term: &point.Term, Index: &point.Last, ConfState: conf}}
+	*snapshot = pb.Snapshot{}
+	meta := probeSlot[pb.SnapshotMetadata](&snapshot.Metadata)
+	probeSet(&meta.Term, point.Term)
+	probeSet(&meta.Index, point.Last)
+	probeFillConfState(probeSlot[pb.ConfState](&meta.ConfState), *membership)
 }
 
 func (s *probeServer) encodeSnapshot(snapshot *pb.Snapshot) probeRun {
-	meta := snapshot.GetMetadata()
-	point := probeRun{Term: meta.GetTerm(), Last: meta.GetIndex()}
-	if conf := meta.GetConfState(); s.tracksMembership {
-		point.Membership = probeEncodeMembership(conf)
+	meta := probeSlot[pb.SnapshotMetadata](&snapshot.Metadata)
+	point := probeRun{Term: probeGet[uint64](meta.Term), Last: probeGet[uint64](meta.Index)}
+	if s.tracksMembership {
+		point.Membership = probeEncodeMembership(probeSlot[pb.ConfState](&meta.ConfState))
 	}
 	return point
 }
@@ -167,47 +103,52 @@ type probeMessage struct {
 	Membership *probeMembership `json:"membership,omitempty"`
 }
 
-func (s *probeServer) decodeMessage(m probeMessage) *pb.Message {
-	decoded := &pb.Message{
-		Type: new(pb.MessageType(pb.MessageType_value[m.Type])), From: &m.From, To: &m.To, Term: &m.Term,
-		LogTerm: &m.LogTerm, Index: &m.Index, Commit: &m.Commit, Reject: &m.Reject, RejectHint: &m.RejectHint,
-		Entries: probeDecodeEntries(m.Entries, m.Index), Context: []byte(m.Context),
+func (s *probeServer) fillMessage(into *pb.Message, m probeMessage) {
+	kind := pb.MessageType(pb.MessageType_value[m.Type])
+	probeSet(&into.Type, kind)
+	probeSet(&into.From, m.From)
+	probeSet(&into.To, m.To)
+	probeSet(&into.Term, m.Term)
+	probeSet(&into.Commit, m.Commit)
+	probeSet(&into.Reject, m.Reject)
+	probeSet(&into.RejectHint, m.RejectHint)
+	if kind == pb.MsgSnap {
+		s.fillSnapshot(probeSlot[pb.Snapshot](&into.Snapshot), probeRun{Term: m.LogTerm, Last: m.Index, Membership: m.Membership})
+		return
 	}
-	switch decoded.GetType() {
-	case pb.MsgProp:
-		if len(m.Entries) == 0 {
-			decoded.Entries = []*pb.Entry{{Data: probePayload}}
-		}
-	case pb.MsgReadIndex, pb.MsgReadIndexResp:
-		decoded.Entries, decoded.Context = []*pb.Entry{{Data: decoded.Context}}, nil
-	case pb.MsgHeartbeat, pb.MsgHeartbeatResp:
-		if number, err := strconv.ParseUint(m.Context, 10, 64); err == nil {
-			decoded.Context = binary.LittleEndian.AppendUint64(nil, number)
-		}
-	case pb.MsgSnap:
-		decoded.Snapshot = s.decodeSnapshot(probeRun{Term: m.LogTerm, Last: m.Index, Membership: m.Membership})
-		decoded.LogTerm, decoded.Index = nil, nil
+
+	probeSet(&into.LogTerm, m.LogTerm)
+	probeSet(&into.Index, m.Index)
+	probeAppendRuns(&into.Entries, m.Entries, m.Index)
+	switch {
+	case kind == pb.MsgProp && len(m.Entries) == 0:
+		probeAppend[pb.Entry](&into.Entries).Data = probePayload
+	case kind == pb.MsgReadIndex || kind == pb.MsgReadIndexResp:
+		probeAppend[pb.Entry](&into.Entries).Data = []byte(m.Context)
+	case kind == pb.MsgHeartbeat || kind == pb.MsgHeartbeatResp:
+		into.Context = probeDecodeHeartbeatContext(m.Context)
+	default:
+		into.Context = []byte(m.Context)
 	}
-	return decoded
 }
 
 func (s *probeServer) encodeMessage(m *pb.Message) probeMessage {
+	kind, number := probeGet[pb.MessageType](m.Type), probeGet[uint64]
 	encoded := probeMessage{
-		Type: m.GetType().String(), From: m.GetFrom(), To: m.GetTo(), Term: m.GetTerm(),
-		LogTerm: m.GetLogTerm(), Index: m.GetIndex(), Commit: m.GetCommit(), Reject: m.GetReject(), RejectHint: m.GetRejectHint(),
-		Entries: probeEncodeEntries(m.GetEntries()), Context: string(m.GetContext()),
+		Type: kind.String(), From: number(m.From), To: number(m.To), Term: number(m.Term),
+		LogTerm: number(m.LogTerm), Index: number(m.Index), Commit: number(m.Commit),
+		Reject: probeGet[bool](m.Reject), RejectHint: number(m.RejectHint),
+		Entries: probeEncodeEntries(m.Entries), Context: string(m.Context),
 	}
-	switch m.GetType() {
+	switch kind {
 	case pb.MsgApp:
 		probeCheckAppend(m)
 	case pb.MsgReadIndex, pb.MsgReadIndexResp:
-		encoded.Context = string(m.GetEntries()[0].GetData())
+		encoded.Context = string(m.Entries[0].Data)
 	case pb.MsgHeartbeat, pb.MsgHeartbeatResp:
-		if len(m.GetContext()) == 8 {
-			encoded.Context = strconv.FormatUint(binary.LittleEndian.Uint64(m.GetContext()), 10)
-		}
+		encoded.Context = probeEncodeHeartbeatContext(m.Context)
 	case pb.MsgSnap:
-		point := s.encodeSnapshot(m.GetSnapshot())
+		point := s.encodeSnapshot(probeSlot[pb.Snapshot](&m.Snapshot))
 		encoded.LogTerm, encoded.Index, encoded.Membership = point.Term, point.Last, point.Membership
 	}
 	return encoded

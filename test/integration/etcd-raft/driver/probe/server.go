@@ -1,3 +1,5 @@
+//go:build go1.26
+
 // The files in this directory are compiled into the raft package, because they need its unexported
 // state. This one is the server around a RawNode: it passes one input to the node, then stores new
 // entries, applies committed ones and collects the messages, all in one step.
@@ -5,6 +7,7 @@
 package raft
 
 import (
+	"encoding/json"
 	"fmt"
 	"path"
 	"runtime"
@@ -15,18 +18,24 @@ import (
 
 // A ProbeRequest holds the arguments of the model's step function (model/raft/step.ts).
 type ProbeRequest struct {
-	Node  probeNode
-	Input probeInput
-	Rules probeRules
+	// Node is the state from which to step. If it is nil, Member goes on from its last step.
+	Node   *probeNode
+	Member uint64
+	Input  probeInput
+	Rules  probeRules
 }
 
 type probeInput struct {
 	Kind, Context string
 	Message       probeMessage
-	Change        *probeChange
-	To            uint64
-	Advance       int
-	Draws         []int
+	// Wire is a message of the library's own, from an earlier result. It takes the place of Message.
+	Wire    string
+	Change  *probeChange
+	To      uint64
+	Advance int
+	Draws   []int
+	// Timeout, unless it is 0, replaces the random timeout that the node has drawn.
+	Timeout int
 }
 
 type probeRules struct {
@@ -39,8 +48,10 @@ type probeRules struct {
 
 // A probeResult is the model's RaftStepResult, with log lines in place of events.
 type probeResult struct {
-	Node       probeNode        `json:"node"`
-	Sent       []probeMessage   `json:"sent"`
+	Node probeNode      `json:"node"`
+	Sent []probeMessage `json:"sent"`
+	// Wires has all of each message in Sent, including any field that the model lacks.
+	Wires      []string         `json:"wires,omitempty"`
 	Lines      []string         `json:"lines,omitempty"`
 	Drawn      int              `json:"drawn"`
 	Error      *string          `json:"error"`
@@ -62,21 +73,29 @@ type probeServer struct {
 	result           probeResult
 }
 
-// probeCurrent is the server whose node is running.
-var probeCurrent *probeServer
+// probeServers has the server of each member, and probeCurrent is the one whose node is running.
+var (
+	probeServers = map[uint64]*probeServer{}
+	probeCurrent *probeServer
+)
 
-// ProbeStep restores a node and passes one input to it.
-func ProbeStep(request ProbeRequest) probeResult {
-	s := &probeServer{rules: request.Rules}
-	return s.run(&request.Node, request.Input)
-}
-
-// run passes an input to the server's node, after it has restored that node if one is given.
-func (s *probeServer) run(node *probeNode, input probeInput) (result probeResult) {
+// ProbeStep passes one input to a node.
+func ProbeStep(request ProbeRequest) (result probeResult) {
+	if request.Node != nil {
+		request.Member = request.Node.ID
+		probeServers[request.Member] = &probeServer{rules: request.Rules}
+	}
+	s, isRestored := probeServers[request.Member], false
 	probeCurrent = s
+
 	defer func() {
-		if cause := recover(); cause != nil {
-			s.result.Panic, s.result.Sent = new(fmt.Sprint(cause)), []probeMessage{}
+		cause := recover()
+		if refusal, isRefusal := cause.(probeRefusal); isRefusal {
+			s.result.Refused = string(refusal)
+		} else if cause != nil && !isRestored {
+			s.result.Refused = fmt.Sprintf("the library does not accept the state: %v", cause)
+		} else if cause != nil {
+			s.result.Panic, s.result.Sent, s.result.Wires = new(fmt.Sprint(cause)), []probeMessage{}, nil
 			// Unlike the library's own panics, a nil pointer or a bad index does not say where it is.
 			if _, isRuntimeError := cause.(runtime.Error); isRuntimeError {
 				*s.result.Panic += probeLocatePanic()
@@ -84,78 +103,119 @@ func (s *probeServer) run(node *probeNode, input probeInput) (result probeResult
 		}
 		result = s.result
 	}()
-	if node != nil {
-		s.restore(*node)
+
+	if request.Node != nil {
+		s.restore(*request.Node)
 	}
-	s.draws, s.result = input.Draws, probeResult{Sent: []probeMessage{}, Refused: s.result.Refused}
+	isRestored = true
+	s.step(request.Input, request.Node == nil)
+	return
+}
+
+func (s *probeServer) step(input probeInput, keepsWires bool) {
+	s.draws, s.result = input.Draws, probeResult{Sent: []probeMessage{}}
+	if input.Timeout != 0 {
+		s.raw.raft.randomizedElectionTimeout = input.Timeout
+	}
 	// The run loop in node.go silently drops responses from unknown peers.
 	if err := s.handle(input); err != nil && err != ErrStepPeerNotFound {
 		s.result.Error = new(err.Error())
 	}
-	for s.hasReady() {
-		ready := s.raw.Ready()
+
+	for ready := s.nextReady(); ready != nil; ready = s.nextReady() {
 		s.checkSync(ready)
-		s.store(ready.Snapshot, ready.HardState, ready.Entries)
-		for _, m := range ready.Messages {
-			// Like etcd's transport, drop a message that is addressed to nobody.
-			if m.GetTo() != None {
-				s.result.Sent = append(s.result.Sent, s.encodeMessage(m))
-			}
+		s.store(ready)
+		for i := range ready.Messages {
+			s.send(probeSlot[pb.Message](&ready.Messages[i]), keepsWires)
 		}
 		for _, read := range ready.ReadStates {
 			s.result.ReadStates = append(s.result.ReadStates, map[string]any{"context": string(read.RequestCtx), "index": read.Index})
 		}
-		s.apply(ready.CommittedEntries)
-		s.raw.Advance(ready)
+		for i := range ready.CommittedEntries {
+			s.apply(probeSlot[pb.Entry](&ready.CommittedEntries[i]))
+		}
+		s.raw.Advance(*ready)
 	}
+
 	s.result.Node = s.save()
 	s.checkDurability()
 	s.checkHandlers()
 	s.checkMembership(s.result.Node)
-	return
-}
-
-// hasReady holds back committed entries as the library does when too many are being applied.
-func (s *probeServer) hasReady() bool {
-	if s.isApplyPaused {
-		s.raw.raft.raftLog.applyingEntsPaused = true
-	}
-	return s.raw.HasReady()
 }
 
 func (s *probeServer) handle(input probeInput) error {
-	switch m := input.Message; {
-	case input.Kind == "tick":
+	switch input.Kind {
+	case "none":
+	case "tick":
 		s.raw.Tick()
-	case input.Kind == "propose" && input.Change != nil:
-		return s.raw.ProposeConfChange(input.Change.decode())
-	case input.Kind == "propose":
+	case "deliver":
+		return s.deliver(input)
+	case "propose":
+		if input.Change != nil {
+			return s.proposeChange(*input.Change)
+		}
 		return s.raw.Propose(probePayload)
-	case input.Kind == "transferLeader":
+	case "transferLeader":
 		s.raw.TransferLeader(input.To)
-	case input.Kind == "readIndex":
+	case "readIndex":
 		s.raw.ReadIndex([]byte(input.Context))
-	case input.Kind == "resumeApply":
-		s.isApplyPaused, s.raw.raft.raftLog.applyingEntsPaused = false, false
-	case input.Kind == "restart":
-		s.start(s.raw.raft.id, s.snapshot.GetMetadata().GetIndex())
+	case "pauseApply", "resumeApply":
+		s.isApplyPaused = input.Kind == "pauseApply"
+	case "compact":
+		s.fillSnapshot(probeSlot[pb.Snapshot](&s.snapshot), s.describeApplied())
+		probeCheck(s.Compact(s.applied))
+	case "restart":
+		s.start(s.raw.raft.id, probeGet[uint64](s.snapshot.Metadata.Index))
 		for range input.Advance {
 			s.raw.Tick()
 		}
+	default:
+		panic(probeRefuse("unknown input %q", input.Kind))
+	}
+	return nil
+}
+
+func (s *probeServer) deliver(input probeInput) error {
+	switch m := input.Message; {
+	case input.Wire != "":
+		return probeCall(s.raw.Step, func(into *pb.Message) { probeCheck(json.Unmarshal([]byte(input.Wire), into)) })
 	case m.Type == "MsgSnapStatus" && m.Reject:
 		s.raw.ReportSnapshot(m.From, SnapshotFailure)
 	case m.Type == "MsgSnapStatus":
 		s.raw.ReportSnapshot(m.From, SnapshotFinish)
 	default:
-		return s.raw.Step(s.decodeMessage(m))
+		return probeCall(s.raw.Step, func(into *pb.Message) { s.fillMessage(into, m) })
 	}
 	return nil
+}
+
+// probeCall calls Step, which takes a message or a pointer to one.
+func probeCall[Message any](step func(Message) error, fill func(*pb.Message)) error {
+	var m Message
+	fill(probeSlot[pb.Message](&m))
+	return step(m)
+}
+
+// nextReady returns nil if there is no work. It leaves out committed entries while application is paused.
+func (s *probeServer) nextReady() *Ready {
+	log := s.raw.raft.raftLog
+	// From 3.6 on, the library holds entries back by itself when too many are being applied.
+	if isPaused := probeFind(log, "applyingEntsPaused"); isPaused != nil {
+		probeSet(isPaused, s.isApplyPaused)
+	} else if s.isApplyPaused {
+		defer func(applied uint64) { log.applied = applied }(log.applied)
+		log.applied = log.committed
+	}
+	if !s.raw.HasReady() {
+		return nil
+	}
+	return new(s.raw.Ready())
 }
 
 // start creates the node from storage.
 func (s *probeServer) start(id, applied uint64) {
 	config := &Config{
-		ID: id, Storage: s, Logger: s, Applied: applied, MaxSizePerMsg: noLimit, MaxCommittedSizePerReady: noLimit,
+		ID: id, Storage: probeWrapStorage(s, s.Snapshot), Logger: s, Applied: applied, MaxSizePerMsg: noLimit,
 		ElectionTick: s.rules.ElectionTick, HeartbeatTick: s.rules.HeartbeatTick, MaxInflightMsgs: s.rules.MaxInflight,
 		CheckQuorum: s.rules.CheckQuorum, PreVote: s.rules.PreVote,
 	}
@@ -165,46 +225,70 @@ func (s *probeServer) start(id, applied uint64) {
 	if s.rules.ReadOnly == "leaseBased" {
 		config.ReadOnlyOption = ReadOnlyLeaseBased
 	}
-	raw, err := NewRawNode(config)
+	s.raw, s.applied = probeNewRawNode(config), applied
+}
+
+func (s *probeServer) store(ready *Ready) {
+	if !IsEmptySnap(ready.Snapshot) {
+		probeCheck(s.ApplySnapshot(ready.Snapshot))
+		s.applied = probeGet[uint64](ready.Snapshot.Metadata.Index)
+	}
+	if !IsEmptyHardState(ready.HardState) {
+		probeCheck(s.SetHardState(ready.HardState))
+	}
+	probeCheck(s.Append(ready.Entries))
+}
+
+func (s *probeServer) send(m *pb.Message, keepsWire bool) {
+	// Like etcd's transport, drop a message that is addressed to nobody.
+	if probeGet[uint64](m.To) == None {
+		return
+	}
+	s.result.Sent = append(s.result.Sent, s.encodeMessage(m))
+	if keepsWire {
+		wire, err := json.Marshal(m)
+		probeCheck(err)
+		s.result.Wires = append(s.result.Wires, string(wire))
+	}
+}
+
+func (s *probeServer) apply(entry *pb.Entry) {
+	s.applied = probeGet[uint64](entry.Index)
+	if change := probeEncodeChange(entry); change != nil {
+		s.applyChange(*change)
+	}
+}
+
+// describeApplied returns the point at which a snapshot of the applied entries ends.
+func (s *probeServer) describeApplied() probeRun {
+	term, err := s.Term(s.applied)
 	probeCheck(err)
-	s.raw, s.applied = raw, applied
+	return probeRun{Term: term, Last: s.applied, Membership: s.currentMembership()}
 }
 
-func (s *probeServer) store(snapshot *pb.Snapshot, hardState *pb.HardState, entries []*pb.Entry) {
-	if snapshot != nil {
-		probeCheck(s.ApplySnapshot(snapshot))
-		s.applied = snapshot.GetMetadata().GetIndex()
-	}
-	if !IsEmptyHardState(hardState) {
-		probeCheck(s.SetHardState(hardState))
-	}
-	probeCheck(s.Append(entries))
-}
+// A probeStorage is the storage of a server, for a release whose snapshots have the given type.
+type probeStorage[Snapshot any] struct{ *probeServer }
 
-func (s *probeServer) apply(entries []*pb.Entry) {
-	for _, entry := range entries {
-		s.applied = entry.GetIndex()
-		if change := probeEncodeChange(entry); change != nil {
-			s.raw.ApplyConfChange(change.decode())
-		}
-	}
+func probeWrapStorage[Snapshot any](s *probeServer, _ func() (Snapshot, error)) probeStorage[Snapshot] {
+	return probeStorage[Snapshot]{s}
 }
 
 // Snapshot returns a snapshot at the compaction point. If the membership can change, it uses the
 // applied index instead, because the receiver must be a member of the snapshot's configuration.
-func (s *probeServer) Snapshot() (*pb.Snapshot, error) {
-	if !s.tracksMembership {
-		return s.MemoryStorage.Snapshot()
+func (s probeStorage[Snapshot]) Snapshot() (snapshot Snapshot, err error) {
+	point := s.encodeSnapshot(probeSlot[pb.Snapshot](&s.snapshot))
+	if s.tracksMembership {
+		point = s.describeApplied()
 	}
-	term, err := s.Term(s.applied)
-	return &pb.Snapshot{Metadata: &pb.SnapshotMetadata{Term: &term, Index: new(s.applied), ConfState: s.raw.raft.trk.ConfState()}}, err
+	s.fillSnapshot(probeSlot[pb.Snapshot](&snapshot), point)
+	return snapshot, nil
 }
 
 // probeDraw replaces globalRand.Intn, so that the request chooses the election timeouts.
 func probeDraw(n int) int {
 	s := probeCurrent
 	if n != s.rules.ElectionTick {
-		s.result.Refused = fmt.Sprintf("globalRand.Intn(%d): expected ElectionTick (%d)", n, s.rules.ElectionTick)
+		panic(probeRefuse("the library draws from globalRand.Intn(%d); expected ElectionTick (%d)", n, s.rules.ElectionTick))
 	}
 	if s.result.Drawn++; s.result.Drawn > len(s.draws) {
 		return 0

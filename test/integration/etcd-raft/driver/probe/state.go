@@ -1,3 +1,5 @@
+//go:build go1.26
+
 // This file saves and restores the unexported state of a node, in the JSON form of the model's
 // NodeState (model/raft/node.ts).
 
@@ -9,7 +11,6 @@ import (
 	"slices"
 
 	pb "go.etcd.io/raft/v3/raftpb"
-	"go.etcd.io/raft/v3/tracker"
 )
 
 type probeNode struct {
@@ -84,76 +85,77 @@ func (s *probeServer) save() probeNode {
 	node := probeNode{
 		ID: r.id, Term: r.Term, Vote: r.Vote, Lead: r.lead, Role: probeRoles[r.state],
 		ElectionElapsed: r.electionElapsed, HeartbeatElapsed: r.heartbeatElapsed, Timeout: r.randomizedElectionTimeout,
-		LeadTransferee: r.leadTransferee, PendingConfIndex: r.pendingConfIndex, Commit: r.raftLog.committed,
-		Log:   probeLog{s.encodeSnapshot(s.snapshot), probeEncodeEntries(r.raftLog.allEntries())},
-		Votes: []probeVote{}, Progress: []probeProgress{}, Reads: probeSaveReads(r),
+		LeadTransferee: r.leadTransferee, PendingConfIndex: *probePendingConfIndex(r), Commit: r.raftLog.committed,
+		Log:   probeLog{s.encodeSnapshot(probeSlot[pb.Snapshot](&s.snapshot)), probeEncodeEntries(r.raftLog.allEntries())},
+		Votes: []probeVote{}, Progress: []probeProgress{},
 	}
 	if s.tracksMembership {
 		node.Applied, node.IsApplyPaused = new(r.raftLog.applied), s.isApplyPaused
 	}
-	for _, from := range slices.Sorted(maps.Keys(r.trk.Votes)) {
-		node.Votes = append(node.Votes, probeVote{from, r.trk.Votes[from]})
+	if reads := probeSaveReads(r); len(reads.Pending)+len(reads.Postponed) > 0 || reads.Count > 0 {
+		node.Reads = &reads
 	}
-	if r.state == StateLeader || probeHasStaleProgress(r) {
-		r.trk.Visit(func(id uint64, pr *tracker.Progress) {
-			node.Progress = append(node.Progress, probeSaveProgress(id, pr))
-		})
+	votes := probeVotes(r)
+	for _, from := range slices.Sorted(maps.Keys(votes)) {
+		node.Votes = append(node.Votes, probeVote{from, votes[from]})
+	}
+	if progress := probeSaveProgress(r); r.state == StateLeader || probeIsStale(progress, r.id) {
+		node.Progress = progress
 	}
 	return node
 }
 
-// probeHasStaleProgress tests whether a former leader still tracks a peer. The release never does.
-func probeHasStaleProgress(r *raft) bool {
-	for id, pr := range r.trk.Progress {
-		if id != r.id && (pr.Match > 0 || pr.State != tracker.StateProbe || pr.MsgAppFlowPaused) {
-			return true
+// probeIsStale tests whether a former leader still tracks a peer. No release does.
+func probeIsStale(progress []probeProgress, self uint64) bool {
+	return slices.ContainsFunc(progress, func(peer probeProgress) bool {
+		return peer.ID != self && (peer.Match > 0 || peer.State != "probe" || peer.Paused)
+	})
+}
+
+func probeSaveProgress(r *raft) (progress []probeProgress) {
+	peers := probePeers(r)
+	for _, id := range slices.Sorted(maps.Keys(peers)) {
+		pr := peers[id]
+		peer := probeProgress{
+			ID: id, Match: pr.Match, Next: pr.Next, State: probeProgressStates[pr.State], Paused: *probePausedFlag(pr),
+			RecentActive: pr.RecentActive, PendingSnapshot: pr.PendingSnapshot, Inflights: []uint64{},
 		}
-	}
-	return false
-}
-
-func probeSaveProgress(id uint64, pr *tracker.Progress) probeProgress {
-	// The tracker package exports neither the ring buffer of Inflights nor sentCommit.
-	window, inflights := reflect.ValueOf(pr.Inflights).Elem(), []uint64{}
-	for i := range pr.Inflights.Count() {
-		buffer, start := window.FieldByName("buffer"), int(window.FieldByName("start").Int())
-		inflights = append(inflights, buffer.Index((start+i)%buffer.Len()).FieldByName("index").Uint())
-	}
-	sentCommit := reflect.ValueOf(pr).Elem().FieldByName("sentCommit").Uint()
-	return probeProgress{id, pr.Match, pr.Next, probeProgressStates[pr.State], pr.MsgAppFlowPaused, pr.RecentActive, inflights, sentCommit, pr.PendingSnapshot}
-}
-
-// probeSaveReads omits the acknowledgements of confirmed reads, which have no further effect.
-func probeSaveReads(r *raft) *probeReads {
-	reads := &probeReads{[]probePendingRead{}, []probeRead{}, r.readOnly.confirmedReads}
-	encode := func(m *pb.Message) probeRead { return probeRead{string(m.GetEntries()[0].GetData()), m.GetFrom()} }
-	for _, request := range r.readOnly.unconfirmedReads {
-		reads.Count++
-		read := probePendingRead{encode(request.req), request.index, []uint64{}, reads.Count}
-		for _, id := range slices.Sorted(maps.Keys(r.readOnly.acks)) {
-			if r.readOnly.acks[id] >= read.Number {
-				read.Acks = append(read.Acks, id)
-			}
+		// Only 3.6 and later have this field.
+		if sentCommit := probeFind(pr, "sentCommit"); sentCommit != nil {
+			peer.SentCommit = probeGet[uint64](sentCommit)
 		}
-		reads.Pending = append(reads.Pending, read)
+		window := probeFindWindow(pr)
+		for i := range *window.count {
+			peer.Inflights = append(peer.Inflights, *window.slot(i))
+		}
+		progress = append(progress, peer)
 	}
-	for _, m := range r.pendingReadIndexMessages {
-		reads.Postponed = append(reads.Postponed, encode(m))
-	}
-	if reads.Count == 0 && len(reads.Postponed) == 0 {
-		return nil
-	}
-	return reads
+	return progress
 }
 
-// These are the standings of a member.
-const (
-	probeAbsent = iota
-	probeVoter
-	probeLearner
-)
+func probePausedFlag(pr any) *bool {
+	return probeSlot[bool](probeField(pr, "MsgAppFlowPaused", "ProbeSent", "Paused"))
+}
 
-var probeStandingNames = []string{"absent", "a voter", "a learner"}
+// A probeWindow is the ring buffer of the appends that are in flight to a peer.
+type probeWindow struct {
+	buffer       reflect.Value
+	start, count *int
+}
+
+func probeFindWindow(pr any) probeWindow {
+	field := func(name string) any { return probeField(pr, "Inflights."+name, "ins."+name) }
+	return probeWindow{reflect.ValueOf(field("buffer")).Elem(), probeSlot[int](field("start")), probeSlot[int](field("count"))}
+}
+
+// slot returns the last index of the i-th oldest append. From 3.6 on, a slot also has its size.
+func (w probeWindow) slot(i int) *uint64 {
+	slot := w.buffer.Index((*w.start + i) % w.buffer.Len()).Addr().Interface()
+	if index, isPlain := slot.(*uint64); isPlain {
+		return index
+	}
+	return probeSlot[uint64](probeField(slot, "index"))
+}
 
 func (node probeNode) lastApplied() uint64 {
 	if node.IsApplyPaused {
@@ -162,153 +164,53 @@ func (node probeNode) lastApplied() uint64 {
 	return node.Commit
 }
 
-// deriveConfig returns the membership after the applied changes. It does not use the package
-// confchange, which is a part of what is compared.
-func (node probeNode) deriveConfig(members uint64) (config tracker.Config) {
-	membership := node.Log.Base.Membership
-	kinds := make([]string, members+1)
-	for id := uint64(1); id <= members; id++ {
-		if membership == nil || slices.Contains(membership.Voters, id) {
-			kinds[id] = "addVoter"
-		} else if old := membership.Outgoing; slices.Contains(membership.Learners, id) || old != nil && slices.Contains(old.Learners, id) {
-			kinds[id] = "addLearner"
-		}
-	}
-	if membership != nil && membership.Outgoing != nil {
-		config.AutoLeave = *membership.Outgoing.AutoLeave
-		for _, id := range membership.Outgoing.Voters {
-			probeAdd(&config.Voters[1], id)
-		}
-	}
-	for _, run := range node.Log.Runs {
-		change := run.Change
-		if change == nil || run.Last > node.lastApplied() {
-			continue
-		}
-		config.Voters[1], config.AutoLeave = nil, change.Kind == "enterJoint" && *change.AutoLeave
-		for id, kind := range kinds {
-			if change.Kind == "enterJoint" && kind == "addVoter" {
-				probeAdd(&config.Voters[1], uint64(id))
-			}
-		}
-		for _, single := range append([]probeChange{*change}, change.Changes...) {
-			if single.Member != 0 {
-				kinds[single.Member] = single.Kind
-			}
-		}
-	}
-	config.Voters[0] = map[uint64]struct{}{}
-	for id, kind := range kinds {
-		switch _, isOld := config.Voters[1][uint64(id)]; {
-		case kind == "addVoter":
-			probeAdd(&config.Voters[0], uint64(id))
-		case kind == "addLearner" && isOld:
-			probeAdd(&config.LearnersNext, uint64(id))
-		case kind == "addLearner":
-			probeAdd(&config.Learners, uint64(id))
-		}
-	}
-	return config
-}
-
-// probeAdd adds to a set, which the library leaves nil while it is empty.
-func probeAdd[Set ~map[uint64]struct{}](set *Set, id uint64) {
-	if *set == nil {
-		*set = Set{}
-	}
-	(*set)[id] = struct{}{}
-}
-
-// probeFindStanding says whether an ID is a voter, old or new, a learner, or absent.
-func probeFindStanding(config tracker.Config, id uint64) int {
-	_, isNew := config.Voters[0][id]
-	_, isOld := config.Voters[1][id]
-	if isNew || isOld {
-		return probeVoter
-	} else if _, isLearner := config.Learners[id]; isLearner {
-		return probeLearner
-	}
-	return probeAbsent
-}
-
-// probeTemplates has a new node for each set of rules. Copying it is much faster than NewRawNode.
-var probeTemplates = map[probeRules]*RawNode{}
-
-// restore sets every field that a step can change.
+// restore starts a node from the stored part of a state, and then sets every other field that a step can change.
 func (s *probeServer) restore(node probeNode) {
-	s.MemoryStorage, s.tracksMembership = NewMemoryStorage(), node.Applied != nil
-	if probeTemplates[s.rules] == nil {
-		s.start(node.ID, 0)
-		probeTemplates[s.rules] = s.raw
-	}
-	base := node.Log.Base
-	s.hardState, s.snapshot = &pb.HardState{Term: &node.Term, Vote: &node.Vote, Commit: &node.Commit}, s.decodeSnapshot(base)
-	s.ents = append([]*pb.Entry{{Term: &base.Term, Index: &base.Last}}, probeDecodeEntries(node.Log.Runs, base.Last)...)
-	s.raw = probeTemplates[s.rules]
+	s.MemoryStorage, s.tracksMembership, s.isApplyPaused = NewMemoryStorage(), node.Applied != nil, node.IsApplyPaused
+	hardState, snapshot, base := probeSlot[pb.HardState](&s.hardState), probeSlot[pb.Snapshot](&s.snapshot), node.Log.Base
+	probeSet(&hardState.Term, node.Term)
+	probeSet(&hardState.Vote, node.Vote)
+	probeSet(&hardState.Commit, node.Commit)
+	probeSet(&s.ents[0].Term, base.Term)
+	probeSet(&s.ents[0].Index, base.Last)
+	probeAppendRuns(&s.ents, node.Log.Runs, base.Last)
 
-	r := new(*s.raw.raft)
-	s.raw, s.applied, s.isApplyPaused = new(*s.raw), node.lastApplied(), node.IsApplyPaused
-	r.id, r.Term, r.Vote, r.logger, r.readOnly = node.ID, node.Term, node.Vote, s, newReadOnly(r.readOnly.option)
-	r.raftLog = newLog(s, s)
-	r.raftLog.committed, r.raftLog.applying, r.raftLog.applied = node.Commit, s.applied, s.applied
+	// A new node takes its membership from the snapshot, but this one has applied later changes too.
+	s.fillSnapshot(snapshot, probeRun{Term: base.Term, Last: base.Last, Membership: s.deriveMembership(node)})
+	s.start(node.ID, node.lastApplied())
+	s.fillSnapshot(snapshot, base)
+
+	r := s.raw.raft
 	r.state, r.lead, r.leadTransferee = StateType(slices.Index(probeRoles, node.Role)), node.Lead, node.LeadTransferee
 	r.electionElapsed, r.heartbeatElapsed, r.randomizedElectionTimeout = node.ElectionElapsed, node.HeartbeatElapsed, node.Timeout
-	r.pendingConfIndex = node.PendingConfIndex
-	if r.step, r.tick = probeHandlers[r.state], r.tickElection; r.state == StateLeader {
+	*probePendingConfIndex(r) = node.PendingConfIndex
+	if r.step = probeHandlers[r.state]; r.state == StateLeader {
 		r.tick = r.tickHeartbeat
 	}
-	s.raw.raft, s.raw.prevSoftSt, s.raw.prevHardSt = r, new(r.softState()), r.hardState()
-	s.restoreTracker(node)
+	for _, vote := range node.Votes {
+		probeVotes(r)[vote.From] = vote.Granted
+	}
+	for _, peer := range node.Progress {
+		probeRestoreProgress(r, peer)
+	}
 	if node.Reads != nil {
 		s.restoreReads(*node.Reads)
 	}
 }
 
-func (s *probeServer) restoreTracker(node probeNode) {
-	r := s.raw.raft
-	r.trk = tracker.MakeProgressTracker(r.trk.MaxInflight, r.trk.MaxInflightBytes)
-	r.trk.Config = node.deriveConfig(s.rules.Members)
-	for id := uint64(1); id <= s.rules.Members; id++ {
-		standing := probeFindStanding(r.trk.Config, id)
-		if standing == probeAbsent {
-			continue
-		}
-		inflights := tracker.NewInflights(r.trk.MaxInflight, r.trk.MaxInflightBytes)
-		r.trk.Progress[id] = &tracker.Progress{Next: s.lastIndex() + 1, Inflights: inflights, IsLearner: standing == probeLearner}
+func probeRestoreProgress(r *raft, peer probeProgress) {
+	pr := probePeers(r)[peer.ID]
+	pr.Match, pr.Next, pr.PendingSnapshot, *probePausedFlag(pr) = peer.Match, peer.Next, peer.PendingSnapshot, peer.Paused
+	reflect.ValueOf(&pr.State).Elem().SetUint(uint64(slices.Index(probeProgressStates, peer.State)))
+	// A leader is always active itself. The model never reads that flag, so proofs may clear it.
+	pr.RecentActive = peer.RecentActive || peer.ID == r.id
+	if peer.SentCommit != 0 {
+		probeSet(probeField(pr, "sentCommit"), peer.SentCommit)
 	}
-	_, r.isLearner = r.trk.Learners[r.id]
-	if own := r.trk.Progress[r.id]; own != nil {
-		own.Match = s.lastIndex()
-	}
-	for _, vote := range node.Votes {
-		r.trk.Votes[vote.From] = vote.Granted
-	}
-	for _, peer := range node.Progress {
-		pr := r.trk.Progress[peer.ID]
-		pr.State, pr.Match, pr.Next = tracker.StateType(slices.Index(probeProgressStates, peer.State)), peer.Match, peer.Next
-		pr.MsgAppFlowPaused, pr.PendingSnapshot = peer.Paused, peer.PendingSnapshot
-		// A leader is always active itself. The model never reads that flag, so proofs may clear it.
-		pr.RecentActive = peer.RecentActive || peer.ID == r.id
-		pr.SentCommit(peer.SentCommit)
-		for _, last := range peer.Inflights {
-			pr.Inflights.Add(last, 0)
-		}
-	}
-}
-
-func (s *probeServer) restoreReads(reads probeReads) {
-	r := s.raw.raft
-	decode := func(read probeRead) *pb.Message {
-		return s.decodeMessage(probeMessage{Type: "MsgReadIndex", From: read.From, Context: read.Context})
-	}
-	r.readOnly.confirmedReads = reads.Count - uint64(len(reads.Pending))
-	for _, read := range reads.Pending {
-		r.readOnly.unconfirmedReads = append(r.readOnly.unconfirmedReads, &readIndexRequest{req: decode(read.probeRead), index: read.Index})
-		for _, id := range read.Acks {
-			r.readOnly.acks[id] = read.Number
-		}
-	}
-	for _, read := range reads.Postponed {
-		r.pendingReadIndexMessages = append(r.pendingReadIndexMessages, decode(read))
+	window, count := probeFindWindow(pr), len(peer.Inflights)
+	window.buffer.Set(reflect.MakeSlice(window.buffer.Type(), count, count))
+	*window.count = count
+	for i, last := range peer.Inflights {
+		*window.slot(i) = last
 	}
 }

@@ -1,0 +1,124 @@
+/** Takes whole executions of the model in the library of 3.7, and tests what `npm run conform` says. */
+
+import { spawnSync } from "node:child_process";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { expect, test, type TestContext } from "vitest";
+
+import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
+import { parseVariantDocument } from "#checker/options/variant-files.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
+import { bugsDirectory } from "#test/checker/examples/known-bugs.ts";
+import { findCase } from "#test/support/corpus.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
+import { extendedTest } from "#test/support/suite.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { buildDriver } from "./build.ts";
+import { conformRandom, conformTrace } from "./conform.ts";
+import { connectToEtcdDriver } from "./connection.ts";
+import { findCounterexample } from "./counterexamples.ts";
+import { fetchLibrary } from "./libraries.ts";
+
+const library = fetchLibrary("3.7.0");
+const driver = connectToEtcdDriver(buildDriver(library));
+
+const oldLivelock = join(repositoryRoot, "traces/examples/livelock.trace.json");
+const livelockOptions = ["--property", "EventuallyStableLeader", "--election-tick", "3"];
+
+test("the library matches etcd-3.7+joint in random executions", (context) => {
+  const sample = { count: 20, seed: getTestSeed(context) };
+  expect(conformRandom(resolveVariant("etcd-3.7+joint"), sample, driver).text).toMatch(
+    /^SAME .* 20 executions \([\d,]{4,} steps/,
+  );
+});
+
+test("the library repeats the livelock of etcd-3.7 without PreVote", async () => {
+  const trace = await findCounterexample("etcd-3.7+no-prevote", livelockOptions);
+  expect(trace.claim.kind).toBe("lasso");
+  expect(conformTrace(trace, driver).text).toMatch(/^REPRODUCED .* EventuallyStableLeader/);
+});
+
+test("the command shows both states, and takes a difference for no cure", () => {
+  const args = ["run", "-s", "conform", "--", oldLivelock, "--library", library];
+  const { status, stdout } = spawnSync("npm", args, { cwd: repositoryRoot, encoding: "utf8" });
+  expect(stdout).toMatch(/^NOT REPRODUCED .* does not show that the bug is gone/);
+  expect(stdout).toMatch(/first difference is in step \d+ [^]*^model +\{role[^]*^library +\{role/m);
+  expect(status).toBe(1);
+});
+
+test("a wrong rule in the model is found", (context) => {
+  const wrong = parseVariantDocument({
+    format: "quorate-variant",
+    version: 2,
+    extends: "etcd-3.7+no-prevote",
+    rules: { higherTermLead: "sender" },
+  });
+  const { agrees, text } = conformRandom(wrong, { count: 20, seed: getTestSeed(context) }, driver);
+  expect(text).toMatch(/^DIFFERENT [^]*node\.lead is \d in the model, and 0 in the library/);
+  expect(agrees).toBe(false);
+});
+
+test("a module is told in how many steps it departs from its base", async () => {
+  const module = join(bugsDirectory, "etcd-raft-104.variant.ts");
+  const scenario = ["--scenario", join(bugsDirectory, "lost-tail.scenario.json")];
+  const trace = await findCounterexample(module, ["--property", "StateMachineSafety", ...scenario]);
+  // The unchanged library panics where the proposed change goes on.
+  expect(conformTrace(trace, driver).text).toMatch(
+    /^UNSAFE .* violates NoPanic\.\nThe module departs from its base in [1-9]/,
+  );
+});
+
+test("what a library cannot be given is declined", async () => {
+  const conformOne = (variant: string) => () =>
+    conformRandom(resolveVariant(variant), { count: 10, seed: 1 }, driver);
+  expect(conformOne("etcd-3.7+no-fsync")).toThrow(/power loss/);
+  expect(conformOne(findCase("fortify"))).toThrow(/is a message of the module/);
+
+  const trace = await findCounterexample(findCase("longer"), livelockOptions);
+  expect(() => conformTrace(trace, driver)).toThrow(/changes the range of its election timeouts/);
+});
+
+/** Returns a driver for a copy of the library in which one file is edited. */
+function fork(context: TestContext, file: string, from: string | RegExp, to: string) {
+  const directory = createTempDirectory(context);
+  cpSync(library, directory, { recursive: true });
+  // Go's modules are read-only.
+  spawnSync("chmod", ["-R", "u+w", directory]);
+  const text = readFileSync(join(directory, file), "utf8");
+  expect(text).toMatch(from);
+  writeFileSync(join(directory, file), text.replaceAll(from, to));
+  return connectToEtcdDriver(buildDriver(directory));
+}
+
+extendedTest(
+  "a fork that votes for a stale log is unsafe after its first difference",
+  async (context) => {
+    const upToDate = "func (l *raftLog) isUpToDate(their entryID) bool {";
+    const forked = fork(context, "log.go", upToDate, `${upToDate}\nif true { return true }`);
+    const { agrees, text } = conformRandom(
+      resolveVariant("etcd-3.7"),
+      { count: 40, seed: getTestSeed(context) },
+      forked,
+    );
+    expect([agrees, text]).toEqual([false, expect.stringMatching(/^DIFFERENT /)]);
+
+    // This mutant has the same bug, but the rules of 3.1.4, from which the library soon departs.
+    const trace = await findCounterexample("mutant:no-log-comparison-in-votes", [
+      "--property",
+      "LeaderCompleteness",
+      "--scenario",
+      "rejoin",
+    ]);
+    expect(conformTrace(trace, forked).text).toMatch(/^UNSAFE .* violates LeaderCompleteness/);
+    expect(conformTrace(trace, driver).text).toMatch(/^NOT REPRODUCED /);
+  },
+);
+
+extendedTest("a field that a fork has renamed is an error", (context) => {
+  const forked = fork(context, "tracker/inflights.go", /\bbuffer\b/g, "ring");
+  expect(() => conformTrace(readTraceFile(oldLivelock), forked)).toThrow(
+    /has no field Inflights\.buffer/,
+  );
+});
