@@ -163,7 +163,7 @@ test.for(["README.md", "checker/docs/tutorial.md"])("%s teaches only what is pro
     const listValues = (flag: string) =>
       [...rest!.matchAll(new RegExp(`${flag} (\\S+)`, "g"))]
         .flatMap(([, list]) => list!.split(","))
-        .filter((value) => !files.has(value));
+        .filter((value) => !/\.(json|mjs|ts)$/.test(value));
     expect(commands, line).toContain(command);
     return [
       ...(rest!.match(/--[\w-]+/g) ?? []).map((option) => `${command} ${option}`),
