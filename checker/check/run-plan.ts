@@ -8,13 +8,13 @@
  * to be reported. So unless time or memory runs out, the answer does not depend on the threads.
  */
 
-import { noop } from "es-toolkit";
+import { noop, partition } from "es-toolkit";
 
 import { afterEnd } from "./decide-verdict.ts";
 import { afterThrow, rethrowCrash } from "./failures.ts";
 import type { Plan } from "./plan.ts";
 import { isEndedBy } from "./policy.ts";
-import type { Result, Row } from "./result.ts";
+import { isAboutSafety, type Result, type Row } from "./result.ts";
 import { leaveOpen, type Executor, type Task } from "./task.ts";
 import { assessCoverage, assessKnownBugs, decideAnswer, sparesFallbacks } from "./decide-answer.ts";
 
@@ -32,8 +32,12 @@ export async function runChecks(
   onProgress: OnProgress = noop,
 ): Promise<Row[]> {
   const rows = await Promise.all(plans.map((plan) => runPlan(plan, execute, onProgress)));
-  if (decideAnswer(...rows) !== "fail")
-    rethrowCrash(rows.flatMap(({ results, besideBase }) => [...results, ...besideBase]));
+  // A crash in the stories takes nothing from the answer, and their line says what happened.
+  const needed = rows.flatMap(({ results, besideBase }) => [
+    ...results,
+    ...besideBase.filter(({ search }) => search.kind !== "stories"),
+  ]);
+  if (decideAnswer(...rows) !== "fail") rethrowCrash(needed);
   return rows;
 }
 
@@ -55,12 +59,17 @@ async function runPlan(plan: Plan, execute: Executor, onProgress: OnProgress): P
   let row: Row = { question: plan.question, results: plan.omitted, besideBase: [] };
   for (const [i, { task, cancellation, answer }] of started.entries()) {
     const results = cancellation.signal.aborted ? reportCancelled(task) : await answer;
-    if (task.affectsAnswer) {
-      row = { ...row, results: [...row.results, ...results] };
-      cancelPointless(started.slice(i + 1), results);
-    } else {
-      row = { ...row, besideBase: [...row.besideBase, ...results] };
-    }
+    // The stories are only advice, but a panic in one of them counts like any other.
+    const [counted, shown] = partition(
+      results,
+      (result) => task.affectsAnswer || (task.search.kind === "stories" && isAboutSafety(result)),
+    );
+    row = {
+      ...row,
+      results: [...row.results, ...counted],
+      besideBase: [...row.besideBase, ...shown],
+    };
+    cancelPointless(started.slice(i + 1), counted);
     onProgress(row, plan.tasks.slice(i + 1));
   }
 

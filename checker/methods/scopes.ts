@@ -76,11 +76,13 @@ export interface LatencyScope extends Pick<Sampling, "seed" | "effort"> {
 }
 
 /**
- * Pairs of random outages, one of a change and one of its base, with the size and timers of `setup`. It
- * concerns two models and decides no property, so it is not the scope of any method.
+ * Pairs of runs, one of a change and one of its base, with the timers of `setup` (see stories/). It concerns
+ * two models and decides no property, so it is not the scope of any method.
  */
 export interface AgainstBaseScope extends Omit<LatencyScope, "kind"> {
   readonly kind: "againstBase";
+  /** The numbers of members. The first gets the most runs. */
+  readonly sizes: readonly number[];
 }
 
 /** Random executions with random faults. Nothing can be shown to hold in this scope. */

@@ -5,6 +5,7 @@
  *     report.json   the results, for a script
  *     junit.xml     the results, for a CI
  *     trace.json    the first counterexample or, without one, an execution that attains a worst case
+ *     worse.html    a run in which a change does worse than its base, and that as a trace in worse.json
  *
  * A comparison adds row-2.json, row-1.html, row-1-loop-1.html and so on. Before a check begins, it empties
  * its default directory of all these. So even if it is killed, no earlier PASS is taken for its answer.
@@ -28,6 +29,7 @@ import {
 } from "#traces/format/write.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import { toSharedPath } from "#traces/util/shared-path.ts";
+import { findComparison } from "./comparison.ts";
 import { buildReport } from "./json.ts";
 import { formatJunitReport } from "./junit.ts";
 import type { SavedFiles } from "./saved-files.ts";
@@ -37,7 +39,7 @@ type RenderTracePage = (trace: Trace, options?: { jsonPath: string }) => Promise
 
 /** Every name that a check can write. */
 const checkFileName =
-  /^(index\.html|report\.json|junit\.xml|trace\.json|row-\d+\.json|row-\d+(-loop-\d+)?\.html)$/;
+  /^(index\.html|report\.json|junit\.xml|trace\.json|(row-\d+-)?worse\.(html|json)|row-\d+\.json|row-\d+(-loop-\d+)?\.html)$/;
 
 export const namesTraceFile = (out: string): boolean => /\.json$/i.test(out);
 
@@ -83,9 +85,16 @@ export async function saveDirectory(
 
   const pages = new Map<Trace, string>();
   for (const [i, row] of rows.entries()) {
+    const stem = `row-${i + 1}`;
+    const loss = findComparison(row)?.trace;
+    if (loss !== undefined) {
+      const name = rows.length === 1 ? "worse" : `${stem}-worse`;
+      if (loss !== main) traces.set(loss, `${name}.json`);
+      pages.set(loss, `${name}.html`);
+    }
+
     const trace = findCounterexample(row);
     if (trace === undefined) continue;
-    const stem = `row-${i + 1}`;
     if (trace !== main) traces.set(trace, `${stem}.json`);
     const loops = row.results.flatMap(({ picture }) => picture?.loopTraces ?? []);
     for (const [j, loop] of loops.entries()) pages.set(loop, `${stem}-loop-${j + 1}.html`);

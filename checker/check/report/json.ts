@@ -72,7 +72,7 @@ export const listSearchResults = (row: Row, saved?: SavedFiles): SearchResult[] 
     search: result.search.id,
     kind: result.search.kind,
     ...omit(summarizeResult(result, saved), ["recovery"]),
-    ...pickDefined(result, ["recovery", "compared"]),
+    ...pickDefined(result, ["recovery", "comparison"]),
   }));
 
 // A property
@@ -114,6 +114,7 @@ function nameScope({ kind, id, scope }: SearchName): ScopeName {
     case "randomFaults":
     case "anyNetwork":
     case "anyState":
+    case "stories":
     case "wholeCheck":
       return { kind };
     default:

@@ -1,6 +1,6 @@
 /** Renders the results of a check as a page: its table, the recovery times, the states, and all bounds. */
 
-import { compact } from "es-toolkit";
+import { compact, partition } from "es-toolkit";
 
 import { RecoveryPlot } from "#checker/check/figures/recovery-plot.tsx";
 import { StateSpaces } from "#checker/check/figures/state-spaces.tsx";
@@ -11,6 +11,7 @@ import type { Trace } from "#traces/format/documents.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { renderDocument } from "#traces/render/html/page.tsx";
 import { stateHeadline, stateRowAnswer } from "./answer.ts";
+import { describeExtent, describeFigures, findComparison } from "./comparison.ts";
 import { describeDifferences } from "./differences.ts";
 import {
   describeAssumptions,
@@ -67,6 +68,9 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
         </section>
         <RecoveryPlot rows={figures} />
       </div>
+      {rows.map((row) => (
+        <Differences row={row} pages={pages} />
+      ))}
       <StateSpaces rows={figures} />
       <Details rows={rows} />
     </main>,
@@ -167,6 +171,47 @@ function SearchLines({ row }: { readonly row: Row }) {
         </>
       ))}
     </dl>
+  );
+}
+
+/** Ranks the losses of a change against its base, and then its gains. */
+function Differences({ row, pages }: { readonly row: Row; readonly pages: Pages }) {
+  const { comparison, trace } = findComparison(row) ?? {};
+  if (comparison === undefined || comparison.differences.length === 0) return null;
+  const ranked = partition(comparison.differences, ({ direction }) => direction === "worse").flat();
+  const page = trace && pages.get(trace);
+  return (
+    <section>
+      <h2>
+        <Prose text={`${row.question.label} against ${row.question.variant.base!.name}`} />
+      </h2>
+      <p class="bounds">
+        {describeExtent(comparison)}. A story is left out if one with the same events has a similar
+        difference. {page && <a href={page}>A run with the largest loss</a>}
+      </p>
+      <div class="table-scroll">
+        <table class="verdicts">
+          <thead>
+            <tr>
+              <th scope="col">Story</th>
+              <th scope="col">Mean of all runs</th>
+              <th scope="col">Runs</th>
+            </tr>
+          </thead>
+          <tbody>
+            {ranked.map((each) => (
+              <tr>
+                <td>{each.story}</td>
+                <td>{describeFigures(each)}</td>
+                <td class={each.direction === "worse" ? "unknown" : "pass"}>
+                  {each.direction} in {each.differingRuns} of {each.runs}
+                </td>
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+    </section>
   );
 }
 

@@ -12,6 +12,7 @@ import { toNodeInput } from "#checker/core/variant-steps/recover-call.ts";
 import type { StepFunctionCall } from "#checker/core/variant-steps/step-call.ts";
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import { guaranteesOf } from "#model/cluster/guarantees.ts";
+import { appliesOwnRemoval } from "#model/cluster/member-transition.ts";
 import type { Member } from "#model/cluster/member.ts";
 import type { ClusterStep, Path } from "#model/cluster/path.ts";
 import { computeMaxElectionTimeout } from "#model/raft/election.ts";
@@ -57,8 +58,10 @@ function hasResult({ sent, after }: ClusterStep, { member, call }: ModelStep): b
  * Tests whether a member of the model stands for the concrete result of a call. The two must be equal, but for
  * three fields that the model simplifies in order to have fewer states.
  */
-function standsFor(member: Member, { result, rules }: StepFunctionCall): boolean {
+function standsFor(member: Member, { node: before, result, rules }: StepFunctionCall): boolean {
   if (member.panic !== null || result.panic !== null) return member.panic === result.panic;
+  // A member that applies its own removal stops, and keeps only what is on its disk.
+  if (!member.up) return appliesOwnRemoval(before, result.node);
   const { node } = member;
   const concrete = result.node;
 

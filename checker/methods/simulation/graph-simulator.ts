@@ -37,7 +37,6 @@ export class GraphSimulator extends Simulator<LinkedState> {
     return run;
   }
 
-  /** Takes the next number of one stream, whatever it is needed for. */
   override random(): number {
     return this.#drawFraction();
   }

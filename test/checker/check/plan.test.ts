@@ -244,7 +244,9 @@ test("an effort repeats each sample under a new name and seed, and raises every 
   const readSize = ({ scope, maxStates }: Task) =>
     scope.kind === "anyNetwork" ? scope.maxProofStates : maxStates;
   for (const [i, task] of usual.entries()) {
-    if (isSample(task) || task.scope.kind === "againstBase") expect(tasks[i]).toEqual(task);
+    if (isSample(task)) expect(tasks[i]).toEqual(task);
+    else if (task.scope.kind === "againstBase")
+      expect(tasks[i]!.scope).toMatchObject({ effort: 3 });
     else expect(readSize(tasks[i]!), task.search.id).toBe(3 * (readSize(task) ?? 1));
   }
 

@@ -20,7 +20,6 @@ import type { Finding } from "#checker/core/findings/finding.ts";
 import { ProofFailure, type Method, type MethodOutcome } from "#checker/core/findings/method.ts";
 import { safetyProperties } from "#checker/core/properties/properties.ts";
 import { UnsupportedModuleError } from "#checker/core/variant-steps/step-call.ts";
-import * as comparison from "#checker/methods/simulation/base-comparison.ts";
 import { loadProperties } from "#checker/options/property-files.ts";
 import { NoStartError } from "#checker/variants/design.ts";
 import { defineModule } from "#test/checker/check/support.ts";
@@ -411,21 +410,6 @@ test("a result that is passed on early has its coverage", async () => {
     { onDecided: (results) => early.push(...results) },
   );
   expect(early[0]).toHaveProperty("coverage");
-});
-
-test("a comparison with the base is an estimate, unless a limit ends it", async () => {
-  const compared: Awaited<ReturnType<typeof comparison.compareWithBase>> = [];
-  vi.spyOn(comparison, "compareWithBase")
-    .mockResolvedValueOnce(compared)
-    .mockRejectedValueOnce(new LimitReachedError("time"));
-  const task: Case = {
-    properties: ["RecoveryTime"],
-    scope: { kind: "againstBase", latencyMs: 7, seed: 1, effort: 1 },
-  };
-  expect(await run(task)).toMatchObject([
-    { property: "RecoveryTime", verdict: "estimated", bounds: { latencyMs: 7 }, compared },
-  ]);
-  expect(format(await run(task))).toBe("RecoveryTime time");
 });
 
 test.for([

@@ -57,7 +57,7 @@ test.for<[string, ...Case]>([
   ["randomFaults: under random faults within its timing", searches.timedFaults(sample), {}, lease],
   ["randomFaults: after random faults", searches.faultsThenRecovery(sample)],
   ["generatedStarts: from generated initial states", searches.generatedStarts("first")],
-  ["otherOutages: beside its base", searches.otherOutages],
+  ["stories: against its base", searches.stories],
   ["everydayFault: if mn-0 stays down", faults.memberDown],
   ["everydayFault: if mn-0 and sn-4 stay down", faults.memberDown, { members: 5 }],
   ["everydayFault: if sn-2 stays down and messages are late", faults.splitVotes],
@@ -204,11 +204,7 @@ test.for<[string, object, ...Case]>([
     searches.builtIn("bootstrap"),
     { electionTick: 3 },
   ],
-  [
-    "outages are compared with etcd's timers",
-    { electionTick: 10, tickMs: 100 },
-    searches.otherOutages,
-  ],
+  ["stories are told with etcd's timers", { electionTick: 10, tickMs: 100 }, searches.stories],
 ])("in the scenario of a search, %s", ([, expected, ...given]) => {
   expect(findFirst(given).setup.scenario).toMatchObject(expected);
 });
@@ -263,21 +259,21 @@ test.for<[string, object, ...Case]>([
     searches.simulation(2),
     { scenario: "rejoin", effort: 3 },
   ],
-  ["a message takes a tenth of the timeout", { latencyMs: 100 }, searches.otherOutages],
+  ["a message takes a tenth of the timeout", { latencyMs: 100 }, searches.stories],
   [
     "a latency is rounded up",
     { latencyMs: 3 },
-    searches.otherOutages,
+    searches.stories,
     { electionTick: 7, heartbeatInterval: 3 },
   ],
   [
     "a declared delay of 0 is approached",
     { latencyMs: 1 },
-    searches.otherOutages,
+    searches.stories,
     {},
     toVariant(defineModule({ timing: { skew: 1, delay: 0 } })),
   ],
-  ["the user's latency prevails", { latencyMs: 0 }, searches.otherOutages, { latency: 0 }],
+  ["the user's latency prevails", { latencyMs: 0 }, searches.stories, { latency: 0 }],
 ])("in the scope of a search, %s", ([, expected, ...given]) => {
   expect(findFirst(given).scope).toMatchObject(expected);
 });
@@ -330,7 +326,12 @@ specify(
   {
     none: {
       "a proof needs no start": [stable, searches.anyState, {}, withoutStarts],
-      "a comparison with the base has its own": [time, searches.otherOutages, {}, withoutStarts],
+      "a comparison with the base has its own": [
+        "BaseComparison",
+        searches.stories,
+        {},
+        withoutStarts,
+      ],
       "safety meets power losses": ["NoPanic", ...losingPower],
       "reads do": ["LinearizableReads", ...losingPower],
       "a user's invariant does": [claim, ...losingPower],

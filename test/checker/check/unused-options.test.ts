@@ -22,7 +22,7 @@ test.for<[CheckOptions, RegExp]>([
   [{ skip: ["safety", stable, "Claim"], ...rejoin }, /nothing is left/],
   [{ seed: 0, ...rounds }, /^--seed has no effect/],
   [{ effort: 2, scenario: "bootstrap" }, /^--effort has no effect/],
-  [{ latency: 1, skip: ["RecoveryTime"] }, /^--latency has no effect/],
+  [{ latency: 1, skip: ["RecoveryTime", "BaseComparison"] }, /^--latency has no effect/],
   [{ maxEntries: 1, skip: ["safety"] }, /^--max-entries has no effect/],
   [{ maxEntries: 1, delay: 1, ...rounds }, /^--max-entries has no effect/],
   [{ maxEntries: 1, delay: 1, set: ["transfers=1"] }, /^--max-entries has no effect/],

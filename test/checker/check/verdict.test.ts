@@ -143,7 +143,7 @@ test("of two results about a property, the more telling verdict or else the earl
     "anyState",
     "wholeCheck",
     "base",
-    "otherOutages",
+    "stories",
   ] as const;
   const weaker = ["estimated", "vacuous", "none found", "not checked"] as const;
   const ordered = [

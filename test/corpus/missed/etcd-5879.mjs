@@ -1,7 +1,7 @@
 // Source: etcd-io/etcd issue 5879.
 // Whenever the leader changes how it replicates to a follower, it forgets that it has heard from that follower.
 // Expected: FAIL. If the quorum check comes next, a leader resigns although its quorum answers.
-// A plain check misses it, because the harm heals by itself. public-bugs.test.ts shows that harm.
+// A plain check passes it, because the harm heals by itself. The comparison with its base usually shows that harm.
 import { update } from "quorate";
 
 export const variant = {

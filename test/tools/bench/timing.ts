@@ -37,6 +37,7 @@ export const checks = [
   "etcd-3.5 --members 5",
   "etcd-3.1.4 etcd-3.4+prevote --scenario rejoin",
   `${keepTimer} --quick`,
+  `${keepTimer} --property BaseComparison`,
   `etcd-3.6 ${liveness} --members 7 ${etcdTimers}`,
   `etcd-3.1.4+prevote ${liveness} --members 7`,
   `etcd-3.4+prevote ${liveness} --members 5 --loss 1`,

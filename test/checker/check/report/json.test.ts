@@ -164,9 +164,9 @@ test.for<[Partial<Result>, string]>([
 
 test("a simulation has its estimates, and its comparison with the base", () => {
   const result = simulated(1000);
-  const compared = [{ event: "restart", omitted: "no leader" }] as const;
-  const report = buildReport([buildRow([{ ...result, compared }])]);
-  expect(report.results).toMatchObject([{ recovery: result.recovery, compared }]);
+  const comparison = { stories: 9, untoldStories: 0, undecidedStories: 0, differences: [] };
+  const report = buildReport([buildRow([{ ...result, comparison }])]);
+  expect(report.results).toMatchObject([{ recovery: result.recovery, comparison }]);
   expect(parseDocument(checkReportSchema, JSON.stringify(report))).toMatchObject({ ok: true });
 });
 

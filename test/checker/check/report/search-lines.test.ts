@@ -5,10 +5,6 @@ import { expect, test } from "vitest";
 import { listSearchLines } from "#checker/check/report/search-lines.ts";
 import type { Result } from "#checker/check/result.ts";
 import { afterEnd, afterLimit } from "#checker/check/decide-verdict.ts";
-import type {
-  ComparedEvent,
-  ComparedFigure,
-} from "#checker/methods/simulation/compared-figures.ts";
 import {
   buildRow,
   mine,
@@ -20,7 +16,6 @@ import {
   safe,
   sampled,
   searched,
-  simulated,
   skipped,
   stable,
   undecided,
@@ -29,21 +24,6 @@ import {
 const everyday = (...results: Result[]) =>
   results.map((result, i) => moveTo("everydayFault", result, `fault-${i}`));
 const proof = moveTo("anyNetwork", { ...safe, bounds: { members: [3], maxEntries: 2 } });
-
-function afterDeadLeader(change: ComparedFigure["change"]): ComparedEvent {
-  const same = { value: 0, base: 0, change: null };
-  const figures = {
-    meanMs: { value: 3100, base: 2100, change },
-    slow: same,
-    stepDowns: same,
-    unrecovered: same,
-  };
-  return { event: "deadLeader", runs: 100, hasChangeRun: true, slowMs: 1, horizonMs: 1, figures };
-}
-const omitted = { event: "coldStart", omitted: "it never boots" } as const;
-const outages = (...compared: ComparedEvent[]) => [
-  moveTo("otherOutages", { ...simulated(1), compared }),
-];
 
 test.for<[string, Result[]]>([
   [
@@ -90,15 +70,6 @@ test.for<[string, Result[]]>([
     "Any network | not proved | it gave up",
     [proof, { ...proof, property: "NoPanic", verdict: "not checked", reason: "it gave up" }],
   ],
-  [
-    "Other outages | slower | after a dead leader, a mean of 3.1 s instead of 2.1 s (simulated)",
-    outages(afterDeadLeader("worse")),
-  ],
-  [
-    "Other outages | no slower | after a dead leader (simulated)",
-    outages(afterDeadLeader(null), omitted),
-  ],
-  ["Other outages | not compared | it never boots", outages(omitted)],
   [
     "Any network | safe* | proved for 3 members and logs of up to 2 entries",
     [missingChange(proof), { ...proof, property: "NoPanic", assumes: ["it is pure"] }],
@@ -170,9 +141,10 @@ test.for<[string, Result[]]>([
 });
 
 test("each line has the results of its kind and their weakest verdict, even beside the base", () => {
-  const [faults, besideBase] = [everyday(stable, sampled), outages(omitted)];
+  const faults = everyday(stable, sampled);
+  const besideBase = [moveTo("stories", undecided("BaseComparison"))];
   expect(listSearchLines({ ...buildRow(mine, [safe, ...faults]), besideBase })).toMatchObject([
     { verdict: "none found", results: faults },
-    { verdict: "estimated", results: besideBase },
+    { verdict: "unknown", results: besideBase },
   ]);
 });

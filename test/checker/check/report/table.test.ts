@@ -120,9 +120,9 @@ test("the usual columns come first, in a fixed order", () => {
   );
 });
 
-test("the base shares the column of a named invariant, and other outages have none", () => {
+test("the base shares the column of a named invariant, and the stories have none", () => {
   const row = buildRow(mine, [safe], { properties: ["ElectionSafety"] });
-  const besideBase = [moveTo("base", safe), moveTo("otherOutages", simulated(1))];
+  const besideBase = [moveTo("base", safe), moveTo("stories", simulated(1))];
   expect(tabulate([{ ...row, besideBase }]).titles).toEqual(["ElectionSafety"]);
 });
 
@@ -330,10 +330,10 @@ test("the details have a section for each search and its bounds, unless the chec
     skipped("ElectionRounds"),
     notRun("NoPanic", afterEnd),
   ];
-  const compared = [{ event: "restart", omitted: "no leader" }] as const;
+  const comparison = { stories: 9, untoldStories: 0, undecidedStories: 0, differences: [] };
   const besideBase = [
     moveTo("base", { ...safe, bounds }),
-    moveTo("otherOutages", { ...safe, bounds, compared }),
+    moveTo("stories", { ...safe, bounds, comparison }),
   ];
   const common = ["Bounds: 3 members", "ElectionSafety: holds; exhaustive search (1,000 states)"];
 
@@ -351,8 +351,8 @@ test("the details have a section for each search and its bounds, unless the chec
     },
     { title: "etcd-3.4 in base", items: common },
     {
-      title: "mine in otherOutages",
-      items: [...common, "not compared after a restart: no leader"],
+      title: "mine in stories",
+      items: [...common, "9 stories were compared"],
     },
   ]);
 });

@@ -1,0 +1,84 @@
+/**
+ * Words the comparison of a change with its base:
+ *
+ *     Against its base  worse  a write takes 3.3 s instead of 2.1 s (3 members, a leads: a crashes).
+ *                              Better: catching up takes 0.6 s instead of 1.5 s (…). Simulated means.
+ */
+
+import { compact } from "es-toolkit";
+
+import { formatBounds } from "#checker/check/bounds.ts";
+import type { Result, Row } from "#checker/check/result.ts";
+import type { Comparison, Difference, Measure } from "#checker/methods/stories/figures.ts";
+import { formatWithThousandsSeparators as formatCount } from "#traces/util/format.ts";
+
+export const findComparison = ({ results, besideBase }: Row): Result | undefined =>
+  [...results, ...besideBase].find(({ comparison }) => comparison !== undefined);
+
+/** Gives the largest loss and the largest gain. */
+export function describeComparison({ comparison, bounds }: Result): {
+  status: string;
+  text: string;
+} {
+  const { differences, stories } = comparison!;
+  const [loss, gain] = ["worse", "better"].map((wanted) =>
+    differences.find(({ direction }) => direction === wanted),
+  );
+  const gaps = describeGaps(comparison!);
+  if (loss !== undefined) {
+    const sentences = [describeDifference(loss), gain && `Better: ${describeDifference(gain)}`];
+    const basis = ["Simulated means", ...(comparison!.untoldStories > 0 ? gaps : [])].join("; ");
+    return { status: "worse", text: `${compact([...sentences, basis]).join(". ")}.` };
+  }
+
+  const sizes = formatBounds({ members: bounds!.members! });
+  const extent = `${formatCount(stories)} simulated stories with ${sizes}`;
+  if (gain === undefined)
+    return { status: "no loss", text: [`found in ${extent}`, ...gaps].join("; ") };
+  const clauses = [`${describeDifference(gain)}. No loss found in ${extent}`, ...gaps];
+  return { status: "better", text: clauses.join("; ") };
+}
+
+/** Says how much was compared, and then lists each difference, for `--verbose`. */
+export const listComparisonDetails = (comparison: Comparison): string[] => [
+  describeExtent(comparison),
+  ...comparison.differences.map(
+    (each) =>
+      `${each.direction} in ${each.differingRuns} of ${each.runs} runs: ${describeDifference(each)}`,
+  ),
+];
+
+export const describeExtent = (comparison: Comparison): string =>
+  [`${formatCount(comparison.stories)} stories were compared`, ...describeGaps(comparison)].join(
+    "; ",
+  );
+
+function describeGaps({ untoldStories, undecidedStories }: Comparison): string[] {
+  const open = untoldStories + undecidedStories;
+  return open === 0 ? [] : [`${formatCount(open)} left open, which a higher --effort may decide`];
+}
+
+export const describeDifference = (difference: Difference): string =>
+  `${describeFigures(difference)} (${difference.story})`;
+
+const subjects: Record<Exclude<Measure, "elections" | "failedTransfers">, string> = {
+  read: "a read",
+  write: "a write",
+  laterRead: "a later read",
+  laterWrite: "a later write",
+  catchUp: "catching up",
+};
+
+export function describeFigures({ measure, changed, base }: Difference): string {
+  if (measure === "failedTransfers")
+    return `${Math.round(100 * changed.mean)} % of transfers fail instead of ${Math.round(100 * base.mean)} %`;
+  // Rounding must not make the two figures look equal.
+  const unit = measure === "elections" ? 1 : 1000;
+  const digits = Math.max(1, Math.ceil(-Math.log10(Math.abs(changed.mean - base.mean) / unit / 2)));
+  const [mine, its] = [changed, base].map(({ mean, givenUp }) => {
+    const number = Number((mean / unit).toFixed(Math.min(digits, 4)));
+    return `${givenUp > 0 ? "at least " : ""}${number}`;
+  });
+  if (measure !== "elections") return `${subjects[measure]} takes ${mine} s instead of ${its} s`;
+  return `${mine === "1" ? "there is 1 election" : `there are ${mine} elections`} instead of ${its}`;
+}

@@ -1,0 +1,63 @@
+/** Answers the task that compares a change with its base. The core checks one model, so it has no part in that. */
+
+import { confirmFinding } from "#checker/core/confirm.ts";
+import type { Limits } from "#checker/core/explore/limits.ts";
+import { claimViolation, isViolated } from "#checker/core/findings/finding.ts";
+import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
+import { baseComparison } from "#checker/core/properties/properties.ts";
+import type { AgainstBaseScope } from "#checker/methods/scopes.ts";
+import { compareWithBase } from "#checker/methods/stories/compare.ts";
+import { runWithoutCoverage } from "#checker/variants/coverage.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { listBounds, withSizes } from "./bounds.ts";
+import { describeDifference } from "./report/comparison.ts";
+import type { Decision, Result } from "./result.ts";
+import type { Task } from "./task.ts";
+
+/** Returns the comparison. If a member of the change panics, it returns a result for NoPanic too. */
+export async function runComparison(
+  task: Task & { scope: AgainstBaseScope },
+  limits: Limits,
+): Promise<Result[]> {
+  const { search, scope, setup, maxStates = Infinity } = task;
+  const outcome = await runWithoutCoverage(() =>
+    compareWithBase(setup, scope, limits.with({ maxStates })),
+  );
+  const bounds = listBounds(scope, setup);
+  const provenance = {
+    search,
+    method: "simulation",
+    basis: "sample",
+    states: outcome.steps,
+    bounds,
+  } as const;
+  const common = { ...provenance, property: baseComparison.name };
+
+  if (outcome.kind === "panic") {
+    const reason = `a member panics: "${outcome.message}"`;
+    const { name } = noPanicInvariant;
+    const isTolerated = task.skipped.includes(name) || task.tolerates?.includes("unrecordedPanic");
+    const panic = { ...provenance, property: name, ...decidePanic(outcome.trace, reason) };
+    return [{ ...common, verdict: "unknown", reason }, ...(isTolerated ? [] : [panic])];
+  }
+
+  const { comparison, comparedSizes, example } = outcome;
+  if (comparison.stories === 0)
+    return [{ ...common, verdict: "unknown", reason: "no cluster settled under one leader" }];
+  const result = {
+    ...common,
+    verdict: "estimated",
+    bounds: withSizes(bounds, comparedSizes),
+    comparison,
+  } as const;
+  if (example === undefined) return [result];
+  const reason = `in this run, ${describeDifference(example.difference)}, where ${example.trace.reason}`;
+  return [{ ...result, trace: { ...example.trace, reason } }];
+}
+
+function decidePanic(trace: Trace | null, reason: string): Decision {
+  const finding = trace && confirmFinding(claimViolation(noPanicInvariant, trace));
+  return finding !== null && isViolated(finding)
+    ? { verdict: "violated", reason: finding.violation, trace: finding.trace }
+    : { verdict: "unknown", reason, cause: "suspicion" };
+}

@@ -1,0 +1,124 @@
+/**
+ * Answers "Where is a change worse than its base?". Much harm heals by itself, so that no property sees it: a
+ * needless resignation, or a transfer whose target loses. But the base does better in the same situation.
+ *
+ * So both meet the same stories (stories.ts), with the same luck (timed-cluster.ts). Clients measure each run
+ * (measure.ts), and story-search.ts decides which differences are real.
+ */
+
+import { attempt, meanBy, sortBy } from "es-toolkit";
+
+import type { Limits } from "#checker/core/explore/limits.ts";
+import type { AgainstBaseScope } from "#checker/methods/scopes.ts";
+import { isStartAllowed, NoStartError } from "#checker/variants/design.ts";
+import { modelsMembership } from "#model/cluster/borrowed-rules.ts";
+import { defaultMemberIdentities } from "#model/cluster/scenarios.ts";
+import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { isTime, type Comparison, type Difference } from "./figures.ts";
+import { patience } from "./measure.ts";
+import { recordPanic, recordRun } from "./record-run.ts";
+import { describeStory, listStories, type Shape, type Story } from "./stories.ts";
+import { StorySearch, type ConfirmedDifference } from "./story-search.ts";
+import { subtract } from "./tally.ts";
+import { Teller } from "./teller.ts";
+import { PanicError } from "./timed-cluster.ts";
+
+/** The steps of both variants together, at an effort of 1. */
+const usualSteps = 2_000_000;
+
+type ComparisonOutcome = { readonly steps: number } & (
+  | {
+      readonly kind: "compared";
+      readonly comparison: Comparison;
+      readonly comparedSizes: readonly number[];
+      /** One run with the largest loss, and the figures of that run alone. */
+      readonly example?: { readonly trace: Trace; readonly difference: Difference } | undefined;
+    }
+  /** A member of the change has panicked. The trace is null if the model cannot repeat that. */
+  | { readonly kind: "panic"; readonly message: string; readonly trace: Trace | null }
+);
+
+/**
+ * @param setup - The change in an empty cluster, on an asynchronous network.
+ * @throws NoStartError if the module excludes every cluster.
+ * @throws LimitReachedError if a limit ends the comparison, whose figures must not depend on the machine's speed.
+ */
+export async function compareWithBase(
+  setup: ModelSetup,
+  { sizes, seed, effort, latencyMs }: AgainstBaseScope,
+  limits: Limits,
+): Promise<ComparisonOutcome> {
+  // Each size also has a cluster that lacks one member, which a story can add.
+  // A module's `allowsStart` may take a third member for granted, and throw without it.
+  const shapes = sizes
+    .flatMap((members) => [members, members - 1].map((voters) => ({ members, voters })))
+    .filter(({ members, voters }) => members === voters || modelsMembership(setup.variant.rules))
+    .filter((shape) => shape.voters > 1 && attempt(() => isStartAllowed(resize(setup, shape)))[1]);
+  if (shapes.length === 0) throw new NoStartError();
+
+  const { base } = setup.variant;
+  const options = { seed, latency: latencyMs / setup.scenario.tickMs };
+  const createTeller = (shape: Shape, variant = setup.variant, records = false) =>
+    new Teller({ ...resize(setup, shape), variant }, { ...options, records });
+  const createRecorder = ({ shape }: Story) => createTeller(shape, setup.variant, true);
+  const createBoth = (shape: Shape) => [createTeller(shape), createTeller(shape, base)] as const;
+  const search = new StorySearch(
+    shapes.flatMap((shape) => listStories(shape, resolveSetupRules(resize(setup, shape)))),
+    new Map(shapes.map((shape) => [shape, createBoth(shape)])),
+    effort * usualSteps,
+  );
+  try {
+    await search.run(limits);
+  } catch (error) {
+    if (!(error instanceof PanicError)) throw error;
+    const { story, number } = search.latest!;
+    const trace = recordPanic(createRecorder(story), story, number);
+    return { kind: "panic", steps: search.steps, message: error.message, trace };
+  }
+
+  const ranked = sortBy(search.found, [({ size }) => -Math.abs(size)]);
+  const { comparedSizes, ...counts } = search.summarize();
+  const comparison = { ...counts, differences: ranked.map((each) => summarize(each, setup)) };
+  const outcome = { kind: "compared", steps: search.steps, comparison, comparedSizes } as const;
+
+  const worst = ranked.find(({ size }) => size > 0);
+  if (worst === undefined) return outcome;
+  const { story, measure, pairs } = worst;
+  const losses = pairs.filter((pair) => subtract(pair, measure) > 0);
+  const typical = sortBy(losses, [(pair) => subtract(pair, measure)])[losses.length >> 1]!;
+  const trace = recordRun(createRecorder(story), story, typical.number, measure);
+  const difference = summarize({ ...worst, pairs: [typical] }, setup);
+  return { ...outcome, example: { trace, difference } };
+}
+
+function resize(setup: ModelSetup, { members, voters }: Shape): ModelSetup {
+  const ids = defaultMemberIdentities(members).map(({ node }) => node);
+  const scenario = {
+    ...setup.scenario,
+    name: "story",
+    description: "A new cluster boots, settles, and then meets one or two events.",
+    members,
+    targets: ids,
+    ...(modelsMembership(setup.variant.rules) && { voters: ids.slice(0, voters), learners: [] }),
+  };
+  return { ...setup, scenario };
+}
+
+function summarize(found: ConfirmedDifference, { scenario }: ModelSetup): Difference {
+  const { story, measure, size, pairs } = found;
+  const scale = isTime(measure) ? scenario.electionTick * scenario.tickMs : 1;
+  const summarizeSide = (side: "changed" | "base") => ({
+    mean: Number((scale * meanBy(pairs, (pair) => pair[side][measure])).toPrecision(4)),
+    givenUp: pairs.filter((pair) => isTime(measure) && pair[side][measure] === patience).length,
+  });
+  return {
+    story: describeStory(story),
+    measure,
+    direction: size > 0 ? "worse" : "better",
+    changed: summarizeSide("changed"),
+    base: summarizeSide("base"),
+    runs: pairs.length,
+    differingRuns: pairs.filter((pair) => subtract(pair, measure) * size > 0).length,
+  };
+}

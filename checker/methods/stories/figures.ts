@@ -1,0 +1,56 @@
+/** Defines the part of a report that compares a change with its base. */
+
+import Type from "typebox";
+
+import {
+  countSchema,
+  singleLineTextSchema,
+  strictObject,
+  stringEnum,
+  type InferReadonly,
+} from "#traces/format/shared-types.ts";
+
+/**
+ * What is measured in a run. Less is better.
+ * - "read", "write": the time until a client that asks the leader at the last event is served;
+ * - "laterRead", "laterWrite": the same for a client that comes once the cluster is calm again;
+ * - "catchUp": the time after the last event in which some member lacks a leader or its committed log;
+ * - "elections": the leaders that are elected, apart from the targets of transfers;
+ * - "failedTransfers": 1 if the target of a transfer is not elected within an election timeout, and else 0.
+ */
+const timeMeasures = ["write", "read", "catchUp", "laterWrite", "laterRead"] as const;
+export const measures = [...timeMeasures, "elections", "failedTransfers"] as const;
+export type Measure = (typeof measures)[number];
+
+export const isTime = (measure: Measure): boolean => timeMeasures.some((each) => each === measure);
+
+const figureSchema = strictObject({
+  /** A time is in milliseconds. A client that gives up counts with the time that it has waited. */
+  mean: Type.Number(),
+  /** The runs in which it gave up. */
+  givenUp: countSchema,
+});
+
+const differenceSchema = strictObject({
+  /** For example, "3 members, a leads: b crashes; later, b restarts". */
+  story: singleLineTextSchema,
+  measure: stringEnum(...measures),
+  direction: stringEnum("worse", "better"),
+  changed: figureSchema,
+  base: figureSchema,
+  /** The pairs of runs behind those figures, and those of them that differ in this direction. */
+  runs: countSchema,
+  differingRuns: countSchema,
+});
+export type Difference = InferReadonly<typeof differenceSchema>;
+
+export const comparisonSchema = strictObject({
+  /** The stories that were compared in at least one pair of runs. */
+  stories: countSchema,
+  /** The stories that were left when the steps ran out: never told, or with signs of a difference. */
+  untoldStories: countSchema,
+  undecidedStories: countSchema,
+  /** The largest comes first. An election or a failed transfer counts as much as an election timeout. */
+  differences: Type.Array(differenceSchema),
+});
+export type Comparison = InferReadonly<typeof comparisonSchema>;

@@ -1,0 +1,64 @@
+/** Repeats one run of a story in the exact model, and records it as a trace from the boot on. */
+
+import { attempt } from "es-toolkit";
+
+import { findViolations } from "#checker/core/judge/invariants.ts";
+import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
+import { baseComparison } from "#checker/core/properties/properties.ts";
+import { markDifferences } from "#checker/core/variant-steps/differences.ts";
+import { getVariantSteps } from "#checker/core/variant-steps/loaded-module.ts";
+import { followSteps, type FollowedSchedule } from "#checker/methods/sampling/trace.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { recordTrace } from "#traces/format/record.ts";
+import type { Measure } from "./figures.ts";
+import { listEvents, nameRole, type Story } from "./stories.ts";
+import type { Teller } from "./teller.ts";
+import { PanicError, type TimedCluster } from "./timed-cluster.ts";
+
+/**
+ * Records the run in which something was measured. The trace claims no violation, and its reason names the
+ * member that has each role.
+ *
+ * @param teller - It must record its runs.
+ */
+export function recordRun(teller: Teller, story: Story, number: number, measure: Measure): Trace {
+  const { outcome, cast } = teller.tell(story, number)!;
+  const followed = follow(teller.setup, outcome![measure].cluster);
+
+  const roles = new Set([0, ...listEvents(story).flatMap((event) => event.roles)]);
+  const names = [...roles].map(
+    (role) => `${nameRole(role)} is ${followed.machine.members[cast[role]! - 1]!.name}`,
+  );
+  // For example, the model's server repeats no read before etcd 3.4.20.
+  const isCut = followed.path.steps.length < followed.steps.length;
+  const reason = `${names.join(", ")}${isCut ? "; the model cannot repeat the end of this run" : ""}`;
+  return toTrace(followed, { claim: { kind: "walk", property: baseComparison.name }, reason });
+}
+
+/** Records a run that ends in a panic. Returns null if the model does not get there. */
+export function recordPanic(teller: Teller, story: Story, number: number): Trace | null {
+  const [error] = attempt(() => teller.tell(story, number));
+  if (!(error instanceof PanicError)) return null;
+  const followed = follow(teller.setup, error.cluster);
+  const [violation] = findViolations(followed.cluster, followed.path, [noPanicInvariant]);
+  return violation === undefined ? null : toTrace(followed, violation);
+}
+
+function follow(setup: ModelSetup, { recorded }: TimedCluster): FollowedSchedule {
+  const flappingLinks = recorded!.flatMap(({ member, cutTo }) =>
+    cutTo === undefined ? [] : { from: member, to: cutTo, oneWay: false },
+  );
+  const scenario =
+    flappingLinks.length === 0 ? setup.scenario : { ...setup.scenario, flappingLinks };
+  return followSteps({ ...setup, scenario }, recorded!);
+}
+
+function toTrace(
+  { setup, machine, path, steps }: FollowedSchedule,
+  { claim, reason }: Pick<Trace, "claim" | "reason">,
+): Trace {
+  const variantSteps = getVariantSteps(setup.variant);
+  const trace = recordTrace({ ...setup, claim, reason }, machine, path.steps);
+  return markDifferences(trace, steps, variantSteps);
+}

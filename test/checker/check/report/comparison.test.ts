@@ -1,0 +1,100 @@
+/** Tests how the comparison of a change with its base is worded and saved. */
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { expect, test } from "vitest";
+
+import { stateHeadline } from "#checker/check/report/answer.ts";
+import { describeFigures } from "#checker/check/report/comparison.ts";
+import { saveDirectory } from "#checker/check/report/files.ts";
+import { listDetails } from "#checker/check/report/remarks.ts";
+import { listSearchLines } from "#checker/check/report/search-lines.ts";
+import type { Difference } from "#checker/methods/stories/figures.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { buildRow, mine, moveTo, passing, readExample, searched } from "./rows.ts";
+
+const differ = (
+  measure: Difference["measure"],
+  mean: number,
+  base: number,
+  givenUp = 0,
+): Difference => ({
+  story: `story of ${measure}`,
+  measure,
+  direction: mean > base ? "worse" : "better",
+  changed: { mean, givenUp },
+  base: { mean: base, givenUp: 0 },
+  runs: 20,
+  differingRuns: 18,
+});
+
+const [gain, loss, smallLoss] = [
+  differ("read", 200, 2100),
+  differ("write", 3300, 2100),
+  differ("catchUp", 300, 200),
+];
+
+const compared = (differences: Difference[], untoldStories = 0) =>
+  moveTo(
+    "stories",
+    searched("BaseComparison", "estimated", {
+      bounds: { members: [2, 3] },
+      comparison: { stories: 1600, untoldStories, undecidedStories: 0, differences },
+    }),
+  );
+
+test.for([
+  ["a read takes at least 6 s instead of 0.2 s", differ("read", 6000, 174, 20)],
+  ["a later write takes 2.44 s instead of 2.38 s", differ("laterWrite", 2440, 2380)],
+  ["there are 1.02 elections instead of 1", differ("elections", 1.023, 1)],
+  ["there is 1 election instead of 0", differ("elections", 1, 0)],
+  ["100 % of transfers fail instead of 0 %", differ("failedTransfers", 1, 0)],
+] as const)("%s", ([text, difference]) => {
+  expect(describeFigures(difference)).toBe(text);
+});
+
+test.for([
+  [
+    "worse | a write takes 3.3 s instead of 2.1 s (story of write). Better: a read takes 0.2 s instead of 2.1 s (story of read). Simulated means.",
+    compared([gain, loss, smallLoss]),
+  ],
+  [
+    "better | a read takes 0.2 s instead of 2.1 s (story of read). No loss found in 1,600 simulated stories with 2 or 3 members",
+    compared([gain]),
+  ],
+  [
+    "no loss | found in 1,600 simulated stories with 2 or 3 members; 7 left open, which a higher --effort may decide",
+    compared([], 7),
+  ],
+] as const)("the line says %s", ([expected, result]) => {
+  const [line] = listSearchLines({ ...buildRow(mine, []), besideBase: [result] });
+  expect(`${line!.status} | ${line!.text}`).toBe(expected);
+});
+
+test("a comparison alone has a finding, and no verdict", () => {
+  const row = buildRow(mine, [compared([loss])], { properties: ["BaseComparison"] });
+  const text = "mine is worse than etcd-3.4 in some stories. No property was checked.";
+  expect(stateHeadline([row])).toEqual({ text });
+});
+
+test("the details list every difference", () => {
+  const [details] = listDetails(buildRow(mine, [compared([loss, smallLoss])]));
+  expect(details!.items.at(-1)).toBe(
+    "worse in 18 of 20 runs: catching up takes 0.3 s instead of 0.2 s (story of catchUp)",
+  );
+});
+
+test("the page ranks the losses before the gains, and links the trace of the largest", async (context) => {
+  const directory = createTempDirectory(context);
+  const besideBase = [{ ...compared([gain, loss, smallLoss]), trace: readExample("incident") }];
+  const saved = await saveDirectory([{ ...buildRow(mine, passing), besideBase }], directory, () =>
+    Promise.resolve("a trace"),
+  );
+
+  expect([...saved.traces.values()]).toEqual(["trace.json", "worse.json"]);
+  expect(readFileSync(join(directory, "worse.html"), "utf8")).toContain("a trace");
+  expect(readFileSync(join(directory, "index.html"), "utf8")).toMatch(
+    /href="worse.html".*<td>story of write.*<td>story of catchUp.*<td>story of read/s,
+  );
+});

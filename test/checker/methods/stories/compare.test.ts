@@ -1,0 +1,320 @@
+/** Tests the comparison of a change with its base, without the rest of its suite. */
+
+import { range } from "es-toolkit";
+import { expect, test } from "vitest";
+
+import { campaign, ignore, isMessage, type VariantModule } from "#checker/api.ts";
+import type { CheckOptions } from "#checker/check/check-options.ts";
+import { findComparison } from "#checker/check/report/comparison.ts";
+import { runTask } from "#checker/check/run-task.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
+import { verifyTrace } from "#checker/library/replay/verify.ts";
+import { recordRun } from "#checker/methods/stories/record-run.ts";
+import { describeStory, listStories } from "#checker/methods/stories/stories.ts";
+import { tally, type Pair } from "#checker/methods/stories/tally.ts";
+import { Teller } from "#checker/methods/stories/teller.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
+import { loadVariantModuleObject } from "#checker/variants/load.ts";
+import { resolveSetupRules } from "#model/cluster/setup.ts";
+import type { RaftVariant } from "#model/cluster/variants.ts";
+import { findCase } from "#test/support/corpus.ts";
+import { planFor, runPlan, scaleSamples, selectTasks } from "#test/support/plan.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
+
+const step: VariantModule["step"] = (node, input, rules, base) => base(node, input, rules);
+
+const define = (fields: Partial<VariantModule> = {}) =>
+  loadVariantModuleObject({ extends: "etcd-3.6", step, ...fields }, resolveVariant);
+
+const planComparison = (variant: string | RaftVariant, options: CheckOptions = {}) =>
+  selectTasks(planFor(variant, options), "stories");
+
+/** Also returns a line for each difference, such as "worse write: 3 members, a leads: a crashes". */
+async function compare(variant: string | RaftVariant, options: CheckOptions, effort: number) {
+  const outcome = await runPlan(scaleSamples(planComparison(variant, options), effort));
+  const { comparison, trace, bounds } = findComparison(outcome) ?? {};
+  const lines = (comparison?.differences ?? []).map(
+    ({ direction, measure, story }) => `${direction} ${measure}: ${story}`,
+  );
+  if (trace !== undefined)
+    expect(verifyTrace(trace)).toMatchObject({ ok: true, isViolation: false });
+  return { ...outcome, comparison, trace, bounds, lines };
+}
+
+// The table
+
+function listTold(variant: RaftVariant, members: number, voters = members) {
+  const { setup } = planComparison(variant, { members }).tasks[0]!;
+  return listStories({ members, voters }, resolveSetupRules(setup));
+}
+
+test("each story is told once, whichever followers it is about", () => {
+  const texts = listTold(define({ inputs: { nudge: { peer: "any" } } }), 3).map(describeStory);
+  const tell = (events: string) => texts.filter((text) => text === `3 members, a leads: ${events}`);
+
+  expect(new Set(texts).size).toBe(texts.length);
+  expect(tell("b crashes; later, c is removed")).toHaveLength(1);
+  expect(tell("b is cut off; later, after two writes, the network heals")).toHaveLength(1);
+  expect(tell("b gets the input nudge about a")).toHaveLength(1);
+  expect(tell("c crashes")).toEqual([]);
+  expect(tell("b crashes; later, b crashes")).toEqual([]);
+});
+
+test("a release without membership changes meets none", () => {
+  const texts = listTold(define({ extends: "etcd-3.3" }), 3).map(describeStory);
+  expect(texts.filter((text) => /removed|added/.test(text))).toEqual([]);
+});
+
+slowTest("the model repeats every kind of event", (context) => {
+  const variant = define({ inputs: { nudge: { peer: "down" } } });
+  const { setup } = planComparison(variant).tasks[0]!;
+  const voters = resolveSetupRules(setup).members.slice(0, 2);
+  const scenario = { ...setup.scenario, electionTick: 5, voters, learners: [] };
+  const options = { seed: getTestSeed(context), latency: 0.1, records: true };
+  const teller = new Teller({ ...setup, scenario }, options);
+
+  const wanted = [
+    "c is added as a voter; later, a is removed",
+    "c is added as a voter; later, c crashes",
+    "c is added as a learner; later, the link between a and c is cut",
+    "c is added as a learner; later, c is cut off",
+    "the logs are compacted; later, c is added as a voter",
+    "a transfer to b is requested; a moment later, c is added as a learner",
+    "all running members restart; later, c is added as a voter",
+  ];
+  const stories = listTold(variant, 3, 2).filter((story) =>
+    wanted.some((events) => describeStory(story).endsWith(`: ${events}`)),
+  );
+  expect(stories).toHaveLength(wanted.length);
+  for (const story of stories) {
+    const number = range(20).find((each) => teller.tell(story, each)?.outcome)!;
+    const trace = recordRun(teller, story, number, "laterRead");
+    expect(trace.reason, describeStory(story)).not.toContain("cannot repeat");
+    expect(trace.steps.some(({ action }) => action.kind === "read")).toBe(true);
+  }
+});
+
+// The statistics
+
+/** Returns 100 pairs, of which the first `count` have these figures for the change. */
+function createPairs(count: number, figures: Partial<Pair["changed"]>): Pair[] {
+  const times = { read: 1, write: 1, laterRead: 1, laterWrite: 1, catchUp: 1 };
+  const base = { ...times, elections: 1, failedTransfers: 0 };
+  return range(100).map((number) => ({
+    number,
+    base,
+    changed: number < count ? { ...base, ...figures } : base,
+  }));
+}
+
+test.for([
+  ["25 more elections", 25, { elections: 2 }, "elections", 5],
+  ["a time that is 6 % of a timeout longer", 100, { write: 1.06 }, "write", 10],
+  ["a negligible time", 100, { write: 1.04 }, "write", 0],
+  [
+    "a leader that serves on after a failed transfer",
+    100,
+    { write: 0, failedTransfers: 1 },
+    "write",
+    0,
+  ],
+  ["a cluster that is too stuck to elect", 100, { elections: 0, catchUp: 6 }, "elections", 0],
+] as const)("the score of %s", ([, count, figures, measure, score]) => {
+  expect(tally(createPairs(count, figures), measure).score).toBeCloseTo(score);
+});
+
+// What is found
+
+slowTest("a module that acts like its base has no difference", async (context) => {
+  const { comparison } = await compare(define(), { seed: getTestSeed(context), members: 2 }, 0.05);
+  expect(comparison).toMatchObject({ differences: [], untoldStories: 0, undecidedStories: 0 });
+  expect(comparison!.stories).toBeGreaterThan(100);
+});
+
+extendedTest("other draws from the same distribution make no difference", async (context) => {
+  const mirrored = define({
+    init: ({ timeout }) => ({ timeout }),
+    step(node, input, rules, base) {
+      const draws = input.draws.map((draw) => 3 * rules.electionTick - 1 - draw);
+      return base(node, { ...input, draws }, rules);
+    },
+  });
+  expect((await compare(mirrored, { seed: getTestSeed(context) }, 1)).lines).toEqual([]);
+});
+
+slowTest(
+  "the target of a transfer loses in ra-ad5e674, which changes no verdict",
+  async (context) => {
+    const options = { seed: getTestSeed(context), members: 2 };
+    const { lines, results, trace } = await compare(findCase("ra-ad5e674"), options, 0.1);
+    expect(lines).toContain(
+      "worse failedTransfers: 2 members, a leads: a transfer to b is requested",
+    );
+    expect(results).toEqual([]);
+    expect(trace!.steps.some(({ action }) => action.kind === "transfer")).toBe(true);
+  },
+);
+
+extendedTest.for([
+  ["ra-ad5e674", /^worse failedTransfers: .* a transfer to b is requested$/m],
+  ["logcabin-e333046", /^worse read: 3 members, a leads: the logs are compacted$/m],
+  ["tikv-8216", /^worse write: 3 members, a leads: a crashes$/m],
+  [
+    "hashicorp-494",
+    /^worse elections: .* b (crashes|is cut off); .*(b restarts|the network heals)/m,
+  ],
+  ["scylladb-30099", /^worse elections: 3 members, .*b restarts/m],
+] as const)("the whole table shows the harm of %s", async ([name, line], context) => {
+  const { lines, comparison } = await compare(findCase(name), { seed: getTestSeed(context) }, 1);
+  expect(lines.join("\n")).toMatch(line);
+  expect(comparison!.untoldStories).toBe(0);
+});
+
+extendedTest.for([
+  ["braft-465", 3, /^worse elections: .*: all running members restart$/m],
+  ["etcd-5879", 2, /^worse elections: .* soon, after a write/m],
+] as const)("rare harm of %s shows with more runs", async ([name, members, line], context) => {
+  const { lines } = await compare(findCase(name), { seed: getTestSeed(context), members }, 1.5);
+  expect(lines.join("\n")).toMatch(line);
+});
+
+extendedTest.for([1, 2, 3])("member %i has its turn to restart", async (id, context) => {
+  // As in scylladb#30099, this member wins every election at which it boots with the others.
+  const hasty = define({
+    step(node, input, rules, base) {
+      const result = base(node, input, rules);
+      if (input.kind !== "restart" || node.id !== id) return result;
+      return campaign(result, input, { ...rules, preVote: false });
+    },
+  });
+  const { lines } = await compare(hasty, { seed: getTestSeed(context), members: 3 }, 0.5);
+  expect(lines.join("\n")).toMatch(/^worse elections: .*b restarts/m);
+  expect(lines).toContain("better write: 3 members, a leads: all running members restart");
+});
+
+extendedTest.for([
+  ["etcd-3.4", true, "better"],
+  ["etcd-3.6", false, "worse"],
+] as const)(
+  "a rejoin shows what %s does with preVote: %s",
+  async ([release, preVote, direction], context) => {
+    const switched = define({
+      extends: release,
+      step: (node, input, rules, base) => base(node, input, { ...rules, preVote }),
+    });
+    const { lines } = await compare(switched, { seed: getTestSeed(context), members: 3 }, 0.5);
+    expect(lines.join("\n")).toMatch(
+      new RegExp(`^${direction} elections: .* b is cut off; later`, "m"),
+    );
+  },
+);
+
+slowTest("a cluster boots with the durable fields that init gives it", async (context) => {
+  const slow = define({
+    own: { isSlow: false },
+    durable: ["isSlow"],
+    init: ({ timeout }) => ({ own: { isSlow: true }, timeout: 2 * timeout }),
+    step(node, input, rules, base) {
+      const factor = node.own["isSlow"] ? 2 : 1;
+      return base(node, { ...input, draws: input.draws.map((draw) => factor * draw) }, rules);
+    },
+  });
+  const { lines } = await compare(slow, { seed: getTestSeed(context), members: 2 }, 0.15);
+  expect(lines).toContain("worse write: 2 members, a leads: all running members restart");
+});
+
+// What goes wrong
+
+const panicking = () =>
+  define({
+    step: (node, input, rules, base) =>
+      isMessage(input, "MsgTimeoutNow")
+        ? { ...ignore(node), panic: "not now" }
+        : base(node, input, rules),
+  });
+
+slowTest("a panic in a story fails a check that asks about panics", async () => {
+  const { verdict, culprit } = await compare(panicking(), { members: 2 }, 0.05);
+  expect([verdict, culprit!.property]).toEqual(["fail", "NoPanic"]);
+  expect(verifyTrace(culprit!.trace!)).toMatchObject({ ok: true, isViolation: true });
+});
+
+slowTest("a panic leaves the comparison alone unknown", async () => {
+  const { culprit } = await compare(
+    panicking(),
+    { members: 2, properties: ["BaseComparison"] },
+    0.05,
+  );
+  expect(culprit).toMatchObject({ verdict: "unknown", reason: 'a member panics: "not now"' });
+});
+
+test.for<[string, Partial<VariantModule>]>([
+  ["excludes every initial state", { allowsStart: (nodes) => nodes.every(({ term }) => term > 0) }],
+  ["no cluster settled", { step: (...args) => ({ ...step(...args), sent: [] }) }],
+  [
+    "broken",
+    {
+      step(node, input, rules, base) {
+        if (rules.electionTick === 10 && input.kind === "deliver") throw new Error("broken");
+        return base(node, input, rules);
+      },
+    },
+  ],
+])("a comparison that cannot be made says %s, and affects no answer", async ([reason, fields]) => {
+  const { results, besideBase } = await compare(define(fields), { members: 3 }, 0.002);
+  expect(results).toEqual([]);
+  expect(besideBase[0]!.reason).toContain(reason);
+});
+
+slowTest("a module whose messages multiply cannot hold up the comparison", async () => {
+  const chatty = define({
+    step(node, input, rules, base) {
+      const result = base(node, input, rules);
+      return isMessage(input, "MsgHeartbeatResp")
+        ? base(node, { ...input, kind: "tick", fires: false }, rules)
+        : result;
+    },
+  });
+  const { besideBase } = await compare(chatty, { members: 3, latency: 0 }, 0.001);
+  expect(besideBase).toHaveLength(1);
+});
+
+test("a limit leaves no figures, which would depend on the speed of the machine", async () => {
+  const limits = new Limits({ isInterrupted: () => true });
+  const [result] = await runTask(planComparison(define()).tasks[0]!, { limits });
+  expect([result!.cause, result!.comparison]).toEqual(["interrupted", undefined]);
+});
+
+// The plan
+
+test("the options and a module's timing set the sizes, the timeout and the latency", () => {
+  const options = {
+    members: 5,
+    heartbeatInterval: 50,
+    electionTimeout: 400,
+    latency: 4,
+    effort: 2,
+  };
+  expect(planComparison(define(), options).tasks).toMatchObject([
+    {
+      scope: { latencyMs: 4, sizes: [5], effort: 2 },
+      setup: { scenario: { electionTick: 8, tickMs: 50 } },
+    },
+  ]);
+  expect(planComparison(define({ timing: { skew: 2, delay: 1 } })).tasks).toMatchObject([
+    { scope: { latencyMs: 50 }, setup: { scenario: { electionTick: 13, tickMs: 100 } } },
+  ]);
+});
+
+test("--property runs it alone, and --quick and --skip leave it out", () => {
+  const listKinds = (options: CheckOptions) =>
+    planFor(define(), options).tasks.map(({ search }) => search.kind);
+  const properties = ["BaseComparison"];
+
+  expect(listKinds({ properties })).toEqual(["stories"]);
+  expect(listKinds({ quick: true })).not.toContain("stories");
+  expect(listKinds({ skip: properties })).not.toContain("stories");
+  expect(() => planFor("etcd-3.6", { properties })).toThrow("etcd-3.6 is a release");
+  expect(() => planFor(define(), { properties, crashes: 1 })).toThrow("chooses its own faults");
+});
