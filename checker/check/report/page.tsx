@@ -36,7 +36,7 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
     stateSpace: linkLoops(row, pages),
   }));
   const remarks = compact([
-    introduceDefaultScenario(rows),
+    tabulate(rows).titles.length > 0 && introduceDefaultScenario(rows),
     ...describeDifferences(rows),
     ...rows.flatMap(listNotes),
     rows.length > 1 && recommendPlainCheck(rows),
@@ -137,6 +137,7 @@ function Table({ rows, pages }: { readonly rows: readonly Row[]; readonly pages:
 /** Gives each row that has run the suite its answer, and a line for each kind of search. */
 function Suites({ rows, pages }: { readonly rows: readonly Row[]; readonly pages: Pages }) {
   if (rows.every(coversOneScenario)) return null;
+  const hasVerdicts = stateHeadline(rows).answer !== undefined;
   return (
     <>
       {rows.map((row) => {
@@ -145,8 +146,8 @@ function Suites({ rows, pages }: { readonly rows: readonly Row[]; readonly pages
         return (
           <>
             <p>
-              <strong>{decideAnswer(row).toUpperCase()}</strong>
-              {" · "}
+              {hasVerdicts && <strong>{decideAnswer(row).toUpperCase()}</strong>}
+              {hasVerdicts && " · "}
               <Prose text={stateRowAnswer(row)} /> {page && <a href={page}>Counterexample</a>}
             </p>
             <SearchLines row={row} />

@@ -10,9 +10,10 @@ import { describeFigures } from "#checker/check/report/comparison.ts";
 import { saveDirectory } from "#checker/check/report/files.ts";
 import { listDetails } from "#checker/check/report/remarks.ts";
 import { listSearchLines } from "#checker/check/report/search-lines.ts";
+import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
 import type { Difference } from "#checker/methods/stories/figures.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
-import { buildRow, mine, moveTo, passing, readExample, searched } from "./rows.ts";
+import { buildRow, compare, mine, moveTo, passing, readExample, searched } from "./rows.ts";
 
 const differ = (
   measure: Difference["measure"],
@@ -76,6 +77,13 @@ test("a comparison alone has a finding, and no verdict", () => {
   const row = buildRow(mine, [compared([loss])], { properties: ["BaseComparison"] });
   const text = "mine is worse than etcd-3.4 in some stories. No property was checked.";
   expect(stateHeadline([row])).toEqual({ text });
+});
+
+test("several comparisons alone have their figures, and no verdicts", () => {
+  const row = buildRow(mine, [compared([loss])], { properties: ["BaseComparison"] });
+  const screen = formatCheckScreen(compare(row, row), { elapsedMs: 0 });
+  expect(screen).toContain("mine is worse than etcd-3.4 in some stories: a write takes 3.3 s");
+  expect(screen).not.toContain("PASS");
 });
 
 test("the details list every difference", () => {
