@@ -3,13 +3,16 @@
  *
  * With a time limit, that order could starve a small search. Suppose that there is one thread and 20 s, and
  * that the search for safety would take minutes. The livelock that the next task finds in 2 s would then stay
- * unknown. So a task that has had a tenth of the remaining time pauses, and resumes after those that are waiting.
+ * unknown. So a task that has had its share of the remaining time pauses, and resumes after those that are waiting.
  */
 
 import { Semaphore } from "es-toolkit";
 
-/** The share of the remaining time that a turn lasts. So some is always left, however many tasks are large. */
-const shareOfRest = 1 / 10;
+/**
+ * The tasks divide the remaining time equally, so some is always left, however many are large. A pause costs a new
+ * thread that must compile its code again, so a turn lasts at least this share of that time.
+ */
+const minShareOfRest = 1 / 10;
 /** A paused search keeps its thread and its memory, so a turn lasts at least this share of the whole time. */
 const minShare = 1 / 50;
 
@@ -47,6 +50,7 @@ export class Turns {
   /** Tests whether a task that has run for this long should let others run. */
   isOver(elapsedMs: number): boolean {
     const restMs = this.deadlineMs - Date.now() + elapsedMs;
+    const shareOfRest = Math.max(1 / (this.#waiting + 1), minShareOfRest);
     return this.#waiting > 0 && elapsedMs >= Math.max(shareOfRest * restMs, this.#minTurnMs);
   }
 }
