@@ -22,7 +22,7 @@ import type { TakenStep } from "./assumptions.ts";
 export class Cuts {
   /** The cuts within the bound on logs, ascending. */
   readonly ends: readonly LogIndex[];
-  /** The indexes after which an append of the search can begin: the cuts, and the last index of each gap. */
+  /** The indexes after which an append of the search can begin: the cuts, and both ends of each gap. */
   readonly starts: readonly LogIndex[];
 
   /**
@@ -41,8 +41,10 @@ export class Cuts {
   ) {
     const ends = union(sparse, range(denseFrom, maxIndex + 1));
     const predecessors = ends.filter((end) => end > 0).map((end) => end - 1);
+    // Code often computes an index such as `commit + 1`, so the first of a gap stands only for itself.
+    const successors = sparse.map((cut) => cut + 1);
     this.ends = toSortedIndexes(ends);
-    this.starts = toSortedIndexes(union(ends, predecessors));
+    this.starts = toSortedIndexes(union(ends, [...predecessors, ...successors]));
   }
 
   /** Tests the assumption `cuts`: if the node and the message of a step keep to the cuts, so does its result. */
@@ -58,7 +60,7 @@ export class Cuts {
 
   /** Does the opposite: an append that begins within a gap then begins anywhere in that gap. */
   toAnyInput<Input extends InputWithoutTimeoutDraws>(input: Input, dice: Dice): Input {
-    return this.#moveStart(input, (lower, upper) => lower + 1 + dice.roll(upper - lower - 1));
+    return this.#moveStart(input, (lower, upper) => lower + 2 + dice.roll(upper - lower - 2));
   }
 
   #moveStart<Input extends InputWithoutTimeoutDraws>(
@@ -67,7 +69,7 @@ export class Cuts {
   ): Input {
     if (input.kind !== "deliver" || input.message.type !== "MsgApp") return input;
     const { index } = input.message;
-    if (this.#isCut(index)) return input;
+    if (this.#isCut(index) || this.#isCut(index - 1)) return input;
 
     // All entries of a gap are of one term, so no other field of the message changes.
     const upper = this.ends.findIndex((cut) => cut > index);

@@ -16,8 +16,9 @@
  *    commit on. The assumption `cuts` says that no step makes one of those, or a message, end anywhere else. So
  *    by induction, a log has either all entries of a gap between two cuts or none, and they are of one term.
  *    An append may still *begin* in a gap, as when a leader probes backwards. All indexes of a gap compare
- *    alike with every cut, so the search sends only the append that begins at the last of them. The audit
- *    demands that the others have the same effect as that one.
+ *    alike with every cut, so the search sends only the appends that begin at the first and the last of them.
+ *    The audit demands that the others have the same effect as the last. It tests that on a sample, so a
+ *    module that singles out another index of a long gap can escape it.
  * 2. **Snapshots.** Logs keep their compaction points, and a leader may send its snapshot at any time. A
  *    snapshot hides entries from the state invariants, on which step 5 of the other argument relies. So we
  *    demand that each initial entry up to the highest compaction point is committed by its holder. These

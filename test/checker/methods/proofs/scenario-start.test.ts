@@ -58,10 +58,13 @@ const loadModule = (step: ModuleStep): Variant =>
 test("in rejoin, logs are sliced at five indexes, and an append may begin in either gap", () => {
   const { cuts } = createScenarioStart(buildModel("etcd-3.6", { delay: 1 }), 2);
   expect(cuts.ends).toEqual([0, 2602517, 2603551, 2603552, 2603553]);
-  expect(cuts.starts).toEqual([0, 2602516, 2602517, 2603550, 2603551, 2603552, 2603553]);
+  expect(cuts.starts).toEqual([
+    0, 1, 2602516, 2602517, 2602518, 2603550, 2603551, 2603552, 2603553,
+  ]);
 
   const append = (index: number) => createDeliveryInput(buildMessage("MsgApp", { index }));
-  expect(cuts.toSearchedInput(append(2602518))).toEqual(append(2603550));
+  expect(cuts.toSearchedInput(append(2602519))).toEqual(append(2603550));
+  expect(cuts.toSearchedInput(append(2602518))).toEqual(append(2602518));
   expect(cuts.toSearchedInput(append(2602517))).toEqual(append(2602517));
   const moved = cuts.toAnyInput(append(2603550), new Dice(1));
   expect(moved).not.toEqual(append(2603550));
