@@ -172,7 +172,7 @@ test("with a time limit, a long task pauses for those that wait, and then resume
   const short = await submit();
   const isPaused = () => long.worker.requests[0]!.pauseFlag[0] === 1;
 
-  await elapse(1900);
+  await elapse(9900);
   expect([isPaused(), workers.length]).toEqual([false, 1]);
   await elapse(200);
   expect([isPaused(), workers.length]).toEqual([true, 2]);
@@ -187,7 +187,7 @@ test("a paused task wakes up to be cancelled, and leaves no thread taken", async
   const { submit, workers, countTasks } = createPool({ threads: 1, deadlineMs: 20_000 });
   const long = await submit();
   await submit();
-  await elapse(2100);
+  await elapse(10_100);
 
   long.cancellation.abort();
   await elapse(20);
