@@ -145,7 +145,7 @@ const changes: Record<string, [ModuleStep, RegExp]> = {
       const skipped = input.message.index - node.commit;
       return skipped > 5 && skipped < 1000 ? update(result, { vote: 0 }) : result;
     },
-    /violate the assumption/,
+    /cannot rule out that a member changes its vote/,
   ],
 };
 
