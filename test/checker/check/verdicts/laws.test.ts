@@ -194,7 +194,11 @@ stateLaw(
 stateLaw(
   "law 2: an excluded start does not hide what an election leads to",
   {
-    known: { "no member begins as the leader": [1, 2, 3], "the usual leader does not": [3] },
+    known: {
+      "no member begins as the leader": [1, 2, 3, 4, 5, 6, 7],
+      "only a fourth member does": [1, 2, 3],
+      "the usual leader does not": [3],
+    },
     generated: fc.subarray([1, 2, 3], { minLength: 1 }),
     risky: 2,
   },
@@ -205,7 +209,7 @@ stateLaw(
       step: (node, input, rules, base) =>
         base(node, input, input.kind === "deliver" ? { ...rules, checkQuorum: false } : rules) };`);
     const { verdict } = await searchPart(planFor(file, { electionTick: 3 }), "follower-returns");
-    expect(verdict).toBe(ids.length === 3 ? "unknown" : "fail");
+    expect(verdict).toBe(ids.length === 7 ? "unknown" : "fail");
     return true;
   },
 );
