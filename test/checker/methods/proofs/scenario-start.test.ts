@@ -172,8 +172,12 @@ slowTest("a later term begins with the votes that were cast in it", async () => 
   );
 });
 
-/** These are safe without a membership change, or need more than two new entries in rejoin. */
-const provedMutants: string[] = [];
+/** The first is safe, the second needs a membership change, and the third three new entries in rejoin. */
+const mayBeProved = [
+  "mutant:pre-vote-changes-term",
+  "mutant:reconfigures-before-committing",
+  "mutant:commits-older-term-by-counting",
+];
 
 extendedTest.for(["rejoin", "bootstrap"])(
   "in %s, proves no mutant that is unsafe within the bound",
@@ -183,7 +187,7 @@ extendedTest.for(["rejoin", "bootstrap"])(
       const outcome = await tryProof(prove(name, { scenario }, 2));
       if (outcome?.findings.some(coversScope)) proved.push(name);
     }
-    expect(proved).toEqual(provedMutants);
+    expect(proved.filter((name) => !mayBeProved.includes(name))).toEqual([]);
   },
 );
 
