@@ -3,21 +3,22 @@
  * and lost connection that the rest of the answer leaves out. `grep` would find those, so we must not hide them.
  */
 
-import { maxBy, uniq, uniqBy } from "es-toolkit";
+import { intersection, maxBy, uniqBy } from "es-toolkit";
 
 import type { Analysis } from "#checker/incident/explain/analysis.ts";
 import type { PendingDisruption } from "#checker/incident/explain/disruption.ts";
 import { selectFacts, sliceByTime } from "#checker/incident/explain/facts.ts";
 import type { Logs } from "#checker/incident/explain/logs.ts";
+import type { Outage } from "#checker/incident/explain/outage.ts";
 import type { Statement } from "#checker/incident/schema.ts";
 import type { SourceLocation, UnattributedLine } from "#traces/logs/history/history.ts";
 import { formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
 import { shortenMessage } from "#traces/logs/parse/server-warnings.ts";
 import { formatDuration, formatTimesOccurred } from "#traces/util/format.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import { describeStalls, listReportsAround } from "./circumstances.ts";
-import { describeReports, isAboutExit, type Report } from "./connections.ts";
-import { citeFacts, citeLines } from "./statement.ts";
+import { describeStalls, findLeadInMs, listReportsAround } from "./circumstances.ts";
+import { describeReports, isAboutExit, isNearExit, type Report } from "./connections.ts";
+import { citeFacts, citeLines, formatTime } from "./statement.ts";
 
 /** @param told - The other statements of the answer. */
 export function listWarnings(
@@ -34,8 +35,8 @@ export function listWarnings(
   return [
     ...pending.map(describePendingDisruption),
     ...describeStalls(logs.listFacts("stalled")).filter(({ lines }) => !lines.some(isCited)),
-    ...describeReports(selectFirstAndLast(losses.map(({ reports }) => reports[0]))),
-    ...quoteUnattributed(logs),
+    ...describeLosses(selectFirstAndLast(losses)),
+    ...quoteUnattributed(outage, logs),
   ];
 }
 
@@ -71,37 +72,97 @@ function listLosses(logs: Logs): Loss[] {
 /** A connection that stays silent is given up after five seconds. Twice that allows for a slow start. */
 const settlingMs = 10_000;
 
-/** The members of a new cluster never start at the same moment, and after any start, connections are replaced. */
+/** After any start, connections are replaced. */
 function isAboutStart({ reports: [report], endMs }: Loss, logs: Logs): boolean {
-  const { member, peer, timeMs } = report;
-  const [first] = logs.listFactsOf(peer);
-  const isPeerNew = first?.kind === "started" && first.term === 0;
-  if (isPeerNew && timeMs <= first.timeMs && endMs <= first.timeMs + settlingMs) return true;
+  if (precedesLogOfPeer(report, endMs, logs)) return true;
 
+  const { member, peer, timeMs } = report;
   if (endMs - timeMs > logs.timeoutMsOf(report)) return false;
   const starts = sliceByTime(logs.listFacts("started"), timeMs - settlingMs, endMs);
   return starts.some((start) => start.member === member || start.member === peer);
 }
 
-/** A link that flaps is lost thousands of times. */
-function selectFirstAndLast(reports: readonly Report[]): Report[] {
-  const byLink = groupToMap(reports, ({ member, peer }) => `${member} ${peer}`);
-  return [...byLink.values()].flatMap((own) => uniq([own[0]!, own.at(-1)!]));
+/**
+ * Tests whether a loss ends with the start with which the peer's log begins. The members of a new cluster
+ * can start at any distance, but a member that has run before must be about to start.
+ */
+function precedesLogOfPeer(
+  { peer, timeMs }: Pick<Report, "peer" | "timeMs">,
+  endMs: number,
+  logs: Logs,
+): boolean {
+  const [first] = logs.listFactsOf(peer);
+  if (first?.kind !== "started" || timeMs > first.timeMs) return false;
+  const isDue = first.term === 0 || first.timeMs - timeMs <= settlingMs;
+  return isDue && endMs <= first.timeMs + settlingMs;
 }
 
-/** Quotes the longest stall, and the first report about each peer, among the lines of unknown writers. */
-function quoteUnattributed({ history: { unattributed }, nameOf }: Logs): Statement[] {
-  const stalls = unattributed.flatMap((line) =>
+/** A link that flaps is lost thousands of times. */
+function selectFirstAndLast(losses: readonly Loss[]): Loss[] {
+  const byLink = groupToMap(losses, ({ reports: [{ member, peer }] }) => `${member} ${peer}`);
+  const selected = [...byLink.values()].flatMap((own) =>
+    uniqBy([own[0]!, own.at(-1)!], ({ reports }) => formatTime(reports[0])),
+  );
+  return intersection(losses, selected);
+}
+
+/** Losses share a sentence only if they all held at one moment. Otherwise, they would read as one long loss. */
+function describeLosses(losses: readonly Loss[]): Statement[] {
+  const groups: Loss[][] = [];
+  for (const loss of losses) {
+    const group = groups.at(-1);
+    if (group?.every(({ endMs }) => loss.reports[0].timeMs < endMs)) group.push(loss);
+    else groups.push([loss]);
+  }
+  return groups.flatMap((group) => describeReports(group.map(({ reports }) => reports[0])));
+}
+
+/** Selects one report of an unknown writer about each peer: of the outage, or else one that nothing explains. */
+function selectUnattributedReports(outage: Outage | null, logs: Logs) {
+  const dated = logs.facts.filter(({ source }) => source.line.timestamp !== null);
+  const datedByFile = groupToMap(dated, ({ source }) => source.line.location.file);
+
+  const reports = logs.history.unattributed.flatMap((line) => {
+    if (!("isClosedByPeer" in line.event)) return [];
+    const peer = logs.nameOf(line.event.peer);
+    const anchor = datedByFile.get(line.location.file)?.[0];
+    if (anchor === undefined || line.timestamp === null)
+      return { line, peer, isOfOutage: false, isExplained: false };
+
+    // A line of a known writer in the same file relates the file's clock to the common one.
+    const timeMs =
+      anchor.timeMs + toLocalMs(line.timestamp) - toLocalMs(anchor.source.line.timestamp!);
+    const isOfOutage =
+      outage !== null &&
+      timeMs >= findLeadInMs(outage) &&
+      (outage.isOngoing || timeMs <= outage.last.timeMs);
+    // It is unknown when such a loss ends, but one that outlasts a start is reported again.
+    const starts = sliceByTime(logs.listFacts("started"), timeMs - settlingMs, timeMs);
+    const isExplained =
+      starts.some(({ member }) => member === peer) ||
+      precedesLogOfPeer({ peer, timeMs }, timeMs, logs) ||
+      isNearExit({ peer, timeMs }, logs.timeoutMsOf(anchor), logs);
+    return { line, peer, isOfOutage, isExplained };
+  });
+
+  const ofOutage = reports.filter(({ isOfOutage }) => isOfOutage);
+  const unexplained = reports.filter(({ isExplained }) => !isExplained);
+  return uniqBy([...ofOutage, ...unexplained], ({ peer }) => peer);
+}
+
+const toLocalMs = ({ ms, utcOffsetMs }: NonNullable<UnattributedLine["timestamp"]>): number =>
+  ms + utcOffsetMs;
+
+/** Quotes the longest stall, and one report about each peer, among the lines of unknown writers. */
+function quoteUnattributed(outage: Outage | null, logs: Logs): Statement[] {
+  const stalls = logs.history.unattributed.flatMap((line) =>
     line.event.kind === "stalled" ? { line, ...line.event } : [],
   );
   const ofDisk = stalls.filter(({ isDisk }) => isDisk);
   const stall = maxBy(ofDisk.length > 0 ? ofDisk : stalls, ({ durationMs }) => durationMs);
-  const reports = unattributed.flatMap((line) =>
-    "isClosedByPeer" in line.event ? { line, peer: line.event.peer } : [],
-  );
 
-  const quotes = uniqBy(reports, ({ peer }) => peer).map(({ line, peer }) =>
-    quoteLine(`could not reach ${nameOf(peer)}`, line),
+  const quotes = selectUnattributedReports(outage, logs).map(({ line, peer }) =>
+    quoteLine(`could not reach ${peer}`, line),
   );
   if (stall === undefined) return quotes;
   return [

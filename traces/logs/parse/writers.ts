@@ -86,16 +86,27 @@ function findWriters(stream: readonly LogRecord[]): Map<LogRecord, string> {
   const writers = new Map<LogRecord, string>();
   // A server that fails to start may never log an ID. It is taken for the stream's only member.
   const allIds = listStatedIds(stream);
+  const isMerged = takeTurns(stream);
   for (const process of splitAtStarts(stream)) {
     const ownIds = listStatedIds(process);
     const candidates = ownIds.length > 0 ? ownIds : allIds;
-    const onlyId = candidates.length === 1 ? candidates[0] : undefined;
+    const onlyId = candidates.length === 1 && !isMerged ? candidates[0] : undefined;
     for (const record of process) {
       const id = record.statedId ?? onlyId;
       if (id !== undefined) writers.set(record, id);
     }
   }
   return writers;
+}
+
+/**
+ * Tests whether the writers of a stream take turns, as in logs that are merged by time. Their start-ups can
+ * then overlap, so the name and the ID that follow one start may be of different members.
+ */
+function takeTurns(stream: readonly LogRecord[]): boolean {
+  const ids = stream.flatMap(({ statedId }) => statedId ?? []);
+  const turns = ids.filter((id, i) => id !== ids[i - 1]);
+  return turns.length > new Set(ids).size;
 }
 
 const listStatedIds = (records: readonly LogRecord[]): string[] =>

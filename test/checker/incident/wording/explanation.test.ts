@@ -244,6 +244,66 @@ test.for(["beside an outage", "without one"])(
   },
 );
 
+test.for<[string, string, string[]]>([
+  [
+    "two losses of one link",
+    "1000 b disconnected c; 2000 b connected c; 9000 b disconnected c",
+    ["b lost contact with c at 00:00:01.", "b lost contact with c at 00:00:09."],
+  ],
+  [
+    "losses of two links in turn",
+    "1000 a disconnected c; 2000 a connected c; 9000 b disconnected c",
+    ["a lost contact with c at 00:00:01.", "b lost contact with c at 00:00:09."],
+  ],
+  [
+    "losses that overlap",
+    "1000 a disconnected c; 2000 b disconnected c",
+    ["a and b lost contact with c between 00:00:01 and 00:00:02."],
+  ],
+  [
+    "a log that begins with a restart",
+    "1000 b disconnected d; 3000 d started 2; 3100 b connected d",
+    [],
+  ],
+  [
+    "a restart long after the loss",
+    "1000 b disconnected d; 30000 d started 2; 30100 b connected d",
+    ["b lost contact with d at 00:00:01."],
+  ],
+])("warnings: %s", ([, timeline, expected]) => {
+  const analysis = analyze(timeline);
+  addTimestamps(analysis.logs);
+  expect(listWarnings(analysis, []).map(({ text }) => text)).toEqual(expected);
+});
+
+test.for<[string, string, number[], string[]]>([
+  ["before a first start", "30000 d started 0", [1000], []],
+  ["just after a start", "1000 d started 2", [2000], []],
+  ["long after it", "1000 d started 2", [2000, 20_000, 25_000], ["20000"]],
+  ["after an exit", "1000 d failed", [20_000], []],
+  ["before and during an outage", timeOut, [1000, 6000], ["6000"]],
+])("reports of an unknown writer: %s", ([, timeline, times, expected]) => {
+  const unattributed = times.map((ms) => ({
+    ...createLine(String(ms)),
+    timestamp: { ms, utcOffsetMs: 0 },
+    event: { kind: "peerUnhealthy", peer: "d", isClosedByPeer: false },
+  }));
+  const analysis = analyze(timeline, { unattributed });
+  addTimestamps(analysis.logs);
+  expect(listWarnings(analysis, []).map(({ lines }) => lines[0]!.text)).toEqual(expected);
+});
+
+test.for<[string, boolean]>([
+  [disrupt, true],
+  [`${disrupt}; 6000 a elected 4`, false],
+])("a fix need not wait for a leader that may never come: %s", ([timeline, expected]) => {
+  const analysis = analyze(timeline);
+  vi.spyOn(settings, "resolveSettings").mockReturnValue(analysis.settings);
+  expect(listFixes(analysis)[0]!.endsWith("all members run and can reach each other.")).toBe(
+    expected,
+  );
+});
+
 const obstructions = `${obstruct(2000, 3)}; ${obstruct(3000, 4)}; 4000 a elected 5`;
 const runWith = (byName: Record<string, object>) => ({
   processes: Object.entries(byName).map(([name, own]) => ({ name, settings: own })),

@@ -65,7 +65,7 @@ test.for<[string, Step[], "unexplained" | "gaps" | "warnings" | "fixes", RegExp]
     "a link that flaps",
     [30, 40, 50].flatMap((seconds) => loseAndRegain(seconds, seconds + 2)),
     "warnings",
-    /^a lost contact with b between 10:00:30 and 10:00:50\.$/,
+    /^a lost contact with b at 10:00:30\. a lost contact with b at 10:00:50\.$/,
   ],
   ["a connection that is replaced after a start", loseAndRegain(5, 5.1), "warnings", /^$/],
   ["one that stays down after a start", loseAndRegain(5, 8), "warnings", /^a lost contact/],

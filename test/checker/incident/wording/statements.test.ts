@@ -43,7 +43,26 @@ test.for<[string, string, string]>([
     `3000 a stalled 600 disk; 4000 a stalled 900; ${timeOut}`,
     "a reported that it had waited for its disk for 0.6 s.",
   ],
-  ["a silent restart", `${timeOut}; 6000 a started 2`, "a restarted, and its log shows no exit."],
+  [
+    "a silent restart",
+    `1 a started 1; 2 a elected 2; ${timeOut}; 6000 a started 2`,
+    "a restarted, and its log shows no exit.",
+  ],
+  [
+    "a restart in a log that may begin during a shutdown",
+    `${timeOut}; 6000 a started 2`,
+    "a restarted.",
+  ],
+  [
+    "a new leader that the others have yet to log",
+    "10 c campaign 3; 15 a connected b; 20 c follows 4 b",
+    "",
+  ],
+  [
+    "a term that only another member has followed",
+    "5 b follows 3 a; 10 c preCampaign 2; 20 c follows 3 a",
+    othersUnknown,
+  ],
   ["a restart after a stop", `10 a stopped; ${timeOut}; 6000 a started 2`, ""],
   [
     "a late step-down",
@@ -109,7 +128,7 @@ test.for<[string, string, string]>([
   ["a restart after a later error", `${timeOut}; 6000 a failed; 7000 a started 2`, ""],
   [
     "a restart after another election",
-    `10 a lostQuorum 2; 20 a elected 3; 5000 b campaign 4; 5010 c campaign 4; 6000 a started 3`,
+    `10 a started 2; 20 a elected 3; 5000 b campaign 4; 5010 c campaign 4; 6000 a started 3`,
     "a restarted, and its log shows no exit.",
   ],
   [
@@ -313,6 +332,28 @@ test.for<[string, number[], string[], string]>([
   expect(formatCitation({ text: "", lines }, ["x/a.log", ...others])).toBe(expected);
 });
 
+test.for([
+  ["10 a lostQuorum 2", "The leader, a, stepped down, because it heard from no quorum."],
+  ["10 a deposed 2→3 d", "A higher term from d deposed the leader, a."],
+])("a leader that is cut off with a follower has not timed out: %s", ([loss, expected]) => {
+  const logs = {
+    ...continueTerm2(`${loss}; 1000 a preCampaign 3; 1500 b preCampaign 2; 2000 a preCampaign 3`),
+    listVoters: () => ["a", "b", "c", "d", "e"],
+  };
+  expect(findOutages(logs).map((outage) => summarizeOutage(outage, logs, false))).toMatchObject([
+    { members: ["a", "b"], cause: { text: expected } },
+  ]);
+});
+
+test("a leader that steps down after the outage is not said to have logged no change", () => {
+  const timeline = "10 c campaign 3; 15 a connected b; 20 c campaign 4";
+  const [outage] = findLastOutage(timeline);
+  const statements = describeCircumstances(outage, continueTerm2(`${timeline}; 30 a lostQuorum 2`));
+  expect(statements.map(({ text }) => text)).toEqual([
+    "a had not exited. It stepped down, because it heard from no quorum.",
+  ]);
+});
+
 test("a line that is cited twice is listed once", () => {
   const lines = ["a.log", "b.log", "a.log"].map((file) => ({ file, line: 7, text: "" }));
   expect(formatCitation({ text: "", lines }, ["a.log", "b.log"])).toBe("a.log:7 b.log:7");
@@ -347,7 +388,7 @@ test.for<[string, string, string]>([
   ],
   [
     "a restart",
-    `${timeOut}; 6000 a started 2; 7000 a started 2`,
+    `1 a started 1; 2 a elected 2; ${timeOut}; 6000 a started 2; 7000 a started 2`,
     "at 00:00:06, and its log shows no exit. [6000 a started 2]",
   ],
   [
