@@ -6,8 +6,9 @@ import type { CheckedModel } from "#checker/core/check-model.ts";
 import { noteAskedSettings } from "#checker/core/exhaustive/traces/asked-settings.ts";
 import { isResourceLimit } from "#checker/core/explore/limits.ts";
 import type { Conclusion } from "#checker/core/findings/conclusion.ts";
-import type { Finding } from "#checker/core/findings/finding.ts";
+import { listReasons, type Finding } from "#checker/core/findings/finding.ts";
 import { pickPanic, type MethodRun } from "#checker/core/findings/method.ts";
+import { describeReason } from "#checker/core/findings/reasons.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { submitsWrite } from "#checker/core/properties/properties.ts";
 import { findTestedAssumptions } from "#checker/methods/tested-assumptions.ts";
@@ -39,7 +40,7 @@ export function toResults(
         search: task.search,
         property: conclusion.finding.property.name,
         ...decideVerdict(task, conclusion),
-        ...collectEvidence(conclusion, task.setup),
+        ...collectEvidence(conclusion, task.setup, runs),
         bounds: narrowBounds(bounds, conclusion.finding),
         ...(picture && conclusion.finding.property === eventuallyStableLeader && { picture }),
         ...(coverage && { coverage }),
@@ -58,6 +59,7 @@ function narrowBounds(bounds: Bounds, finding: Finding): Bounds {
 function collectEvidence(
   conclusion: Conclusion,
   setup: ModelSetup,
+  runs: readonly MethodRun[],
 ): Partial<Provenance> & Evidence {
   const { run } = conclusion;
   if (run === undefined) return {};
@@ -69,7 +71,11 @@ function collectEvidence(
     method: run.method,
     basis: run.kind,
     states: sumBy(searches, ({ states }) => states),
-    notes: [...(finding.notes ?? []), ...listRemarks(finding, run, setup)],
+    notes: [
+      ...(finding.notes ?? []),
+      ...listRemarks(finding, run, setup),
+      ...explainMissingProof(conclusion, runs),
+    ],
     ...pickDefined(finding, ["trace", "worstCase"]),
   };
   if ("start" in finding) evidence.start = finding.start;
@@ -78,6 +84,20 @@ function collectEvidence(
   const assumption = findTestedAssumptions(run, setup.variant);
   if (finding.verdict === "holds" && assumption !== undefined) evidence.assumes = assumption;
   return evidence;
+}
+
+/**
+ * With a delay, the exact search is seldom small enough, and its size is then no news. So this says why the
+ * proof before it did not decide safety.
+ */
+function explainMissingProof({ finding, run }: Conclusion, runs: readonly MethodRun[]): string[] {
+  const proof = runs.find(({ method }) => method === "term-by-term");
+  if (finding.verdict !== "undecided" || proof === undefined || run?.kind !== "exhaustive")
+    return [];
+  const own = proof.findings.find(({ property }) => property === finding.property);
+  const [reason] = own === undefined ? [] : listReasons(own).map(describeReason);
+  const why = reason ?? proof.searches[0]?.failure;
+  return why === undefined ? [] : [`safety was not proved either: ${why}`];
 }
 
 /** Lists what "holds" must not be taken to cover: a panic, or an allowed event that never occurs. */

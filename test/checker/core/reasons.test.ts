@@ -82,6 +82,7 @@ const suspicions: Row[] = [
   [{ kind: "spuriousWrite" }, "may never be committed"],
   [{ kind: "unrecordedWrite", invariant: "NoPanic" }, "seems to violate NoPanic"],
   [{ kind: "notRuledOut", hazard: "two lead" }, "cannot rule out that two lead"],
+  [{ kind: "seenWithMoreFaults", hazard: "two lead" }, "two lead in a random execution"],
   [{ kind: "unconfirmedSample" }, "not in the exact model"],
   [{ kind: "keptLosingLeader", members: 5, down: 2 }, "a cluster of 5 with 2 down"],
   [{ kind: "unsettledStart", start: "A down", timeouts: 9 }, /with A down.* in 9 election/],

@@ -24,6 +24,8 @@ import { mutantVariants } from "#checker/variants/mutants.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { buildMessage } from "#test/support/builders.ts";
+import { findCase } from "#test/support/corpus.ts";
+import { planFor, runPlan } from "#test/support/plan.ts";
 import { findProofFailure, tryProof, tryScenarioStart } from "#test/support/proofs.ts";
 import { arbitraryCluster, type InitialMember } from "#test/support/random-cluster.ts";
 import {
@@ -218,4 +220,19 @@ extendedTest("proves nothing where the exact search finds a violation", async (c
     expect(findings.filter(coversScope)).toEqual([]);
     return 1;
   });
+});
+
+extendedTest(
+  "a module that trusts an append at the first index of a gap is not proved",
+  async () => {
+    const scenario = findCase("divergent-gap.json");
+    const { findings } = await prove(findCase("trusts-next-index"), { scenario });
+    expect(findings.filter(coversScope)).toEqual([]);
+  },
+);
+
+slowTest("a check says why its proof has failed", async () => {
+  const options = { members: 2, delay: 1, properties: ["NoPanic"], maxStates: 50 };
+  const { culprit } = await runPlan(planFor("etcd-3.6", options));
+  expect(culprit!.notes).toEqual([expect.stringMatching(/not proved either: .*too many runs/)]);
 });
