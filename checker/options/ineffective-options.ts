@@ -27,7 +27,7 @@ import { formatOptionName, type ModelOptions } from "./schema.ts";
 import { findUnusableBudgets, listInitialMembers } from "./unusable-budgets.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
-import { describeBorrowedRules } from "#model/cluster/borrowed-rules.ts";
+import { findBorrowedRules } from "#model/cluster/borrowed-rules.ts";
 import { listBudgets, listTargetedBudgets } from "#model/cluster/budgets.ts";
 import { findModule } from "#model/cluster/variant-modules.ts";
 
@@ -55,8 +55,9 @@ export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions)
 
 /** Rejects a model that would answer for one release with the rules of another. */
 export function rejectBorrowedRules(setup: ModelSetup, duplicatesReads: boolean): void {
-  const problem = describeBorrowedRules(setup, duplicatesReads);
-  if (problem !== null) throw new UsageError(problem);
+  const borrowed = findBorrowedRules(setup, duplicatesReads);
+  if (borrowed !== null)
+    throw new UsageError(`${borrowed.problem}; expected ${borrowed.expected}.`);
 }
 
 /** Throws a `UsageError` that names the option or the field of the scenario. */

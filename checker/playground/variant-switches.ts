@@ -43,7 +43,7 @@ function keepMembershipRules(branch: Branch, release: RaftVariant): RaftVariant 
   const nodes = state.localStates.map(({ node }) => node);
   const hasMembershipChanges = nodes[0]!.applied !== undefined;
   if (!hasMembershipChanges) return release;
-  if (!modelsMembership(release.rules))
+  if (!modelsMembership(release))
     throw new UsageError("The model has no learners or membership changes before etcd 3.4.");
 
   // A change takes effect either when it is applied, as in etcd, or when it is appended, as in the paper.

@@ -6,13 +6,14 @@
  * be about 3.4. Such a question is refused, and the random searches of those releases keep their members.
  */
 
-import type { VersionRules } from "#model/raft/rules.ts";
+import { allowsJointChanges } from "#model/raft/rules.ts";
 import { resolveMemberRules, scenarioHasMembershipChanges } from "./scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "./setup.ts";
-import type { RaftVariant } from "./variants.ts";
+import { explainLackOfJoint, isReleaseBefore, type RaftVariant } from "./variants.ts";
 
 /** Tests whether the model has the learners and the membership changes of a release. */
-export const modelsMembership = ({ wording }: VersionRules): boolean => wording !== "3.1";
+export const modelsMembership = (variant: RaftVariant): boolean =>
+  variant.rules.wording !== "3.1" && !isReleaseBefore(variant, "3.4");
 
 /**
  * Tests whether the model knows what a release does with a second copy of a forwarded read. Up to 3.1.4, a
@@ -21,28 +22,60 @@ export const modelsMembership = ({ wording }: VersionRules): boolean => wording 
 export const modelsDuplicatedReads = ({ release }: RaftVariant): boolean =>
   release?.minor !== "3.1" || (release.patch ?? Infinity) > 4;
 
+/** The two halves of a refusal, each without a full stop. */
+interface Borrowing {
+  readonly problem: string;
+  /** What to check instead, such as "etcd 3.5 or later". */
+  readonly expected: string;
+}
+
 /**
- * Says what a model would have to borrow, and what to check instead. Returns null if it needs nothing.
+ * Says what a model would have to borrow. Returns null if it needs nothing.
  *
  * @param duplicatesReads - Whether the network may deliver a forwarded read twice.
  */
-export function describeBorrowedRules(
+export function findBorrowedRules(
   setup: Pick<ModelSetup, "variant" | "scenario">,
   duplicatesReads = false,
-): string | null {
+): Borrowing | null {
   const { variant, scenario } = setup;
-  const memberRules = resolveMemberRules(resolveSetupRules(setup), scenario);
+  // A scenario or `--set` can give each member other rules than the variant's.
+  const members = resolveMemberRules(resolveSetupRules(setup), scenario).map((rules) => ({
+    ...variant,
+    rules,
+  }));
 
   const hasNonVoter = scenario.voters !== undefined && scenario.voters.length < scenario.members;
   const needsMembership = hasNonVoter || scenarioHasMembershipChanges(scenario);
-  if (needsMembership && !memberRules.every(modelsMembership))
-    return `scenario ${scenario.name} has learners or membership changes, which etcd handles differently before 3.4, and the model has only the later rules; expected etcd 3.4 or later at every member.`;
+  if (needsMembership && !members.every(modelsMembership))
+    return {
+      problem: `scenario ${scenario.name} has learners or membership changes, which etcd handles differently before 3.4, and the model has only the later rules`,
+      expected: "etcd 3.4 or later at every member",
+    };
+
+  for (const member of members.filter(({ rules }) => allowsJointChanges(rules))) {
+    const lack = explainLackOfJoint(member);
+    if (lack !== null)
+      return {
+        problem: `${variant.name} with the rule jointChanges: ${lack}`,
+        expected: "etcd 3.5 or later",
+      };
+  }
 
   if (duplicatesReads && !modelsDuplicatedReads(variant))
-    return `${variant.name}: up to 3.1.4, etcd handles a duplicated read differently, and the model has only the later rule; expected etcd 3.1.5 or later, or reads without duplicated messages.`;
+    return {
+      problem: `${variant.name}: up to 3.1.4, etcd handles a duplicated read differently, and the model has only the later rule`,
+      expected: "etcd 3.1.5 or later, or reads without duplicated messages",
+    };
 
   const isRelease = variant.release !== undefined && variant.base === undefined;
-  if (isRelease && variant.rules.readOnly === "leaseBased" && !variant.rules.checkQuorum)
-    return `${variant.name}: etcd has no lease reads without CheckQuorum. Its library refuses that from 3.3 on, and before that answers with index 0; expected only one of +lease-reads and +no-check-quorum.`;
+  if (
+    isRelease &&
+    members.some(({ rules }) => rules.readOnly === "leaseBased" && !rules.checkQuorum)
+  )
+    return {
+      problem: `${variant.name}: etcd has no lease reads without CheckQuorum. Its library refuses that from 3.3 on, and before that answers with index 0`,
+      expected: "CheckQuorum at every member with lease reads",
+    };
   return null;
 }

@@ -13,7 +13,7 @@ import type { AgainstBaseScope } from "#checker/methods/scopes.ts";
 import { isStartAllowed, NoStartError } from "#checker/variants/design.ts";
 import { modelsMembership } from "#model/cluster/borrowed-rules.ts";
 import { defaultMemberIdentities } from "#model/cluster/scenarios.ts";
-import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { isTime, type Comparison, type Difference } from "./figures.ts";
 import { patience } from "./measure.ts";
@@ -53,7 +53,7 @@ export async function compareWithBase(
   // A module's `allowsStart` may take a third member for granted, and throw without it.
   const shapes = sizes
     .flatMap((members) => [members, members - 1].map((voters) => ({ members, voters })))
-    .filter(({ members, voters }) => members === voters || modelsMembership(setup.variant.rules))
+    .filter(({ members, voters }) => members === voters || modelsMembership(setup.variant))
     .filter((shape) => shape.voters > 1 && attempt(() => isStartAllowed(resize(setup, shape)))[1]);
   if (shapes.length === 0) throw new NoStartError();
 
@@ -64,7 +64,7 @@ export async function compareWithBase(
   const createRecorder = ({ shape }: Story) => createTeller(shape, setup.variant, true);
   const createBoth = (shape: Shape) => [createTeller(shape), createTeller(shape, base)] as const;
   const search = new StorySearch(
-    shapes.flatMap((shape) => listStories(shape, resolveSetupRules(resize(setup, shape)))),
+    shapes.flatMap((shape) => listStories(shape, resize(setup, shape))),
     new Map(shapes.map((shape) => [shape, createBoth(shape)])),
     effort * usualSteps,
   );
@@ -100,7 +100,7 @@ function resize(setup: ModelSetup, { members, voters }: Shape): ModelSetup {
     description: "A new cluster boots, settles, and then meets one or two events.",
     members,
     targets: ids,
-    ...(modelsMembership(setup.variant.rules) && { voters: ids.slice(0, voters), learners: [] }),
+    ...(modelsMembership(setup.variant) && { voters: ids.slice(0, voters), learners: [] }),
   };
   return { ...setup, scenario };
 }

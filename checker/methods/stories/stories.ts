@@ -13,7 +13,7 @@ import { isEqual, range, uniq } from "es-toolkit";
 import { modelsMembership } from "#model/cluster/borrowed-rules.ts";
 import { listOwnInputs } from "#model/cluster/own-inputs.ts";
 import type { OwnInput } from "#model/raft/inputs.ts";
-import type { RaftRules } from "#model/raft/rules.ts";
+import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 
 /** In these texts, X and Y stand for the event's roles. A request goes to whoever leads at that time. */
 const eventTexts = {
@@ -88,8 +88,8 @@ export const listEvents = ({ first, second }: Story): StoryEvent[] =>
   second === undefined ? [first] : [first, second.event];
 
 /** Lists every story of a cluster. Those that begin alike are adjacent, and so can share that part of a run. */
-export function listStories(shape: Shape, rules: RaftRules): Story[] {
-  const events = listPossibleEvents(shape, rules);
+export function listStories(shape: Shape, setup: ModelSetup): Story[] {
+  const events = listPossibleEvents(shape, setup);
   const gaps = shape.members > 3 ? gapsOfLargeCluster : gapsOfSmallCluster;
   const stories = events
     .filter((first) => !endsPartition(first))
@@ -105,7 +105,8 @@ export function listStories(shape: Shape, rules: RaftRules): Story[] {
   return stories.filter(isCastInOrder);
 }
 
-function listPossibleEvents({ members, voters }: Shape, rules: RaftRules): StoryEvent[] {
+function listPossibleEvents({ members, voters }: Shape, setup: ModelSetup): StoryEvent[] {
+  const rules = resolveSetupRules(setup);
   const each = range(members).map((role) => [role]);
   const pairs = each.flatMap(([x]) => range(members).flatMap((y) => (x === y ? [] : [[x!, y]])));
   const links = pairs.filter(([x, y]) => x! < y!);
@@ -119,7 +120,7 @@ function listPossibleEvents({ members, voters }: Shape, rules: RaftRules): Story
     );
   return [
     ...create(["crash", "restart", "isolate", "rejoin", "transfer"], each),
-    ...create(["remove"], modelsMembership(rules) ? each : []),
+    ...create(["remove"], modelsMembership(setup.variant) ? each : []),
     ...create(["restartAll", "heal", "write", "compact"], [[]]),
     ...create(["cut"], links),
     ...create(["addVoter", "addLearner"], each.slice(voters)),

@@ -114,7 +114,8 @@ function findUnsafeStates(
   const taken = outcomes.map((outcome, i) => {
     const { member } = steps[i]!;
     if (outcome !== null) {
-      const state = { ...createMember(outcome.node), ...pick(outcome, ["up", "panic"]) };
+      const panic = outcome.isObjection ? null : outcome.panic;
+      const state = { ...createMember(outcome.node), up: outcome.up, panic };
       after = { ...after, localStates: after.localStates.with(member - 1, state) };
     }
     return { action: { member }, sent: outcome?.sent ?? [], after } as ClusterStep;

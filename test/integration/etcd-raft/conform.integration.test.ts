@@ -37,7 +37,9 @@ test("the library matches etcd-3.7+joint in random executions", (context) => {
 test("the library repeats the livelock of etcd-3.7 without PreVote", async () => {
   const trace = await findCounterexample("etcd-3.7+no-prevote", livelockOptions);
   expect(trace.claim.kind).toBe("lasso");
-  expect(conformTrace(trace, driver).text).toMatch(/^REPRODUCED .* EventuallyStableLeader/);
+  const { text } = conformTrace(trace, driver);
+  expect(text).toMatch(/^REPRODUCED .* EventuallyStableLeader/);
+  expect(text).toContain("Whether it can draw them was not compared.");
 });
 
 test("the command shows both states, and takes a difference for no cure", () => {

@@ -45,16 +45,21 @@ export function conformTrace(trace: Trace, driver: EtcdDriver): Answer {
 const showsViolation = ({ isViolation, unverified }: VerifiedTrace): boolean =>
   isViolation && unverified === undefined;
 
+/** The driver replaces each timeout that the library has drawn (see library-cluster.ts). */
+const timeoutsGiven =
+  "The library was given the model's election timeouts. Whether it can draw them was not compared.";
+
 function describeAgreement({ claim }: Trace, verified: VerifiedTrace): string[] {
   const steps = formatCountWithNoun(verified.path.steps.length, "step");
   const agreement = `the library matches ${verified.variant} in all ${steps}`;
-  if (!showsViolation(verified)) return [`SAME  ${agreement}.`];
+  if (!showsViolation(verified)) return [`SAME  ${agreement}.`, timeoutsGiven];
   return [
     `REPRODUCED  ${agreement}, and they violate ${claim.property}: ${verified.reason}.`,
     ...(verified.restsOnSearch || claim.kind === "trap"
       ? ["That no other continuation escapes was searched only in the model."]
       : []),
     "The trace plays the part of the server, so a fix outside the library does not show.",
+    timeoutsGiven,
   ];
 }
 
@@ -102,6 +107,7 @@ export function conformRandom(
     agrees
       ? `SAME  the library matches ${variant.name} in ${size}.`
       : `DIFFERENT  the library departs from ${variant.name} in ${total.differences} of ${size}.`,
+    ...(agrees ? [timeoutsGiven] : []),
     ...describeModule(variant.rules.module, total.departures, total.steps),
     ...firstDifference,
   ];

@@ -35,6 +35,7 @@ import { isMessageType } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { createSnapshotStatusMessage } from "#model/raft/step.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
+import type { EtcdDriverResult } from "./connection.ts";
 
 export interface Execution {
   readonly setup: ModelSetup;
@@ -59,7 +60,8 @@ export interface RaftStep {
 
 /** What a step leaves behind. A member that is not `up` has panicked, or has applied its own removal. */
 export type Outcome = Pick<RaftStepResult, "node" | "sent" | "readStates" | "panic"> &
-  Pick<Member, "up">;
+  Pick<Member, "up"> &
+  Pick<EtcdDriverResult, "isObjection">;
 
 /**
  * Lists the steps of a path, such as that of a replayed trace, one for each of its own.

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { memoize } from "es-toolkit";
 import { expect } from "vitest";
 
+import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
 import { findProperty } from "#checker/core/properties/properties.ts";
 import { repeatCounterexample } from "#checker/methods/repetition.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
@@ -122,7 +123,9 @@ const withRules = (base: string, rules: Partial<VersionRules>) =>
 extendedTest(
   "the library of 3.4 panics with the joint changes that +joint would give it",
   (context) => {
-    const variant = withRules("etcd-3.4.23", { jointChanges: "appendsLeave" });
+    // A variant that extends this release would be refused.
+    const { rules } = withRules("etcd-3.4.23", { jointChanges: "appendsLeave" });
+    const variant = { name: "joint", description: "", rules };
     const executions = drawExecutions(variant, getTestSeed(context));
     const panics = (): boolean =>
       compareExecution(executions.next().value, connect("3.4.23")).harms.some(({ reason }) =>
@@ -136,4 +139,11 @@ extendedTest("the library of 3.3 differs from a model with the appends of 3.4", 
   const wrong = withRules("etcd-3.3.27", { appendsAfterAccept: "whileRoom" });
   const sample = { count: 50, seed: getTestSeed(context) };
   expect(conformRandom(wrong, sample, connect("3.3.27")).text).toMatch(/^DIFFERENT /);
+});
+
+extendedTest("the driver decodes the end of a joint change that 3.4 writes by itself", () => {
+  const trace = readTraceFile(join(import.meta.dirname, "automatic-leave.trace.json"));
+  // A driver that has run before may know the encoding from an earlier proposal.
+  const driver = connectToEtcdDriver(buildDriver(fetchLibrary("3.4.23")));
+  expect(conformTrace(trace, driver).text).toMatch(/^DIFFERENT [^]*pendingConfIndex is 6/);
 });

@@ -6,7 +6,7 @@
  * without one has no trace to judge, and would pass. So the initial state is tested first, whatever is asked.
  */
 
-import { sortBy } from "es-toolkit";
+import { omit, sortBy } from "es-toolkit";
 
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { createCluster } from "#model/reductions/compose.ts";
@@ -26,12 +26,7 @@ import { invariantSearch } from "./invariant-search.ts";
  */
 export function refuteUnsafeStart(given: ModelSetup, skipped: readonly string[]): Method | null {
   if (given.scenario.cluster === undefined) return null;
-  const setup = { ...given, searchConfig: withoutStateSpaceReductions(given.searchConfig) };
-  const cluster = createCluster(setup);
-  const machine = createUnreducedStateMachine(cluster);
-
-  const invariants = safetyProperties.filter(({ name }) => !skipped.includes(name));
-  const violations = findViolations(cluster, { initial: machine.initial, steps: [] }, invariants);
+  const { setup, machine, violations } = inspectStart(given, skipped);
   if (violations.length === 0) return null;
 
   const findings = sortBy(violations, [({ invariant }) => rankByHarm(invariant)]).map(
@@ -44,4 +39,21 @@ export function refuteUnsafeStart(given: ModelSetup, skipped: readonly string[])
     accepts: () => true,
     run: () => Promise.resolve({ findings, searches: [{ states: 1, stopReason: null }] }),
   };
+}
+
+/** Returns the names of the invariants that a scenario's initial state violates, without any module. */
+export function listViolatedAtStart(setup: ModelSetup): string[] {
+  if (setup.scenario.cluster === undefined) return [];
+  const variant = { ...setup.variant, rules: omit(setup.variant.rules, ["module"]) };
+  return inspectStart({ ...setup, variant }, []).violations.map(({ invariant }) => invariant.name);
+}
+
+function inspectStart(given: ModelSetup, skipped: readonly string[]) {
+  const setup = { ...given, searchConfig: withoutStateSpaceReductions(given.searchConfig) };
+  const cluster = createCluster(setup);
+  const machine = createUnreducedStateMachine(cluster);
+
+  const invariants = safetyProperties.filter(({ name }) => !skipped.includes(name));
+  const violations = findViolations(cluster, { initial: machine.initial, steps: [] }, invariants);
+  return { setup, machine, violations };
 }

@@ -1,13 +1,18 @@
 /** A verdict about a release must not rest on the rules of another. */
 
+import { join } from "node:path";
+
 import { range } from "es-toolkit";
 import { expect, test } from "vitest";
 
+import { runReplayCommand } from "#checker/cli/commands/replay.ts";
 import { Dice } from "#checker/methods/dice.ts";
 import { drawStart } from "#checker/methods/sampling/starts.ts";
 import type { ModelOptions } from "#checker/options/schema.ts";
 import { resolveModelOptions, resolveVariant } from "#checker/options/setup.ts";
-import { describeBorrowedRules } from "#model/cluster/borrowed-rules.ts";
+import { parseVariantDocument } from "#checker/options/variant-files.ts";
+import { findBorrowedRules, modelsMembership } from "#model/cluster/borrowed-rules.ts";
+import type { VersionRules } from "#model/raft/rules.ts";
 import { resolveWholeSample } from "#test/support/plan.ts";
 
 test.for(["etcd-3.4", "etcd-3.4.23", "etcd-3.4+prevote", "etcd-3.4+append-time"])(
@@ -62,8 +67,33 @@ test("the random search changes the membership only from etcd 3.4 on", () => {
     const dice = new Dice(1);
     return range(20)
       .map((i) => drawStart({ ...scope, setup }, dice, i % 2 === 0).setup.scenario)
-      .filter((scenario) => describeBorrowedRules({ variant: old, scenario }) !== null).length;
+      .filter((scenario) => findBorrowedRules({ variant: old, scenario }) !== null).length;
   }
   expect(countChanging("etcd-3.3")).toBe(0);
   expect(countChanging("etcd-3.4")).toBeGreaterThanOrEqual(10);
+});
+
+test.for<[string, ModelOptions, RegExp]>([
+  ["etcd-3.4", { set: ["jointChanges=appendsLeave"] }, /expected etcd 3\.5/],
+  ["etcd-3.4", { set: ["wording=3.5", "jointChanges=appendsLeave"] }, /expected etcd 3\.5/],
+  ["etcd-3.6+lease-reads", { set: ["mn-1.checkQuorum=false"] }, /library refuses/],
+  ["etcd-3.3", { set: ["wording=3.4"], scenario: "replace-member" }, /expected etcd 3\.4/],
+])("--set does not get around a refusal: %s %j", ([variant, options, error]) => {
+  expect(() => resolveModelOptions(variant, { scenario: "rejoin", ...options })).toThrow(error);
+});
+
+test("a JSON variant does not get around a refusal", () => {
+  const extend = (base: string, rules: Partial<VersionRules>) =>
+    parseVariantDocument({ format: "quorate-variant", version: 2, extends: base, rules });
+  const { scenario } = resolveModelOptions("etcd-3.4", {});
+  const variant = extend("etcd-3.4", { jointChanges: "appendsLeave" });
+  expect(findBorrowedRules({ variant, scenario })?.expected).toBe("etcd 3.5 or later");
+  expect(modelsMembership(extend("etcd-3.3", { wording: "3.4" }))).toBe(false);
+});
+
+test("an older trace with borrowed rules replays, and says what it borrows", () => {
+  const lines: string[] = [];
+  const path = join(import.meta.dirname, "borrowed-membership.trace.json");
+  expect(runReplayCommand(path, (line) => lines.push(line))).toBe(0);
+  expect(lines.join("\n")).toMatch(/real release may act otherwise: .* membership changes/);
 });

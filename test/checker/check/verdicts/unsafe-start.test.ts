@@ -2,6 +2,8 @@
 
 import { expect, test } from "vitest";
 
+import { planForVariant } from "#checker/library/replay/other-variant.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 import { planFor, runPlan } from "#test/support/plan.ts";
 
@@ -44,4 +46,15 @@ test.for(["StableLeaderReachable", "ElectionRounds:3", "NoPanic", "RecoveryTime"
 test("--skip lets a check go on from an unsafe start", async () => {
   const options = { scenario, properties: ["StableLeaderReachable"], skip: ["safety"] };
   expect((await runPlan(planFor("etcd-3.6", options))).verdict).toBe("pass");
+});
+
+test("replay --on leaves out what the start violates, unless the trace claims it", async () => {
+  const old = "etcd-3.1.4+prevote";
+  async function listSkipped(skip: string[]) {
+    const options = { scenario, properties: ["StableLeaderReachable"], skip };
+    const { culprit } = await runPlan(planFor(old, options));
+    return planForVariant(culprit!.trace!, resolveVariant("etcd-3.6"))!.skipped;
+  }
+  expect(await listSkipped(["safety"])).toContain("StateMachineSafety");
+  expect(await listSkipped([])).not.toContain("StateMachineSafety");
 });

@@ -46,7 +46,7 @@ async function compare(variant: string | RaftVariant, options: CheckOptions, eff
 
 function listTold(variant: RaftVariant, members: number, voters = members) {
   const { setup } = planComparison(variant, { members }).tasks[0]!;
-  return listStories({ members, voters }, resolveSetupRules(setup));
+  return listStories({ members, voters }, setup);
 }
 
 test("each story is told once, whichever followers it is about", () => {

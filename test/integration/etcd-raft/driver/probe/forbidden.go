@@ -15,9 +15,12 @@ import (
 // probeHandlers is indexed by StateType.
 var probeHandlers = []stepFunc{stepFollower, stepCandidate, stepLeader, stepCandidate}
 
+// A probeObjection is the panic of a check in this file. The library itself has not panicked.
+type probeObjection string
+
 func probeForbid(isForbidden bool, problem string) {
 	if isForbidden {
-		panic(problem)
+		panic(probeObjection("a check of the driver failed: " + problem))
 	}
 }
 

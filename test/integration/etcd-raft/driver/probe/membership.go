@@ -56,8 +56,8 @@ func (c probeChange) fillSingle(single any) {
 }
 
 // probeChanges has each change by its encoding, because the releases decode with different libraries.
-// The only one that a leader writes by itself has no data.
-var probeChanges = map[string]*probeChange{"": {Kind: "leaveJoint"}}
+// The only one that a leader writes by itself has no data, or in 3.4 only the default Transition.
+var probeChanges = map[string]*probeChange{"": {Kind: "leaveJoint"}, "\x08\x00": {Kind: "leaveJoint"}}
 
 func probeFillChange(entry *pb.Entry, change probeChange) {
 	kind, data, err := pb.MarshalConfChange(change.decode())
@@ -72,7 +72,9 @@ func probeEncodeChange(entry *pb.Entry) *probeChange {
 		return nil
 	}
 	change := probeChanges[string(entry.Data)]
-	probeForbid(change == nil, "an entry has a membership change that nobody has proposed")
+	if change == nil {
+		panic(probeRefuse("an entry has a membership change in an unknown encoding, %x", entry.Data))
+	}
 	return change
 }
 

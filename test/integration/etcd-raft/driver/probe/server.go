@@ -57,6 +57,8 @@ type probeResult struct {
 	Error      *string          `json:"error"`
 	Panic      *string          `json:"panic"`
 	ReadStates []map[string]any `json:"readStates,omitempty"`
+	// IsObjection tells that Panic comes from a check of the driver (see forbidden.go).
+	IsObjection bool `json:"isObjection,omitempty"`
 	// Refused says why the driver could not compute the step. The other fields are then meaningless.
 	Refused string `json:"refused,omitempty"`
 }
@@ -96,9 +98,15 @@ func ProbeStep(request ProbeRequest) (result probeResult) {
 			s.result.Refused = fmt.Sprintf("the library does not accept the state: %v", cause)
 		} else if cause != nil {
 			s.result.Panic, s.result.Sent, s.result.Wires = new(fmt.Sprint(cause)), []probeMessage{}, nil
+			_, s.result.IsObjection = cause.(probeObjection)
 			// Unlike the library's own panics, a nil pointer or a bad index does not say where it is.
 			if _, isRuntimeError := cause.(runtime.Error); isRuntimeError {
-				*s.result.Panic += probeLocatePanic()
+				place := probeLocatePanic()
+				*s.result.Panic += " (" + place + ")"
+				// build.ts gives the driver's files this prefix.
+				if strings.HasPrefix(place, "quorate_") {
+					s.result.Refused = *s.result.Panic
+				}
 			}
 		}
 		result = s.result
@@ -301,7 +309,7 @@ func probeLocatePanic() string {
 	for depth := 2; ; depth++ {
 		_, file, line, ok := runtime.Caller(depth)
 		if !ok || strings.HasPrefix(file, "go.etcd.io/raft/") {
-			return fmt.Sprintf(" (%s:%d)", path.Base(file), line)
+			return fmt.Sprintf("%s:%d", path.Base(file), line)
 		}
 	}
 }
