@@ -12,12 +12,11 @@
 import { range, union } from "es-toolkit";
 
 import { asLogIndex, type LogIndex } from "#model/raft/ids.ts";
-import type { InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
+import type { InputWithoutTimeoutDraws, RaftStepResult } from "#model/raft/inputs.ts";
 import { lastIndexOfEntries } from "#model/raft/log.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { Dice } from "#checker/methods/dice.ts";
-import type { TakenStep } from "./assumptions.ts";
 
 export class Cuts {
   /** The cuts within the bound on logs, ascending. */
@@ -48,7 +47,12 @@ export class Cuts {
   }
 
   /** Tests the assumption `cuts`: if the node and the message of a step keep to the cuts, so does its result. */
-  areKeptBy({ node, input, result }: TakenStep): boolean {
+  areKeptBy(step: {
+    node: NodeState;
+    input: InputWithoutTimeoutDraws;
+    result: RaftStepResult;
+  }): boolean {
+    const { node, input, result } = step;
     if (this.#areKept(result.node, result.sent)) return true;
     return !this.#areKept(node, input.kind === "deliver" ? [input.message] : []);
   }
