@@ -1,6 +1,6 @@
 /** Tests that a violation is reported, although the command was asked about another property. */
 
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { expect } from "vitest";
@@ -23,10 +23,7 @@ slowTest(
     const directory = createTempDirectory(context);
     const check = "check amnesia.mjs --scenario committed-pair.json --property StateMachineSafety";
     await run(check, "--out", directory);
-    const path = join(
-      directory,
-      readdirSync(directory).find((name) => name.endsWith(".json"))!,
-    );
+    const path = join(directory, "trace.json");
     const mended = await run("replay --on panics-after-restart.mjs", path);
     expect(mended.out).toMatch(/^FAIL .* violates NoPanic with these actions/);
 

@@ -145,7 +145,7 @@ slowTest(
     );
     expect(other).toStrictEqual({
       ok: false,
-      step: -1,
+      step: null,
       error: "all steps are valid, but none violates TermsBelow153.",
     });
   },

@@ -11,6 +11,7 @@ import { expect, type TestContext } from "vitest";
 import type { ModelConfig, ModelOptions } from "#checker/api.ts";
 import { listGroups } from "#test/support/core.ts";
 import { resolveModelOptions } from "#checker/options/setup.ts";
+import { mayBoundNewEntries } from "#checker/check/methods.ts";
 import type { Result } from "#checker/check/result.ts";
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import { progressSearch } from "#checker/core/exhaustive/progress/progress-search.ts";
@@ -325,7 +326,9 @@ stateLaw<SmallModel>(
   async ({ variant, ...options }, maxStates) => {
     const setup = resolveModelOptions(variant, options);
     const task = toProblem(buildTask({ setup, properties: ["safety", ...progress] }));
-    const properties = (await runMethods(proofs, task, maxStates)).map(({ property }) => property);
+    // A check uses the costly proof from a scenario's state only with a delay.
+    const used = proofs.filter(({ name }) => name !== "term-by-term" || mayBoundNewEntries(setup));
+    const properties = (await runMethods(used, task, maxStates)).map(({ property }) => property);
     const searches = [invariantSearch, progressSearch] as Method[];
     const found = await runMethods(searches, { ...task, properties: uniq(properties) }, maxStates);
     for (const finding of found)
