@@ -51,15 +51,12 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
       </h1>
       <div class="beside">
         <section>
+          {rows.length > 1 && <Suites rows={rows} pages={pages} />}
           <Table rows={rows} pages={pages} />
           <p class="bounds">
             <Prose text={describeScenarioBounds(rows)} />
           </p>
-          {rows.length === 1 ? (
-            <SearchLines row={rows[0]!} />
-          ) : (
-            <Suites rows={rows} pages={pages} />
-          )}
+          {rows.length === 1 && <SearchLines row={rows[0]!} />}
           {remarks.map((text) => (
             <p class="bounds">
               <Prose text={text} />

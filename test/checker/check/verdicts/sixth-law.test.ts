@@ -97,6 +97,12 @@ test("another size or timer keeps every search, and every search that must decid
   );
 });
 
+test("a quick check keeps every search in a larger cluster too", () => {
+  const listQuick = (members: number) =>
+    listSearched(planFor(defineModule(), { quick: true, members }));
+  expect(difference(listQuick(3), listQuick(5))).toEqual([]);
+});
+
 test("a module that rules out clusters gets each search with one that it allows, or is unknown", (context) => {
   const usual = listSearched(planFor(defineModule()));
   const anySizes = fc
