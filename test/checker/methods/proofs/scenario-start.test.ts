@@ -138,7 +138,7 @@ const changes: Record<string, [ModuleStep, RegExp]> = {
       const result = base(node, input, rules);
       return isMessage(input, "MsgSnap") ? update(result, { vote: 0 }) : result;
     },
-    /a member changes its vote within a term/,
+    /changes its vote within a term in a random execution/,
   ],
   "clears its vote if an append skips some of the entries that it lacks": [
     (node, input, rules, base) => {
@@ -147,7 +147,7 @@ const changes: Record<string, [ModuleStep, RegExp]> = {
       const skipped = input.message.index - node.commit;
       return skipped > 5 && skipped < 1000 ? update(result, { vote: 0 }) : result;
     },
-    /a member changes its vote within a term/,
+    /changes its vote within a term in a random execution/,
   ],
 };
 
@@ -170,7 +170,7 @@ slowTest("a later term begins with the votes that were cast in it", async () => 
   const voted = { term: 3, vote: "b" };
   const { findings } = await prove(forgetful, describeCluster({ vote: null }, voted, voted));
   expect(findings.flatMap(listReasons).map(describeReason)).toContainEqual(
-    expect.stringMatching(/a member changes its vote within a term/),
+    expect.stringMatching(/changes its vote within a term in a random execution/),
   );
 });
 
