@@ -34,11 +34,14 @@ export async function runComparison(
   const common = { ...provenance, property: baseComparison.name };
 
   if (outcome.kind === "panic") {
-    const reason = `a member panics: "${outcome.message}"`;
+    const { reason, trace } = outcome;
     const { name } = noPanicInvariant;
-    const isTolerated = task.skipped.includes(name) || task.tolerates?.includes("unrecordedPanic");
-    const panic = { ...provenance, property: name, ...decidePanic(outcome.trace, reason) };
-    return [{ ...common, verdict: "unknown", reason }, ...(isTolerated ? [] : [panic])];
+    if (task.skipped.includes(name) || task.tolerates?.includes("unrecordedPanic"))
+      return [
+        { ...common, verdict: "unknown", reason: `${reason}; check ${name} too for a trace` },
+      ];
+    const panic = { ...provenance, property: name, ...decidePanic(trace, reason) };
+    return [{ ...common, verdict: "unknown", reason }, panic];
   }
 
   const { comparison, comparedSizes, example } = outcome;

@@ -27,7 +27,7 @@ export function describeComparison({ comparison, bounds }: Result): {
   const gaps = describeGaps(comparison!);
   if (loss !== undefined) {
     const sentences = [describeDifference(loss), gain && `Better: ${describeDifference(gain)}`];
-    const basis = ["Simulated means", ...(comparison!.untoldStories > 0 ? gaps : [])].join("; ");
+    const basis = ["Simulated means", ...gaps].join("; ");
     return { status: "worse", text: `${compact([...sentences, basis]).join(". ")}.` };
   }
 

@@ -36,7 +36,7 @@ type ComparisonOutcome = { readonly steps: number } & (
       readonly example?: { readonly trace: Trace; readonly difference: Difference } | undefined;
     }
   /** A member of the change has panicked. The trace is null if the model cannot repeat that. */
-  | { readonly kind: "panic"; readonly message: string; readonly trace: Trace | null }
+  | { readonly kind: "panic"; readonly reason: string; readonly trace: Trace | null }
 );
 
 /**
@@ -74,7 +74,8 @@ export async function compareWithBase(
     if (!(error instanceof PanicError)) throw error;
     const { story, number } = search.latest!;
     const trace = recordPanic(createRecorder(story), story, number);
-    return { kind: "panic", steps: search.steps, message: error.message, trace };
+    const reason = `a member panics: "${error.message}" (${describeStory(story)})`;
+    return { kind: "panic", steps: search.steps, reason, trace };
   }
 
   const ranked = sortBy(search.found, [({ size }) => -Math.abs(size)]);
@@ -89,7 +90,7 @@ export async function compareWithBase(
   const typical = sortBy(losses, [(pair) => subtract(pair, measure)])[losses.length >> 1]!;
   const trace = recordRun(createRecorder(story), story, typical.number, measure);
   const difference = summarize({ ...worst, pairs: [typical] }, setup);
-  return { ...outcome, example: { trace, difference } };
+  return { ...outcome, example: trace && { trace, difference } };
 }
 
 function resize(setup: ModelSetup, { members, voters }: Shape): ModelSetup {

@@ -125,8 +125,11 @@ const createWriter: ClientFactory = (cluster, onServed) => {
     if (asked.some((leader) => leader.id === id && isCommitted(leader))) onServed();
   };
   return (leader) => {
+    // A sole voter commits in this very step.
     asked.push(leader);
-    return cluster.step(leader.id, "propose", { kind: "propose" })?.error !== null;
+    const isRefused = cluster.step(leader.id, "propose", { kind: "propose" })?.error !== null;
+    if (isRefused) asked.pop();
+    return isRefused;
   };
 };
 

@@ -16,15 +16,26 @@ import { listEvents, nameRole, type Story } from "./stories.ts";
 import type { Teller } from "./teller.ts";
 import { PanicError, type TimedCluster } from "./timed-cluster.ts";
 
+/** The most steps to record, times the election timeout in ticks, since the model tries every timeout. */
+const maxRecordingCost = 30_000;
+
 /**
  * Records the run in which something was measured. The trace claims no violation, and its reason names the
- * member that has each role.
+ * member that has each role. Returns undefined if the run is too long.
  *
  * @param teller - It must record its runs.
  */
-export function recordRun(teller: Teller, story: Story, number: number, measure: Measure): Trace {
-  const { outcome, cast } = teller.tell(story, number)!;
-  const followed = follow(teller.setup, outcome![measure].cluster);
+export function recordRun(
+  teller: Teller,
+  story: Story,
+  number: number,
+  measure: Measure,
+): Trace | undefined {
+  const { outcome, cast, bootSteps } = teller.tell(story, number)!;
+  const { cluster } = outcome![measure];
+  if (cluster.recorded!.length * teller.setup.scenario.electionTick > maxRecordingCost)
+    return undefined;
+  const followed = follow(teller.setup, cluster);
 
   const roles = new Set([0, ...listEvents(story).flatMap((event) => event.roles)]);
   const names = [...roles].map(
@@ -32,7 +43,7 @@ export function recordRun(teller: Teller, story: Story, number: number, measure:
   );
   // For example, the model's server repeats no read before etcd 3.4.20.
   const isCut = followed.path.steps.length < followed.steps.length;
-  const reason = `${names.join(", ")}${isCut ? "; the model cannot repeat the end of this run" : ""}`;
+  const reason = `${names.join(", ")}; the story begins at step ${bootSteps + 1}, after the boot${isCut ? "; the model cannot repeat the end of this run" : ""}`;
   return toTrace(followed, { claim: { kind: "walk", property: baseComparison.name }, reason });
 }
 

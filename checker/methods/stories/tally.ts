@@ -7,7 +7,7 @@
  * pairs, and all other pairs are equal, the score is 25 / √25 = 5.
  */
 
-import { mean, sumBy } from "es-toolkit";
+import { mean, meanBy, sumBy } from "es-toolkit";
 
 import { isTime, type Measure } from "./figures.ts";
 
@@ -42,7 +42,10 @@ export function tally(pairs: readonly Pair[], measure: Measure): Tally {
   const differences = pairs.map((pair) => subtract(pair, measure));
   const squares = sumBy(differences, (each) => each ** 2);
   const size = squares === 0 ? 0 : mean(differences);
-  if (Math.abs(size) <= (isTime(measure) ? negligibleTimeouts : 0))
+  // The report prints the plain means, so those must differ in the same direction.
+  const plainSize = meanBy(pairs, ({ changed, base }) => changed[measure] - base[measure]);
+  const sizeOfBoth = Math.min(Math.abs(size), Math.sign(size) * plainSize);
+  if (size === 0 || sizeOfBoth <= (isTime(measure) ? negligibleTimeouts : 0))
     return { measure, size, score: 0 };
   return { measure, size, score: (Math.abs(size) * pairs.length) / Math.sqrt(squares) };
 }

@@ -16,6 +16,7 @@ import { listDrawnNodes } from "#model/cluster/open-timeouts.ts";
 import { listOwnInputs } from "#model/cluster/own-inputs.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import type { NodeId } from "#model/raft/ids.ts";
+import { entriesAfter, lastIndex } from "#model/raft/log.ts";
 import { isChangeValid, membershipOf } from "#model/raft/membership.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { measure, reachesMajority, type Outcome, type Transfer } from "./measure.ts";
@@ -29,12 +30,14 @@ interface Scene {
   readonly cast: readonly NodeId[];
   readonly transfers: readonly Transfer[];
   readonly departure: Departure;
+  /** The steps of the boot, if the run is recorded. */
+  readonly bootSteps: number;
 }
 
 /** The latest part of a run in which the variant has taken a step that its base would not have taken. */
 type Departure = "none" | "boot" | "story";
 
-interface Run extends Pick<Scene, "cast" | "departure"> {
+interface Run extends Pick<Scene, "cast" | "departure" | "bootSteps"> {
   /** Null if an event cannot happen, or if the events leave no majority. */
   readonly outcome: Outcome | null;
   /** The roles that led at the second event. If those differ, "b crashes" means two things in two runs. */
@@ -98,14 +101,14 @@ export class Teller {
   tell(story: Story, number: number): Run | null {
     const opening = this.#open(story, number);
     if (opening === null) return null;
-    const { cast } = opening;
+    const { cast, bootSteps } = opening;
     const leaders = opening.cluster.listLeaders().map(({ id }) => cast.indexOf(id));
 
     const scene = story.second === undefined ? opening : this.#play(opening, story.second.event);
     const mayServe = scene?.cluster.nodes.some((node) => reachesMajority(scene.cluster, node));
     this.#departure = (scene ?? opening).departure;
     const outcome = scene && mayServe ? measure(scene.cluster.copy(), scene.transfers) : null;
-    return { outcome, cast, leaders: leaders.sort().join(), departure: this.#departure };
+    return { outcome, cast, bootSteps, leaders: leaders.sort().join(), departure: this.#departure };
   }
 
   /** Runs a story up to its second event. */
@@ -180,11 +183,12 @@ export class Teller {
     const rank = (id: NodeId) => (voters.includes(id) ? cluster.random(purposes.cast, id) : 1);
     const others = members.filter((id) => id !== leader.id).sort((a, b) => rank(a) - rank(b));
     const departure = this.#departure === "none" ? "none" : "boot";
-    return { cluster, cast: [leader.id, ...others], transfers: [], departure };
+    const bootSteps = cluster.recorded?.length ?? 0;
+    return { cluster, cast: [leader.id, ...others], transfers: [], departure, bootSteps };
   }
 }
 
-/** Returns false if the event cannot happen now, as when it is a request and nobody leads. */
+/** Returns false if the event cannot happen now, as when it is a request that no leader takes. */
 function applyEvent({ cluster, cast }: Scene, { kind, roles, input }: StoryEvent): boolean {
   const { rules } = cluster.protocol;
   const [member, peer] = roles.map((role) => cast[role]!) as [NodeId, NodeId | undefined];
@@ -224,8 +228,9 @@ function applyEvent({ cluster, cast }: Scene, { kind, roles, input }: StoryEvent
     default: {
       const change = { kind, member };
       if (leader === undefined || !isChangeValid(membershipOf(leader, rules), change)) return false;
-      cluster.step(leader.id, "change", { kind: "propose", change });
-      return true;
+      // If only one of two variants made the change, their clusters would differ in size, and not in quality.
+      const { log } = cluster.step(leader.id, "change", { kind: "propose", change })!.node;
+      return entriesAfter(log, lastIndex(leader.log)).some((entry) => entry.change !== undefined);
     }
   }
 }

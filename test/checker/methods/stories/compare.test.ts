@@ -3,12 +3,13 @@
 import { range } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { campaign, ignore, isMessage, type VariantModule } from "#checker/api.ts";
+import { andThen, campaign, ignore, isMessage, type VariantModule } from "#checker/api.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { findComparison } from "#checker/check/report/comparison.ts";
 import { runTask } from "#checker/check/run-task.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
+import { patience } from "#checker/methods/stories/measure.ts";
 import { recordRun } from "#checker/methods/stories/record-run.ts";
 import { describeStory, listStories } from "#checker/methods/stories/stories.ts";
 import { tally, type Pair } from "#checker/methods/stories/tally.ts";
@@ -89,7 +90,7 @@ slowTest("the model repeats every kind of event", (context) => {
   expect(stories).toHaveLength(wanted.length);
   for (const story of stories) {
     const number = range(20).find((each) => teller.tell(story, each)?.outcome)!;
-    const trace = recordRun(teller, story, number, "laterRead");
+    const trace = recordRun(teller, story, number, "laterRead")!;
     expect(trace.reason, describeStory(story)).not.toContain("cannot repeat");
     expect(trace.steps.some(({ action }) => action.kind === "read")).toBe(true);
   }
@@ -124,7 +125,40 @@ test.for([
   expect(tally(createPairs(count, figures), measure).score).toBeCloseTo(score);
 });
 
+test("a loss whose plain means show a gain is none", () => {
+  const failed = createPairs(50, { write: 0, failedTransfers: 1 }).slice(0, 50);
+  const slow = createPairs(50, { write: 1.5 }).slice(0, 50);
+  expect(tally(slow, "write").score).toBeGreaterThan(7);
+  expect(tally([...failed, ...slow], "write").score).toBe(0);
+});
+
 // What is found
+
+slowTest("a removal that the leader drops is neither a gain nor a loss", async (context) => {
+  const stubborn = define({
+    step: (node, input, rules, base) =>
+      input.kind === "propose" && input.change?.kind === "remove"
+        ? ignore(node)
+        : base(node, input, rules),
+  });
+  const { lines } = await compare(stubborn, { seed: getTestSeed(context), members: 2 }, 0.1);
+  expect(lines).toEqual([]);
+});
+
+test("a refused write is not served by an entry of the leader's own", (context) => {
+  const refusing = define({
+    step(node, input, rules, base) {
+      if (input.kind === "propose") return { ...ignore(node), error: "refused" };
+      const result = base(node, input, rules);
+      if (input.kind !== "tick" || result.node.role !== "leader") return result;
+      return andThen(result, (next) => base(next, { kind: "propose", draws: input.draws }, rules));
+    },
+  });
+  const { setup } = planComparison(refusing).tasks[0]!;
+  const teller = new Teller(setup, { seed: getTestSeed(context), latency: 0.1 });
+  const story = listTold(refusing, 3).find(({ first }) => first.kind === "compact")!;
+  expect(teller.tell(story, 0)!.outcome!.laterWrite.value).toBe(patience);
+});
 
 slowTest("a module that acts like its base has no difference", async (context) => {
   const { comparison } = await compare(define(), { seed: getTestSeed(context), members: 2 }, 0.05);
@@ -152,7 +186,8 @@ slowTest(
       "worse failedTransfers: 2 members, a leads: a transfer to b is requested",
     );
     expect(results).toEqual([]);
-    expect(trace!.steps.some(({ action }) => action.kind === "transfer")).toBe(true);
+    const transfer = trace!.steps.find(({ action }) => action.kind === "transfer")!;
+    expect(trace!.reason).toContain(`the story begins at step ${transfer.number},`);
   },
 );
 
@@ -246,7 +281,11 @@ slowTest("a panic leaves the comparison alone unknown", async () => {
     { members: 2, properties: ["BaseComparison"] },
     0.05,
   );
-  expect(culprit).toMatchObject({ verdict: "unknown", reason: 'a member panics: "not now"' });
+  expect(culprit).toMatchObject({
+    verdict: "unknown",
+    reason:
+      'a member panics: "not now" (2 members, a leads: a transfer to b is requested); check NoPanic too for a trace',
+  });
 });
 
 test.for<[string, Partial<VariantModule>]>([
