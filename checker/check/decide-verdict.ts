@@ -22,9 +22,8 @@ import type { Task } from "./task.ts";
 // What a task reports
 
 /**
- * Makes a panic count in every task of a check that asks about NoPanic, even in one that searches for
- * something else. Any other check only mentions it, since it is the right response to some faults, such as a
- * lost disk.
+ * A panic counts in every task, even in one that searches for something else. But it is the right response to
+ * some faults, such as a lost disk. So if the user has named properties without NoPanic, it is only mentioned.
  */
 export function decideAboutPanics(tasks: readonly Task[]): readonly Task[] {
   if (tasks.some(({ properties }) => properties.includes("NoPanic"))) return tasks;

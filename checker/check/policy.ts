@@ -18,6 +18,8 @@ export interface Policy {
   readonly endsAt: "anyViolation" | "unsafety";
   /** Doubts that would otherwise prevent a PASS. */
   readonly tolerates?: readonly Reason["kind"][];
+  /** It searches only some of the executions that were asked about, so only a violation or a doubt is reported. */
+  readonly onlyRefutes?: true;
   /** Makes it a *fallback*, which is left out if the proof with this id succeeds. That must precede it. */
   readonly unlessProved?: string;
 }

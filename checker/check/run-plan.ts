@@ -8,7 +8,7 @@
  * to be reported. So unless time or memory runs out, the answer does not depend on the threads.
  */
 
-import { noop, partition } from "es-toolkit";
+import { noop, partition, zip } from "es-toolkit";
 
 import { afterEnd } from "./decide-verdict.ts";
 import { afterThrow, rethrowCrash } from "./failures.ts";
@@ -31,7 +31,13 @@ export async function runChecks(
   execute: Executor,
   onProgress: OnProgress = noop,
 ): Promise<Row[]> {
-  const rows = await Promise.all(plans.map((plan) => runPlan(plan, execute, onProgress)));
+  // The plans take turns, so that a time limit does not fall on the last one alone.
+  const started = plans.map((): StartedTask[] => []);
+  for (const tasks of zip(...plans.map(({ tasks }) => tasks)))
+    for (const [i, task] of tasks.entries())
+      if (task !== undefined) started[i]!.push(startTask(task, started[i]!, execute));
+
+  const rows = await Promise.all(plans.map((plan, i) => collect(plan, started[i]!, onProgress)));
   // A crash in the stories takes nothing from the answer, and their line says what happened.
   const needed = rows.flatMap(({ results, besideBase }) => [
     ...results,
@@ -51,17 +57,20 @@ export async function runCheck(
   return row!;
 }
 
-/** Hands all tasks to the executor at once, and then collects their results in order. */
-async function runPlan(plan: Plan, execute: Executor, onProgress: OnProgress): Promise<Row> {
-  const started: StartedTask[] = [];
-  for (const task of plan.tasks) started.push(startTask(task, started, execute));
-
+/** Collects the results of a plan's tasks, in order. */
+async function collect(
+  plan: Plan,
+  started: readonly StartedTask[],
+  onProgress: OnProgress,
+): Promise<Row> {
   let row: Row = { question: plan.question, results: plan.omitted, besideBase: [] };
   for (const [i, { task, cancellation, answer }] of started.entries()) {
     const results = cancellation.signal.aborted ? reportCancelled(task) : await answer;
     // The stories are only advice, but a panic in one of them counts like any other.
     const [counted, shown] = partition(
-      results,
+      results.filter(
+        ({ verdict }) => !task.onlyRefutes || verdict === "violated" || verdict === "unknown",
+      ),
       (result) => task.affectsAnswer || (task.search.kind === "stories" && isAboutSafety(result)),
     );
     row = {

@@ -50,12 +50,28 @@ test("with a delay, a write gets a search of a fixed size, unless the user names
       properties.includes(write),
     );
   expect(listNames(listAsked(planFor(change, { delay: 1 })))).toEqual([...safety, stable, rounds]);
-  expect(planWrite({})).toMatchObject([{ mustDecide: false, maxStates: 40_000 }]);
-  expect(planWrite({ effort: 2 })).toMatchObject([{ maxStates: 80_000 }]);
+  expect(planWrite({})).toMatchObject([
+    { mustDecide: false, maxStates: 40_000, setup: { searchConfig: { network: { delay: 1 } } } },
+    {
+      mustDecide: false,
+      onlyRefutes: true,
+      setup: { searchConfig: { network: { delay: "sync" } } },
+    },
+  ]);
+  expect(planWrite({ effort: 2 })).toMatchObject([{ maxStates: 80_000 }, { maxStates: 400_000 }]);
 
   const named = planWrite({ properties: [write] });
   expect(named).toMatchObject([{ mustDecide: true }]);
   expect(named[0]).not.toHaveProperty("maxStates");
+});
+
+test("a scenario's own list does not excuse a panic, but the user's does", () => {
+  const excuses = (options: CheckOptions) =>
+    planFor(change, { scenario: "reads", ...options }).tasks.some(({ tolerates }) =>
+      tolerates?.includes("unrecordedPanic"),
+    );
+  expect(excuses({})).toBe(false);
+  expect(excuses({ properties: ["LinearizableReads"] })).toBe(true);
 });
 
 test("--max-entries reaches the proof of safety in a scenario with a delay", () => {
@@ -150,6 +166,13 @@ test.for<[CheckOptions, RegExp, AnyVariant?]>([
     /^LinearizableReads cannot be checked in the scenario rejoin: it has no reads/,
   ],
   [{ crashes: 1, properties: ["RecoveryTime"] }, /no probabilities/],
+  [{ powerLosses: 1, restarts: 1 }, /add --property safety/, "etcd-3.6+no-fsync"],
+  [
+    { properties: ["EventuallyRecovers"] },
+    /no lease reads without/,
+    "etcd-3.6+lease-reads+no-check-quorum",
+  ],
+  [{ scenario: "reads", electionTimeout: 30_000 }, /may expire at any time/, "etcd-3.6"],
   [
     { powerLosses: 1, restarts: 1, properties: ["ElectionRounds"] },
     /only safety is checked/,
@@ -282,12 +305,6 @@ test.for<[string[], string[]]>([
 
 test("a task knows what is skipped, even if it does not ask for that", () => {
   expect(planFor("etcd-3.6", { properties: [write], skip: ["safety"] }).tasks[0]!.skipped).toEqual(
-    safety,
-  );
-});
-
-test("under power losses, only safety is asked by default", () => {
-  expect(listNames(planFor("etcd-3.6+no-fsync", { powerLosses: 1, restarts: 1 }).tasks)).toEqual(
     safety,
   );
 });

@@ -228,3 +228,21 @@ test("a fallback that is cancelled while it waits for its proof is neither begun
   expect(format(results)).toBe("violated, not checked");
   expect(begun).not.toContain(fallback);
 });
+
+test("a task that only refutes is reported only for a violation or a doubt", async () => {
+  const outcomes = ["holds", "vacuous", "none found", "unknown", "violated"] as const;
+  const tasks = outcomes.map((each): Task => ({ ...define(each), onlyRefutes: true }));
+  expect(format((await runCheck(toPlan(tasks), answer)).results)).toBe("unknown, violated");
+});
+
+test("the first task of each row begins before the second of any", async () => {
+  const begun: string[] = [];
+  const plans = [["a1", "a2", "a3"], ["b1"], ["c1", "c2"]].map((ids) =>
+    toPlan(ids.map((id) => define("holds", "attempt", stable, id))),
+  );
+  await runChecks(plans, (task) => {
+    begun.push(task.search.id);
+    return answer(task);
+  });
+  expect(begun).toEqual(["a1", "b1", "c1", "a2", "c2", "a3"]);
+});

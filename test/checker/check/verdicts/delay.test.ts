@@ -2,7 +2,10 @@
 
 import { expect } from "vitest";
 
-import { check } from "#checker/api.ts";
+import { check, ignore, isMessage } from "#checker/api.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
+import { loadVariantModuleObject } from "#checker/variants/load.ts";
+import { planFor, runPlan } from "#test/support/plan.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 
 async function findScope(variant: string, options: Parameters<typeof check>[1]) {
@@ -31,4 +34,19 @@ extendedTest("so does a large one whose search is narrow", async () => {
 extendedTest("a proof that is too large gives up, and the exact search goes on", async () => {
   const scope = await findScope("etcd-3.6", { delay: 1, proposals: 2, maxStates: 100_000 });
   expect(scope).toMatchObject({ verdict: "unknown", basis: "exhaustive" });
+});
+
+slowTest("a lost write that instant messages show is found with a delay too", async () => {
+  const losesWrites = loadVariantModuleObject(
+    {
+      extends: "etcd-3.6",
+      step: (node, input, rules, base) =>
+        isMessage(input, "MsgProp") ? ignore(node) : base(node, input, rules),
+    },
+    resolveVariant,
+  );
+  const plan = planFor(losesWrites, { scenario: "checker/examples/leader-down.json", delay: 1 });
+  const tasks = plan.tasks.filter(({ onlyRefutes }) => onlyRefutes);
+  const { verdict, culprit } = await runPlan({ ...plan, tasks });
+  expect([verdict, culprit!.property]).toEqual(["fail", "EventuallyCommitted"]);
 });

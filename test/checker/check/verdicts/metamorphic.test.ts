@@ -317,7 +317,7 @@ const faults = {
   proposals: ["propose", { proposals: 1 }],
   transfers: ["transfer", { transfers: 1 }],
   compactions: ["compact", { compactions: 1 }],
-  reconfigurations: ["change", { reconfigurations: 1 }],
+  reconfigurations: ["change", { variant: "etcd-3.5", reconfigurations: 1 }],
   reads: ["read", { reads: 1 }],
   powerLosses: ["stallDisk", { variant: "etcd-3.6+parallel-fsync", powerLosses: 1, restarts: 1 }],
   inputs: [
