@@ -125,11 +125,13 @@ function nameScope({ kind, id, scope }: SearchName): ScopeName {
 /** A sample is split into tasks only so that threads can share it. Its parts are one scope. */
 function mergeParts(scopes: readonly ScopeSummary[]): ScopeSummary[] {
   const groups = groupToMap(scopes, (scope) =>
-    scope.basis === "sample" ? JSON.stringify(omit(scope, ["states", "steps"])) : scope,
+    scope.basis === "sample" || scope.basis === undefined
+      ? JSON.stringify(omit(scope, ["states", "steps"]))
+      : scope,
   );
   return [...groups.values()].map((parts) => {
     const first = parts[0]!;
-    if (parts.length === 1) return first;
+    if (parts.length === 1 || first.basis === undefined) return first;
     const unit = first.steps === undefined ? "states" : "steps";
     return { ...first, [unit]: sumBy(parts, (part) => part[unit] ?? 0) };
   });
@@ -179,7 +181,9 @@ function listFigures(result: Result): Figures {
 }
 
 function selectMainBounds(bounds: Bounds): ScopeBounds {
-  const { members, timeout, delay, skew, events, recurring } = bounds;
+  const { members, timeout, delay, skew, recurring } = bounds;
+  // A scenario always has budgets. Its text omits them if "no new faults or requests" would be false.
+  const events = bounds.events ?? (bounds.scenario === undefined ? undefined : []);
   const main: Writable<ScopeBounds> = {};
   if (members !== undefined) main.members = uniq(members).sort((a, b) => a - b);
   if (timeout !== undefined) {

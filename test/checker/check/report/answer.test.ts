@@ -3,7 +3,7 @@
 import { expect, test, vi } from "vitest";
 
 import type { CheckOptions } from "#checker/check/check-options.ts";
-import { stateAnswer, stateComparison } from "#checker/check/report/answer.ts";
+import { stateAnswer, stateComparison, stateHeadline } from "#checker/check/report/answer.ts";
 import type { Result } from "#checker/check/result.ts";
 import * as setup from "#checker/options/setup.ts";
 import {
@@ -169,4 +169,19 @@ test("a scenario that lists its own properties clears only those", () => {
   vi.spyOn(setup, "resolveScenario").mockReturnValue(scenario);
   expect(stateAnswer(row)).toBe("mine: no violation of ElectionSafety found in the scenario own.");
   expect(setup.resolveScenario).not.toHaveBeenCalledWith("rejoin");
+});
+
+test("a comparison says if its scenario lists its own properties", () => {
+  const row = buildRow(mine, [safe], { scenario: "figure-8" });
+  expect(stateComparison(compare(row, row))).toMatch(
+    /passes\. The scenario asks only for safety\.$/,
+  );
+});
+
+test.for([
+  [{ properties: ["ElectionRounds"] }, "pass"],
+  [{ properties: ["ElectionRounds"], scenario: "rejoin" }, undefined],
+] as const)("with %j, the first word of several rows is %s", ([options, answer]) => {
+  const row = buildRow(mine, [oneRound], options);
+  expect(stateHeadline(compare(row, row)).answer).toBe(answer);
 });

@@ -198,3 +198,8 @@ test.for<[Partial<Result>, object]>([
     parseDocument(checkReportSchema, JSON.stringify(buildReport([buildRow([result])]))),
   ).toMatchObject({ ok: true });
 });
+
+test("a scenario has budgets even if its text mentions none", () => {
+  const { bounds } = summarizeResult({ ...safe, bounds: { scenario: "A member is replaced." } });
+  expect(bounds).toEqual({ budgets: {} });
+});

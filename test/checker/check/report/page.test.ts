@@ -42,7 +42,10 @@ test("one check has its answer and a line for each search, but no empty table", 
 
 test("a comparison has its finding, and the remarks and details of every row", async () => {
   const own = { ...safe, notes: ["a trifle"], assumes: ["it is pure"] };
-  const html = await render(compare(buildRow("etcd-3.4", [safe]), buildRow(mine, [own])));
+  const options = { scenario: "rejoin" };
+  const html = await render(
+    compare(buildRow("etcd-3.4", [safe], options), buildRow(mine, [own], options)),
+  );
   expect(listTexts(html, "h1")).toEqual(["In the scenario rejoin, every row passes."]);
   expect(listTexts(html, "p")).toEqual([
     expect.stringMatching(/^Every interleaving of rejoin/),
