@@ -24,6 +24,7 @@ import {
 import { decideAnswer, findCulprit, selectForEachProperty } from "#checker/check/decide-answer.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { groupToMap } from "#traces/util/group.ts";
+import { resolveScenario } from "#checker/options/setup.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { countStates, nameUnit } from "./remarks.ts";
 import type { SavedFiles } from "./saved-files.ts";
@@ -85,6 +86,7 @@ function summarizeProperty(prevailing: Result, row: Row, saved?: SavedFiles): Pr
   );
   const scopes = sortResults(examined).map((result) => ({
     ...nameScope(result.search),
+    ...nameAskedScenario(result, row),
     ...summarizeResult(result, saved),
   }));
 
@@ -120,6 +122,12 @@ function nameScope({ kind, id, scope }: SearchName): ScopeName {
     default:
       throw new Error(`a search of the kind ${kind} affects no verdict, and has no scope`);
   }
+}
+
+/** `--set` lengthens the name of the scenario that is searched, but a script looks for the one that it gave. */
+function nameAskedScenario({ search }: Result, { question: { options } }: Row) {
+  if (options.set === undefined || search.kind !== "scenario") return {};
+  return { scenario: resolveScenario(options.scenario ?? "rejoin").name };
 }
 
 /** A sample is split into tasks only so that threads can share it. Its parts are one scope. */

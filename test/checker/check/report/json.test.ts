@@ -203,3 +203,11 @@ test("a scenario has budgets even if its text mentions none", () => {
   const { bounds } = summarizeResult({ ...safe, bounds: { scenario: "A member is replaced." } });
   expect(bounds).toEqual({ budgets: {} });
 });
+
+test("a scope has the name of its scenario without the settings of --set", () => {
+  const search = nameSearch("scenario", "rejoin with mn-1.term=153");
+  const row = buildRow([{ ...safe, search }]);
+  const question = { ...row.question, options: { set: ["mn-1.term=153"] } };
+  const { properties } = summarizeRow({ ...row, question });
+  expect(properties[safe.property]!.scopes).toMatchObject([{ scenario: "rejoin" }]);
+});
