@@ -54,7 +54,7 @@ export function watchUserCalls(
 
 function findExcessiveTime({ elapsedMs }: WatchedCall): string | null {
   if (elapsedMs < maxCallMs) return null;
-  return `${maxCallMs / 1000} s passed during one call of its code. Look for an endless loop.`;
+  return `${maxCallMs / 1000} s passed during one call of its code. Look for an endless loop, or one over terms or indexes, which can lie billions apart.`;
 }
 
 /** However small the process is, it may grow by this much while it is within its limit. */

@@ -36,7 +36,7 @@ test("each call may take 10 s, and is then reported once", () => {
   expect(problems).toEqual([]);
   vi.advanceTimersByTime(1);
   expect(problems).toEqual([
-    "mine.ts: 10 s passed during one call of its code. Look for an endless loop.",
+    "mine.ts: 10 s passed during one call of its code. Look for an endless loop, or one over terms or indexes, which can lie billions apart.",
   ]);
   expect(vi.getTimerCount()).toBe(0);
 });
