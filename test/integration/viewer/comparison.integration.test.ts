@@ -35,7 +35,7 @@ extendedTest("the page shows each row's loops, and each links to a counterexampl
     expect(await page.locator("td.fail a").count()).toBeGreaterThanOrEqual(2);
     for (const link of await page.locator("td.fail a, .state-spaces a").all()) {
       const name = decodeURIComponent((await link.getAttribute("href"))!);
-      expect(read(name)).toMatch(/^<!doctype html>.*repeat forever/s);
+      expect(read(name)).toMatch(/^<!doctype html>.*In the cycle of steps [^<]* repeats? forever/s);
     }
   });
 });
