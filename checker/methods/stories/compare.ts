@@ -25,7 +25,7 @@ import { Teller } from "./teller.ts";
 import { PanicError } from "./timed-cluster.ts";
 
 /** The steps of both variants together, at an effort of 1. */
-const usualSteps = 2_000_000;
+const usualSteps = 1_850_000;
 
 type ComparisonOutcome = { readonly steps: number } & (
   | {

@@ -94,7 +94,7 @@ function serve(cluster: TimedCluster, start: number, createClient: ClientFactory
       if (tick < (retryByTerm.get(leader.term) ?? 0)) continue;
       retryByTerm.set(leader.term, tick + (ask(leader) ? 1 : electionTick / 2));
     }
-    cluster.wait(1);
+    cluster.wait(1, () => servedAt < Infinity);
   }
   return { value: servedAt < deadline ? (servedAt - start) / electionTick : patience, cluster };
 }

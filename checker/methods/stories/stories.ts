@@ -87,6 +87,10 @@ export interface Story {
 export const listEvents = ({ first, second }: Story): StoryEvent[] =>
   second === undefined ? [first] : [first, second.event];
 
+/** Tests whether a story has one event, or is that of a follower which returns after it has missed some writes. */
+export const isPlain = ({ first, second }: Story): boolean =>
+  !second || (second.gap === gapsBeforeReturn[1] && first.roles[0] === 1 && first.kind !== "cut");
+
 /** Lists every story of a cluster. Those that begin alike are adjacent, and so can share that part of a run. */
 export function listStories(shape: Shape, setup: ModelSetup): Story[] {
   const events = listPossibleEvents(shape, setup);

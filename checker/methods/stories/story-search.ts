@@ -6,7 +6,7 @@
  * show strong signs by chance. A difference therefore counts only if new runs, which had no part in the
  * choice of the story, confirm it. The figures come from those runs alone.
  *
- * The dozen *everyday* stories have one event, and the usual number of members. They get more runs, so that
+ * The fifteen *everyday* stories are the plain ones with the usual number of members. They get more runs, so that
  * rare harm shows there. They are too few for chance to matter, and need no new runs.
  */
 
@@ -14,7 +14,7 @@ import { mapValues, maxBy, sortBy, sumBy, uniq } from "es-toolkit";
 
 import type { Limits } from "#checker/core/explore/limits.ts";
 import { measures } from "./figures.ts";
-import { listEvents, type Shape, type Story } from "./stories.ts";
+import { isPlain, listEvents, type Shape, type Story } from "./stories.ts";
 import { tally, type Pair, type Tally } from "./tally.ts";
 import type { Teller } from "./teller.ts";
 import { PanicError } from "./timed-cluster.ts";
@@ -72,7 +72,7 @@ export class StorySearch {
       const { shape, first, second } = story;
       if (first !== stories[i - 1]?.first || second?.gap !== stories[i - 1]?.second?.gap)
         openings += 1;
-      return new Candidate(story, !second && shape === stories[0]!.shape, openings % 16);
+      return new Candidate(story, isPlain(story) && shape === stories[0]!.shape, openings % 16);
     });
     this.#candidates = sortBy(candidates, [({ story }) => listEvents(story).length]);
   }
@@ -186,7 +186,7 @@ export class StorySearch {
 /** Favors the stories that are common in practice, and those that are cheap to run. */
 function weigh({ story: { shape, first, second }, isEveryday }: Candidate): number {
   // A cold start has the most candidates, and thus the races that are rare enough to need many runs.
-  if (isEveryday) return first.kind === "restartAll" ? 80 : 10;
+  if (isEveryday) return first.kind === "restartAll" ? 80 : second ? 4 : 10;
   const isCommon = second === undefined || second.gap.meanwhile !== undefined;
   return (isCommon ? 3 : 1) * (3 / shape.members) ** 1.5;
 }

@@ -97,11 +97,7 @@ export class TimedCluster {
 
   /** Moves the clock by whole ticks, so that runs which have taken different times get the same luck again. */
   setClock(now: number): void {
-    this.#agenda = this.#agenda.map(({ at, member, message }) => ({
-      at: at - this.now + now,
-      member,
-      message,
-    }));
+    this.#agenda = this.#agenda.map((each) => ({ ...each, at: each.at - this.now + now }));
     this.now = now;
     this.elections = [];
   }
@@ -122,9 +118,10 @@ export class TimedCluster {
     return !cutLinks.some(({ from, to }) => (from === a ? to === b : from === b && to === a));
   }
 
-  wait(ticks: number): void {
+  /** A run that `isOver` ends cannot go on. */
+  wait(ticks: number, isOver?: () => boolean): void {
     const until = this.now + ticks;
-    while (this.#agenda.length > 0 && this.#agenda[0]!.at <= until) {
+    while (this.#agenda.length > 0 && this.#agenda[0]!.at <= until && !isOver?.()) {
       const { at, member, message } = this.#agenda.shift()!;
       this.now = at;
       if (message === null) this.#tick(member);
