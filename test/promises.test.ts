@@ -17,7 +17,7 @@ import { findProperties } from "#checker/options/property-files.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { parseTranscript, readDocument } from "#test/documents/markdown.ts";
-import { traceEventKinds } from "#traces/format/documents.ts";
+import { traceEventKinds } from "#traces/format/trace-event-kinds.ts";
 
 const page = readDocument("checker/docs/compatibility.md");
 const pinned = readDocument("test/golden/promised.txt").trimEnd().split("\n");

@@ -8,7 +8,7 @@
 
 import { minBy } from "es-toolkit";
 
-import { traceEventKinds, type TraceEventKind } from "#traces/format/documents.ts";
+import { traceEventKinds, type TraceEventKind } from "#traces/format/trace-event-kinds.ts";
 import type { TimelineEvent, TimelineEventKind, TimelineStep } from "#traces/render/timeline.ts";
 
 export interface EventSubject {
