@@ -109,7 +109,15 @@ test.for<[CheckOptions, object]>([
   ],
   [{ scenario: "replace-member", changes: ["add"] }, { scenario: { steps: ["add"] } }],
 ])("%j reaches every task", ([options, expected]) => {
-  for (const { setup } of planFor(change, options).tasks) expect(setup).toMatchObject(expected);
+  const tasks = planFor(change, options).tasks.filter(({ onlyRefutes }) => !onlyRefutes);
+  for (const { setup } of tasks) expect(setup).toMatchObject(expected);
+});
+
+test("the added search with instant messages keeps the other faults", () => {
+  const { tasks } = planFor(change, { delay: 2, loss: 1, dup: 3, fairTimeouts: false });
+  expect(tasks.filter(({ onlyRefutes }) => onlyRefutes)).toMatchObject([
+    { setup: { searchConfig: { network: { delay: "sync", loss: 1, dup: 3 } } } },
+  ]);
 });
 
 test("a scenario's own list of properties switches off neither its reads nor a module's invariants", () => {
