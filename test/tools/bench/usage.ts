@@ -2,12 +2,21 @@
 
 /**
  * A module that is preloaded into the measured process. On exit, it writes the resource usage of
- * all threads to file descriptor 3.
+ * all threads to file descriptor 3. The command removes all listeners before it calls `process.exit`, so
+ * that call adds ours again.
  */
 export const usageReporter = `data:text/javascript,${encodeURIComponent(`
   import { writeSync } from "node:fs";
   import { isMainThread } from "node:worker_threads";
-  if (isMainThread) process.on("exit", () => writeSync(3, JSON.stringify(process.resourceUsage())));
+  if (isMainThread) {
+    const report = () => writeSync(3, JSON.stringify(process.resourceUsage()));
+    const exit = process.exit.bind(process);
+    process.on("exit", report);
+    process.exit = (code) => {
+      process.off("exit", report).on("exit", report);
+      exit(code);
+    };
+  }
 `)}`;
 
 /** Formats the CPU time and peak memory that `usageReporter` wrote. */
