@@ -125,7 +125,7 @@ const createWriter: ClientFactory = (cluster, onServed) => {
     if (asked.some((leader) => leader.id === id && isCommitted(leader))) onServed();
   };
   return (leader) => {
-    // A sole voter commits in this very step.
+    // The request is noted before the step, because a sole voter commits in that very step.
     asked.push(leader);
     const isRefused = cluster.step(leader.id, "propose", { kind: "propose" })?.error !== null;
     if (isRefused) asked.pop();

@@ -6,8 +6,8 @@
  * show strong signs by chance. A difference therefore counts only if new runs, which had no part in the
  * choice of the story, confirm it. The figures come from those runs alone.
  *
- * The fifteen *everyday* stories are the plain ones with the usual number of members. They get more runs, so that
- * rare harm shows there. They are too few for chance to matter, and need no new runs.
+ * An *everyday* story has the usual number of members, and either one event or a follower that returns. Those get
+ * more runs, so that rare harm shows there. They are too few for chance to matter, and need no new runs.
  */
 
 import { mapValues, maxBy, sortBy, sumBy, uniq } from "es-toolkit";

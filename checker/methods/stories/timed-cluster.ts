@@ -118,7 +118,7 @@ export class TimedCluster {
     return !cutLinks.some(({ from, to }) => (from === a ? to === b : from === b && to === a));
   }
 
-  /** A run that `isOver` ends cannot go on. */
+  /** Lets time pass. Once `isOver` returns true, steps that were due are left out, so the run must end there. */
   wait(ticks: number, isOver?: () => boolean): void {
     const until = this.now + ticks;
     while (this.#agenda.length > 0 && this.#agenda[0]!.at <= until && !isOver?.()) {
