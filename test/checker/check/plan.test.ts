@@ -181,6 +181,7 @@ test.for<[CheckOptions, RegExp, AnyVariant?]>([
     "etcd-3.6+lease-reads+no-check-quorum",
   ],
   [{ scenario: "reads", electionTimeout: 30_000 }, /may expire at any time/, "etcd-3.6"],
+  [{ scenario: "reads", electionTick: 3 }, /may expire at any time/, "etcd-3.6"],
   [
     { powerLosses: 1, restarts: 1, properties: ["ElectionRounds"] },
     /only safety is checked/,

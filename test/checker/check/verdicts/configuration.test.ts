@@ -126,11 +126,10 @@ slowTest(
   async () => {
     const config = { variant: "etcd-3.1.1", scenario: "reads", reads: 1, broken: ["1--3", "2--3"] };
     expect(await verdicts({ ...config, network: "sync" }, "LinearizableReads")).toBe("violated");
-    expect(await verdicts({ ...config, expiries: 1 }, "LinearizableReads")).toBe("violated");
-    const { results } = await check(
-      { ...config, expiries: 0 },
-      { properties: ["LinearizableReads"] },
-    );
+    const checkReads = (expiries: number) =>
+      check({ ...config, expiries }, { properties: ["LinearizableReads"] });
+    expect((await checkReads(1)).results[0]?.verdict).toBe("violated");
+    const { results } = await checkReads(0);
     expect(results[0]?.verdict).not.toBe("violated");
     expect(results[0]?.notes?.join() ?? "").toMatch(/expiries.0 .* may find violations/);
   },
