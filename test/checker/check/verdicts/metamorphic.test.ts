@@ -177,9 +177,12 @@ relation(
       ...given.config,
       ...budgets,
       members,
-      heartbeatInterval: tickMs,
-      electionTick,
-      electionTimeout: electionTick * tickMs,
+      // Where a timer may expire at any time, these options have no effect, and so are errors.
+      ...(network.timers !== "free" && {
+        heartbeatInterval: tickMs,
+        electionTick,
+        electionTimeout: electionTick * tickMs,
+      }),
       delay,
       order,
       loss,
