@@ -1,6 +1,6 @@
 /** Tests which searches a plain check has. Nothing is searched. */
 
-import { compact, findKey, isEqual, omit, uniq } from "es-toolkit";
+import { compact, findKey, isEqual, memoize, omit, uniq } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { policies } from "#checker/check/policy.ts";
@@ -81,8 +81,11 @@ test.for(["etcd-3.1.4", "etcd-3.3.14+prevote", "etcd-3.5.20"])(
   },
 );
 
+/** To find that a module allows no start, a plan tries every arrangement, which is slow. */
+const planPlainCheck = memoize((variant: AnyVariant) => planFor(variant));
+
 function describeSearch([id, variant, options]: [string, AnyVariant, CheckOptions?]): string {
-  const plan = planFor(variant, options);
+  const plan = options ? planFor(variant, options) : planPlainCheck(variant);
   const isWanted = ({ search }: Task | Result) => search.id === id;
   return (
     plan.tasks.filter(isWanted).map(namePolicy)[0] ??

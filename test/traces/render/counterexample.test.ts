@@ -6,6 +6,7 @@ import { expect, test } from "vitest";
 import { runReplayCommand } from "#checker/cli/commands/replay.ts";
 import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
+import { slowTest } from "#test/support/suite.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { formatCounterexample, withEvents } from "#traces/render/counterexample.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
@@ -59,7 +60,7 @@ test("a livelock is told up to the end of its cycle, with the terms of the incid
   `);
 });
 
-test("the file, the screen, the page and replay name the same cycle", async () => {
+slowTest("the file, the screen, the page and replay name the same cycle", async () => {
   const { firstStep, lastStep } = livelock.claim.cycle!;
   expect(lastStep).toBe(livelock.steps.at(-1)!.number);
   const { events } = withEvents(livelock);
@@ -78,7 +79,7 @@ test("the file, the screen, the page and replay name the same cycle", async () =
   expect(getTraceTimeline(livelock).cycleStart).toBe(firstStep - 1);
 });
 
-test("no earlier lap of a livelock is confirmed, unless it begins within an election", () => {
+slowTest("no earlier lap of a livelock is confirmed, unless it begins within an election", () => {
   const { firstStep, lastStep } = livelock.claim.cycle!;
   const isConfirmed = (shift: number) =>
     verifyTrace({
@@ -122,7 +123,7 @@ test("the events of the kinds elected and deposed are the changes of leader", ()
   expect(select("elected")).toEqual(listChanges(1));
 });
 
-test("a cycle has whole campaigns", async () => {
+slowTest("a cycle has whole campaigns", async () => {
   const trace = await findCounterexample("etcd-3.1.4+no-lease", "EventuallyStableLeader");
   const repeated = withEvents(trace).events.filter(({ repeats }) => repeats);
   expect(repeated.map(({ text }) => text).join()).toContain("mn-1 campaigns");

@@ -8,6 +8,7 @@ import { planForVariant } from "#checker/library/replay/other-variant.ts";
 import { getTip, openBranch } from "#checker/playground/branch.ts";
 import { makeMove } from "#checker/playground/moves.ts";
 import { check } from "#test/support/api.ts";
+import { slowTest } from "#test/support/suite.ts";
 import type { ScenarioFile, ScenarioFileChange } from "#traces/format/input-files.ts";
 import { formatCounterexample } from "#traces/render/counterexample.ts";
 
@@ -31,7 +32,7 @@ for (const [variant, changes] of [
   ["etcd-3.5+joint", [enter]],
   ["etcd-3.6+append-time+joint", [{ ...enter, autoLeave: false }, leave]],
 ] as const) {
-  test(`in ${variant}, a removed voter stops once joint consensus is left`, async () => {
+  slowTest(`in ${variant}, a removed voter stops once joint consensus is left`, async () => {
     const property: UserProperty = {
       name: "Running",
       description: "mn-0 runs.",

@@ -58,7 +58,7 @@ const listSearched = ({ tasks }: Pick<Plan, "tasks">): string[] =>
 
 const nameCase = (id: string, property: string) => `${id.replace("-rearranged", "")} ${property}`;
 
-test("each row gets the tasks that it would get alone", (context) => {
+slowTest("each row gets the tasks that it would get alone", (context) => {
   const rows = fc.shuffledSubarray(variants, { minLength: 1, maxLength: 2 });
   const sizes = fc.uniqueArray(fc.integer({ min: 2, max: 7 }), { minLength: 1, maxLength: 2 });
   // Only a comparison draws the states that it has searched.
@@ -103,41 +103,44 @@ test("a quick check keeps every search in a larger cluster too", () => {
   expect(difference(listQuick(3), listQuick(5))).toEqual([]);
 });
 
-test("a module that rules out clusters gets each search with one that it allows, or is unknown", (context) => {
-  const usual = listSearched(planFor(defineModule()));
-  const anySizes = fc
-    .subarray([2, 3, 4, 5, 6, 7], { minLength: 1 })
-    .filter((sizes) => sizes.some((size) => size > 2));
+slowTest(
+  "a module that rules out clusters gets each search with one that it allows, or is unknown",
+  (context) => {
+    const usual = listSearched(planFor(defineModule()));
+    const anySizes = fc
+      .subarray([2, 3, 4, 5, 6, 7], { minLength: 1 })
+      .filter((sizes) => sizes.some((size) => size > 2));
 
-  fc.assert(
-    fc.property(anySizes, fc.nat(3), (sizes, neverLeads) => {
-      const allowsStart = (nodes: readonly { id: number; role: string }[]) =>
-        sizes.includes(nodes.length) &&
-        nodes.every(({ id, role }) => id !== neverLeads || role !== "leader");
-      const plan = planFor(defineModule({ allowsStart }));
+    fc.assert(
+      fc.property(anySizes, fc.nat(3), (sizes, neverLeads) => {
+        const allowsStart = (nodes: readonly { id: number; role: string }[]) =>
+          sizes.includes(nodes.length) &&
+          nodes.every(({ id, role }) => id !== neverLeads || role !== "leader");
+        const plan = planFor(defineModule({ allowsStart }));
 
-      const unknown = plan.omitted.filter(({ verdict }) => verdict === "unknown");
-      const kept = listAccountedFor({ ...plan, omitted: unknown });
-      expect(difference(usual, kept)).toEqual([]);
-      for (const { scope, setup, search } of plan.tasks) {
-        if (scope.kind === "scenario") expect(isStartAllowed(setup), search.id).toBe(true);
-        if (scope.kind === "sample")
-          expect(
-            scope.sizes.some((size) => sizes.includes(size)),
-            search.id,
-          ).toBe(true);
-      }
-    }),
-    createSeededFastCheckOptions(context, runs),
-  );
-});
+        const unknown = plan.omitted.filter(({ verdict }) => verdict === "unknown");
+        const kept = listAccountedFor({ ...plan, omitted: unknown });
+        expect(difference(usual, kept)).toEqual([]);
+        for (const { scope, setup, search } of plan.tasks) {
+          if (scope.kind === "scenario") expect(isStartAllowed(setup), search.id).toBe(true);
+          if (scope.kind === "sample")
+            expect(
+              scope.sizes.some((size) => sizes.includes(size)),
+              search.id,
+            ).toBe(true);
+        }
+      }),
+      createSeededFastCheckOptions(context, runs),
+    );
+  },
+);
 
 const quorumOf =
   (count: number): NonNullable<VariantModule["quorum"]> =>
   ({ ids, voters }) =>
     ids.length >= Math.min(count, voters.length);
 
-test.for<[string, Partial<VariantModule>, CheckOptions, string]>([
+slowTest.for<[string, Partial<VariantModule>, CheckOptions, string]>([
   [
     "five members",
     { allowsStart: ({ length }) => length === 5, quorum: quorumOf(3) },
@@ -150,7 +153,7 @@ test.for<[string, Partial<VariantModule>, CheckOptions, string]>([
   expect(tasks).toMatchObject([{ search: { where: `if ${down} down` } }]);
 });
 
-test("a design for two members gets the searches of --members 2", () => {
+slowTest("a design for two members gets the searches of --members 2", () => {
   const ofDesign = planFor(defineModule({ allowsStart: ({ length }) => length === 2 }));
   expect(listSearched(ofDesign)).toEqual(listSearched(planFor(defineModule(), { members: 2 })));
   expect(ofDesign.omitted.filter(({ verdict }) => verdict === "unknown")).toEqual([]);

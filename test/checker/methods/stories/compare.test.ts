@@ -145,7 +145,7 @@ slowTest("a removal that the leader drops is neither a gain nor a loss", async (
   expect(lines).toEqual([]);
 });
 
-test("a refused write is not served by an entry of the leader's own", (context) => {
+slowTest("a refused write is not served by an entry of the leader's own", (context) => {
   const refusing = define({
     step(node, input, rules, base) {
       if (input.kind === "propose") return { ...ignore(node), error: "refused" };
