@@ -11,9 +11,12 @@
 
 import { mapValues } from "es-toolkit";
 
-import type { Scenario } from "#model/cluster/scenarios.ts";
+import { listMemberSpecs } from "#model/cluster/initial-state.ts";
+import { resolveMemberRules, type Scenario } from "#model/cluster/scenarios.ts";
+import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import type { ModelOptions } from "./schema.ts";
+import { listInitialMembers } from "./unusable-budgets.ts";
 
 // etcd's server does not start outside these limits (`Validate` in server/embed/config.go).
 export const minServerElectionTick = 5;
@@ -34,6 +37,25 @@ export function withTimers(scenario: Scenario, options: ModelOptions): Scenario 
       : { ...own, electionTick: countTicks(own.electionTick * scenario.tickMs, tickMs) },
   );
   return { ...scenario, tickMs, electionTick, memberOverrides: rescaled };
+}
+
+/**
+ * Tests whether the length of the election timeout can change a model's executions. Where a timer may
+ * expire at any time, it can in two ways only. A module may read it. And a member that starts may
+ * fast-forward its timer, by a number of ticks that depends on it, and may campaign on each of them.
+ */
+export function dependsOnTimeout(setup: ModelSetup): boolean {
+  const { scenario, searchConfig } = setup;
+  const rules = resolveSetupRules(setup);
+  if (searchConfig.network.timers !== "free" || rules.module !== undefined) return true;
+
+  const specs = listMemberSpecs(rules, scenario);
+  const members = listInitialMembers(setup);
+  const mayStart = (i: number) =>
+    scenario.budgets.restarts > 0 || specs[i]!.condition === "restarted" || members[i]!.isNew;
+  return resolveMemberRules(rules, scenario).some(
+    ({ restartTicks }, i) => restartTicks === "electionTickLess2OncePeersConnect" && mayStart(i),
+  );
 }
 
 function resolveElectionTick(

@@ -28,6 +28,11 @@ test.for<[string, ModelOptions, string?]>([
   [
     "3 members; any delay; any clock skew; at most 2 election timeouts",
     { delay: "async", expiries: 2 },
+    "etcd-3.6+no-tick-advance",
+  ],
+  [
+    "(5 ticks); any delay; any clock skew; at most 2 election timeouts",
+    { delay: "async", expiries: 2 },
   ],
   ["messages in any order", { order: "any" }],
   ["at most 2 crashes, 1 restart;", { crashes: 2, restarts: 1 }],

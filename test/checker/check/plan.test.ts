@@ -182,6 +182,7 @@ test.for<[CheckOptions, RegExp, AnyVariant?]>([
   ],
   [{ scenario: "reads", electionTimeout: 30_000 }, /may expire at any time/, "etcd-3.6"],
   [{ scenario: "reads", electionTick: 3 }, /may expire at any time/, "etcd-3.6"],
+  [{ scenario: "reads", set: ["mn-1.election-timeout=30s"] }, /30s has no effect/, "etcd-3.6"],
   [
     { powerLosses: 1, restarts: 1, properties: ["ElectionRounds"] },
     /only safety is checked/,

@@ -1,0 +1,39 @@
+/** Tests the timer options where a timer may expire at any time, against what the search does with them. */
+
+import { expect } from "vitest";
+
+import type { CheckOptions } from "#checker/check/check-options.ts";
+import { check } from "#test/support/api.ts";
+import { planFor } from "#test/support/plan.ts";
+import { slowTest } from "#test/support/suite.ts";
+
+const oneRead = { reads: 1, readRetries: 0, properties: ["LinearizableReads"] };
+const restart = { ...oneRead, crashes: 1, restarts: 1 };
+const anyDelay = { delay: "async", properties: ["NoPanic"] } as const;
+
+slowTest.for<[string, string, CheckOptions, boolean]>([
+  ["etcd-3.6", "reads", oneRead, false],
+  ["etcd-3.6", "reads", restart, true],
+  ["etcd-3.6", "rejoin", anyDelay, true],
+  ["etcd-3.6+no-tick-advance", "reads", restart, false],
+  ["etcd-3.1.4", "reads", restart, false],
+])(
+  "%s in %s with %j accepts and names a timeout only if that changes the search",
+  async ([variant, name, given, matters]) => {
+    const options = { ...given, expiries: 0 };
+    // A scenario file may always give a timeout.
+    const search = async (electionTick: number) => {
+      const file = { format: "quorate-scenario", version: 2, extends: name, electionTick } as const;
+      return (await check(variant, { ...options, scenario: file })).results[0]!;
+    };
+    const [short, long] = [await search(2), await search(3)];
+    expect(short.states !== long.states).toBe(matters);
+    expect(long.bounds!.timeout?.electionTick).toBe(matters ? 3 : undefined);
+
+    for (const timeout of [{ electionTick: 2 }, { set: ["mn-1.election-tick=2"] }]) {
+      const plan = () => planFor(variant, { ...options, ...timeout, scenario: name });
+      if (matters) expect(plan).not.toThrow();
+      else expect(plan).toThrow(/has no effect/);
+    }
+  },
+);
