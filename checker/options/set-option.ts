@@ -73,11 +73,10 @@ function addOverrides({ memberOverrides }: Scenario, settings: readonly Setting[
 
 const ruleNames = Object.keys(raftRuleFieldSchemas);
 const timeoutFields = ["electionTimeout", "electionTick"];
-const itemPattern = /^(?:(.+)\.)?([\w-]+)=(.+)$/;
 
-/** Tests whether an item of `--set` gives a member an election timeout of its own. */
-export const setsTimeout = (item: string): boolean =>
-  timeoutFields.includes(camelCase(itemPattern.exec(item)?.[2] ?? ""));
+/** Returns the ID of the member to which an item of `--set` gives its own election timeout, if any. */
+export const findMemberWithTimeout = (item: string, scenario: Scenario): number | undefined =>
+  parseItem(item, scenario).find(({ field }) => field === "electionTick")?.member;
 
 /** Returns one change for each member that an item concerns. */
 function parseItem(item: string, scenario: Scenario): Change[] {
@@ -101,7 +100,7 @@ function parseItem(item: string, scenario: Scenario): Change[] {
 
 /** Splits "[MEMBER.]FIELD=VALUE". A field may be spelled as in a file or as in a flag: preVote or pre-vote. */
 function splitItem(item: string, scenario: Scenario) {
-  const [, memberName, field, value] = itemPattern.exec(item) ?? [];
+  const [, memberName, field, value] = /^(?:(.+)\.)?([\w-]+)=(.+)$/.exec(item) ?? [];
   if (field !== undefined && value !== undefined)
     return { memberName, field: camelCase(field), value };
   throw new UsageError(

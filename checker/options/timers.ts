@@ -43,8 +43,10 @@ export function withTimers(scenario: Scenario, options: ModelOptions): Scenario 
  * Tests whether the length of the election timeout can change a model's executions. Where a timer may
  * expire at any time, it can in two ways only. A module may read it. And a member that starts may
  * fast-forward its timer, by a number of ticks that depends on it, and may campaign on each of them.
+ *
+ * @param member - The ID of the member whose timeout is meant. By default, that of any member is.
  */
-export function dependsOnTimeout(setup: ModelSetup): boolean {
+export function dependsOnTimeout(setup: ModelSetup, member?: number): boolean {
   const { scenario, searchConfig } = setup;
   const rules = resolveSetupRules(setup);
   if (searchConfig.network.timers !== "free" || rules.module !== undefined) return true;
@@ -54,7 +56,10 @@ export function dependsOnTimeout(setup: ModelSetup): boolean {
   const mayStart = (i: number) =>
     scenario.budgets.restarts > 0 || specs[i]!.condition === "restarted" || members[i]!.isNew;
   return resolveMemberRules(rules, scenario).some(
-    ({ restartTicks }, i) => restartTicks === "electionTickLess2OncePeersConnect" && mayStart(i),
+    ({ restartTicks }, i) =>
+      (member === undefined || member === i + 1) &&
+      restartTicks === "electionTickLess2OncePeersConnect" &&
+      mayStart(i),
   );
 }
 

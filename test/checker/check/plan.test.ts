@@ -184,6 +184,11 @@ test.for<[CheckOptions, RegExp, AnyVariant?]>([
   [{ scenario: "reads", electionTick: 3 }, /may expire at any time/, "etcd-3.6"],
   [{ scenario: "reads", set: ["mn-1.election-timeout=30s"] }, /30s has no effect/, "etcd-3.6"],
   [
+    { delay: "async", expiries: 0, set: ["mn-0.election-tick=3"], properties: ["NoPanic"] },
+    /mn-0.election-tick=3 has no effect on etcd-3.6/,
+    "etcd-3.6",
+  ],
+  [
     { powerLosses: 1, restarts: 1, properties: ["ElectionRounds"] },
     /only safety is checked/,
     "etcd-3.6+no-fsync",
