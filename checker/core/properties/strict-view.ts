@@ -20,6 +20,9 @@ import { findNearestName } from "#traces/util/suggest.ts";
 
 export class UnknownFieldError extends Error {}
 
+/** Stands for the value of a timer that the search does not track. To read it is an error too. */
+export const untrackedTimer = Symbol("untracked timer");
+
 type OptionalField<T> = {
   [Field in keyof T]-?: undefined extends T[Field] ? Field : never;
 }[keyof T];
@@ -83,7 +86,13 @@ export const rejectUnknownFields = <T extends object>(object: T, holder: string)
   new Proxy(object, {
     get(target, field) {
       const value: unknown = target[field as keyof T];
-      if (value !== undefined || typeof field === "symbol" || field === "toJSON") return value;
+      if (value === untrackedTimer)
+        throw new UnknownFieldError(
+          `"${String(field)}", which has no value in this scenario, because a timer may expire at any time. Check a scenario that counts ticks, such as rejoin`,
+        );
+      if (value !== undefined || typeof field === "symbol") return value;
+      // The explorer compares views as JSON, which leaves out the untracked timers.
+      if (field === "toJSON") return () => target;
       if (Array.isArray(target)) {
         // `members[7]`, and `members[i]` with an undefined `i`, are failed lookups and no misspellings.
         const isLookup = !/^[a-z]/.test(field) || field === "undefined";

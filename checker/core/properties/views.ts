@@ -27,7 +27,7 @@ import type { Trace } from "#traces/format/documents.ts";
 import type { TraceMemberState, TraceMessage } from "#traces/format/model-schema.ts";
 import { toTraceMemberState, toTraceMessage } from "#traces/format/record.ts";
 import { freeze } from "#traces/util/freeze.ts";
-import { rejectUnknownFields, toStrictView } from "./strict-view.ts";
+import { rejectUnknownFields, toStrictView, untrackedTimer } from "./strict-view.ts";
 
 /** A frozen view of a state, in which members are identified by name. */
 export interface StateView {
@@ -99,6 +99,17 @@ const toEnvironmentView = ({ remainingBudget }: ClusterEnvironment): Environment
 export const toStrictMemberView = (member: Member, cluster: ViewedCluster): MemberView =>
   toStrictView(toMemberView(member, cluster), "members");
 
+/** Hides the placeholders of model/cluster/free-timers.ts, which would decide a property by accident. */
+function toStrictViewWithoutTimers(member: Member, cluster: ViewedCluster): MemberView {
+  const view = toMemberView(member, cluster);
+  const hidden = {
+    electionElapsed: untrackedTimer,
+    heartbeatElapsed: untrackedTimer,
+    progress: view.progress.map((peer) => ({ ...peer, recentActive: untrackedTimer })),
+  };
+  return toStrictView<object>({ ...view, ...hidden }, "members") as MemberView;
+}
+
 export const toStrictEnvironmentView = (shared: ClusterEnvironment): EnvironmentView =>
   toStrictView(toEnvironmentView(shared), "environment");
 
@@ -130,7 +141,9 @@ export const withFullStateObservation = (
   ...cluster,
   observe: (processIndex, member): ObservableMemberState & WithView<MemberView> => ({
     ...cluster.observe(processIndex, member),
-    view: toStrictMemberView(member, cluster),
+    view: cluster.hasFreeTimers
+      ? toStrictViewWithoutTimers(member, cluster)
+      : toStrictMemberView(member, cluster),
   }),
   observeShared: (environment): ObservableEnvironmentState & WithView<EnvironmentView> => ({
     ...cluster.observeShared(environment),

@@ -1,8 +1,9 @@
-/** Tests the timer options where a timer may expire at any time, against what the search does with them. */
+/** Tests the timer options, and properties that read timers, where a timer may expire at any time. */
 
 import { expect } from "vitest";
 
 import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { MemberView } from "#checker/core/properties/views.ts";
 import { check } from "#test/support/api.ts";
 import { planFor } from "#test/support/plan.ts";
 import { slowTest } from "#test/support/suite.ts";
@@ -37,3 +38,30 @@ slowTest.for<[string, string, CheckOptions, boolean]>([
     }
   },
 );
+
+function checkNoLeader(isBad: (leader: MemberView) => boolean, options: CheckOptions = {}) {
+  const property = {
+    name: "Mine",
+    description: "No leader is bad.",
+    checkTransition: (_: MemberView, after: MemberView) =>
+      after.role === "leader" && isBad(after) ? "a bad leader" : null,
+  };
+  return check("etcd-3.6", { scenario: "reads", ...oneRead, ...options, properties: [property] });
+}
+
+slowTest.for<[string, (leader: MemberView) => boolean]>([
+  ["electionElapsed", (leader) => leader.electionElapsed > 0],
+  ["electionElapsed", (leader) => ({ ...leader }).electionElapsed > 0],
+  ["heartbeatElapsed", (leader) => leader.heartbeatElapsed === 0],
+  ["recentActive", ({ progress }) => progress.some((peer) => !peer.recentActive)],
+])("a property may read %s only where ticks are counted (%#)", async ([field, isBad]) => {
+  await expect(checkNoLeader(isBad)).rejects.toThrow(`reads "${field}", which has no value`);
+  expect((await checkNoLeader(isBad, { delay: "sync" })).verdict).toBe("fail");
+});
+
+slowTest("a property that reads no timer is still decided", async () => {
+  const hasPeer = (lag: number) => (leader: MemberView) =>
+    leader.progress.some(({ match }) => match === leader.index - lag);
+  expect((await checkNoLeader(hasPeer(1), { proposals: 1 })).verdict).toBe("fail");
+  expect((await checkNoLeader(hasPeer(-1), { expiries: 0 })).verdict).toBe("pass");
+});
