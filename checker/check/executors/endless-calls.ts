@@ -10,17 +10,22 @@ import { runInNewContext } from "node:vm";
 
 import { readUserCall, type observeNextThread } from "#checker/core/properties/user-calls.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { measureMemoryMb } from "./memory-limit.ts";
+import { measureMemoryMb, threadMb } from "./memory-limit.ts";
 
 /** The time that one call may take. A debugger or a test may need more. */
 const maxCallMs = Number(process.env["QUORATE_MAX_CALL_MS"]) || 10_000;
 
 const pollIntervalMs = 20;
 
+/** The number of threads that this process has started. Each has one watch. */
+let startedThreads = 0;
+
 interface WatchedCall {
   readonly id: number;
   /** The size of the process when the call was first seen. */
   readonly startMb: number;
+  /** The number of threads that had started by then. */
+  readonly earlierThreads: number;
   elapsedMs: number;
 }
 
@@ -35,12 +40,18 @@ export function watchUserCalls(
   limitMb: number,
   onEndless: (problem: string) => void,
 ): () => void {
+  startedThreads += 1;
   let watched: WatchedCall | undefined;
   const timer = setInterval(() => {
     const call = readCall();
     if (call === null) return;
     if (watched?.id !== call.id)
-      watched = { id: call.id, startMb: measureMemoryMb(), elapsedMs: 0 };
+      watched = {
+        id: call.id,
+        startMb: measureMemoryMb(),
+        earlierThreads: startedThreads,
+        elapsedMs: 0,
+      };
     // Unlike a clock, counting the polls leaves out the time for which the process was suspended.
     watched.elapsedMs += pollIntervalMs;
 
@@ -61,7 +72,10 @@ function findExcessiveTime({ elapsedMs }: WatchedCall): string | null {
 const minAllowedGrowthMb = 512;
 
 /** The memory is that of the whole process, so the call is blamed only for growth that others do not explain. */
-function findExcessiveGrowth({ startMb }: WatchedCall, limitMb: number): string | null {
+function findExcessiveGrowth(
+  { startMb, earlierThreads }: WatchedCall,
+  limitMb: number,
+): string | null {
   const usedMb = measureMemoryMb();
   const growthMb = usedMb - startMb;
   const describe = (allowedMb: number) =>
@@ -76,7 +90,9 @@ function findExcessiveGrowth({ startMb }: WatchedCall, limitMb: number): string 
     // Under a small limit, a correct module that builds a large table gets here too.
     return `${describe(quarterOfLimitMb)}, or raise the memory limit of ${limitMb}MB.`;
   }
-  return growthMb > doublingMb ? `${describe(doublingMb)}.` : null;
+  // Tasks that take turns start further threads, and those can double it.
+  const newThreadsMb = (startedThreads - earlierThreads) * threadMb;
+  return growthMb - newThreadsMb > doublingMb ? `${describe(doublingMb)}.` : null;
 }
 
 /** Loading takes many calls, and a compiler. */

@@ -44,3 +44,6 @@ export function collectGarbage(): void {
   setFlagsFromString("--expose-gc");
   runInNewContext("gc(); gc()");
 }
+
+/** About what one thread needs for a plain check of a module. */
+export const threadMb = 400;

@@ -78,6 +78,18 @@ specify("growth during one call", grow, {
   },
 });
 
+test("a call is not blamed for the memory of a thread that starts meanwhile", () => {
+  const { thread, problems } = watch(4000, 100);
+  vi.advanceTimersToNextTimer();
+  watchUserCalls(() => null, 4000, vi.fn())();
+  thread.usedMb += 512 + memory.threadMb;
+  vi.advanceTimersToNextTimer();
+  expect(problems).toEqual([]);
+  thread.usedMb += 1;
+  vi.advanceTimersToNextTimer();
+  expect(problems).toEqual([`${grewBy(512)}.`]);
+});
+
 test("loading is given up after 30 s, with the name of the file that hangs", () => {
   const run = vi.spyOn(vm, "runInNewContext").mockImplementation(() => {
     throw Object.assign(new Error(), { code: "ERR_SCRIPT_EXECUTION_TIMEOUT" });
