@@ -9,13 +9,18 @@
  */
 
 import type { Member } from "#model/cluster/member.ts";
-import { getVariantModuleTransitions } from "#model/cluster/variant-modules.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { nameMembers } from "#traces/format/member-names.ts";
 import { freeze } from "#traces/util/freeze.ts";
 import { lastEntryIndexOfLog } from "./invariants.ts";
 import { toStrictView } from "./strict-view.ts";
-import { hiddenFields, toStrictMemberView, type MemberView, type ViewedCluster } from "./views.ts";
+import {
+  hiddenFields,
+  toStrictMemberView,
+  viewOwn,
+  type MemberView,
+  type ViewedCluster,
+} from "./views.ts";
 
 /**
  * Returns a strict view that converts each field when it is read.
@@ -45,7 +50,7 @@ export function viewLazily(
       case "index":
         return lastEntryIndexOfLog(node.log);
       case "own":
-        return freeze(node.own ?? getVariantModuleTransitions(rules)?.own);
+        return freeze(viewOwn(node, up, rules));
       default:
         if (!isCopiedFromNode(field, node)) return Reflect.get(getWhole(), field);
         return convertField(node, field, cluster);

@@ -90,9 +90,7 @@ export const rejectUnknownFields = <T extends object>(object: T, holder: string)
         throw new UnknownFieldError(
           `"${String(field)}", which has no value in this scenario, because a timer may expire at any time. Check a scenario that counts ticks, such as rejoin`,
         );
-      if (value !== undefined || typeof field === "symbol") return value;
-      // The explorer compares views as JSON, which leaves out the untracked timers.
-      if (field === "toJSON") return () => target;
+      if (value !== undefined || typeof field === "symbol" || field === "toJSON") return value;
       if (Array.isArray(target)) {
         // `members[7]`, and `members[i]` with an undefined `i`, are failed lookups and no misspellings.
         const isLookup = !/^[a-z]/.test(field) || field === "undefined";

@@ -11,7 +11,7 @@
  * - A *lazy* view is a strict one that converts each field on demand (lazy-view.ts), for random searches.
  */
 
-import { omit } from "es-toolkit";
+import { omit, pick } from "es-toolkit";
 
 import type {
   ClusterEnvironment,
@@ -22,6 +22,7 @@ import type { Member, ObservableMemberState } from "#model/cluster/member.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { getVariantModuleTransitions } from "#model/cluster/variant-modules.ts";
 import { memoizeByObject } from "#model/memoize.ts";
+import type { NodeState } from "#model/raft/node.ts";
 import type { GlobalState } from "#model/system/transition-system.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import type { TraceMemberState, TraceMessage } from "#traces/format/model-schema.ts";
@@ -85,10 +86,22 @@ function toMemberView(member: Member, { members, rules }: ViewedCluster): Member
     name: members[member.node.id - 1]!.name,
     inbox: member.inbox.map(({ message }) => toTraceMessage(message, members)),
   };
-  // The model omits a module's `own` while it has its initial value. A property that tests for that value
-  // would then hold by mistake.
-  const initialOwn = getVariantModuleTransitions(rules)?.own;
-  return freeze(initialOwn ? { own: initialOwn, ...view } : view);
+  const own = viewOwn(member.node, member.up, rules);
+  return freeze(own ? { ...view, own } : view);
+}
+
+/**
+ * Returns a module's `own` as a property must see it. The model omits it while it has its declared value, and
+ * may keep the volatile fields of a member that is down, although the crash has reset them.
+ */
+export function viewOwn(
+  { own }: NodeState,
+  up: boolean,
+  rules: ViewedCluster["rules"],
+): NodeState["own"] {
+  const { own: declared, durable = [] } = getVariantModuleTransitions(rules) ?? {};
+  if (own === undefined) return declared;
+  return up ? own : { ...declared, ...pick(own, durable) };
 }
 
 const toEnvironmentView = ({ remainingBudget }: ClusterEnvironment): EnvironmentView =>
@@ -100,14 +113,13 @@ export const toStrictMemberView = (member: Member, cluster: ViewedCluster): Memb
   toStrictView(toMemberView(member, cluster), "members");
 
 /** Hides the placeholders of model/cluster/free-timers.ts, which would decide a property by accident. */
-function toStrictViewWithoutTimers(member: Member, cluster: ViewedCluster): MemberView {
-  const view = toMemberView(member, cluster);
+function hideTimers(view: MemberView): MemberView {
   const hidden = {
     electionElapsed: untrackedTimer,
     heartbeatElapsed: untrackedTimer,
     progress: view.progress.map((peer) => ({ ...peer, recentActive: untrackedTimer })),
   };
-  return toStrictView<object>({ ...view, ...hidden }, "members") as MemberView;
+  return { ...view, ...hidden } as unknown as MemberView;
 }
 
 export const toStrictEnvironmentView = (shared: ClusterEnvironment): EnvironmentView =>
@@ -131,7 +143,14 @@ export const combineViews = (
  * its observations also carry the whole view.
  */
 interface WithView<View> {
-  readonly view?: View;
+  /** The explorer compares observations as JSON. That reads every field, so it gets the plain view. */
+  readonly plainView?: View;
+  readonly getStrictView?: () => View;
+}
+
+function carryView<View>(plainView: View, holder: string): WithView<View> {
+  const strict = toStrictView(plainView, holder);
+  return { plainView, getStrictView: () => strict };
 }
 
 /** Returns a copy of a cluster whose observations carry strict views. */
@@ -139,21 +158,22 @@ export const withFullStateObservation = (
   cluster: ClusterTransitionSystem,
 ): ClusterTransitionSystem => ({
   ...cluster,
-  observe: (processIndex, member): ObservableMemberState & WithView<MemberView> => ({
-    ...cluster.observe(processIndex, member),
-    view: cluster.hasFreeTimers
-      ? toStrictViewWithoutTimers(member, cluster)
-      : toStrictMemberView(member, cluster),
-  }),
+  observe(processIndex, member): ObservableMemberState & WithView<MemberView> {
+    const view = toMemberView(member, cluster);
+    return {
+      ...cluster.observe(processIndex, member),
+      ...carryView(cluster.hasFreeTimers ? hideTimers(view) : view, "members"),
+    };
+  },
   observeShared: (environment): ObservableEnvironmentState & WithView<EnvironmentView> => ({
     ...cluster.observeShared(environment),
-    view: toStrictEnvironmentView(environment),
+    ...carryView(toEnvironmentView(environment), "environment"),
   }),
 });
 
 /** Returns the view that an observation of {@link withFullStateObservation} carries. */
 export function getView<View>(observation: object): View {
-  const { view } = observation as WithView<View>;
+  const view = (observation as WithView<View>).getStrictView?.();
   if (view === undefined)
     throw new Error("a user property needs a cluster that observes the full state");
   return view;

@@ -52,6 +52,7 @@ function checkNoLeader(isBad: (leader: MemberView) => boolean, options: CheckOpt
 slowTest.for<[string, (leader: MemberView) => boolean]>([
   ["electionElapsed", (leader) => leader.electionElapsed > 0],
   ["electionElapsed", (leader) => ({ ...leader }).electionElapsed > 0],
+  ["electionElapsed", (leader) => JSON.stringify(leader).includes('"electionElapsed":1')],
   ["heartbeatElapsed", (leader) => leader.heartbeatElapsed === 0],
   ["recentActive", ({ progress }) => progress.some((peer) => !peer.recentActive)],
 ])("a property may read %s only where ticks are counted (%#)", async ([field, isBad]) => {

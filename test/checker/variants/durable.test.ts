@@ -1,0 +1,34 @@
+/** Tests what a module's invariant sees of the `own` of a member that has stopped. */
+
+import { expect } from "vitest";
+
+import type { CheckOptions } from "#checker/check/check-options.ts";
+import { check } from "#test/support/api.ts";
+import { slowTest } from "#test/support/suite.ts";
+import { writeFile } from "./modules.support.ts";
+
+/** Every step sets both fields, so a restart does not depend on what was on disk. */
+const code = `
+const whenDown = (name, isExpected) => ({ name, description: "A test.",
+  checkState: ({ members }) => members.some((each) => !each.up && !each.isNew && !isExpected(each.own)) ? "no" : null });
+const own = { kept: true, lost: true };
+export const variant = {
+  extends: "etcd-3.6", own: { kept: false, lost: false }, durable: ["kept"], init: () => ({ own }),
+  invariants: [whenDown("KeepsDurable", ({ kept, lost }) => kept && !lost), whenDown("Forgets", ({ kept }) => !kept)],
+  step(node, input, rules, base) {
+    const result = base(node, input, rules);
+    return { ...result, node: { ...result.node, own } };
+  },
+};`;
+
+slowTest.for<[string, CheckOptions]>([
+  ["crashed", { scenario: "leader-crash", electionTick: 3, proposals: 0 }],
+  ["removed", { scenario: "replace-member", crashes: 0, changes: ["remove"] }],
+])("a %s member has only its durable fields", async ([, options]) => {
+  const file = writeFile(code);
+  const decide = async (property: string) =>
+    (await check(file, { ...options, maxStates: 20_000, properties: [property] })).results[0]!
+      .verdict;
+  expect(await decide("Forgets")).toBe("violated");
+  expect(await decide("KeepsDurable")).not.toBe("violated");
+});
