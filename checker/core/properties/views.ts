@@ -19,6 +19,7 @@ import type {
   RemainingBudget,
 } from "#model/cluster/environment.ts";
 import type { Member, ObservableMemberState } from "#model/cluster/member.ts";
+import { crashMember } from "#model/cluster/member-transition.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { getVariantModuleTransitions } from "#model/cluster/variant-modules.ts";
 import { memoizeByObject } from "#model/memoize.ts";
@@ -81,8 +82,10 @@ const getMemberViewer = memoizeByObject((cluster: ViewedCluster) =>
 );
 
 function toMemberView(member: Member, { members, rules }: ViewedCluster): MemberView {
+  // The model keeps the whole node of a crashed member if a module's restart reads its timeout.
+  const shown = member.up ? member : { ...member, node: crashMember(member).node };
   const view = {
-    ...omit(toTraceMemberState(member, members), hiddenFields),
+    ...omit(toTraceMemberState(shown, members), hiddenFields),
     name: members[member.node.id - 1]!.name,
     inbox: member.inbox.map(({ message }) => toTraceMessage(message, members)),
   };

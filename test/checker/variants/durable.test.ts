@@ -4,6 +4,7 @@ import { expect } from "vitest";
 
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { check } from "#test/support/api.ts";
+import { planFor, runPlan, selectTasks } from "#test/support/plan.ts";
 import { slowTest } from "#test/support/suite.ts";
 import { writeFile } from "./modules.support.ts";
 
@@ -14,7 +15,8 @@ const whenDown = (name, isExpected) => ({ name, description: "A test.",
 const own = { kept: true, lost: true };
 export const variant = {
   extends: "etcd-3.6", own: { kept: false, lost: false }, durable: ["kept"], init: () => ({ own }),
-  invariants: [whenDown("KeepsDurable", ({ kept, lost }) => kept && !lost), whenDown("Forgets", ({ kept }) => !kept)],
+  invariants: [whenDown("KeepsDurable", ({ kept, lost }) => kept && !lost), whenDown("Forgets", ({ kept }) => !kept),
+    { name: "KeepsAll", description: "A test.", checkTransition: (a, b) => (a.own.lost && !b.own.lost ? "no" : null) }],
   step(node, input, rules, base) {
     const result = base(node, input, rules);
     return { ...result, node: { ...result.node, own } };
@@ -31,4 +33,13 @@ slowTest.for<[string, CheckOptions]>([
       .verdict;
   expect(await decide("Forgets")).toBe("violated");
   expect(await decide("KeepsDurable")).not.toBe("violated");
+});
+
+slowTest.for([
+  ["KeepsAll", ["Forgets"], "violated"],
+  ["Forgets", ["KeepsAll"], "violated"],
+  ["KeepsDurable", ["KeepsAll", "Forgets"], "none found"],
+] as const)("a random search tests %s at a crash", async ([property, skip, verdict]) => {
+  const plan = selectTasks(planFor(writeFile(code), { quick: true, skip }), "random-faults");
+  expect((await runPlan(plan)).byProperty[property]!.verdict).toBe(verdict);
 });

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 
+import { adaptUserInvariant } from "#checker/core/properties/user-property.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import type { ScheduleStart } from "#checker/methods/sampling/schedule.ts";
 import { buildModel } from "#checker/options/setup.ts";
@@ -52,4 +53,27 @@ test("a timed schedule cannot deliver an overdue message", () => {
 
   expect(runner.extend(runner.run([tick], sent), delivery)).not.toBeNull();
   expect(runner.extend(runner.run([tick, tick], sent), delivery)).toBeNull();
+});
+
+test("a user's invariant sees a restart as the model's two steps", () => {
+  const seen = new Set<string>();
+  const spy = adaptUserInvariant(
+    {
+      name: "Spy",
+      description: "A test.",
+      checkTransition(...members) {
+        seen.add(members.map(({ up, role }) => (up ? role : `down ${role}`)).join(" to "));
+        return null;
+      },
+    },
+    "a test",
+  );
+  new ScheduleRunner({ setup, draw: 0 }, stepNodeUnfrozen, [spy]).run([
+    act("timeout", 1),
+    act("restart", 1),
+  ]);
+  expect([...seen].slice(-2)).toEqual([
+    "preCandidate to down follower",
+    "down follower to follower",
+  ]);
 });
