@@ -9,7 +9,8 @@
  */
 
 import type { Member } from "#model/cluster/member.ts";
-import type { NodeState } from "#model/raft/node.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import { nameMembers } from "#traces/format/member-names.ts";
 import { freeze } from "#traces/util/freeze.ts";
 import { lastEntryIndexOfLog } from "./invariants.ts";
@@ -49,8 +50,10 @@ export function viewLazily(
         return node[field];
       case "index":
         return lastEntryIndexOfLog(node.log);
-      case "own":
-        return freeze(viewOwn(node, up, rules));
+      case "own": {
+        const own = viewOwn(node, up, rules);
+        return own && toStrictOwn(own);
+      }
       default:
         if (!isCopiedFromNode(field, node)) return Reflect.get(getWhole(), field);
         return convertField(node, field, cluster);
@@ -67,6 +70,9 @@ export function viewLazily(
       Object.hasOwn(getWhole(), field) ? { enumerable: true, configurable: true } : undefined,
   });
 }
+
+/** Few steps change a module's `own`, so most states share its view. */
+const toStrictOwn = memoizeByObject((own: VariantModuleState) => toStrictView(own, "own"));
 
 /** The fields of a node that a view omits or rearranges. */
 const indirectFields: readonly string[] = ["id", "progress", ...hiddenFields];

@@ -48,18 +48,7 @@ const optionalFields: Readonly<Record<string, readonly string[]>> = {
     isInStableCluster: true,
     isNew: true,
   }),
-  inbox: listOptional<Partial<Omit<Message, "type" | "from" | "to">>>({
-    term: true,
-    logTerm: true,
-    index: true,
-    commit: true,
-    entries: true,
-    reject: true,
-    rejectHint: true,
-    context: true,
-    membership: true,
-    own: true,
-  }),
+  inbox: listOptional<Message>({ membership: true, own: true }),
   synced: listOptional<StoredState>({ applied: true, own: true }),
   torn: listOptional<StoredState>({ applied: true, own: true }),
   progress: listOptional<PeerProgress>({ sentCommit: true, pendingSnapshot: true }),
@@ -106,11 +95,15 @@ export const rejectUnknownFields = <T extends object>(object: T, holder: string)
     },
   });
 
-/** Returns a frozen copy in which every object rejects unknown fields, except a module's own state. */
+/** Returns a frozen copy in which every object rejects unknown fields. */
 export function toStrictView<T>(value: T, holder: string): T {
-  if (typeof value !== "object" || value === null || holder === "own") return value;
+  if (typeof value !== "object" || value === null) return value;
+  // Unlike a member's `own`, that of a message or a disk need not have every declared field.
+  const mayLackFields = (field: PropertyKey) => field === "own" && holder !== "members";
   const copy = Array.isArray(value)
     ? value.map((item: unknown) => toStrictView(item, holder))
-    : mapValues(value, (inner, field) => toStrictView(inner, String(field)));
+    : mapValues(value, (inner, field) =>
+        mayLackFields(field) ? inner : toStrictView(inner, String(field)),
+      );
   return rejectUnknownFields(Object.freeze(copy), holder) as T;
 }

@@ -23,11 +23,13 @@ import { crashMember } from "#model/cluster/member-transition.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { getVariantModuleTransitions } from "#model/cluster/variant-modules.ts";
 import { memoizeByObject } from "#model/memoize.ts";
+import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { GlobalState } from "#model/system/transition-system.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import type { TraceMemberState, TraceMessage } from "#traces/format/model-schema.ts";
-import { toTraceMemberState, toTraceMessage } from "#traces/format/record.ts";
+import { nameMembers, type Named } from "#traces/format/member-names.ts";
+import type { TraceMemberState } from "#traces/format/model-schema.ts";
+import { toTraceMemberState } from "#traces/format/record.ts";
 import { freeze } from "#traces/util/freeze.ts";
 import { rejectUnknownFields, toStrictView, untrackedTimer } from "./strict-view.ts";
 
@@ -53,8 +55,9 @@ export interface MemberView extends Omit<TraceMemberState, HiddenField | "inbox"
   readonly name: string;
   /**
    * The messages in flight to this member, sorted by sender and, on a FIFO network, by send order.
+   * Unlike in a trace, a message keeps the fields that are zero, false or empty.
    */
-  readonly inbox: readonly TraceMessage[];
+  readonly inbox: readonly Named<Message>[];
 }
 
 /** The part of a state that does not belong to any member. */
@@ -87,7 +90,7 @@ function toMemberView(member: Member, { members, rules }: ViewedCluster): Member
   const view = {
     ...omit(toTraceMemberState(shown, members), hiddenFields),
     name: members[member.node.id - 1]!.name,
-    inbox: member.inbox.map(({ message }) => toTraceMessage(message, members)),
+    inbox: member.inbox.map(({ message }) => nameMembers(message, members)),
   };
   const own = viewOwn(member.node, member.up, rules);
   return freeze(own ? { ...view, own } : view);

@@ -43,3 +43,14 @@ slowTest.for([
   const plan = selectTasks(planFor(writeFile(code), { quick: true, skip }), "random-faults");
   expect((await runPlan(plan)).byProperty[property]!.verdict).toBe(verdict);
 });
+
+slowTest("a misspelled field of own is an error in exact and random searches", async () => {
+  const file = writeFile(code.replace("b.own.lost", "b.own.lots"));
+  const error = /unknown field "lots" in own\. The nearest name is "lost"/;
+  await expect(check(file, { scenario: "rejoin", properties: ["KeepsAll"] })).rejects.toThrow(
+    error,
+  );
+
+  const plan = selectTasks(planFor(file, { quick: true, skip: ["Forgets"] }), "random-faults");
+  expect((await runPlan(plan)).byProperty["KeepsAll"]!.reason).toMatch(error);
+});
