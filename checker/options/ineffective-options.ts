@@ -72,8 +72,12 @@ function rejectUnusableBudgets(setup: ModelSetup, reject: Reject): void {
     if (count === undefined || (count === inherited?.[name] && name !== "powerLosses")) continue;
     // The budgets of timers apply only when timers can fire at any time. When clocks drive the
     // timers, such a budget would be silently ignored, so reject it even if it is 0.
-    if (count > 0 || listBudgets("timer").some((timer) => timer.name === name))
-      reject(name, problem);
+    // With free timers, the same goes for the limit on the campaigns of an isolated member.
+    const isIgnored =
+      setup.searchConfig.network.timers === "free"
+        ? name === "soloCampaigns"
+        : listBudgets("timer").some((timer) => timer.name === name);
+    if (count > 0 || isIgnored) reject(name, problem);
   }
 }
 

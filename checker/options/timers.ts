@@ -54,7 +54,9 @@ export function dependsOnTimeout(setup: ModelSetup, member?: number): boolean {
   const specs = listMemberSpecs(rules, scenario);
   const members = listInitialMembers(setup);
   const mayStart = (i: number) =>
-    scenario.budgets.restarts > 0 || specs[i]!.condition === "restarted" || members[i]!.isNew;
+    (scenario.budgets.restarts > 0 && scenario.targets.includes(members[i]!.node.id)) ||
+    specs[i]!.condition === "restarted" ||
+    members[i]!.isNew;
   return resolveMemberRules(rules, scenario).some(
     ({ restartTicks }, i) =>
       (member === undefined || member === i + 1) &&

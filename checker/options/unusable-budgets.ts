@@ -138,6 +138,8 @@ function explainUnusableHeals(cluster: InitialCluster): string | null {
 }
 
 function explainUnusableSoloCampaigns(cluster: InitialCluster): string | null {
+  if (cluster.searchConfig.network.timers === "free")
+    return "where a timer may expire at any time, only expiries limits the campaigns";
   if (mayIsolateTarget(cluster) || cluster.members.some(({ isolated }) => isolated)) return null;
   return "no member is ever partitioned; add --set partitions=1";
 }

@@ -97,6 +97,7 @@ const switchDescriptions: Record<ScenarioSwitch, string> = {
 function describeBounds({ scenarioSettings, network, bounds, claim }: Trace): string {
   const { budgets, steps, pauseTicks, maxInflight, removedMembers } = scenarioSettings;
   const counts = budgetDefinitions.flatMap(({ name, nouns }) => {
+    if (name === "soloCampaigns" && network.timers === "free") return [];
     const count = budgets[name];
     const isShown = count !== undefined && (count > 0 || name === "soloCampaigns");
     return isShown ? `${count} ${nouns[count === 1 ? 0 : 1]}` : [];

@@ -1,7 +1,8 @@
 /** Tests the timer options, and properties that read timers, where a timer may expire at any time. */
 
-import { expect } from "vitest";
+import { expect, test } from "vitest";
 
+import { listBounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import type { MemberView } from "#checker/core/properties/views.ts";
 import { check } from "#test/support/api.ts";
@@ -65,4 +66,55 @@ slowTest("a property that reads no timer is still decided", async () => {
     leader.progress.some(({ match }) => match === leader.index - lag);
   expect((await checkNoLeader(hasPeer(1), { proposals: 1 })).verdict).toBe("fail");
   expect((await checkNoLeader(hasPeer(-1), { expiries: 0 })).verdict).toBe("pass");
+});
+
+slowTest.for(["etcd-3.6", "etcd-3.6+no-check-quorum"])(
+  "a leader of %s can give up a transfer, as it can where ticks are counted",
+  async (variant) => {
+    const property = {
+      name: "Mine",
+      description: "No leader gives up a transfer.",
+      checkTransition: (before: MemberView, after: MemberView) =>
+        after.role === "leader" && before.leadTransferee !== null && after.leadTransferee === null
+          ? "it gives up"
+          : null,
+    };
+    const options = { ...oneRead, transfers: 1, expiries: 0, heartbeats: 1 };
+    const { verdict } = await check(variant, {
+      ...options,
+      scenario: "reads",
+      properties: [property],
+    });
+    expect(verdict).toBe("fail");
+  },
+);
+
+test("the limit on an isolated member's campaigns is neither accepted nor claimed", () => {
+  const options = { ...anyDelay, expiries: 1 };
+  const file = {
+    format: "quorate-scenario",
+    version: 2,
+    extends: "partition",
+    budgets: { soloCampaigns: 0 },
+  } as const;
+  expect(() => planFor("etcd-3.6", { ...options, scenario: file })).toThrow(
+    /soloCampaigns has no effect/,
+  );
+
+  const { scope, setup } = planFor("etcd-3.6", { ...options, scenario: "partition" }).tasks[0]!;
+  const names = listBounds(scope, setup).events!.map(({ name }) => name);
+  expect(names).toContain("expiries");
+  expect(names).not.toContain("soloCampaigns");
+});
+
+test("a member's timeout is accepted only if that member may restart", () => {
+  const plan = (member: string) => () =>
+    planFor("etcd-3.6", {
+      ...anyDelay,
+      scenario: "leader-crash",
+      expiries: 0,
+      set: [`${member}.election-tick=3`],
+    });
+  expect(plan("sn-2")).not.toThrow();
+  expect(plan("mn-1")).toThrow(/has no effect/);
 });
