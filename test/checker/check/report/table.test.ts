@@ -315,11 +315,10 @@ test.for<[string, number, Result[]]>([
   expect(countStates(results)).toBe(expected);
 });
 
-test("only a sample with random faults counts steps", () => {
-  expect([moveTo("generatedStarts", sampled), moveTo("randomFaults", safe)].map(nameUnit)).toEqual([
-    "states",
-    "states",
-  ]);
+test("only random executions count steps", () => {
+  const fromStarts = moveTo("generatedStarts", { ...sampled, method: "generated-starts" });
+  const results = [fromStarts, moveTo("randomFaults", safe), sampled, moveTo("scenario", sampled)];
+  expect(results.map(nameUnit)).toEqual(["states", "states", "steps", "steps"]);
 });
 
 test("the details have a section for each search and its bounds, unless the check ended before it", () => {
