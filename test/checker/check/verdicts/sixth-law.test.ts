@@ -202,6 +202,21 @@ slowTest("a panic counts in a sample that does not ask about it", async () => {
   expect(line).toMatch(/^UNKNOWN .* may violate NoPanic .*"no transfers"/);
 });
 
+slowTest("a panic in the trace of a worst case counts unless it is skipped", async () => {
+  const panicsOnCampaign = defineModule({
+    step(node, input, rules, base) {
+      const result = base(node, input, rules);
+      const panics = node.id === 2 && result.node.role === "preCandidate";
+      return panics ? { ...result, panic: "no campaigns" } : result;
+    },
+  });
+  const options = { scenario: "rejoin", properties: ["ElectionRounds"] };
+  const { byProperty } = await runPlan(planFor(panicsOnCampaign, options));
+  expect(byProperty["NoPanic"]!.verdict).toBe("violated");
+  const skipped = await runPlan(planFor(panicsOnCampaign, { ...options, skip: ["NoPanic"] }));
+  expect(skipped.verdict).toBe("pass");
+});
+
 // The known bugs of a release
 
 const reads = searched("LinearizableReads", "none found");
