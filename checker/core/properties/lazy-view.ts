@@ -71,7 +71,7 @@ export function viewLazily(
   });
 }
 
-/** Few steps change a module's `own`, so most states share its view. */
+/** States that have the same `own` object share its view, so that a read need not copy it. */
 const toStrictOwn = memoizeByObject((own: VariantModuleState) => toStrictView(own, "own"));
 
 /** The fields of a node that a view omits or rearranges. */

@@ -95,7 +95,7 @@ export const rejectUnknownFields = <T extends object>(object: T, holder: string)
     },
   });
 
-/** Returns a frozen copy in which every object rejects unknown fields. */
+/** Returns a frozen copy in which every object rejects unknown fields, except the `own` of a message or a disk. */
 export function toStrictView<T>(value: T, holder: string): T {
   if (typeof value !== "object" || value === null) return value;
   // Unlike a member's `own`, that of a message or a disk need not have every declared field.
