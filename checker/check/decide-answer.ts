@@ -13,6 +13,7 @@ import { compact, intersectionBy } from "es-toolkit";
 import { findProperty } from "#checker/core/properties/properties.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
+import { unmeasuredObject } from "./decide-verdict.ts";
 import { describeBug, listFoundBugs } from "./known-bugs.ts";
 import { isAboutOneScenario } from "./question.ts";
 import {
@@ -164,6 +165,14 @@ export function assessCoverage(row: Row): Result[] {
     { search, property: codeCoverage, verdict: mustRunAll ? "unknown" : "not checked", reason },
   ];
 }
+
+/** Stands for the coverage of a module that a script has passed as an object. It does not prevent a PASS. */
+export const unmeasuredCoverage: Result = {
+  search: wholeCheck,
+  property: codeCoverage,
+  verdict: "not checked",
+  reason: unmeasuredObject,
+};
 
 function testsSafety({ property }: Result): boolean {
   const kind = findProperty(property)?.kind;

@@ -48,23 +48,30 @@ export interface MeasuredRun {
   readonly unreached: readonly Statement[];
   /** Whether the change is a module, and has acted like its base in this run, apart from its log lines. */
   readonly missesChange: boolean;
+  /** Whether a script has passed the module as an object, so that nothing is known about its statements. */
+  readonly isObject: boolean;
 }
+
+export const unmeasuredObject =
+  "a module that is passed as an object has no source, so its coverage cannot be measured; pass its path";
 
 /**
  * Makes a proof fail if it has not run all of a module's code, or has never seen it make a difference. Its
  * abstraction may lack the very step that the module changes. Any other outcome is returned as it is.
  */
 export function rejectPartialProof(run: MeasuredRun): MethodOutcome {
-  const { kind, outcome, unreached, missesChange } = run;
-  if (kind !== "proof" || !outcome.findings.some(coversScope)) return outcome;
-  if (unreached.length === 0 && !missesChange) return outcome;
+  const { kind, outcome } = run;
+  const failure = describeCoverageGap(run);
+  if (kind !== "proof" || failure === null || !outcome.findings.some(coversScope)) return outcome;
 
-  const failure =
-    unreached.length > 0
-      ? `it never ran the code at ${formatLocations(unreached)}`
-      : "the module acted like its base in all of its steps";
   const findings = outcome.findings.filter((finding) => !coversScope(finding));
   return { findings, searches: [{ states: 0, stopReason: null, failure }] };
+}
+
+function describeCoverageGap({ isObject, unreached, missesChange }: MeasuredRun): string | null {
+  if (isObject) return unmeasuredObject;
+  if (unreached.length > 0) return `it never ran the code at ${formatLocations(unreached)}`;
+  return missesChange ? "the module acted like its base in all of its steps" : null;
 }
 
 // A task that has run

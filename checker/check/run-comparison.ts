@@ -33,6 +33,8 @@ export async function runComparison(
   } as const;
   const common = { ...provenance, property: baseComparison.name };
 
+  if (outcome.kind === "unsettled")
+    return [{ ...common, verdict: "unknown", reason: outcome.reason }];
   if (outcome.kind === "panic") {
     const { reason, trace } = outcome;
     const { name } = noPanicInvariant;

@@ -10,13 +10,20 @@
 
 import { noop, partition, zip } from "es-toolkit";
 
+import { isModuleObject } from "#checker/variants/load.ts";
 import { afterEnd } from "./decide-verdict.ts";
 import { afterThrow, rethrowCrash } from "./failures.ts";
 import type { Plan } from "./plan.ts";
 import { isEndedBy } from "./policy.ts";
 import { isAboutSafety, type Result, type Row } from "./result.ts";
 import { leaveOpen, type Executor, type Task } from "./task.ts";
-import { assessCoverage, assessKnownBugs, decideAnswer, sparesFallbacks } from "./decide-answer.ts";
+import {
+  assessCoverage,
+  assessKnownBugs,
+  decideAnswer,
+  sparesFallbacks,
+  unmeasuredCoverage,
+} from "./decide-answer.ts";
 
 /** Is called after each task, with what is known and the tasks that may still run. */
 type OnProgress = (soFar: Row, pending: readonly Task[]) => void;
@@ -82,7 +89,9 @@ async function collect(
     onProgress(row, plan.tasks.slice(i + 1));
   }
 
-  const gaps = plan.assessesCoverage ? [...assessKnownBugs(row), ...assessCoverage(row)] : [];
+  if (!plan.assessesCoverage) return row;
+  const gaps = [...assessKnownBugs(row), ...assessCoverage(row)];
+  if (isModuleObject(plan.question.variant)) gaps.push(unmeasuredCoverage);
   return { ...row, results: [...row.results, ...gaps] };
 }
 

@@ -6,7 +6,7 @@ import type { CheckedModel } from "#checker/core/check-model.ts";
 import { noteAskedSettings } from "#checker/core/exhaustive/traces/asked-settings.ts";
 import { isResourceLimit } from "#checker/core/explore/limits.ts";
 import type { Conclusion } from "#checker/core/findings/conclusion.ts";
-import { listReasons, type Finding } from "#checker/core/findings/finding.ts";
+import { isViolated, listReasons, type Finding } from "#checker/core/findings/finding.ts";
 import { pickPanic, type MethodRun } from "#checker/core/findings/method.ts";
 import { describeReason } from "#checker/core/findings/reasons.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
@@ -108,7 +108,9 @@ function listRemarks(
 ): string[] {
   const { panic } = pickPanic(searches);
   const remarks =
-    panic === undefined ? [] : [`a member can panic, which violates NoPanic: "${panic}"`];
+    panic === undefined || (isViolated(finding) && finding.property.name === "NoPanic")
+      ? []
+      : [`a member can panic, which violates NoPanic: "${panic}"`];
 
   const actions = searches[0]?.actions;
   if (finding.verdict !== "holds" || actions === undefined) return remarks;

@@ -48,11 +48,12 @@ export async function runMethod(
   });
 
   let outcome: MethodOutcome;
+  limits.options.reached.states = 0;
   try {
     limits.throwIfReached();
     outcome = await method.run(problem, limits, (early) => onAnnounced(toRun(early)));
   } catch (error) {
-    outcome = giveUp(error);
+    outcome = giveUp(error, limits.options.reached.states);
   }
   return toRun(outcome);
 }
@@ -68,9 +69,9 @@ function chooseLimits(method: Method, problem: Problem, allowed: Limits): Limits
 }
 
 /** A method that gives up has no findings, and its statistics say why. */
-function giveUp(error: unknown): MethodOutcome {
+function giveUp(error: unknown, states: number): MethodOutcome {
   if (error instanceof LimitReachedError)
-    return { findings: [], searches: [{ states: 0, stopReason: error.stopReason }] };
+    return { findings: [], searches: [{ states, stopReason: error.stopReason }] };
   if (!(error instanceof ProofFailure)) throw error;
   return { findings: [], searches: [{ states: 0, stopReason: null, failure: error.message }] };
 }

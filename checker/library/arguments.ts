@@ -1,8 +1,9 @@
 /** Reads the arguments that several functions of the library share. */
 
-import { isPlainObject, mapValues } from "es-toolkit";
+import { isFunction, mapValues } from "es-toolkit";
 
 import { parseDurationMs } from "#traces/util/duration.ts";
+import { hasFields, readFields } from "#traces/util/plain-data.ts";
 import type { VariantFile } from "#traces/format/input-files.ts";
 import {
   modelOptionSchemas,
@@ -49,8 +50,8 @@ export type WithText<Options> = {
 
 /** Whatever is malformed is left for the schema to reject. */
 export function parseTexts(options: object): object {
-  if (!isPlainObject(options)) return options;
-  return mapValues(options, (value: unknown, name) => {
+  if (!hasFields(options)) return options;
+  return mapValues(readFields(options, "options"), (value: unknown, name) => {
     if (typeof value !== "string" || !Object.hasOwn(textParsers, name)) return value;
     return textParsers[name as keyof typeof textParsers](value) ?? value;
   });
@@ -79,11 +80,12 @@ export function createArgumentReader<Config extends ModelConfig>(schemas: Record
  */
 export function toVariant(variant: ModelConfig["variant"]) {
   if (typeof variant === "string") return resolveVariant(variant);
-  // Treat a bare step function or an imported namespace as a module too, so that the error message
-  // explains what a module must look like.
+  // Treat a bare step function, an imported namespace or a misspelled step as a module too, so that the
+  // error message explains what a module must look like.
   if (
     typeof variant === "function" ||
-    ["step", "storage", "quorum", "timing", "variant"].some((field) => field in Object(variant))
+    ["step", "storage", "quorum", "timing", "variant"].some((field) => field in Object(variant)) ||
+    (hasFields(variant) && Object.values(readFields(variant, "variant")).some(isFunction))
   )
     return loadVariantModuleObject(variant, resolveVariant);
   return parseVariantDocument(variant);

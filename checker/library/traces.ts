@@ -16,6 +16,10 @@ import { stringSchema, toVariant } from "./arguments.ts";
 
 /** Validates a trace, and loads its variant module if one is given. */
 function prepareTrace(given: Trace, variant: string | VariantModule | undefined): Trace {
+  if ((given as Trace | null) === null)
+    throw new UsageError(
+      'trace: got null. A check has no counterexample unless its verdict is "fail".',
+    );
   const trace = parseTrace(JSON.stringify(given));
   if (variant !== undefined) assertTraceUsesVariantModule(trace, toVariant(variant));
   return trace;

@@ -3,6 +3,7 @@
 import { isUndefined, omitBy } from "es-toolkit";
 
 import { findSchemaError } from "#traces/format/schema-errors.ts";
+import { hasFields, readFields } from "#traces/util/plain-data.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 /**
@@ -23,9 +24,10 @@ export function createOptionsValidator(
   const description =
     required.length > 0 ? `an object such as { ${required.join(", ")} }` : "an object";
   const schema = { type: "object", description, properties, required, additionalProperties: false };
-  return (options) => {
+  return (given) => {
+    const options = hasFields(given) ? readFields(given, label) : given;
     const error = findSchemaError(schema, options, label, formatName);
     if (error !== null) throw new UsageError(error);
-    return omitBy(options, isUndefined) as typeof options;
+    return omitBy(options, isUndefined) as typeof given;
   };
 }

@@ -5,7 +5,7 @@
 
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";
-import { isString, uniqBy } from "es-toolkit";
+import { isString, pick, uniqBy } from "es-toolkit";
 
 import {
   describeRenaming,
@@ -17,9 +17,14 @@ import {
 import type { InspectableModule } from "#checker/core/properties/purity.ts";
 import { adaptUserProperty, type UserProperty } from "#checker/core/properties/user-property.ts";
 import { compileModule, isModulePath } from "#checker/variants/compile.ts";
-import { findPropertyProblem } from "#checker/variants/property-fields.ts";
+import {
+  findPropertyProblem,
+  listExportedInvariants,
+  listUnusedProperties,
+} from "#checker/variants/property-fields.ts";
 import { evaluateModule } from "#checker/variants/evaluate.ts";
 import { findMistakeInFunctions } from "#checker/variants/lint.ts";
+import { toPlainData } from "#traces/util/plain-data.ts";
 import { formatUnknownNameError } from "#traces/util/suggest.ts";
 import { loadUserFile, UsageError } from "#traces/util/usage-error.ts";
 
@@ -91,12 +96,18 @@ export const matchesName = (given: string, property: string): boolean =>
 /** Loads a file's `property`, `properties` or `variant.invariants`. TypeScript types are not checked. */
 export function loadUserProperties(path: string): ReturnType<typeof adaptUserProperty>[] {
   const module = evaluateModule(path, compileModule(path).script);
-  const { property, properties, variant } = module.exports;
-  const { invariants } = (variant ?? {}) as { invariants?: unknown };
-  const found = [property, properties, invariants].flat().filter((value) => value !== undefined);
-  if (found.length > 0) return found.map((value) => parseUserProperty(value, path, module));
+  const { exports } = module;
+  const exported = Object.values(pick(exports, ["property", "properties"])).flat();
+  const found = [...exported, ...listExportedInvariants(exports)];
+  if (found.length === 0)
+    throw new UsageError(
+      `${path}: the module does not export a property. Add "export const property = { name, description, checkState }".`,
+    );
+
+  const [unused] = listUnusedProperties(exports, found);
+  if (unused === undefined) return found.map((value) => parseUserProperty(value, path, module));
   throw new UsageError(
-    `${path}: the module does not export a property. Add "export const property = { name, description, checkState }".`,
+    `${path}: the export "${unused}" would not be checked; expected every property in "export const properties = […]".`,
   );
 }
 
@@ -107,8 +118,9 @@ export function loadUserProperties(path: string): ReturnType<typeof adaptUserPro
  * @throws UsageError, prefixed with `where`, if it is invalid.
  */
 export function parseUserProperty(value: unknown, where: string, module?: InspectableModule) {
-  const property = value as UserProperty;
-  const problem = findPropertyProblem(value) ?? (module ? null : findMistakeInFunctions(property));
+  const property = toPlainData(value, where) as UserProperty;
+  const problem =
+    findPropertyProblem(property) ?? (module ? null : findMistakeInFunctions(property));
   if (problem === null) return adaptUserProperty(property, module ? where : property.name, module);
   throw new UsageError(`${where}: ${problem}.`);
 }

@@ -8,12 +8,15 @@
 
 import { basename } from "node:path";
 
+import { attempt } from "es-toolkit";
+
 import { loadVariant, toVariantName } from "#checker/variants/load.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
 import { findReleaseVariant, latestKnownPatchVersions } from "#model/cluster/releases.ts";
 import { etcdVariants, type RaftVariant } from "#model/cluster/variants.ts";
 import { variantFileSchema, type VariantFile } from "#traces/format/input-files.ts";
 import { parseDocument } from "#traces/format/read.ts";
+import { toPlainData } from "#traces/util/plain-data.ts";
 import { getByName } from "#traces/util/suggest.ts";
 import { loadUserFile, UsageError, unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
 import { variantSuffixes, withSuffix } from "./suffixes.ts";
@@ -25,14 +28,19 @@ export const readVariantFile = (path: string): RaftVariant =>
 
 /** Validates a variant object as if it were a file. */
 export const parseVariantDocument = (file: VariantFile): RaftVariant =>
-  buildVariant(JSON.stringify(file), "variant");
+  buildVariant(toPlainData(file, "variant"), "variant");
 
-function buildVariant(text: string, where: string): RaftVariant {
-  const file = unwrapOrThrowUsageError(parseDocument(variantFileSchema, text), where);
+function buildVariant(source: string | object, where: string): RaftVariant {
+  const file = unwrapOrThrowUsageError(parseDocument(variantFileSchema, source), where);
   const { name = toVariantName(where), description, extends: extended, rules } = file;
   const known =
     findBuiltInVariant(extended) ??
-    getByName("variant", extended, etcdVariants, `${where}: extends: `);
+    getByName(
+      "variant",
+      extended,
+      listSameRelease(extended) ?? etcdVariants,
+      `${where}: extends: `,
+    );
   if (findBuiltInVariant(name) !== null) rejectBuiltInName(name, "variant", where);
   // A file without rules only names a variant, which is then checked as it always is.
   if (rules === undefined) return { ...known, name, description: description ?? known.description };
@@ -56,6 +64,20 @@ export function findBuiltInVariant(name: string): RaftVariant | null {
   if (listed !== null || !variantSuffixes.has(suffix)) return listed;
   const base = findBuiltInVariant(name.slice(0, -suffix.length));
   return base && { ...withSuffix(base, suffix), description: `${base.name} with ${suffix}.` };
+}
+
+/**
+ * Lists the release that an unknown name begins with, alone and with each suffix that it accepts. Returns null
+ * if there is none. For "etcd-3.6-checkquorum", the most similar built-in name is that of another release.
+ */
+export function listSameRelease(name: string): RaftVariant[] | null {
+  const [release] = /^((etcd-|v)?3\.\d+(\.\d+)?|raft-basic)/.exec(name) ?? [];
+  if (release === undefined || findBuiltInVariant(release) === null) return null;
+  const names = ["", ...variantSuffixes.keys()].map((suffix) => release + suffix);
+  return names.flatMap((each) => {
+    const [, variant] = attempt(() => findBuiltInVariant(each));
+    return variant ? { ...variant, name: each } : [];
+  });
 }
 
 /** Accepts "3.5.9" and "v3.5.9" for "etcd-3.5.9". A minor version stands for its latest known release. */

@@ -10,6 +10,26 @@ import { formatValueForError } from "#traces/format/schema-errors.ts";
 
 type UncheckedProperty = { readonly [Field in keyof UserProperty]?: unknown };
 
+/**
+ * Lists the exports of a file that hold a property which would not be checked, as in `export const propety`.
+ *
+ * @param used - The properties that are checked. Default: the invariants of the file's variant.
+ */
+export function listUnusedProperties(
+  exports: Readonly<Record<string, unknown>>,
+  used: readonly unknown[] = listExportedInvariants(exports),
+): string[] {
+  const isProperty = (value: unknown) =>
+    ["checkState", "checkTransition", "eventually"].some((field) => field in Object(value));
+  const isUnused = (value: unknown) => isProperty(value) && !used.includes(value);
+  return Object.keys(exports).filter((name) => [exports[name]].flat().some(isUnused));
+}
+
+export function listExportedInvariants({ variant }: Readonly<Record<string, unknown>>): unknown[] {
+  const { invariants = [] } = (variant ?? {}) as { invariants?: unknown };
+  return [invariants].flat();
+}
+
 /** Says why a value is not a valid `invariants` field, or returns null. */
 export function findInvariantsProblem(invariants: unknown): string | null {
   if (!Array.isArray(invariants)) return "invariants: expected an array of properties";

@@ -3,6 +3,7 @@
 import { lowerFirst } from "es-toolkit";
 
 import { err, type Result } from "#traces/util/result.ts";
+import { formatValueForError } from "./schema-errors.ts";
 import { stripLeadingDot, formatJsonPathSegment } from "#traces/util/json-diff.ts";
 
 /**
@@ -19,6 +20,23 @@ export function parseJson(text: string): Result<unknown> {
   } catch (error) {
     return err(describeSyntaxError(error));
   }
+}
+
+/** Describes a key that an object has twice in valid JSON, or returns null. `JSON.parse` keeps only the last. */
+export function findRepeatedKeyError(json: string): string | null {
+  const keysOfOpenObjects: Set<unknown>[] = [];
+  const tokens = json.matchAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}]/g);
+  for (const { 0: token, 1: quoted, 2: colon, index } of tokens) {
+    if (token === "{") keysOfOpenObjects.push(new Set());
+    if (token === "}") keysOfOpenObjects.pop();
+    if (colon === undefined) continue;
+
+    const [key, keys] = [JSON.parse(quoted!) as string, keysOfOpenObjects.at(-1)!];
+    if (keys.has(key))
+      return `the field ${formatValueForError(key)} is repeated at position ${index}; expected it only once.`;
+    keys.add(key);
+  }
+  return null;
 }
 
 /** Rewords an error of `JSON.parse` so that the position, if V8 reports one, comes first. */

@@ -14,12 +14,17 @@ const post = (response: Response) => port.postMessage(response);
 const customProperties = loadProperties(workerData as string[]);
 
 async function serve({ task, deadlineMs, stopFlag, pauseFlag }: Request): Promise<void> {
+  const reached = { states: 0 };
   const limits = startLimits({}).with({
+    reached,
     deadlineMs,
     isInterrupted: () => Atomics.load(stopFlag, 0) === 1,
     awaitTurn: () => void Atomics.wait(pauseFlag, 0, 1),
     label: `${task.setup.variant.name} ${task.search.where}`,
-    progress: { ...silentProgressReporter, note: (text) => post({ kind: "progress", text }) },
+    progress: {
+      ...silentProgressReporter,
+      note: (text) => post({ kind: "progress", text, ...reached }),
+    },
   });
   const onDecided = (results: Result[]) => post({ kind: "decided", results });
   post({ kind: "done", results: await runTask(task, { limits, customProperties, onDecided }) });

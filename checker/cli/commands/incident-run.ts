@@ -138,7 +138,7 @@ async function savePages(incident: Incident, directory: string): Promise<string[
   // The explanation should not have to wait until the pages' code is loaded.
   const { renderReportFiles } = await import("#checker/incident/report/files.tsx");
   const { renderTracePage } = await import("#checker/playground/page.ts");
-  const files = await renderReportFiles(incident, renderTracePage);
+  const files = await renderReportFiles(incident, directory, renderTracePage);
   saveReportFiles(directory, files);
 
   const isCurrent = (name: string) =>

@@ -42,6 +42,8 @@ export interface LimitsOptions {
   readonly progress: ProgressReporter;
   /** Names the work in progress messages. */
   readonly label: string;
+  /** The size that the running search has last reported. It is all that remains of one that is abandoned. */
+  readonly reached: { states: number };
 }
 
 /** Thrown to abandon work that has no partial result. */
@@ -51,7 +53,7 @@ export class LimitReachedError extends Error {
   }
 }
 
-const unlimited: LimitsOptions = {
+const unlimited: Omit<LimitsOptions, "reached"> = {
   maxStates: Infinity,
   maxFrontier: Infinity,
   deadlineMs: Infinity,
@@ -77,7 +79,7 @@ export class Limits {
   #memoryCheckedMs: number;
 
   constructor(options: Partial<LimitsOptions> = {}) {
-    this.options = { ...unlimited, ...options };
+    this.options = { ...unlimited, reached: { states: 0 }, ...options };
     this.#yieldedMs = this.#memoryCheckedMs = this.options.nowMs();
   }
 
@@ -140,6 +142,7 @@ export class Limits {
 
   /** From time to time, reports progress and yields to the event loop, where a request to stop may wait. */
   async yieldIfDue(states?: number): Promise<void> {
+    if (states !== undefined) this.options.reached.states = states;
     if (this.options.nowMs() - this.#yieldedMs < msBetweenYields) return;
     if (states !== undefined && states > 1)
       this.progress.note(`${this.options.label}: ${states.toLocaleString("en")} states`);
@@ -150,6 +153,7 @@ export class Limits {
 
   /** Combines {@link yieldIfDue} and {@link findStopReason}. A search must call it regularly. */
   async poll(states?: number): Promise<StopReason | null> {
+    if (states !== undefined) this.options.reached.states = states;
     const nowMs = this.options.nowMs();
     if (nowMs - this.#yieldedMs >= msBetweenYields) await this.yieldIfDue(states);
     return this.findStopReason(states, 0, nowMs);

@@ -86,6 +86,10 @@ export const rejectUnknownFields = <T extends object>(object: T, holder: string)
         if (isLookup) return value;
         throw new UnknownFieldError(`"${field}" of ${holder}, which is an array`);
       }
+      if (holder === "own" && Object.hasOwn(target, field))
+        throw new UnknownFieldError(
+          `own.${field}, which the module's step has dropped; expected every step to return all declared fields, as in { ...node.own, … }`,
+        );
       const optional = optionalFields[holder] ?? [];
       if (optional.includes(field)) return value;
       const known = union(Object.keys(target), optional);

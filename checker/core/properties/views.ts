@@ -11,7 +11,7 @@
  * - A *lazy* view is a strict one that converts each field on demand (lazy-view.ts), for random searches.
  */
 
-import { omit, pick } from "es-toolkit";
+import { omit, pick, zipObject } from "es-toolkit";
 
 import type {
   ClusterEnvironment,
@@ -107,7 +107,10 @@ export function viewOwn(
 ): NodeState["own"] {
   const { own: declared, durable = [] } = getVariantModuleTransitions(rules) ?? {};
   if (own === undefined) return declared;
-  return up ? own : { ...declared, ...pick(own, durable) };
+  if (!up) return { ...declared, ...pick(own, durable) };
+  // A field that a step has dropped stays as undefined, so that strict-view.ts does not take it for a typo.
+  const dropped = Object.keys(declared ?? {}).filter((name) => !(name in own));
+  return dropped.length === 0 ? own : { ...own, ...zipObject(dropped, []) };
 }
 
 const toEnvironmentView = ({ remainingBudget }: ClusterEnvironment): EnvironmentView =>

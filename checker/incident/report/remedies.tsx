@@ -5,11 +5,13 @@ import { StateSpaces } from "#checker/check/figures/state-spaces.tsx";
 import type { CheckedRemedy, Incident } from "#checker/incident/types.ts";
 import type { Chapter } from "#checker/incident/wording/story.ts";
 import { CommandBlock } from "#traces/render/html/page-helpers.tsx";
+import { quoteForShell } from "#traces/util/format.ts";
 import { TableHead } from "./parts.tsx";
 import type { RemedyRow } from "#checker/incident/schema.ts";
 import { fileNames, nameLivelock, traceNames } from "./traces.ts";
 
-export function Remedies({ incident: { report, remedies } }: { incident: Incident }) {
+export function Remedies({ incident, directory }: { incident: Incident; directory: string }) {
+  const { report, remedies } = incident;
   if (report.remedies === null) return null;
   const { rows, safety, chance, checked, assumed } = report.remedies;
   const { length } = report.outages[report.explained!]!;
@@ -33,7 +35,7 @@ export function Remedies({ incident: { report, remedies } }: { incident: Inciden
           For checks of your own, the state at the start of the outage is{" "}
           <a href={fileNames.scenario}>saved as a scenario</a>:
           <CommandBlock
-            command={`npx quorate check ${rows[0]!.variant} --scenario ${fileNames.scenario}`}
+            command={`npx quorate check ${rows[0]!.variant} --scenario ${quoteForShell(`${directory}/${fileNames.scenario}`)}`}
           />
         </p>
       </section>

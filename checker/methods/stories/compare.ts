@@ -35,6 +35,8 @@ type ComparisonOutcome = { readonly steps: number } & (
       /** One run with the largest loss, and the figures of that run alone. */
       readonly example?: { readonly trace: Trace; readonly difference: Difference } | undefined;
     }
+  /** A new cluster of the change gets no lasting leader, so no story of that size could begin. */
+  | { readonly kind: "unsettled"; readonly reason: string }
   /** A member of the change has panicked. The trace is null if the model cannot repeat that. */
   | { readonly kind: "panic"; readonly reason: string; readonly trace: Trace | null }
 );
@@ -63,9 +65,10 @@ export async function compareWithBase(
     new Teller({ ...resize(setup, shape), variant }, { ...options, records });
   const createRecorder = ({ shape }: Story) => createTeller(shape, setup.variant, true);
   const createBoth = (shape: Shape) => [createTeller(shape), createTeller(shape, base)] as const;
+  const tellers = new Map(shapes.map((shape) => [shape, createBoth(shape)]));
   const search = new StorySearch(
     shapes.flatMap((shape) => listStories(shape, resize(setup, shape))),
-    new Map(shapes.map((shape) => [shape, createBoth(shape)])),
+    tellers,
     effort * usualSteps,
   );
   try {
@@ -76,6 +79,12 @@ export async function compareWithBase(
     const trace = recordPanic(createRecorder(story), story, number);
     const reason = `a member panics: "${error.message}" (${describeStory(story)})`;
     return { kind: "panic", steps: search.steps, reason, trace };
+  }
+
+  for (const [{ voters }, [changed, unchanged]] of tellers) {
+    if (!changed.isStuckUnlike(unchanged)) continue;
+    const reason = `no cluster of ${voters} voters settled under one leader, although those of the base do`;
+    return { kind: "unsettled", steps: search.steps, reason };
   }
 
   const ranked = sortBy(search.found, [({ size }) => -Math.abs(size)]);

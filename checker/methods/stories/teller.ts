@@ -111,6 +111,12 @@ export class Teller {
     return { outcome, cast, bootSteps, leaders: leaders.sort().join(), departure: this.#departure };
   }
 
+  /** Tests whether this cluster has never settled in its boots so far, although that of `other` does. */
+  isStuckUnlike(other: Teller): boolean {
+    if ([...this.#boots.values()].some((scene) => scene !== null)) return false;
+    return [...this.#boots.keys()].some((number) => other.#boot(number) !== null);
+  }
+
   /** Runs a story up to its second event. */
   #open({ first, second }: Story, number: number): Scene | null {
     const key = [first, second?.gap, number];

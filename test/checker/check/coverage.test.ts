@@ -24,6 +24,7 @@ type Run = [MethodKind, bigint, ...Finding[]];
 /** Measures a module of three lines. The first changes a step, and the last reports a failed assertion. */
 async function measure(...runs: Run[]) {
   const meter = createMeter(defineModule());
+  vi.spyOn(load, "isModuleObject").mockReturnValue(false);
   vi.spyOn(load, "listModuleStatements").mockReturnValue(
     [1n, 2n, 4n].map((bit, i) => ({ file: "mine.ts", line: i + 1, bit, isAssertion: i === 2 })),
   );
@@ -98,15 +99,22 @@ test.for([
   expect(createMeter(defineChange("etcd-3.6", rules)).read().differs).toBe(true);
 });
 
+test("a module that is passed as an object gets no proof", async () => {
+  const prove = () => Promise.resolve({ findings: [holds()], searches: [] });
+  const outcome = rejectPartialProof(await createMeter(defineModule()).measure("proof", prove));
+  expect(outcome.findings).toEqual([]);
+  expect(outcome.searches[0]!.failure).toContain("pass its path");
+});
+
 test("a proof that has failed keeps its own reason", () => {
   const outcome = {
     findings: [unknown()],
     searches: [buildSearch({ failure: "it is too large" })],
   };
   const unreached = [{ id: 0, location: "mine.ts:1", isAssertion: false }];
-  expect(rejectPartialProof({ kind: "proof", outcome, unreached, missesChange: true })).toBe(
-    outcome,
-  );
+  expect(
+    rejectPartialProof({ kind: "proof", outcome, unreached, missesChange: true, isObject: false }),
+  ).toBe(outcome);
 });
 
 test("a supervised proof is rejected for a line that it has not run, which is named once", async () => {

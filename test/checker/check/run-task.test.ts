@@ -447,3 +447,19 @@ test("the bounds of a result depend on what is asked", async () => {
   const [result] = await run({ properties: ["StepDowns:0"], exact: finds() });
   expect(result?.bounds?.conditions?.join()).toContain("only deposed leaders count");
 });
+
+test("a method that is abandoned keeps its count, although the next one never begins", async () => {
+  let isInterrupted = false;
+  const abandoned: Method = {
+    ...invariantSearch,
+    async run(_, limits) {
+      isInterrupted = true;
+      await limits.pollOrThrow(5000);
+      return { findings: [], searches: [] };
+    },
+  };
+  vi.spyOn(choice, "selectMethods").mockReturnValue([abandoned, invariantSearch]);
+  const limits = new Limits({ isInterrupted: () => isInterrupted });
+  const results = await runTask(buildTask({ properties: ["NoPanic"] }), { limits });
+  expect(results).toMatchObject([{ cause: "interrupted", states: 5000 }]);
+});

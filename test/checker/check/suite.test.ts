@@ -118,10 +118,10 @@ specify("a search", describeSearch, {
       { properties: ["EventuallyCommitted"] },
     ],
     "it declares no timing": ["timed-faults/1", defineModule()],
-    "terms would grow without end": ["power-loss", "etcd-3.4+no-fsync"],
     "no leader promises to resign": ["deaf-leader", defineChange("etcd-3.6+no-check-quorum")],
   },
   "not checked": {
+    "terms would grow without end": ["power-loss", "etcd-3.4+no-fsync"],
     "etcd itself would fail": ["tied-votes", change, { electionTick: 4 }],
     "it needs every member": [
       "member-down/mn-0",

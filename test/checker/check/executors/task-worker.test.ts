@@ -28,7 +28,7 @@ test("a thread runs a task within the request's limits, and reports each stage",
   port.emit("message", { task: buildTask(), deadlineMs: 90_000, stopFlag });
   await elapse(0);
   expect(post.mock.calls.flat()).toEqual([
-    { kind: "progress", text: "test in scenario" },
+    { kind: "progress", text: "test in scenario", states: 0 },
     { kind: "decided", results: results.slice(0, 1) },
     { kind: "done", results },
   ]);

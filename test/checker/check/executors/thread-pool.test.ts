@@ -56,7 +56,7 @@ test("a thread gets the property files, its task and that task's deadline", asyn
 test("early results are passed on, and the last ones are the answer", async () => {
   const { worker, readAnswer, onDecided } = await createPool().submit();
   await worker.respond(decided);
-  await worker.respond({ kind: "progress", text: "9 states" });
+  await worker.respond({ kind: "progress", text: "9 states", states: 9 });
   await worker.respond(done);
   expect(await readAnswer()).toEqual(results);
   expect(onDecided.mock.calls).toEqual([[[violation]]]);
@@ -85,10 +85,10 @@ test("only the oldest running task shows its progress", async () => {
   const onProgress = vi.fn();
   const { submit } = createPool({ onProgress });
   const [first, second] = [await submit(), await submit()];
-  await second.worker.respond({ kind: "progress", text: "hidden" });
-  await first.worker.respond({ kind: "progress", text: "first" });
+  await second.worker.respond({ kind: "progress", text: "hidden", states: 7 });
+  await first.worker.respond({ kind: "progress", text: "first", states: 7 });
   await first.worker.respond(done);
-  await second.worker.respond({ kind: "progress", text: "second" });
+  await second.worker.respond({ kind: "progress", text: "second", states: 7 });
   expect(onProgress.mock.calls).toEqual([["first"], ["second"]]);
 });
 
@@ -128,6 +128,7 @@ test.for([
   async ([cause, stopFlag]) => {
     const { worker, cancellation, readAnswer } = await createPool({ deadlineMs: 120 }).submit();
     await worker.respond(decided);
+    await worker.respond({ kind: "progress", text: "9 states", states: 9 });
     vi.advanceTimersByTime(100);
     if (cause === "interrupted") cancellation.abort();
     vi.advanceTimersByTime(1299);
@@ -135,7 +136,10 @@ test.for([
     vi.advanceTimersByTime(1);
     expect(worker.isTerminated).toBe(true);
     worker.emit("exit");
-    expect(await readAnswer()).toMatchObject([violation, { property: "LogMatching", cause }]);
+    expect(await readAnswer()).toMatchObject([
+      violation,
+      { property: "LogMatching", cause, states: 9 },
+    ]);
   },
 );
 

@@ -79,6 +79,14 @@ test.for<[string, Result[], CheckOptions?]>([
   ],
   ["mine: no violation found in the scenario rejoin.", passing],
   [
+    "mine: no violation found in the scenario rejoin. Messages were instant, so elections never overlapped. To let them, use --delay 1.",
+    [searched("NoSplitVote", "holds")],
+  ],
+  [
+    "mine violates NoPanic from a generated initial state: mn-1 panics.",
+    [moveTo("generatedStarts", panic)],
+  ],
+  [
     "mine: no violation found in the scenario partition.",
     [safe, sampled],
     { scenario: "partition" },

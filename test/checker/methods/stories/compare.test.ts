@@ -302,7 +302,7 @@ test.for<[string, Partial<VariantModule>]>([
   ],
 ])("a comparison that cannot be made says %s, and affects no answer", async ([reason, fields]) => {
   const { results, besideBase } = await compare(define(fields), { members: 3 }, 0.002);
-  expect(results).toEqual([]);
+  expect(results).toMatchObject([{ property: "CodeCoverage" }]);
   expect(besideBase[0]!.reason).toContain(reason);
 });
 
@@ -357,3 +357,17 @@ test("--property runs it alone, and --quick and --skip leave it out", () => {
   expect(() => planFor("etcd-3.6", { properties })).toThrow("etcd-3.6 is a release");
   expect(() => planFor(define(), { properties, crashes: 1 })).toThrow("chooses its own faults");
 });
+
+slowTest(
+  "a size at which only the base gets a leader leaves the comparison undecided",
+  async () => {
+    const smallOnly = define({
+      step: (node, input, rules, base) =>
+        input.kind === "tick" && rules.members.length > 3
+          ? { node, sent: [] }
+          : base(node, input, rules),
+    });
+    const { besideBase } = await compare(smallOnly, {}, 0.1);
+    expect(besideBase).toMatchObject([{ verdict: "unknown" }]);
+  },
+);

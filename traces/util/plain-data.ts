@@ -1,0 +1,73 @@
+/**
+ * Reads an object that a user has built. A spread, `Object.keys` and `JSON.stringify` each skip a part of
+ * some objects, and a check would then pass without that part:
+ *
+ *     { ...new MyVariant() }                          loses the methods and getters of the class
+ *     JSON.stringify({ budgets: new Map([…]) })       gives {"budgets":{}}
+ *
+ * So an input is first copied into plain objects and arrays, in which a validator sees every field.
+ */
+
+import { mapValues } from "es-toolkit";
+
+import { formatJsonPathSegment } from "./json-diff.ts";
+import { UsageError } from "./usage-error.ts";
+
+/**
+ * Returns a deep copy of a value, in which every field is an ordinary one (see {@link readFields}). A
+ * function is bound to the object that had it, so that a method still finds its private fields.
+ *
+ * @param where - Names the value in errors.
+ * @throws UsageError if the value contains itself, or has a part that no plain object can hold.
+ */
+export function toPlainData<T>(value: T, where: string, parents: readonly unknown[] = []): T {
+  if (typeof value !== "object" || value === null) return value;
+  if (parents.includes(value)) throw new UsageError(`${where}: expected a value without a cycle.`);
+
+  const copy = (part: unknown, segment: string) =>
+    typeof part === "function"
+      ? bindKeepingSource(part as () => unknown, value)
+      : toPlainData(part, where + segment, [...parents, value]);
+  if (!Array.isArray(value))
+    return mapValues(readFields(value, where), (part, name) =>
+      copy(part, formatJsonPathSegment(name)),
+    ) as T;
+
+  const named = Object.keys(value).find((key) => !/^\d+$/.test(key));
+  if (named === undefined) return Array.from(value, (item, i) => copy(item, `[${i}]`)) as T;
+  throw new UsageError(`${where}: expected an array with only items, got the field "${named}".`);
+}
+
+/** The linter and the search for constants read the source of a function, which `bind` would hide. */
+const bindKeepingSource = (method: () => unknown, owner: object) =>
+  Object.defineProperty(method.bind(owner), "toString", { value: () => String(method) });
+
+export const hasFields = (value: unknown): boolean =>
+  typeof value === "object" && value !== null && !Array.isArray(value);
+
+/**
+ * Returns the fields of an object, including those that are inherited, not enumerable, or getters.
+ *
+ * @throws UsageError if a key is a symbol, or the object keeps its contents elsewhere, as a Map or a Date does.
+ */
+export function readFields(object: object, where: string): Record<string, unknown> {
+  const kind = Object.prototype.toString.call(object).slice("[object ".length, -1);
+  // A "Module" is the result of `import * as`.
+  if (kind !== "Object" && kind !== "Module")
+    throw new UsageError(`${where}: expected a plain value, got an instance of ${kind}.`);
+
+  const keys = listKeys(object).filter((key) => key !== Symbol.toStringTag);
+  const symbol = keys.find((key) => typeof key === "symbol");
+  if (symbol !== undefined)
+    throw new UsageError(`${where}: unknown field ${String(symbol)}; expected a name.`);
+  return Object.fromEntries(keys.map((key) => [key, Reflect.get(object, key)]));
+}
+
+/** Lists the keys of an object and of its prototypes, apart from those that every object inherits. */
+function listKeys(object: object): (string | symbol)[] {
+  const prototype = Object.getPrototypeOf(object) as object | null;
+  // A test runner may have several copies of `Object.prototype`, so we recognize it by one of its methods.
+  const isLast = prototype === null || Object.hasOwn(prototype, "isPrototypeOf");
+  const inherited = isLast ? [] : listKeys(prototype).filter((key) => key !== "constructor");
+  return [...Reflect.ownKeys(object), ...inherited];
+}
