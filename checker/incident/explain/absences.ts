@@ -60,3 +60,9 @@ export const selectAbsences = (
   endMs: number,
 ): Absence[] =>
   all.filter((absence) => absence.evidence.timeMs <= startMs && absence.endMs >= endMs);
+
+/** Lists the exits after which a member stayed away from `startMs` to `endMs`. A peer's report is none. */
+export const listExits = (all: readonly Absence[], startMs: number, endMs: number): Fact[] =>
+  selectAbsences(all, startMs, endMs)
+    .map(({ evidence }) => evidence)
+    .filter((evidence) => isKind(evidence, "exited", "failed"));

@@ -3,7 +3,7 @@
  *
  *     a became follower at term 8        the leader says that it has stepped down, exited or restarted
  *
- *     b became candidate at term 8       so many others say that they have no leader,
+ *     b became candidate at term 8       so many others say that they have no leader, or have exited,
  *     c became follower at term 8        that it can have no quorum
  *
  * Such an outage ends with the next fact that names a leader.
@@ -11,7 +11,7 @@
 
 import { uniq, uniqBy } from "es-toolkit";
 
-import { selectAbsences } from "./absences.ts";
+import { listExits, selectAbsences } from "./absences.ts";
 import { isKind, lacksLeader, leaderOf, sliceByTime, type Fact, type FactOf } from "./facts.ts";
 import { leaveNoQuorum, type Logs } from "./logs.ts";
 import {
@@ -83,9 +83,11 @@ class LeaderScanner {
     }
 
     // Old facts expire, so that a log that ends early cannot vote for an outage.
-    const recentMs = fact.timeMs - maxQuietTimeouts * this.#logs.timeoutMsOf(fact);
-    this.#losses = [...this.#losses.filter(({ timeMs }) => timeMs >= recentMs), fact];
-    const losers = this.#losses.map(({ member }) => member);
+    const quietMs = maxQuietTimeouts * this.#logs.timeoutMsOf(fact);
+    this.#losses = [...this.#losses.filter(({ timeMs }) => timeMs >= fact.timeMs - quietMs), fact];
+    // An exit counts only if it lasts. A leader stays in office if the member is back before it steps down.
+    const exits = listExits(this.#logs.absences, fact.timeMs, fact.timeMs + quietMs);
+    const losers = [...this.#losses, ...exits].map(({ member }) => member);
     if (!resigns && !leaveNoQuorum(losers, fact.timeMs, this.#logs)) return;
 
     // The campaigns of a member that goes on to depose a working leader have disturbed nobody.
@@ -121,6 +123,9 @@ function continuesLoop({ trigger }: Span, previous: Span, logs: Logs): boolean {
   if (trigger.kind !== "deposed" || !trigger.isReply) return false;
   // A handover that has succeeded is not to blame for what happens to the successor.
   if (findHandover(previous, logs) !== null) return false;
+  // Nor is the earlier outage to blame for what a member does after it is stopped or started.
+  const meanwhile = sliceByTime(logs.facts, previous.last.timeMs, trigger.timeMs);
+  if (meanwhile.some((fact) => isKind(fact, "stopped", "failed", "started"))) return false;
   return trigger.timeMs - previous.last.timeMs < stableTimeouts * logs.timeoutMsOf(trigger);
 }
 
@@ -154,12 +159,12 @@ function listWitnesses({ trigger, last }: Span, facts: readonly Fact[], logs: Lo
     );
   }
 
-  const goneAtStart = selectAbsences(logs.absences, trigger.timeMs, trigger.timeMs);
+  const earlierExits = listExits(logs.absences, trigger.timeMs, trigger.timeMs);
   const recent = sliceByTime(logs.facts, trigger.timeMs - quietMs, trigger.timeMs).filter(
     (fact) => "term" in fact,
   );
   const latestOfEach = uniqBy(recent.toReversed(), ({ member }) => member);
-  const signs = [...goneAtStart.map(({ evidence }) => evidence), ...latestOfEach, ...facts].filter(
+  const signs = [...earlierExits, ...latestOfEach, ...facts].filter(
     (fact) => lacksLeader(fact) || isKind(fact, "exited", "failed"),
   );
   return uniq(signs.filter(coversSpan).map(({ member }) => member));

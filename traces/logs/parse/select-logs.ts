@@ -44,7 +44,7 @@ function rejectGarbledLines({ report }: ParsedLogFile): void {
   const { file, raft, unknown, unknownCount } = report;
   if (unknownCount <= Math.max(raft, maxCutLines)) return;
   throw new UnreadableLogsError(
-    `${file}:${unknown[0]!.line}: ${formatCountWithNoun(unknownCount, "Raft line")} are cut, or spread over several lines`,
+    `${file}:${unknown[0]!.line}: ${formatCountWithNoun(unknownCount, "Raft line")} are cut, spread over several lines, or in an unknown wording`,
   );
 }
 

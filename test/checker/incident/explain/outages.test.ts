@@ -70,6 +70,9 @@ test.for<[string, string, number]>([
 test.for<[string, string, string]>([
   ["the leader exits", "10 a exited; 20 b elected 3", "10-20"],
   ["a follower exits", "10 b exited", ""],
+  ["an exit and a loss", "10 b exited; 20 c campaign 3; 3020 c connected b", "20-20"],
+  ["a shorter exit and a loss", "10 b exited; 20 c campaign 3; 3019 c connected b", ""],
+  ["a refusal and a loss", "10 c disconnected b closed; 20 c campaign 3", ""],
   ["losses three timeouts apart", "10 b campaign 3; 3010 c campaign 3", "3010-3010"],
   ["losses further apart", "10 b campaign 3; 3011 c campaign 3", ""],
   ["a loss that is over", "10 b preCampaign 2; 20 b follows 2 a; 30 c preCampaign 2", ""],
@@ -90,6 +93,16 @@ test.for<[string, string, string]>([
   ],
   ["an unstable successor", "10 a exited; 20 b elected 3; 2019 b deposed 3→4 c", "10-2019"],
   ["a stable successor", "10 a exited; 20 b elected 3; 2020 b deposed 3→4 c", "10-20 2020-2020"],
+  [
+    "a stop before the successor is deposed",
+    "10 a exited; 20 b elected 3; 30 c stopped; 40 b deposed 3→4 c",
+    "10-20 40-40",
+  ],
+  [
+    "a start before the successor is deposed",
+    "10 a exited; 20 b elected 3; 30 a started 2; 40 b deposed 3→4 a",
+    "10-20 40-40",
+  ],
   [
     "a request deposes the successor",
     "10 a exited; 20 b elected 3; 30 b deposed 3→4 c request",
@@ -195,8 +208,12 @@ test.for<[string, string, string]>([
   ["theirs has a newer term", "5 b elected 3; 10 c preCampaign 2; 2020 c preCampaign 2", ""],
   ["theirs has its own term", "10 c preCampaign 2; 2020 c preCampaign 2", "10-2020"],
   ["theirs was at work", "10 c campaign 3; 5000 a deposed 2→3 c", ""],
-  ["three timeouts after the cluster's", "10 a exited; 20 b elected 3; 3020 c campaign 4", ""],
-  ["later than that", "10 a exited; 20 b elected 3; 3021 c campaign 4", "3021-3021"],
+  [
+    "three timeouts after the cluster's",
+    "10 a lostQuorum 2; 20 b elected 3; 3020 c campaign 4",
+    "",
+  ],
+  ["later than that", "10 a lostQuorum 2; 20 b elected 3; 3021 c campaign 4", "3021-3021"],
   ["a stall does not prolong it", "10 c campaign 3; 20 c stalled 500", "10-10"],
   [
     "a new leader that another follows",
@@ -312,6 +329,11 @@ test.for<[string, string, number]>([
     "a member's beyond that",
     `10 c preCampaign 2; 2111 c follows 2 a; ${timeOut}; 5100 b elected 3`,
     10,
+  ],
+  [
+    "the cluster's within a member's",
+    "10 c preCampaign 2; 3000 c preCampaign 2; 6000 c preCampaign 2; 6010 b preCampaign 2; 6020 c follows 2 a",
+    6010,
   ],
   [
     "the cluster's among ongoing ones",

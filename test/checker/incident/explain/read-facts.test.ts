@@ -54,6 +54,16 @@ test.for<[string, string[], object[]]>([
     ["$ has received 2 MsgPreVoteResp votes and 0 vote rejections", candidate],
     [{ by: "wonPreVotes" }],
   ],
+  [
+    "the only voter's pre-vote",
+    ["$ received MsgPreVoteResp from $ at term 2", candidate],
+    [{ by: "wonPreVotes" }],
+  ],
+  [
+    "a pre-vote without its votes",
+    ["$ became pre-candidate at term 2", candidate],
+    [{ kind: "preCampaign" }, { by: "wonPreVotes" }],
+  ],
   ["a stop", stop, [{ kind: "stopped" }, { kind: "exited" }]],
   ["a panic", ["panic: out of cheese"], [{ kind: "failed" }]],
   [

@@ -144,7 +144,7 @@ describe("causes", () => {
 
   test("a leader that needs the member for its quorum cannot have been at work without it", async () => {
     const { title } = await explain([5, "b", stop], ...rejoin, ...elect(15, "a", 6, "c"));
-    expect(title).toMatch(/no stable leader for 1\.0 s$/);
+    expect(title).toMatch(/no stable leader for at least 5\.8 s$/);
   });
 
   test("a reply that deposes a stalled leader is no rejoin", async () => {
@@ -184,7 +184,7 @@ describe("causes", () => {
       ...lonelyCampaigns,
     );
     expect(outages[0]!.cause.text).toBe(
-      "b had exited, and a closed or refused connections, which left c without a quorum.",
+      "b had exited, and a closed or refused connections, which left no quorum.",
     );
     expect(warnings).toEqual([]);
   });

@@ -62,6 +62,16 @@ test.for([
     /cp5 had exited.*cp1 and cp2 lost contact with cp3 and cp4/s,
     /cp5 closed/,
   ],
+  ["member-hides-cluster", /^etcd 3\.5\.30: no stable leader for at least 16\.1 s/, /again/],
+  ["exit-then-hung-leader", /no stable leader .*, until the logs end.*m2 had exited/s, /PreVote/],
+  ["restart-after-recovery", /no stable leader for at least 70 s after m1 rejoined/, /98 s/],
+  ["lone-voter-restarts", /m1 timed out and won/, /without winning/],
+  ["wording-before-3.1", /9 Raft lines are cut.* or in an unknown wording/, /leader/],
+  [
+    "leader-hangs-in-shutdown",
+    /no stable leader for at least 31 s.*m1 was stopped at 12:38:22/s,
+    /had exited/,
+  ],
 ] as const)("%s: %s", async ([name, expected, unwanted]) => {
   const answer = await summarize(findSituation(name));
   expect(answer).toMatch(expected);
@@ -70,6 +80,11 @@ test.for([
 
 test("the election after a power loss is the end of the survivors' outage", async () => {
   expect((await explainLogs(findSituation("majority-loses-power"))).outages).toHaveLength(1);
+});
+
+test("a late message of a dead leader is not told as a return to it", async () => {
+  const { circumstances } = await explainLogs(findSituation("member-hides-cluster"), { outage: 1 });
+  expect(circumstances.at(-1)!.text).toMatch(/^m3 campaigned too/);
 });
 
 test("one time does not stand for reports that are half a minute apart", async () => {

@@ -6,9 +6,9 @@ import type { IncidentReport } from "#checker/incident/schema.ts";
 import { explainLogs, findRecording } from "#test/checker/incident/helpers.ts";
 import { gradeReport } from "#test/tools/incidents/score.ts";
 
-/** Of three members, kv2 is killed, and then kv1 is paused. Both survivors campaign. */
+/** Of three members, kv2 is killed, and then kv1 is paused. Both survivors campaign in kv3's outage. */
 const recording = findRecording(530_045);
-const report = await explainLogs(recording.logs);
+const report = await explainLogs(recording.logs, { outage: 1 });
 const say = (text: string, lines = report.story[0]!.lines) => [{ text, lines }];
 
 test("the real answer is not false", () => {

@@ -63,7 +63,18 @@ test.for<[string, string, string]>([
     "5 b follows 3 a; 10 c preCampaign 2; 20 c follows 3 a",
     othersUnknown,
   ],
-  ["a restart after a stop", `10 a stopped; ${timeOut}; 6000 a started 2`, ""],
+  ["a restart after a stop", `10 a stopped; ${timeOut}; 6000 a started 2`, "a was stopped."],
+  [
+    "a shutdown that hangs",
+    `10 a stopped; ${timeOut}; 5100 b elected 3; 9000 a exited`,
+    "a was stopped.",
+  ],
+  ["a stop that is the cause", "10 a stopped; 20 a exited; 30 b campaign 3", ""],
+  [
+    "a stop that is over",
+    `10 b stopped; 20 b exited; 30 b started 2; 40 b follows 2 a; ${timeOut}`,
+    "",
+  ],
   [
     "a late step-down",
     `${timeOut}; 6000 a lostQuorum 2`,
