@@ -14,6 +14,7 @@ extendedTest.for([
   ["daos-57", "random-faults"],
   ["waraft-56aa7cd", "after-faults"],
   ["logcabin-e333046", "after-faults"],
+  ["redpanda-21345", "after-faults"],
   ["raft-rs-420", "generated-starts"],
 ] as const)("%s fails in %s", async ([name, row], context) => {
   const { verdict } = await checkPart(findCase(name), { row, seed: getTestSeed(context) });

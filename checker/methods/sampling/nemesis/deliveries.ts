@@ -6,9 +6,9 @@
  * deliveries, instead of occurring at random times.
  */
 
-import { rarely, sometimes } from "#checker/methods/dice.ts";
+import { rarely, sometimes, usually } from "#checker/methods/dice.ts";
 import type { NodeId } from "#model/raft/ids.ts";
-import type { Message, MessageType } from "#model/raft/message.ts";
+import { isMessageType, type Message, type MessageType } from "#model/raft/message.ts";
 import { maxDeliveries, type Nemesis } from "./nemesis.ts";
 import { isRare, isVote, isWithin, type MessageFilter } from "./network.ts";
 import { interrupt } from "./requests.ts";
@@ -17,6 +17,13 @@ import { interrupt } from "./requests.ts";
 const blockableTypes: readonly MessageType[] = [
   ...(["MsgVote", "MsgVoteResp", "MsgHeartbeat", "MsgHeartbeatResp", "MsgHeartbeatResp"] as const),
   ...(["MsgApp", "MsgApp", "MsgAppResp", "MsgAppResp", "MsgAppResp"] as const),
+];
+
+/** The answers that other moves seldom leave in flight. Those to appends and heartbeats are often delayed. */
+const promptAnswerTypes: readonly MessageType[] = [
+  "MsgPreVoteResp",
+  "MsgVoteResp",
+  "MsgReadIndexResp",
 ];
 
 /** A move that ends early has fewer deliveries than this. */
@@ -49,6 +56,7 @@ export function spread(nemesis: Nemesis, group: readonly NodeId[]): void {
 export function deliverWithFaults(nemesis: Nemesis, message: Message): void {
   const { dice, profile } = nemesis;
   const receiver = message.to;
+  moveOnBeforeAnswer(nemesis, message);
   const commitBefore = nemesis.node(receiver).commit;
 
   if (dice.happens(profile.tick)) nemesis.act("tick", receiver);
@@ -63,6 +71,22 @@ export function deliverWithFaults(nemesis: Nemesis, message: Message): void {
   if (dice.happens(profile.duplicate)) nemesis.deliver(message);
   if (dice.happens(profile.staleMessage)) deliverStaleMessage(nemesis, message);
   if (dice.happens(profile.interruption)) interrupt(nemesis, receiver);
+}
+
+/**
+ * May let the member that awaits an answer give up just before that arrives. For example, a candidate times out
+ * while its last vote is in flight, and gets it in its next round, or even after it has won that one.
+ */
+export function moveOnBeforeAnswer(nemesis: Nemesis, { type, to }: Message): void {
+  const { dice, profile, rules } = nemesis;
+  // Any of a module's own types may be an answer.
+  const isAwaited = promptAnswerTypes.includes(type) || !isMessageType(type);
+  if (!isAwaited || !dice.happens(profile.lateAnswer)) return;
+
+  if (dice.happens(rarely)) nemesis.act("restart", to);
+  if (dice.happens(usually)) nemesis.act("timeout", to);
+  // An election has two requests and two answers for each member.
+  if (dice.happens(sometimes)) nemesis.flush(isVote, dice.roll(4 * rules.members.length));
 }
 
 /** Delivers a message that was sent on the same link in an earlier term, if there is one. */

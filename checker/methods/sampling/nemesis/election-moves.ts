@@ -11,7 +11,7 @@ import { difference } from "es-toolkit";
 import { rarely, sometimes, usually } from "#checker/methods/dice.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
 import type { NodeState } from "#model/raft/node.ts";
-import { deliverLate, deliverWithFaults, spread } from "./deliveries.ts";
+import { deliverLate, deliverWithFaults, moveOnBeforeAnswer, spread } from "./deliveries.ts";
 import { isAsUpToDate, listSupporters, pickGroup, pickQuorum } from "./groups.ts";
 import { maxDeliveries, type Nemesis } from "./nemesis.ts";
 import { isVote, isWithin, type MessageFilter } from "./network.ts";
@@ -150,6 +150,7 @@ function exchangeVotes(
     if (role === "leader") return;
     const message = network.takeOldest();
     if (isVote(message) && isWithin(role === "preCandidate" ? preVoters : voters, message)) {
+      moveOnBeforeAnswer(nemesis, message);
       nemesis.deliver(message);
       if (dice.happens(nemesis.profile.duplicate)) nemesis.deliver(message);
     } else {
