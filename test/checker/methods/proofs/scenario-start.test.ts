@@ -18,7 +18,7 @@ import { createDeliveryInput } from "#checker/methods/proofs/any-network/term-mo
 import type { ModelOptions } from "#checker/options/schema.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { findBuiltInVariant } from "#checker/options/variant-files.ts";
-import { isMessage, update } from "#checker/variants/helpers.ts";
+import { isMessage, lastEntry, update } from "#checker/variants/helpers.ts";
 import { loadVariantModuleObject } from "#checker/variants/load.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
@@ -173,6 +173,30 @@ slowTest("a later term begins with the votes that were cast in it", async () => 
     expect.stringMatching(/changes its vote within a term in a random execution/),
   );
 });
+
+test("the audit restarts a member that is down from the node that its crash has left", async () => {
+  const forgetsTerm = loadModule((node, input, rules, base) => {
+    const wasDown = input.kind === "restart" && node.timeout === 0;
+    return base(wasDown ? { ...node, term: 0 } : node, input, rules);
+  });
+  const cluster = describeCluster({}, {}, { condition: "down" });
+  const { findings } = await prove(forgetsTerm, cluster);
+  expect(findings.filter(coversScope)).toEqual([]);
+});
+
+extendedTest(
+  "a module that votes for a shorter log after its longest wait is not proved",
+  async () => {
+    const tired = loadModule((node, input, rules, base) => {
+      const isTired = node.electionElapsed >= 2 * rules.electionTick - 2;
+      if (!isTired || !isMessage(input, "MsgVote")) return base(node, input, rules);
+      const index = Math.max(input.message.index, lastEntry(node).index);
+      return base(node, { ...input, message: { ...input.message, index } }, rules);
+    });
+    const { findings } = await prove(tired, { electionTick: 10 }, 2);
+    expect(findings.filter(coversScope)).toEqual([]);
+  },
+);
 
 /** The first is safe, the second needs a membership change, and the third three new entries in rejoin. */
 const mayBeProved = [

@@ -8,6 +8,7 @@ import type { ScheduleStart } from "#checker/methods/sampling/schedule.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { asNodeId } from "#model/raft/ids.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
+import { findCase } from "#test/support/corpus.ts";
 
 const setup = buildModel("etcd-3.6", {
   scenario: "bootstrap",
@@ -32,6 +33,16 @@ test.for([false, true])(
     expect(state.lastSent.map(({ type }) => type)).toEqual(["MsgPreVote", "MsgPreVote"]);
   },
 );
+
+test("a member that is down takes no step before its restart", () => {
+  const runner = createRunner({
+    setup: buildModel("etcd-3.6", { scenario: findCase("first-down.json") }),
+  });
+  expect(runner.initiallyDown).toMatchObject([{ id: 1, timeout: 0 }]);
+
+  const { schedule } = runner.run([act("timeout", 1), act("restart", 1), act("tick", 1)]);
+  expect(schedule).toEqual([act("restart", 1), act("tick", 1)]);
+});
 
 test("only a timed schedule makes the other members keep up", () => {
   function listTimers(isTimed: boolean): number[] {
