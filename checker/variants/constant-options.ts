@@ -1,6 +1,6 @@
 /**
  * Finds the branches of a module that its constant options switch off. No execution can take one, so a
- * check does not demand that it runs. In this module, `wake` is such a branch:
+ * check does not demand that it runs, although a proof does. In this module, `wake` is such a branch:
  *
  *     const build = ({ wakesLeader }) => ({ step(node) { if (wakesLeader && isIdle(node)) wake(); … } });
  *     export const variant = build({ wakesLeader: false });

@@ -45,7 +45,7 @@ function listSpecifications(program: Program): Node[] {
     },
   });
 
-  const specifications: Node[] = [];
+  const specifications: AnyNode[] = [];
   simple(program, {
     ObjectExpression(object) {
       const find = (...names: string[]) =>
@@ -59,7 +59,16 @@ function listSpecifications(program: Program): Node[] {
       if (isModule) specifications.push(...find("invariants", "init"));
     },
   });
-  return specifications;
+
+  // A step that calls `variant.init(node)`, as it might on a restart, makes that function a part of itself.
+  const used: string[] = [];
+  simple(program, {
+    MemberExpression({ property }) {
+      if (property.type === "Identifier" && !isWithin(property, specifications))
+        used.push(property.name);
+    },
+  });
+  return specifications.filter((each) => !hasKey(each, ...used));
 }
 
 function listHelpers(program: Program, specifications: readonly Node[]): Helper[] {

@@ -26,7 +26,13 @@ async function measure(...runs: Run[]) {
   const meter = createMeter(defineModule());
   vi.spyOn(load, "isModuleObject").mockReturnValue(false);
   vi.spyOn(load, "listModuleStatements").mockReturnValue(
-    [1n, 2n, 4n].map((bit, i) => ({ file: "mine.ts", line: i + 1, bit, isAssertion: i === 2 })),
+    [1n, 2n, 4n].map((bit, i) => ({
+      file: "mine.ts",
+      line: i + 1,
+      bit,
+      switchedOffBit: 0n,
+      isExempt: i === 2,
+    })),
   );
   const outcomes = [];
   for (const [kind, statements, ...findings] of runs) {
@@ -111,7 +117,7 @@ test("a proof that has failed keeps its own reason", () => {
     findings: [unknown()],
     searches: [buildSearch({ failure: "it is too large" })],
   };
-  const unreached = [{ id: 0, location: "mine.ts:1", isAssertion: false }];
+  const unreached = [{ id: 0, location: "mine.ts:1", isExempt: false }];
   expect(
     rejectPartialProof({ kind: "proof", outcome, unreached, missesChange: true, isObject: false }),
   ).toBe(outcome);
@@ -120,7 +126,7 @@ test("a proof that has failed keeps its own reason", () => {
 test("a supervised proof is rejected for a line that it has not run, which is named once", async () => {
   const { setup, scope } = buildTask();
   vi.spyOn(load, "listModuleStatements").mockReturnValue(
-    [1n, 2n].map((bit) => ({ file: "mine.ts", line: 7, bit, isAssertion: false })),
+    [1n, 2n].map((bit) => ({ file: "mine.ts", line: 7, bit, switchedOffBit: 0n, isExempt: false })),
   );
   const meter = new CoverageMeter(setup.variant, scope);
   const run = vi.fn().mockResolvedValue({ findings: [holds()], searches: [] });

@@ -199,7 +199,7 @@ function measured(
   fields: Partial<Coverage> = {},
   property = "NoPanic",
 ) {
-  const unreached = lines.map((id) => ({ id, location: `mine.ts:${id}`, isAssertion: false }));
+  const unreached = lines.map((id) => ({ id, location: `mine.ts:${id}`, isExempt: false }));
   const coverage = {
     unreached,
     differs: true,
@@ -265,7 +265,7 @@ specify("the coverage of a change", describeCoverage, {
 test("two statements of one line may be run by different searches", () => {
   const results = [1, 2].map((id) =>
     measured("randomFaults", [], {
-      unreached: [{ id, location: "mine.ts:1", isAssertion: false }],
+      unreached: [{ id, location: "mine.ts:1", isExempt: false }],
     }),
   );
   expect(describeCoverage(results)).toBe("no objection");

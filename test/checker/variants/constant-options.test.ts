@@ -73,5 +73,8 @@ test.for<[string, string, boolean, string?]>([
   writeFileSync(file, lines.join("\n"));
   const { exports, statements } = evaluateModule(file, compileModule(file).script, true);
   const [, ran] = recordCoverage(() => (exports["variant"] as { step(x: number): void }).step(1));
-  expect(statements.some(({ bit }) => (ran.statements & bit) === 0n)).toBe(isDemanded);
+  const open = statements.filter(
+    ({ bit, switchedOffBit }) => !(ran.statements & (bit | switchedOffBit)),
+  );
+  expect(open.some(({ isExempt }) => !isExempt)).toBe(isDemanded);
 });

@@ -199,7 +199,7 @@ test("of the operands in a map, only the unchanged item need not run", () => {
   const count = (operand: string): number => {
     const step = `({ ...base(node, input, rules), sent: [].map((m) => (m.reject ? { ...m } : ${operand})) })`;
     const { variant } = buildModel(writeFile(toSource({ extends: "etcd-3.6" }, step)));
-    return listModuleStatements(variant)!.length;
+    return listModuleStatements(variant)!.filter(({ isExempt }) => !isExempt).length;
   };
   expect(count("input") - count("m")).toBe(1);
 });

@@ -70,6 +70,13 @@ test.for([
     specification,
     "table[0](node)",
   ],
+  [
+    "the step reaches through init",
+    true,
+    arrow,
+    "init: (node) => helper(node),",
+    "variant.init(node)",
+  ],
   ["nothing calls", true, `export ${arrow}`, "", ""],
 ] as const)("a helper that %s has to run: %s", ([, mustRun, helper, fields, step]) => {
   const file = writeFile(

@@ -183,7 +183,7 @@ specify("a result from Redis is accepted", isAccepted, {
     "a crash": { cause: "crash", stack: "at step", isCutShort: true },
     "the coverage of a change": {
       coverage: {
-        unreached: [{ id: 0, location: "mine.ts:1", isAssertion: false }],
+        unreached: [{ id: 0, location: "mine.ts:1", isExempt: false }],
         differs: true,
         isExact: true,
         triesEveryStep: false,
