@@ -10,7 +10,8 @@ import type { MethodRun } from "#checker/core/findings/method.ts";
 export const comparesOnly =
   "the module only compares terms and indexes, and never depends on their size";
 /** See proofs/untimed/module.ts. The proof on any network forgets timers and IDs too, and what a leader has in flight. */
-export const hasNoRareRule = "no step needs a rare mix of timers, IDs, terms and flow control";
+export const hasNoRareRule =
+  "no step needs a rare value or mix of timers, IDs, terms and flow control";
 
 /** Returns undefined if the rules are built in, or the run took every step that it speaks of. */
 export function findTestedAssumptions(

@@ -53,7 +53,7 @@ test("a comparison has its finding, and the remarks and details of every row", a
     "mine is a module that extends etcd-3.4.",
     "mine: a trifle.",
     "A plain check of mine searches far more.",
-    "* If it is pure. That was tested, not proved.",
+    "* If it is pure. That was tested on a sample, which can miss a single rare value.",
     "etcd-3.4 in the scenario rejoin",
     "mine in the scenario rejoin",
   ]);

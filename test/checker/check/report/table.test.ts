@@ -134,7 +134,9 @@ test("a cell and its footnote have each assumption once", () => {
   expect(tabulate([buildRow(mine, results)]).rows).toMatchObject([
     { cells: [{ assumes: ["A", "B"] }] },
   ]);
-  expect(describeAssumptions(results)).toBe("* If A, and if B. That was tested, not proved.");
+  expect(describeAssumptions(results)).toBe(
+    "* If A, and if B. That was tested on a sample, which can miss a single rare value.",
+  );
 });
 
 const withTimeout = (electionTick: number): Result => ({
