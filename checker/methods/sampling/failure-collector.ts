@@ -117,6 +117,8 @@ export class FailureCollector {
 
     const ranked = sortBy(this.#violations, [
       ({ invariant }) => rankByHarm(invariant),
+      // Whoever has written a change would rather see its own bug than one that it has inherited.
+      (violation) => Number(occursInBase(violation, steps)),
       ({ execution }) => execution.nodes.length ** 2 * execution.length,
     ]);
     try {
@@ -151,6 +153,13 @@ export class FailureCollector {
     throw new Error(`the model cannot repeat a violation of ${violated.name}`);
   }
 }
+
+const occursInBase = (
+  { runner, execution, invariant }: Violation,
+  { base }: VariantSteps,
+): boolean =>
+  base !== null &&
+  new ScheduleRunner(runner.start, base, [invariant]).run(execution.schedule).violated !== null;
 
 function keepsContract({ runner, execution }: Failure, { checked }: VariantSteps): boolean {
   const [breach] = attempt(() =>
