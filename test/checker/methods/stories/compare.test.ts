@@ -290,7 +290,7 @@ slowTest("a panic leaves the comparison alone unknown", async () => {
 
 test.for<[string, Partial<VariantModule>]>([
   ["excludes every initial state", { allowsStart: (nodes) => nodes.every(({ term }) => term > 0) }],
-  ["no cluster settled", { step: (...args) => ({ ...step(...args), sent: [] }) }],
+  ["no cluster of 3 voters settled", { step: (...args) => ({ ...step(...args), sent: [] }) }],
   [
     "broken",
     {
