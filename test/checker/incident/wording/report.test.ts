@@ -129,8 +129,14 @@ test.for<[string, object, string]>([
   ["a trace", { match: { result: "found" } }, "pass"],
   ["no trace", { match: { result: "notFound" } }, "unknown"],
   ["a stopped search", { match: { result: "stopped" } }, "unknown"],
+  [
+    "a cluster that is still down",
+    { outages: [{ isClusterWide: true, isOngoing: true }] },
+    "unknown",
+  ],
   ["a violation beside a gap", { gaps: [{}], remedies: { safety: "violated" } }, "fail"],
 ])("answer: %s", ([, fields, expected]) => {
-  const report = { unexplained: [], gaps: [], match: null, remedies: null, ...fields };
+  const found = { unexplained: [], gaps: [], outages: [{ isClusterWide: true }], explained: 0 };
+  const report = { ...found, match: null, remedies: null, ...fields };
   expect(judgeIncident(report as unknown as IncidentReport)).toBe(expected);
 });
