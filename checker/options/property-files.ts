@@ -14,17 +14,17 @@ import {
   propertyGroups,
   type Property,
 } from "#checker/core/properties/properties.ts";
-import type { InspectableModule } from "#checker/core/properties/purity.ts";
 import { adaptUserProperty, type UserProperty } from "#checker/core/properties/user-property.ts";
 import { compileModule, isModulePath } from "#checker/variants/compile.ts";
 import {
   findPropertyProblem,
   listExportedInvariants,
   listUnusedProperties,
+  propertyFields,
 } from "#checker/variants/property-fields.ts";
-import { evaluateModule } from "#checker/variants/evaluate.ts";
+import { evaluateModule, type EvaluatedModule } from "#checker/variants/evaluate.ts";
 import { findMistakeInFunctions } from "#checker/variants/lint.ts";
-import { toPlainData } from "#traces/util/plain-data.ts";
+import { findMisplacedField, omitHelpers, toPlainData } from "#traces/util/plain-data.ts";
 import { formatUnknownNameError } from "#traces/util/suggest.ts";
 import { loadUserFile, UsageError } from "#traces/util/usage-error.ts";
 
@@ -104,7 +104,7 @@ export function loadUserProperties(path: string): ReturnType<typeof adaptUserPro
       `${path}: the module does not export a property. Add "export const property = { name, description, checkState }".`,
     );
 
-  const [unused] = listUnusedProperties(exports, found);
+  const [unused] = listUnusedProperties(module, found);
   if (unused === undefined) return found.map((value) => parseUserProperty(value, path, module));
   throw new UsageError(
     `${path}: the export "${unused}" would not be checked; expected every property in "export const properties = […]".`,
@@ -117,10 +117,12 @@ export function loadUserProperties(path: string): ReturnType<typeof adaptUserPro
  * @param module - The module from which it comes, whose whole code has been checked.
  * @throws UsageError, prefixed with `where`, if it is invalid.
  */
-export function parseUserProperty(value: unknown, where: string, module?: InspectableModule) {
-  const property = toPlainData(value, where) as UserProperty;
+export function parseUserProperty(value: unknown, where: string, module?: EvaluatedModule) {
+  const property = omitHelpers(toPlainData(value, where), value, propertyFields) as UserProperty;
   const problem =
-    findPropertyProblem(property) ?? (module ? null : findMistakeInFunctions(property));
+    findPropertyProblem(property) ??
+    findMisplacedField(value as object, propertyFields, module?.unusedExports ?? {}) ??
+    (module ? null : findMistakeInFunctions(property));
   if (problem === null) return adaptUserProperty(property, module ? where : property.name, module);
   throw new UsageError(`${where}: ${problem}.`);
 }

@@ -7,22 +7,32 @@ import {
 } from "#checker/core/properties/properties.ts";
 import type { UserProperty } from "#checker/core/properties/user-property.ts";
 import { formatValueForError } from "#traces/format/schema-errors.ts";
+import type { EvaluatedModule } from "./evaluate.ts";
 
 type UncheckedProperty = { readonly [Field in keyof UserProperty]?: unknown };
+
+export const propertyFields: readonly string[] = [
+  "name",
+  "description",
+  "checkState",
+  "checkTransition",
+  "relevant",
+  "eventually",
+] satisfies (keyof UserProperty)[];
 
 /**
  * Lists the exports of a file that hold a property which would not be checked, as in `export const propety`.
  *
- * @param used - The properties that are checked. Default: the invariants of the file's variant.
+ * @param checked - The properties that are checked. Default: the invariants of the file's variant.
  */
 export function listUnusedProperties(
-  exports: Readonly<Record<string, unknown>>,
-  used: readonly unknown[] = listExportedInvariants(exports),
+  { exports, unusedExports }: EvaluatedModule,
+  checked: readonly unknown[] = listExportedInvariants(exports),
 ): string[] {
   const isProperty = (value: unknown) =>
     ["checkState", "checkTransition", "eventually"].some((field) => field in Object(value));
-  const isUnused = (value: unknown) => isProperty(value) && !used.includes(value);
-  return Object.keys(exports).filter((name) => [exports[name]].flat().some(isUnused));
+  const isUnused = (value: unknown) => isProperty(value) && !checked.includes(value);
+  return Object.keys(unusedExports).filter((name) => [exports[name]].flat().some(isUnused));
 }
 
 export function listExportedInvariants({ variant }: Readonly<Record<string, unknown>>): unknown[] {
@@ -52,10 +62,10 @@ export function findPropertyProblem(value: unknown): string | null {
     return "expected an object with name, description and checkState";
 
   const given: UncheckedProperty = value;
-  const { name, description, checkState, checkTransition, relevant, eventually, ...others } = given;
-  const [unknown] = Object.keys(others);
+  const { name, description } = given;
+  const unknown = Object.keys(given).find((field) => !propertyFields.includes(field));
   if (unknown !== undefined)
-    return `unknown field "${unknown}"; expected one of name, description, checkState, checkTransition, relevant, eventually`;
+    return `unknown field "${unknown}"; expected one of ${propertyFields.join(", ")}`;
   if (typeof name !== "string" || !/^[\w][\w .:+-]{0,99}$/.test(name)) {
     return `name: expected 1 to 100 letters, digits, underscores, spaces or characters from ".:+-", starting with a letter, digit or underscore, got ${formatValueForError(name)}`;
   }

@@ -1,6 +1,7 @@
 /** Helpers for reading the syntax tree of a module that esbuild has bundled. */
 
 import { parse, type AnyNode, type Node, type Program } from "acorn";
+import { simple } from "acorn-walk";
 import { attempt } from "es-toolkit";
 
 /** JavaScript code with its syntax tree. */
@@ -25,6 +26,15 @@ export function parseFunction(text: string): ParsedCode | null {
 export const isWithin = (node: Node, containers: Iterable<Node>): boolean =>
   [...containers].some(({ start, end }) => start <= node.start && node.end <= end);
 
+/** Lists the variables that the code reads, other than to export them. */
+export function listUsedNames({ program }: ParsedCode): string[] {
+  const names: string[] = [];
+  for (const statement of program.body)
+    if (!listsExports(statement, ["variant", "property", "properties"]))
+      simple(statement, { Identifier: ({ name }) => void names.push(name) });
+  return names;
+}
+
 /** Tests whether a node is an identifier with one of these names. */
 export const isNamed = (node: AnyNode, ...names: string[]): boolean =>
   node.type === "Identifier" && names.includes(node.name);
@@ -37,8 +47,10 @@ export const hasKey = (node: AnyNode, ...names: string[]): boolean =>
  * Recognizes the two statements in which esbuild lists the exports of the main file:
  * `__export(exports, { variant: … })` and `0 && (module.exports = { … })`. They mention every exported
  * helper, but do not make it run.
+ *
+ * @param expected - The main file exports one of these.
  */
-export function listsExports(statement: AnyNode): boolean {
+export function listsExports(statement: AnyNode, expected = ["variant"]): boolean {
   if (statement.type !== "ExpressionStatement") return false;
   const { expression } = statement;
   if (expression.type === "LogicalExpression") return expression.left.type === "Literal";
@@ -46,7 +58,7 @@ export function listsExports(statement: AnyNode): boolean {
 
   const list = expression.arguments[1];
   return (
-    list?.type === "ObjectExpression" && list.properties.some((each) => hasKey(each, "variant"))
+    list?.type === "ObjectExpression" && list.properties.some((each) => hasKey(each, ...expected))
   );
 }
 

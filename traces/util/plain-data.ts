@@ -8,7 +8,7 @@
  * So an input is first copied into plain objects and arrays, in which a validator sees every field.
  */
 
-import { mapValues } from "es-toolkit";
+import { isFunction, mapValues, omit } from "es-toolkit";
 
 import { formatJsonPathSegment } from "./json-diff.ts";
 import { UsageError } from "./usage-error.ts";
@@ -61,6 +61,44 @@ export function readFields(object: object, where: string): Record<string, unknow
   if (symbol !== undefined)
     throw new UsageError(`${where}: unknown field ${String(symbol)}; expected a name.`);
   return Object.fromEntries(keys.map((key) => [key, Reflect.get(object, key)]));
+}
+
+/**
+ * Removes from a copy of an object the helpers of its class, which take effect through `this.name`.
+ *
+ * @param known - The fields that stay in any case.
+ */
+export function omitHelpers<T>(copy: T, object: unknown, known: readonly string[]): T {
+  if (!hasFields(object)) return copy;
+  const fields = copy as Record<string, unknown>;
+  const source = [(object as object).constructor, ...Object.values(fields)]
+    .filter(isFunction)
+    .map(String);
+  const helpers = (source.join().match(/(?<=\bthis\.)[\w$]+/g) ?? []).filter(
+    (name) => !known.includes(name) && !Object.hasOwn(object as object, name),
+  );
+  return omit(fields, helpers) as T;
+}
+
+/**
+ * Describes a known field that an object lacks because its author has exported it, or made it static in a
+ * class. Returns null if there is none. A helper may have the name of a field, if the code uses it.
+ *
+ * @param unusedExports - The exports of the object's file that the file itself does not use.
+ */
+export function findMisplacedField(
+  object: object,
+  known: readonly string[],
+  unusedExports: object,
+): string | null {
+  const owner = Object(object.constructor) as () => unknown;
+  const isStatic = (field: string) => field in owner && !String(owner).includes(`.${field}`);
+  // A label changes no verdict, and every class has a name.
+  const field = known
+    .filter((each) => each !== "name" && each !== "description" && !(each in object))
+    .find((each) => each in unusedExports || isStatic(each));
+  if (field === undefined) return null;
+  return `${field}: expected a field of the object itself, got ${field in unusedExports ? "a separate export" : "a static field"}`;
 }
 
 /** Lists the keys of an object and of its prototypes, apart from those that every object inherits. */

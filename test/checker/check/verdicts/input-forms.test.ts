@@ -11,6 +11,7 @@ import { readAllResults } from "#checker/check/executors/queue-results.ts";
 import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
 import { ThreadPool } from "#checker/check/executors/threads.ts";
 import { buildReport } from "#checker/check/report/json.ts";
+import { listNotes } from "#checker/check/report/remarks.ts";
 import { runCheck } from "#checker/check/run-plan.ts";
 import type { Executor } from "#checker/check/task.ts";
 import { defineModule } from "#test/checker/check/support.ts";
@@ -248,10 +249,6 @@ test.for([
     `export const variant = { extends: "etcd-3.6", ${step} }; export const init = () => ({});`,
     "separate export",
   ],
-  [
-    `export const variant = { extends: "etcd-3.6", ${step} }; export const property = ${never};`,
-    "would not be checked",
-  ],
   [`export const variant = { extends: "etcd-3.6", ${step}, ${step} };`, "Duplicate key"],
   [
     `export const variant = new (class { extends = "etcd-3.6"; step() {} static init() {} })();`,
@@ -264,9 +261,49 @@ test.for([
 test.for([
   `${fine} export const propertie = ${never};`,
   `${fine} export default [${never}];`,
+  `${fine} export const checkTransition = () => "always";`,
+  `export const property = new (class { name = "P"; description = ""; checkState() {} static checkTransition() {} })();`,
   `${fine} export const properties = [undefined];`,
 ])("a file of properties is refused: %s", (code) => {
   expect(() => planFor("etcd-3.6", { properties: [writeFile(code)] })).toThrow(UsageError);
+});
+
+test.for([
+  `export const description = "Mine."; export const variant = { extends: "etcd-3.6", ${step} };`,
+  `export const quorum = (node) => ({ node, sent: [] });
+   export const variant = { extends: "etcd-3.6", step: (node) => quorum(node) };`,
+  `class Mine { extends = "etcd-3.6"; static init = []; keep(node) { return { node, sent: Mine.init }; }
+     step(node) { return this.keep(node); } }
+   export const variant = new Mine();`,
+])("a module may have helpers: %s", (code) => {
+  expect(() => planFor(writeFile(code), { scenario: small })).not.toThrow();
+});
+
+test.for([
+  `export const template = ${never}; export const property = { ...template, name: "Mine" };`,
+  `export const property = new (class { name = "Mine"; description = "";
+     explain() { return null; } checkState() { return this.explain(); } })();`,
+])("a property may have helpers: %s", (code) => {
+  expect(planFor("etcd-3.6", { properties: [writeFile(code)] }).question.named).toEqual(["Mine"]);
+});
+
+test("a property beside a variant is checked on request, and otherwise named in a note", () => {
+  const file = writeFile(`export const variant = { extends: "etcd-3.6", ${step} }; ${fine}`);
+  const listFor = (options: object) =>
+    listNotes({ question: planFor(file, { scenario: small, ...options }).question, results: [] });
+  expect(listFor({})).toEqual([expect.stringContaining('"property" was not checked')]);
+  expect(listFor({ properties: [file] })).toEqual([]);
+});
+
+test.for([
+  "{ ...node, votedFor: 0 }, input",
+  "node, { ...input, votedFor: 0 }",
+  'node, input.kind === "deliver" ? { ...input, message: { ...input.message, votedFor: 0 } } : input',
+])("base refuses an unknown field: %s", async (given) => {
+  const file = writeFile(`export const variant = { extends: "etcd-3.6",
+    step: (node, input, rules, base) => base(${given}, rules) };`);
+  const options = { scenario: small, property: "NoPanic", maxStates: 300 };
+  await expect(check(file, options)).rejects.toThrow('unknown field "votedFor"');
 });
 
 test("a JSON file may not repeat a field", () => {
@@ -311,7 +348,9 @@ extendedTest("a module as an object can pass, but has no proof and no coverage",
 // What an error or a note says about an input
 
 test("a misspelled suffix is corrected within its release", () => {
-  expect(() => planFor("etcd-3.6-checkquorum")).toThrow("Did you mean etcd-3.6+no-check-quorum?");
+  expect(() => planFor("etcd-3.6-checkquorum")).toThrow(
+    /mean etcd-3.6\+no-check-quorum.* plain etcd-3.6,/,
+  );
 });
 
 test("a fault that the proof does not cover is named", async () => {
