@@ -54,14 +54,14 @@ export async function compareRemedies(incident: Incident, execute: Executor): Pr
 
 /**
  * Returns "fail" if the model violates safety, and "unknown" if anything is unexplained or undecided. That
- * includes whether the cluster has recovered: a script must not take one that is still down for a success.
+ * includes how any outage ends, even that of one member, which may be all that is left of the cluster. A
+ * script must not take a cluster that is still down for a success.
  */
 export function judgeIncident(report: IncidentReport): Answer {
-  const { unexplained, gaps, outages, explained, match, remedies } = report;
+  const { unexplained, gaps, outages, match, remedies } = report;
   if (remedies?.safety === "violated") return "fail";
   if (unexplained.length > 0 || gaps.length > 0) return "unknown";
-  const outage = explained === null ? undefined : outages[explained];
-  if (outage?.isClusterWide && outage.isOngoing) return "unknown";
+  if (outages.some(({ isOngoing }) => isOngoing)) return "unknown";
   if (match !== null && match.result !== "found") return "unknown";
   if (remedies === null) return "pass";
 

@@ -46,11 +46,25 @@ export function findAbsences(facts: readonly Fact[]): Absence[] {
 }
 
 /** Lists the members that a fact shows to run: its writer, and the one that it has heard from. */
-function listRunning(fact: Fact): string[] {
+export function listRunning(fact: Fact): string[] {
   if (fact.kind === "connected") return [fact.member, fact.peer];
   if (fact.kind === "refused") return [fact.member, fact.candidate];
   if (fact.kind === "follows") return [fact.member, fact.leader];
   return "from" in fact ? [fact.member, fact.from] : [fact.member];
+}
+
+/**
+ * Tests whether a member follows a leader that had long been gone, and is gone again at once. The message
+ * can have waited in a broken connection, so it does not show that anybody led.
+ */
+export function isLateMessage(fact: Fact, all: readonly Absence[], timeoutMs: number): boolean {
+  if (fact.kind !== "follows") return false;
+  const isGone = (startMs: number, endMs: number) =>
+    selectAbsences(all, startMs, endMs).some(({ member }) => member === fact.leader);
+  return (
+    isGone(fact.timeMs - timeoutMs, fact.timeMs) &&
+    isGone(fact.timeMs + timeoutMs, fact.timeMs + 2 * timeoutMs)
+  );
 }
 
 /** Lists the absences that last from `startMs` to `endMs`, or longer. */

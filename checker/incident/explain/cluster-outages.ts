@@ -11,7 +11,7 @@
 
 import { uniq, uniqBy } from "es-toolkit";
 
-import { listExits, selectAbsences } from "./absences.ts";
+import { listExits, listRunning, selectAbsences } from "./absences.ts";
 import { isKind, lacksLeader, leaderOf, sliceByTime, type Fact, type FactOf } from "./facts.ts";
 import { leaveNoQuorum, type Logs } from "./logs.ts";
 import {
@@ -86,12 +86,17 @@ class LeaderScanner {
     const quietMs = maxQuietTimeouts * this.#logs.timeoutMsOf(fact);
     this.#losses = [...this.#losses.filter(({ timeMs }) => timeMs >= fact.timeMs - quietMs), fact];
     // An exit counts only if it lasts. A leader stays in office if the member is back before it steps down.
-    const exits = listExits(this.#logs.absences, fact.timeMs, fact.timeMs + quietMs);
+    const exits = listExits(this.#logs.absences, fact.timeMs, fact.timeMs + quietMs).filter(
+      (exit) => !mayHaveReturned(exit, this.#leader, this.#logs),
+    );
     const losers = [...this.#losses, ...exits].map(({ member }) => member);
     if (!resigns && !leaveNoQuorum(losers, fact.timeMs, this.#logs)) return;
 
-    // The campaigns of a member that goes on to depose a working leader have disturbed nobody.
-    const first = fact.kind === "deposed" && fact.isReply ? fact : this.#losses[0]!;
+    // Earlier campaigns have disturbed nobody if the leader was still at work, to hand over or to be deposed.
+    const transfer = this.#losses.findLast(
+      (loss) => loss.kind === "campaign" && loss.by === "transfer",
+    );
+    const first = fact.kind === "deposed" && fact.isReply ? fact : (transfer ?? this.#losses[0]!);
     const formerLeader = resigns ? fact.member : this.#leader;
     this.#open = { first, trigger: fact, last: fact, formerLeader };
   }
@@ -108,6 +113,18 @@ class LeaderScanner {
     return isKind(fact, "enteredTerm", "deposed") ? fact.term > this.#term : lacksLeader(fact);
   }
 }
+
+/**
+ * A member's next log may be missing, and only lines about connections would then show its return. Without
+ * any, its exit counts only if its own next start, or the leader's step-down, bears out that it stayed away.
+ */
+const mayHaveReturned = (exit: Fact, leader: string | null, logs: Logs): boolean =>
+  !sliceByTime(logs.facts, exit.timeMs).some(
+    (fact) =>
+      isKind(fact, "connected", "disconnected") ||
+      (fact.member === exit.member && fact.kind === "started") ||
+      (fact.member === leader && lacksLeader(fact)),
+  );
 
 /** A leader that a reply deposes before it is stable has not ended the outage. */
 function mergeLoops(spans: readonly Span[], logs: Logs): Span[] {
@@ -126,7 +143,22 @@ function continuesLoop({ trigger }: Span, previous: Span, logs: Logs): boolean {
   // Nor is the earlier outage to blame for what a member does after it is stopped or started.
   const meanwhile = sliceByTime(logs.facts, previous.last.timeMs, trigger.timeMs);
   if (meanwhile.some((fact) => isKind(fact, "stopped", "failed", "started"))) return false;
+  if (mayHaveRestarted(trigger.from, previous, meanwhile, logs)) return false;
   return trigger.timeMs - previous.last.timeMs < stableTimeouts * logs.timeoutMsOf(trigger);
+}
+
+/** Without a member's own lines, the others must have heard from it in the outage, and not lost it since. */
+function mayHaveRestarted(
+  member: string,
+  outage: Span,
+  since: readonly Fact[],
+  logs: Logs,
+): boolean {
+  if (since.some((fact) => fact.member === member)) return false;
+  return (
+    !listFactsIn(outage, logs).flatMap(listRunning).includes(member) ||
+    since.some((fact) => fact.kind === "disconnected" && fact.peer === member)
+  );
 }
 
 function toOutage(span: Span, logs: Logs): Outage {

@@ -78,6 +78,7 @@ test("a disruption is pending after an outage that is over, unless the cluster w
 test("the selected outage comes with the settings at its end", async () => {
   const history = await read(
     [0, "a", [...start(1), ...lead(2)]],
+    campaign(0.5, "c", 3),
     [1, "a", depose("c", 2, 3)],
     [2, "a", [...start(3, "3.5.9"), ...lead(4)]],
     [9, "a", start(4, "3.6.0")],

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { findAbsences } from "#checker/incident/explain/absences.ts";
+import { findAbsences, isLateMessage } from "#checker/incident/explain/absences.ts";
 import { findClusterOutages } from "#checker/incident/explain/cluster-outages.ts";
 import { leaveNoQuorum } from "#checker/incident/explain/logs.ts";
 import { findMemberOutages } from "#checker/incident/explain/member-outages.ts";
@@ -44,6 +44,17 @@ test.for<[string, string, string]>([
   expect(spans.join(", ")).toBe(expected);
 });
 
+test.for<[string, string, boolean]>([
+  ["is gone again", "2001 b disconnected a closed", true],
+  ["stays", "2001 b connected c", false],
+  ["is soon back", "2001 b disconnected a closed; 3999 b connected a", false],
+])("a message is late if its sender was gone, and %s", ([, later, expected]) => {
+  const { facts, absences } = parseTimeline(
+    `1000 c disconnected a closed; 2000 b follows 2 a; ${later}`,
+  );
+  expect(isLateMessage(facts[1]!, absences, 1000)).toBe(expected);
+});
+
 test.for<[string, string[], string[] | null, boolean]>([
   ["one of three", ["a"], ["a", "b", "c"], false],
   ["two of three", ["a", "b"], ["a", "b", "c"], true],
@@ -72,6 +83,8 @@ test.for<[string, string, string]>([
   ["a follower exits", "10 b exited", ""],
   ["an exit and a loss", "10 b exited; 20 c campaign 3; 3020 c connected b", "20-20"],
   ["a shorter exit and a loss", "10 b exited; 20 c campaign 3; 3019 c connected b", ""],
+  ["an exit, and no line about connections", "10 b exited; 20 c campaign 3", ""],
+  ["an exit that a peer bears out", "10 b exited; 20 c campaign 3; 3020 a disconnected b", "20-20"],
   ["a refusal and a loss", "10 c disconnected b closed; 20 c campaign 3", ""],
   ["losses three timeouts apart", "10 b campaign 3; 3010 c campaign 3", "3010-3010"],
   ["losses further apart", "10 b campaign 3; 3011 c campaign 3", ""],
@@ -91,8 +104,27 @@ test.for<[string, string, string]>([
     "10 b preCampaign 2; 20 c preCampaign 2; 30 b follows 2 a",
     "20-30",
   ],
-  ["an unstable successor", "10 a exited; 20 b elected 3; 2019 b deposed 3→4 c", "10-2019"],
-  ["a stable successor", "10 a exited; 20 b elected 3; 2020 b deposed 3→4 c", "10-20 2020-2020"],
+  [
+    "an unstable successor",
+    "10 a exited; 20 b elected 3; 30 c connected b; 2019 b deposed 3→4 c",
+    "10-2019",
+  ],
+  [
+    "a deposer that was not heard before",
+    "10 a exited; 20 b elected 3; 40 b deposed 3→4 d",
+    "10-20 40-40",
+  ],
+  ["one that was", "10 a deposed 2→3 d; 20 a elected 4; 40 a deposed 4→5 d", "10-40"],
+  [
+    "one that was lost since",
+    "10 a deposed 2→3 d; 20 a elected 4; 30 b disconnected d; 40 a deposed 4→5 d",
+    "10-20 40-40",
+  ],
+  [
+    "a stable successor",
+    "10 a exited; 20 b elected 3; 30 c connected b; 2020 b deposed 3→4 c",
+    "10-20 2020-2020",
+  ],
   [
     "a stop before the successor is deposed",
     "10 a exited; 20 b elected 3; 30 c stopped; 40 b deposed 3→4 c",
@@ -136,7 +168,7 @@ test.for<[string, string, string]>([
   ["no log covers it", "10 a lostQuorum 2; 5000 b elected 3", ""],
   [
     "two unstable successors",
-    "10 a exited; 20 b elected 3; 1500 b deposed 3→4 c; 2000 b elected 5; 3500 b deposed 5→6 c",
+    "10 a exited; 20 b elected 3; 30 c connected b; 1500 b deposed 3→4 c; 2000 b elected 5; 3500 b deposed 5→6 c",
     "10-3500",
   ],
 ])("outage of the cluster: %s", ([, timeline, expected]) => {
@@ -203,9 +235,10 @@ test.for<[string, string, string]>([
   ["a new leader in one log", "10 c enteredTerm 3 b; 20 c follows 3 b", "10-20"],
   ["a new leader in two logs", "10 c enteredTerm 3 b; 15 b elected 3; 20 c follows 3 b", ""],
   ["the same leader", "10 c enteredTerm 3 a; 20 c follows 3 a", ""],
-  ["the others have a stable leader", "10 c campaign 3; 20 b elected 3; 2020 c campaign 4", ""],
+  ["the others have a stable leader", "10 c campaign 3; 20 b elected 3; 2020 c follows 3 b", ""],
+  ["it never finds theirs", "10 c campaign 3; 20 b elected 3; 2020 c campaign 4", "10-2020"],
   ["theirs is not yet stable", "10 c campaign 3; 20 b elected 3; 2019 c campaign 4", "10-2019"],
-  ["theirs has a newer term", "5 b elected 3; 10 c preCampaign 2; 2020 c preCampaign 2", ""],
+  ["theirs has a newer term", "5 b elected 3; 10 c preCampaign 2; 2020 c follows 3 b", ""],
   ["theirs has its own term", "10 c preCampaign 2; 2020 c preCampaign 2", "10-2020"],
   ["theirs was at work", "10 c campaign 3; 5000 a deposed 2→3 c", ""],
   [
@@ -246,7 +279,7 @@ test.for<[string, string, string]>([
   [
     "it outlasts the cluster's, whose leader is stable",
     "10 a exited; 15 c campaign 3; 20 b elected 3; 2000 c campaign 4; 4000 c campaign 5",
-    "",
+    "15-4000",
   ],
   [
     "it outlasts the cluster's, and no line shows the election",
@@ -336,6 +369,11 @@ test.for<[string, string, number]>([
     6010,
   ],
   [
+    "a member's ongoing one around a handover",
+    `10 c campaign 3; 3000 c campaign 4; ${handOver}; 5010 b elected 3; 6000 c campaign 5; 9000 c campaign 6`,
+    10,
+  ],
+  [
     "the cluster's among ongoing ones",
     "10 c campaign 3; 3000 c campaign 4; 9000 a lostQuorum 2; 9010 b campaign 3",
     9000,
@@ -420,7 +458,7 @@ test.for<[string, string, number]>([
 test.for<[string, string, boolean]>([
   ["pre-votes", "5 b preCampaign 2; 10 c preCampaign 2", true],
   ["a start after the trigger", `${timeOut}; 5010 a started 2`, true],
-  ["a timeout and a transfer", "5 b campaign 3; 10 c campaign 3 transfer", true],
+  ["a timeout and a transfer", "5 b campaign 3; 10 c campaign 3 transfer", false],
   ["a failure", "5 b campaign 3; 10 a failed", false],
   ["a transfer", "5 b campaign 3 transfer; 10 c enteredTerm 3 b", false],
   [

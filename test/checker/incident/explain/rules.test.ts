@@ -21,6 +21,7 @@ const explain = (...steps: Step[]) => explainLogs(writeLogs(...bootstrap, ...ste
 
 /** c is cut off from second 10 on, and campaigns for the terms 3 to 5. */
 const lonelyCampaigns = [campaign(10, "c", 3), campaign(11.5, "c", 4), campaign(13, "c", 5)];
+const leaderLogsOn: Step = [12, "a", ["peer $c became inactive"]];
 const rejoin: Step[] = [...lonelyCampaigns, [14, "a", depose("c", 2, 5)]];
 
 describe("outages", () => {
@@ -206,15 +207,23 @@ describe("causes", () => {
   });
 
   test("a member that still raises its term gets a warning", async () => {
-    const { warnings, fixes } = await explain(...lonelyCampaigns);
+    const { warnings, fixes } = await explain(...lonelyCampaigns, leaderLogsOn);
     expect(warnings[0]!.text).toMatch(
       /^c runs without PreVote, and has raised its term at least 3 times/,
     );
     expect(fixes.join()).toMatch(/^Enable PreVote/);
   });
 
+  test.for<[string, Step[]]>([
+    ["the others are silent", []],
+    ["another refuses connections", [[9, "c", refusedBy("b")], leaderLogsOn]],
+  ])("a lone candidate may be all that is left if %s", async ([, steps]) => {
+    const report = await explain(...lonelyCampaigns, ...steps);
+    expect([report.fixes, judgeIncident(report)]).toEqual([[], "unknown"]);
+  });
+
   test("an upgrade names the patch releases without the stale read", async () => {
-    const { fixes } = await explain([8, "c", start(2, "3.3.15")], ...lonelyCampaigns);
+    const { fixes } = await explain([8, "c", start(2, "3.3.15")], ...lonelyCampaigns, leaderLogsOn);
     expect(fixes.join()).toMatch(/3\.4\.42.*3\.5\.28.*3\.6\.9/);
   });
 });

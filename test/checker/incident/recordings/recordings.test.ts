@@ -62,7 +62,7 @@ test.for([
     /cp5 had exited.*cp1 and cp2 lost contact with cp3 and cp4/s,
     /cp5 closed/,
   ],
-  ["member-hides-cluster", /^etcd 3\.5\.30: no stable leader for at least 16\.1 s/, /again/],
+  ["member-hides-cluster", /^etcd 3\.5\.30: no stable leader for at least 17\.9 s/, /followed m1/],
   ["exit-then-hung-leader", /no stable leader .*, until the logs end.*m2 had exited/s, /PreVote/],
   ["restart-after-recovery", /no stable leader for at least 70 s after m1 rejoined/, /98 s/],
   ["lone-voter-restarts", /m1 timed out and won/, /without winning/],
@@ -81,6 +81,18 @@ test.for([
 test("the election after a power loss is the end of the survivors' outage", async () => {
   expect((await explainLogs(findSituation("majority-loses-power"))).outages).toHaveLength(1);
 });
+
+test.for([
+  ["exit-then-hung-leader", "m2", /^[^\n]*m3 had no leader.*until its log ends/, /Enable PreVote/],
+  ["restart-after-recovery", "m1", /no stable leader for at least 70 s/, /98 s/],
+] as const)(
+  "%s is no stronger without the log of %s",
+  async ([name, member, expected, unwanted]) => {
+    const answer = await summarize(findSituation(name).filter((log) => !log.name.includes(member)));
+    expect(answer).toMatch(expected);
+    expect(answer).not.toMatch(unwanted);
+  },
+);
 
 test("a late message of a dead leader is not told as a return to it", async () => {
   const { circumstances } = await explainLogs(findSituation("member-hides-cluster"), { outage: 1 });

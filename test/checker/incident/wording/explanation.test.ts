@@ -87,7 +87,7 @@ test.for<[string, object, string]>([
   ["another problem", crash, "warnings lastFacts"],
   ["a reset", { reset }, ""],
 ])("sections about a lone candidate: %s", ([, history, expected]) => {
-  const report = describeAnalysis(analyze(campaigns, history), null);
+  const report = describeAnalysis(analyze(`${campaigns}; 40 a refused c lease`, history), null);
   const filled = (["warnings", "fixes", "lastFacts"] as const).filter(
     (name) => report[name].length > 0,
   );

@@ -134,6 +134,7 @@ test.for<[string, object, string]>([
     { outages: [{ isClusterWide: true, isOngoing: true }] },
     "unknown",
   ],
+  ["a member that is still without a leader", { outages: [{}, { isOngoing: true }] }, "unknown"],
   ["a violation beside a gap", { gaps: [{}], remedies: { safety: "violated" } }, "fail"],
 ])("answer: %s", ([, fields, expected]) => {
   const found = { unexplained: [], gaps: [], outages: [{ isClusterWide: true }], explained: 0 };

@@ -94,6 +94,11 @@ test.for<[string, string, string]>([
     "c followed a again, still in term 2.",
   ],
   [
+    "a leader that is gone at once",
+    "10 c preCampaign 2; 20 c follows 2 a; 21 c disconnected a closed",
+    othersUnknown,
+  ],
+  [
     "a lease after a timeout",
     "10 c campaign 3; 1010 b refused c lease; 2000 c campaign 4",
     "b still believed in a leader.",
@@ -253,7 +258,7 @@ test.for<[string, string, RegExp]>([
   ],
   [
     "two deposers",
-    `${disrupt}; 6000 a elected 4; 6010 a deposed 4→5 b`,
+    `${disrupt}; 6000 a elected 4; 6005 b connected c; 6010 a deposed 4→5 b`,
     /c's reply deposed a\. .* b's reply deposed a\.$/,
   ],
   [
