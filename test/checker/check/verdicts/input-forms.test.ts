@@ -290,7 +290,11 @@ test.for([
 test("a property beside a variant is checked on request, and otherwise named in a note", () => {
   const file = writeFile(`export const variant = { extends: "etcd-3.6", ${step} }; ${fine}`);
   const listFor = (options: object) =>
-    listNotes({ question: planFor(file, { scenario: small, ...options }).question, results: [] });
+    listNotes({
+      question: planFor(file, { scenario: small, ...options }).question,
+      results: [],
+      besideBase: [],
+    });
   expect(listFor({})).toEqual([expect.stringContaining('"property" was not checked')]);
   expect(listFor({ properties: [file] })).toEqual([]);
 });
