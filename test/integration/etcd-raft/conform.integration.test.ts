@@ -76,7 +76,7 @@ test("what a library cannot be given is declined", async () => {
   const conformOne = (variant: string) => () =>
     conformRandom(resolveVariant(variant), { count: 10, seed: 1 }, driver);
   expect(conformOne("etcd-3.7+no-fsync")).toThrow(/power loss/);
-  expect(conformOne(findCase("fortify"))).toThrow(/is a message of the module/);
+  expect(conformOne(findCase("own-prevote"))).toThrow(/is a message of the module/);
 
   const trace = await findCounterexample(findCase("longer"), livelockOptions);
   expect(() => conformTrace(trace, driver)).toThrow(/changes the range of its election timeouts/);
