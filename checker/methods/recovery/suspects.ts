@@ -30,6 +30,8 @@ export interface Suspect {
 
 /** The further election timeouts that a suspect gets, if no search can tell whether it is trapped. */
 const maxProlongation = 256;
+/** The same for each attempt in which one member has all the luck. It gains a term in about three timeouts. */
+const maxLuckyProlongation = 64;
 
 /** The size of a search grows with the combinations of the running members' timers. */
 export const estimateStates = ({ run: { runner, down } }: Suspect): number =>
@@ -38,22 +40,37 @@ export const estimateStates = ({ run: { runner, down } }: Suspect): number =>
 export const searchSuspect = ({ run, goal }: Suspect) =>
   searchWayOut(run.runner.start.setup, run.listMembers(), goal);
 
-/** Returns null if more time shows a way out, and otherwise why a trap is still suspected. */
+/**
+ * Returns null if more time or more luck shows a way out, and otherwise why a trap is still suspected.
+ *
+ * Any way out refutes a trap, however unlikely it is. For example, without PreVote a member must overtake the
+ * term of a voter that campaigns on its own. With fair timeouts, that race can last for any length of time.
+ */
 export async function prolongAttempt(
   { run, goal }: Suspect,
   steps: VariantSteps,
   limits: Limits,
 ): Promise<Reason | null> {
   const runner = new ScheduleRunner(run.runner.start, steps.unchecked, []);
-  const longer = new RandomRun(runner, run.dice, run.execution, run.down);
+  const attempts = [
+    { luckyMember: undefined, maxTimeouts: maxProlongation },
+    ...run.listRunning().map(({ id }) => ({ luckyMember: id, maxTimeouts: maxLuckyProlongation })),
+  ];
 
-  let timeouts = 0;
-  do {
-    longer.execution = abandonReads(longer.execution);
-    if (attemptRecovery(longer, [goal]) === null) return null;
-    timeouts += timeoutsPerAttempt;
-  } while (timeouts < maxProlongation && (await limits.poll()) === null);
-  return { kind: "undecidedTrap", members: runner.rules.members.length, task: goal.task, timeouts };
+  let longest = 0;
+  for (const { luckyMember, maxTimeouts } of attempts) {
+    const longer = new RandomRun(runner, run.dice, run.execution, run.down);
+    longer.luckyMember = luckyMember;
+    let timeouts = 0;
+    do {
+      longer.execution = abandonReads(longer.execution);
+      if (attemptRecovery(longer, [goal]) === null) return null;
+      timeouts += timeoutsPerAttempt;
+    } while (timeouts < maxTimeouts && (await limits.poll()) === null);
+    longest = Math.max(longest, timeouts);
+  }
+  const members = runner.rules.members.length;
+  return { kind: "undecidedTrap", members, task: goal.task, timeouts: longest };
 }
 
 /**
