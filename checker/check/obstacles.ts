@@ -45,6 +45,6 @@ function explainUndecidable(
   if (hasPowerLosses(scenario))
     return "only safety is checked with power losses; add --property safety";
   if (kind !== "counter" && searchConfig.network.skew === "async")
-    return "progress needs a bound on the delay and on the clock skew; give one, or add --property safety";
+    return "liveness needs a bound on the delay and on the clock skew; give one, or add --property safety";
   return null;
 }

@@ -8,7 +8,7 @@ import { isResourceLimit } from "#checker/core/explore/limits.ts";
 import type { Conclusion } from "#checker/core/findings/conclusion.ts";
 import { isViolated, listReasons, type Finding } from "#checker/core/findings/finding.ts";
 import { pickPanic, type MethodRun } from "#checker/core/findings/method.ts";
-import { describeReason } from "#checker/core/findings/reasons.ts";
+import { describeReason, type Reason } from "#checker/core/findings/reasons.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { submitsWrite } from "#checker/core/properties/properties.ts";
 import { findTestedAssumptions } from "#checker/methods/tested-assumptions.ts";
@@ -77,6 +77,7 @@ function collectEvidence(
       ...explainMissingProof(conclusion, runs),
     ],
     ...pickDefined(finding, ["trace", "worstCase"]),
+    ...summarizeFailedProof(finding, run, setup),
   };
   if ("start" in finding) evidence.start = finding.start;
   if ("estimate" in finding) evidence.recovery = finding.estimate;
@@ -84,6 +85,32 @@ function collectEvidence(
   const assumption = findTestedAssumptions(run, setup.variant);
   if (finding.verdict === "holds" && assumption !== undefined) evidence.assumes = assumption;
   return evidence;
+}
+
+const shortReasons: Partial<Record<Reason["kind"], string>> = {
+  brokenAssumption: "the module breaks an assumption of the proof",
+  changesLongerLogs: "the change needs longer logs; raise --max-entries",
+  sampledOwnState: "the module's own state has too many values",
+};
+
+function summarizeFailedProof(finding: Finding, run: MethodRun, setup: ModelSetup): Evidence {
+  if (run.kind !== "proof" || finding.verdict !== "undecided") return {};
+  const [reason] = finding.reasons;
+  const shortReason = shortReasons[reason.kind];
+  if (shortReason !== undefined) return { shortReason };
+  if (reason.kind !== "proofFailed") return {};
+
+  const { failureKind } = run.searches[0]!;
+  switch (failureKind) {
+    case "inapplicable":
+      return { isInapplicable: true };
+    case "tooLarge":
+      return {
+        shortReason: `too large for ${setup.scenario.members} members; try --property safety`,
+      };
+    case undefined:
+      return { shortReason: reason.failure };
+  }
 }
 
 /**

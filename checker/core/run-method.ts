@@ -73,7 +73,8 @@ function giveUp(error: unknown, states: number): MethodOutcome {
   if (error instanceof LimitReachedError)
     return { findings: [], searches: [{ states, stopReason: error.stopReason }] };
   if (!(error instanceof ProofFailure)) throw error;
-  return { findings: [], searches: [{ states: 0, stopReason: null, failure: error.message }] };
+  const failure = { failure: error.message, ...(error.kind && { failureKind: error.kind }) };
+  return { findings: [], searches: [{ states: 0, stopReason: null, ...failure }] };
 }
 
 /** The judge also lists the invariants that a trace violates besides its claim. They become findings too. */

@@ -24,9 +24,13 @@ export function describeTraceConfiguration(trace: Trace) {
   const { electionTick, tickMs } = trace.scenarioSettings;
   const { delay, order, skew, timers, fairTimeouts } = trace.network;
   const timing =
-    typeof delay === "number"
-      ? `bounded delay (${formatCountWithNoun(delay, "tick")})`
-      : { sync: "synchronous", async: "asynchronous" }[delay];
+    delay === "sync" || delay === "async" || delay === 0
+      ? {
+          sync: "synchronous",
+          async: "asynchronous",
+          0: "delivery before the receiver's next tick",
+        }[delay]
+      : `bounded delay (${formatCountWithNoun(delay, "tick")})`;
   const clocks = [
     timers === "free" ? "timers expire at any time" : `timeout ${electionTick} × ${tickMs} ms`,
     skew === "async" ? "unbounded skew" : `skew up to ${formatCountWithNoun(skew, "tick")}`,

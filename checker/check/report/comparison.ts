@@ -55,7 +55,7 @@ export const describeExtent = (comparison: Comparison): string =>
 
 function describeGaps({ untoldStories, undecidedStories }: Comparison): string[] {
   const open = untoldStories + undecidedStories;
-  return open === 0 ? [] : [`${formatCount(open)} left open, which a higher --effort may decide`];
+  return open === 0 ? [] : [`${formatCount(open)} undecided, which a higher --effort may decide`];
 }
 
 export const describeDifference = (difference: Difference): string =>

@@ -1,14 +1,18 @@
 /** Says what sets variants apart, as in "etcd-3.5 adds PreVote to etcd-3.4, and changes 4 other rules.". */
 
-import { partition, uniqBy, windowed } from "es-toolkit";
+import { partition, uniqBy, windowed, without } from "es-toolkit";
 
 import type { Row } from "#checker/check/result.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";
 import { listRuleValues } from "#model/raft/rules.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 
-/** Relates each built-in variant of a comparison to the one before it, and each change to its base. */
-export function describeDifferences(rows: readonly Row[]): string[] {
+/**
+ * Relates each built-in variant of a comparison to the one before it, and each change to its base.
+ *
+ * @param verbose - Whether to list the rules that are otherwise only counted.
+ */
+export function describeDifferences(rows: readonly Row[], verbose = false): string[] {
   const variants = uniqBy(
     rows.map(({ question }) => question.variant),
     ({ name }) => name,
@@ -17,15 +21,21 @@ export function describeDifferences(rows: readonly Row[]): string[] {
 
   const [builtIn, changes] = partition(variants, ({ base }) => base === undefined);
   return [
-    ...windowed(builtIn, 2).map(([previous, variant]) => describeDifference(variant!, previous!)),
-    ...changes.map((variant) => describeDifference(variant, variant.base!)),
+    ...windowed(builtIn, 2).map(([previous, variant]) =>
+      describeDifference(variant!, previous!, verbose),
+    ),
+    ...changes.map((variant) => describeDifference(variant, variant.base!, verbose)),
   ];
 }
 
 /** More rules than this are only counted. */
 const maxNamedRules = 2;
 
-export function describeDifference({ name, rules }: RaftVariant, other: RaftVariant): string {
+export function describeDifference(
+  { name, rules }: RaftVariant,
+  other: RaftVariant,
+  verbose = false,
+): string {
   if (rules.module !== undefined) return `${name} is a module that extends ${other.name}.`;
 
   const otherValues = listRuleValues(other.rules);
@@ -35,12 +45,14 @@ export function describeDifference({ name, rules }: RaftVariant, other: RaftVari
     .map(([rule, value]) => `${rule}=${value}`);
   if (changed.length === 0) return `${name} has the same rules as ${other.name}.`;
 
+  const list = (some: readonly string[]) => (verbose ? `: ${some.join(", ")}` : "");
   if (rules.preVote !== other.rules.preVote) {
     const main = `${name} ${rules.preVote ? "adds PreVote to" : "removes PreVote from"} ${other.name}`;
-    if (changed.length === 1) return `${main}, and changes nothing else.`;
-    return `${main}, and changes ${formatCountWithNoun(changed.length - 1, "other rule")}.`;
+    const others = without(changed, `preVote=${rules.preVote}`);
+    if (others.length === 0) return `${main}, and changes nothing else.`;
+    return `${main}, and changes ${formatCountWithNoun(others.length, "other rule")}${list(others)}.`;
   }
   if (changed.length <= maxNamedRules)
     return `${name} is ${other.name} with ${formatList(changed)}.`;
-  return `${name} changes ${changed.length} rules of ${other.name}.`;
+  return `${name} changes ${changed.length} rules of ${other.name}${list(changed)}.`;
 }

@@ -22,7 +22,7 @@ test.for<[string, ModelOptions, string?]>([
   ["5 members", { members: 5 }],
   ["an election timeout of 0.7 s (7 ticks)", { electionTick: 7, heartbeatInterval: 100 }],
   ["mn-1 has preVote=false", { set: ["mn-1.preVote=false"] }],
-  ["a delay of up to 0 ticks", { delay: 0 }],
+  ["messages that arrive before their receiver's next tick", { delay: 0 }],
   ["a clock skew of up to 2 ticks", { skew: 2 }],
   ["any delay; any clock skew", { delay: "async" }],
   [

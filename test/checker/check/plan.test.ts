@@ -167,8 +167,8 @@ specify(
 );
 
 test.for<[CheckOptions, RegExp, AnyVariant?]>([
-  [{ delay: "async" }, /progress needs a bound/],
-  [{ skew: "async", properties: ["TimeToStableLeader:0"] }, /progress needs a bound/],
+  [{ delay: "async" }, /liveness needs a bound/],
+  [{ skew: "async", properties: ["TimeToStableLeader:0"] }, /liveness needs a bound/],
   [
     { scenario: "rejoin", properties: [reads] },
     /^LinearizableReads cannot be checked in the scenario rejoin: it has no reads/,

@@ -43,7 +43,7 @@ test("a livelock is told up to the end of its cycle, with the terms of the incid
       11    4.8  mn-1 campaigns; mn-0 and sn-2 ignore it         .      C 156  .
                    (lease)
       12    6.3  sn-2 campaigns, and is elected by mn-0          .      .      L 155
-    ----         the cycle of steps 98 to 145 begins
+    ----         the cycle begins
       13    6.3  mn-1's reply deposes sn-2, which mistakes mn-1  .      .      F 156
                    for the leader
       14    6.3  mn-1 campaigns; mn-0 and sn-2 ignore it         .      C 157  .
@@ -72,8 +72,10 @@ slowTest("the file, the screen, the page and replay name the same cycle", async 
   runReplayCommand(path, (line) => lines.push(line));
   const cycle = `cycle of steps ${firstStep} to ${lastStep}`;
   expect(lines[0]).toContain(cycle);
-  for (const text of [formatCounterexample(livelock).join(), await renderTracePage(livelock)]) {
-    expect(text).toContain(cycle);
+  const [table, page] = [formatCounterexample(livelock).join(), await renderTracePage(livelock)];
+  expect(page).toContain(cycle);
+  expect(table).not.toMatch(/steps? \d/);
+  for (const text of [table, page]) {
     expect(text).toContain(`events ${repeated[0]} to ${repeated.at(-1)} repeat forever`);
   }
   expect(getTraceTimeline(livelock).cycleStart).toBe(firstStep - 1);

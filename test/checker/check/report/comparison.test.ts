@@ -65,7 +65,7 @@ test.for([
     compared([gain]),
   ],
   [
-    "no loss | found in 1,600 simulated stories with 2 or 3 members; 7 left open, which a higher --effort may decide",
+    "no loss | found in 1,600 simulated stories with 2 or 3 members; 7 undecided, which a higher --effort may decide",
     compared([], 7),
   ],
 ] as const)("the line says %s", ([expected, result]) => {

@@ -5,6 +5,8 @@ import { expect, test } from "vitest";
 import { listSearchLines } from "#checker/check/report/search-lines.ts";
 import type { Result } from "#checker/check/result.ts";
 import { afterEnd, afterLimit } from "#checker/check/decide-verdict.ts";
+import { mapTasks, planFor, runPlan, selectTasks } from "#test/support/plan.ts";
+import { slowTest } from "#test/support/suite.ts";
 import {
   buildRow,
   mine,
@@ -24,36 +26,42 @@ import {
 const everyday = (...results: Result[]) =>
   results.map((result, i) => moveTo("everydayFault", result, `fault-${i}`));
 const proof = moveTo("anyNetwork", { ...safe, bounds: { members: [3], maxEntries: 2 } });
+const gaveUp = {
+  ...proof,
+  property: "NoPanic",
+  verdict: "not checked",
+  reason: "it gave up",
+} as const;
 
 test.for<[string, Result[]]>([
   [
-    "Everyday faults | hold* | in every interleaving of 2 small scenarios with 3 members",
+    "Small scenarios | hold* | in every interleaving of 2 scenarios with 3 members",
     everyday(stable, { ...stable, assumes: ["it is pure"] }),
   ],
   [
-    "Everyday faults | none found | in 2 small scenarios with 3 members; 1 not searched completely",
+    "Small scenarios | none found | in 2 scenarios with 3 members; 1 not searched completely",
     everyday(stable, searched("StepDowns", "none found")),
   ],
   [
-    "Everyday faults | hold | in every interleaving of 1 small scenario with 3 members; 1 left out, because it needs all members",
+    "Small scenarios | hold | in every interleaving of 1 scenario with 3 members; 1 left out, because it needs all members",
     everyday(
       stable,
       notRun("StepDowns", { verdict: "not checked", reason: "it needs all members" }),
     ),
   ],
   [
-    "Everyday faults | not checked | it refuses",
+    "Small scenarios | not checked | it refuses",
     everyday(searched("NoTransferTimeoutOrStaleTarget", "not checked", { reason: "it refuses" })),
   ],
   [
-    "Everyday faults | hold | in every interleaving of 1 small scenario with 3 members; the change never ran there",
+    "Small scenarios | hold | in every interleaving of 1 scenario with 3 members; the change never ran there",
     everyday({
       ...stable,
       coverage: { differs: false, isExact: true, triesEveryStep: false, unreached: [] },
     }),
   ],
   [
-    "Everyday faults | unknown | the search reached the time limit",
+    "Small scenarios | unknown | the search reached the time limit",
     everyday(stable, notRun("StepDowns", afterLimit("time"))),
   ],
   ["", everyday(skipped("StepDowns"), notRun("NoPanic", afterEnd))],
@@ -62,24 +70,24 @@ test.for<[string, Result[]]>([
     [moveTo("otherScenario", safe, "reads")],
   ],
   [
-    "Random faults | none found | in 100,000 steps with 3 to 5 members, avoiding etcd's known bugs",
+    "Random faults | none found | in 100,000 steps with 3 to 5 members, leaving out steps that would trigger a known bug of etcd itself",
     [sampled, { ...sampled, property: "NoPanic" }, moveTo("randomFaults", sampled, "second")],
   ],
-  ["Any network | safe | proved for 3 members and logs of up to 2 entries", [proof]],
+  ["Safety proof | holds | on any network, for 3 members and logs of up to 2 entries", [proof]],
+  ["Safety proof | not proved | it gave up", [proof, gaveUp]],
   [
-    "Any network | not proved | it gave up",
-    [proof, { ...proof, property: "NoPanic", verdict: "not checked", reason: "it gave up" }],
-  ],
-  [
-    "Any network | safe* | proved for 3 members and logs of up to 2 entries",
+    "Safety proof | holds* | on any network, for 3 members and logs of up to 2 entries",
     [missingChange(proof), { ...proof, property: "NoPanic", assumes: ["it is pure"] }],
   ],
+  ["", [moveTo("anyNetwork", notChecked("NoPanic", "it reads clocks"))]],
+  ["", [{ ...gaveUp, isInapplicable: true }]],
+  ["Safety proof | not proved | too large", [{ ...gaveUp, shortReason: "too large" }]],
   [
-    "Any network | not checked | it reads clocks",
-    [moveTo("anyNetwork", notChecked("NoPanic", "it reads clocks"))],
+    "Safety proof | unknown | it gave up",
+    [{ ...gaveUp, verdict: "unknown", isInapplicable: true }],
   ],
   [
-    "Any state | not proved | it is incomplete",
+    "Liveness proof | not proved | it is incomplete",
     [moveTo("anyState", searched("EventuallyStableLeader", "none found"))],
   ],
   ["Random faults | violated | mn-1 panics", [sampled, moveTo("randomFaults", panic)]],
@@ -88,7 +96,7 @@ test.for<[string, Result[]]>([
     [moveTo("randomFaults", undecided("NoPanic", { cause: "suspicion" }))],
   ],
   [
-    "Random faults | none found | in 50,000 steps with 3 to 5 members, avoiding etcd's known bugs; the change never ran there",
+    "Random faults | none found | in 50,000 steps with 3 to 5 members, leaving out steps that would trigger a known bug of etcd itself; the change never ran there",
     [missingChange(sampled), moveTo("randomFaults", notChecked("NoPanic", "no start"), "second")],
   ],
   [
@@ -99,27 +107,27 @@ test.for<[string, Result[]]>([
     ],
   ],
   [
-    "Everyday faults | vacuous | nobody leads",
+    "Small scenarios | vacuous | nobody leads",
     everyday(searched("StepDowns", "vacuous", { reason: "nobody leads" })),
   ],
   [
-    "Everyday faults | hold | in every interleaving of 2 small scenarios with 3 members",
+    "Small scenarios | hold | in every interleaving of 2 scenarios with 3 members",
     everyday(missingChange(stable), searched("StepDowns", "vacuous")),
   ],
   [
-    "Everyday faults | hold | in every interleaving of 1 small scenario with 3 members",
+    "Small scenarios | hold | in every interleaving of 1 scenario with 3 members",
     [stable, notChecked("StepDowns", "nobody leads")].map((each) => moveTo("everydayFault", each)),
   ],
   [
-    "Everyday faults | none found | in 1 small scenario with 3 to 5 members; 1 not searched completely",
+    "Small scenarios | none found | in 1 scenario with 3 to 5 members; 1 not searched completely",
     [stable, sampled].map((each) => moveTo("everydayFault", each)),
   ],
   [
-    "Everyday faults | hold | in every interleaving of 1 small scenario with 3 members; 1 left out, because it is too large",
+    "Small scenarios | hold | in every interleaving of 1 scenario with 3 members; 1 left out, because it is too large",
     everyday(stable, searched("StepDowns", "not checked", { reason: "it is too large" })),
   ],
   [
-    "Everyday faults | hold | in every interleaving of 1 small scenario with 3 members; 3 left out, because A, or B; the change never ran there",
+    "Small scenarios | hold | in every interleaving of 1 scenario with 3 members; 3 left out, because A, or B; the change never ran there",
     everyday(
       missingChange(stable),
       ...["A", "B", "A"].map((reason) => notChecked("StepDowns", reason)),
@@ -130,7 +138,7 @@ test.for<[string, Result[]]>([
     ["reads", "writes"].map((id) => moveTo("otherScenario", safe, id)),
   ],
   [
-    "Left open | not checked | line 7 never ran",
+    "Undecided | not checked | line 7 never ran",
     [moveTo("wholeCheck", notChecked("CodeCoverage", "line 7 never ran"))],
   ],
 ])("the line is '%s'", ([expected, results]) => {
@@ -138,6 +146,23 @@ test.for<[string, Result[]]>([
   expect(lines.map(({ title, status, text }) => `${title} | ${status} | ${text}`).join()).toBe(
     expected,
   );
+});
+
+test("the liveness proof has no line for a release without PreVote", async () => {
+  const row = await runPlan(selectTasks(planFor("etcd-3.4"), "any-state"));
+  expect(row.results).toMatchObject([{ verdict: "not checked" }]);
+  expect(listSearchLines(row)).toEqual([]);
+});
+
+slowTest("a proof that outgrows its share of the suite says so in a few words", async () => {
+  const plan = selectTasks(planFor("etcd-3.6", { members: 5 }), "any-network");
+  const small = mapTasks(plan, (task) => ({
+    ...task,
+    scope: { ...task.scope, maxProofStates: 5 },
+  }));
+  expect(listSearchLines(await runPlan(small))).toMatchObject([
+    { status: "not proved", text: "too large for 5 members; try --property safety" },
+  ]);
 });
 
 test("each line has the results of its kind and their weakest verdict, even beside the base", () => {

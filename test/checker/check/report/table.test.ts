@@ -170,7 +170,7 @@ test.for<[string, Result[]]>([
   [`What holds covers every interleaving of ${usual}`, [safe, searched("StepDowns", "none found")]],
   ["", [searched("NoPanic", "not checked")]],
   [
-    `Every interleaving of ${usual} For progress, the election timeout was raised to 6 ticks (1.8 s) or 8 ticks (2.4 s).`,
+    `Every interleaving of ${usual} For liveness, the election timeout was raised to 6 ticks (1.8 s) or 8 ticks (2.4 s).`,
     [...[4, 5, 6, 6, 8].map(withTimeout), moveTo("everydayFault", withTimeout(9))],
   ],
   [

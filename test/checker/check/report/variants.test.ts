@@ -44,6 +44,14 @@ test.for([
   );
 });
 
+test.for([
+  ["etcd-3.1.4", "etcd-3.4", 12],
+  ["etcd-3.4", "etcd-3.5", 4],
+] as const)("--verbose lists the rules in which %s and %s differ", ([first, second, count]) => {
+  const [text] = describeDifferences([buildRow(first, []), buildRow(second, [])], true);
+  expect(text!.match(/\w=/g)).toHaveLength(count);
+});
+
 test("each release is related to the one before it", () => {
   const rows = ["3.5.30", "3.5.31", "3.5.32"].map((name) => buildRow(name, []));
   expect(describeDifferences(rows)).toEqual([
