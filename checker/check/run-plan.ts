@@ -24,6 +24,8 @@ import {
   sparesFallbacks,
   unmeasuredCoverage,
 } from "./decide-answer.ts";
+import { withControls } from "./inheritance.ts";
+import { toRowOfNew } from "./rollout.ts";
 
 /** Is called after each task, with what is known and the tasks that may still run. */
 type OnProgress = (soFar: Row, pending: readonly Task[]) => void;
@@ -39,10 +41,13 @@ export async function runChecks(
   onProgress: OnProgress = noop,
 ): Promise<Row[]> {
   // The plans take turns, so that a time limit does not fall on the last one alone.
+  const executors = plans.map(({ question: { variant } }) =>
+    variant.rollout ? withControls(execute, variant.rollout) : execute,
+  );
   const started = plans.map((): StartedTask[] => []);
   for (const tasks of zip(...plans.map(({ tasks }) => tasks)))
     for (const [i, task] of tasks.entries())
-      if (task !== undefined) started[i]!.push(startTask(task, started[i]!, execute));
+      if (task !== undefined) started[i]!.push(startTask(task, started[i]!, executors[i]!));
 
   const rows = await Promise.all(plans.map((plan, i) => collect(plan, started[i]!, onProgress)));
   // A crash in the stories takes nothing from the answer, and their line says what happened.
@@ -73,12 +78,11 @@ async function collect(
   let row: Row = { question: plan.question, results: plan.omitted, besideBase: [] };
   for (const [i, { task, cancellation, answer }] of started.entries()) {
     const results = cancellation.signal.aborted ? reportCancelled(task) : await answer;
-    // The stories are only advice, but a panic in one of them counts like any other.
     const [counted, shown] = partition(
       results.filter(
         ({ verdict }) => !task.onlyRefutes || verdict === "violated" || verdict === "unknown",
       ),
-      (result) => task.affectsAnswer || (task.search.kind === "stories" && isAboutSafety(result)),
+      (result) => countsForAnswer(task, result),
     );
     row = {
       ...row,
@@ -90,9 +94,19 @@ async function collect(
   }
 
   if (!plan.assessesCoverage) return row;
-  const gaps = [...assessKnownBugs(row), ...assessCoverage(row)];
-  if (isModuleObject(plan.question.variant)) gaps.push(unmeasuredCoverage);
+  const assessed = plan.question.variant.rollout ? toRowOfNew(row) : row;
+  const gaps = [...assessKnownBugs(assessed), ...assessCoverage(assessed)];
+  if (isModuleObject(assessed.question.variant)) gaps.push(unmeasuredCoverage);
   return { ...row, results: [...row.results, ...gaps] };
+}
+
+function countsForAnswer({ search, affectsAnswer }: Task, result: Result): boolean {
+  // The stories are only advice, but a panic in one of them counts like any other.
+  if (!affectsAnswer) return search.kind === "stories" && isAboutSafety(result);
+  // What holds for the new variant alone says nothing about a mixture.
+  const isProblem =
+    ["violated", "unknown"].includes(result.verdict) || result.cause === "inherited";
+  return search.kind !== "alone" || isProblem;
 }
 
 interface StartedTask {

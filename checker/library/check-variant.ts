@@ -10,6 +10,7 @@ import {
   type CheckOptions as QuestionOptions,
 } from "#checker/check/check-options.ts";
 import { createOptionsValidator } from "#checker/options/options-validator.ts";
+import { buildRollout } from "#checker/options/rollout.ts";
 import { nameOrDocumentSchema, settingNames } from "#checker/options/schema.ts";
 import { planCheck } from "#checker/check/plan.ts";
 import { createQuestion } from "#checker/check/question.ts";
@@ -58,6 +59,8 @@ export interface CheckOptions extends WithText<Pick<QuestionOptions, (typeof fla
    * properties, or the paths of files that export some. Each must be decided.
    */
   readonly property?: string | UserProperty | readonly (string | UserProperty)[];
+  /** @experimental Checks the rollout from this variant to the first argument, one member after another. */
+  readonly from?: ModelConfig["variant"];
   /** An `AbortSignal` that stops the search. The promise then resolves with the results found so far. */
   readonly signal?: { readonly aborted: boolean };
 }
@@ -97,9 +100,11 @@ export async function check(
 ): Promise<CheckResult> {
   rejectMisplacedOptions(variant, options);
   validateVariant({ variant });
-  const { property, signal, ...others } = validateOptions(parseTexts(options)) as CheckOptions;
+  const { property, signal, from, ...others } = validateOptions(
+    parseTexts(options),
+  ) as CheckOptions;
   const asked = property === undefined ? others : { ...others, properties: [property].flat() };
-  return toCheckResult(await checkOnThisThread(variant, asked as QuestionOptions, signal));
+  return toCheckResult(await checkOnThisThread(variant, asked as QuestionOptions, signal, from));
 }
 
 const validateVariant = createOptionsValidator("check", { variant: nameOrDocumentSchema }, [
@@ -112,6 +117,7 @@ const validateOptions = createOptionsValidator("options", {
     minItems: 1,
     description: "a name, a property, or an array of one or more of them",
   },
+  from: nameOrDocumentSchema,
   ...pick(checkOptionSchemas, flagNames),
   signal: { type: "object", required: ["aborted"], description: "an AbortSignal" },
 });
@@ -137,8 +143,11 @@ export async function checkOnThisThread(
   variant: ModelConfig["variant"],
   options: QuestionOptions,
   signal?: CheckOptions["signal"],
+  from?: CheckOptions["from"],
 ): Promise<Row> {
-  const question = createQuestion(toVariant(variant), options);
+  const resolved = toVariant(variant);
+  const checked = from === undefined ? resolved : buildRollout(toVariant(from), resolved);
+  const question = createQuestion(checked, options);
   const execute = createLocalExecutor(
     { deadlineMs: computeDeadlineMs(options), signal },
     question.customProperties,

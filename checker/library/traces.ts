@@ -14,14 +14,17 @@ import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts
 import type { VariantModule } from "#checker/variants/types.ts";
 import { stringSchema, toVariant } from "./arguments.ts";
 
+/** The trace of a rollout may need two modules. */
+type Modules = string | VariantModule | readonly (string | VariantModule)[];
+
 /** Validates a trace, and loads its variant module if one is given. */
-function prepareTrace(given: Trace, variant: string | VariantModule | undefined): Trace {
+function prepareTrace(given: Trace, variant: Modules = []): Trace {
   if ((given as Trace | null) === null)
     throw new UsageError(
       'trace: got null. A check has no counterexample unless its verdict is "fail".',
     );
   const trace = parseTrace(JSON.stringify(given));
-  if (variant !== undefined) assertTraceUsesVariantModule(trace, toVariant(variant));
+  for (const each of [variant].flat()) assertTraceUsesVariantModule(trace, toVariant(each));
   return trace;
 }
 
@@ -58,7 +61,7 @@ export function parseTrace(text: string): Trace {
 export async function exportTrace(
   trace: Trace,
   format: string,
-  variant?: string | VariantModule,
+  variant?: Modules,
 ): Promise<string> {
   createOptionsValidator("exportTrace", { format: stringSchema }, ["format"])({ format });
   return await verifyAndExportTrace(prepareTrace(trace, variant), format);
@@ -97,7 +100,7 @@ export type ReplayResult =
 export function replay(
   trace: Trace,
   property: UserProperty | null = null,
-  variant?: string | VariantModule,
+  variant?: Modules,
 ): ReplayResult {
   const adapted = property === null ? null : parseUserProperty(property, "the property");
   const found = verifyTrace(prepareTrace(trace, variant), adapted);

@@ -6,7 +6,7 @@
  * entry. Both are delivered, and the second counts as the recorded step. An action with no match is skipped.
  */
 
-import { sortBy, union } from "es-toolkit";
+import { omit, sortBy, union } from "es-toolkit";
 
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import { Path, type ClusterStep } from "#model/cluster/path.ts";
@@ -50,19 +50,20 @@ const maxAddedSteps = 50;
 /** @param property - The property that will be tested on the path. A user's may need a fuller model. */
 export function followTrace(
   original: Trace,
-  { name, rules }: RaftVariant,
+  variant: RaftVariant,
   property: Property | null = null,
 ): FollowedTrace {
   const { steps, bounds, reductions } = original;
   // Neither a reduction nor a full channel may disable an action.
   const retargeted: Trace = {
-    ...original,
-    variant: name,
-    rules,
+    ...omit(original, ["rollout"]),
+    variant: variant.name,
+    rules: variant.rules,
+    ...(variant.rollout && { rollout: variant.rollout }),
     bounds: { ...bounds, capacity: bounds.capacity + steps.length },
     reductions: { ...reductions, por: false, abstraction: "none" },
   };
-  ensureVariantModuleLoaded({ name, rules });
+  ensureVariantModuleLoaded(variant);
   const { system: cluster, machine } = createReplayModel(retargeted, property);
   const setup = readSetup(retargeted);
 

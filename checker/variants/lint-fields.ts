@@ -20,7 +20,7 @@ type FieldOfAny<Union> = Union extends unknown ? keyof Union : never;
 
 // These two lists are written as records, so that to omit a field is a compile error.
 
-/** A step never sees `name`, because the name of a module's own input becomes its `kind`. */
+/** A step never sees `name`, because the name of a module's own input becomes its `kind`. Nor does it see `upgrades`. */
 const inputFields = Object.keys({
   kind: true,
   draws: true,
@@ -32,7 +32,7 @@ const inputFields = Object.keys({
   advance: true,
   peer: true,
   value: true,
-} satisfies Record<Exclude<FieldOfAny<NodeInput>, "name">, true>);
+} satisfies Record<Exclude<FieldOfAny<NodeInput>, "name" | "upgrades">, true>);
 
 const settingFields = Object.keys({
   members: true,

@@ -22,6 +22,7 @@ const memberFields = [
   "learners",
   "acks",
   "targets",
+  "oldMembers",
 ] as const;
 /** The field whose keys are members. */
 const keyedByMember = "memberOverrides";

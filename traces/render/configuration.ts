@@ -55,7 +55,17 @@ export const listOverrides = ({ memberOverrides = {} }: Trace["scenarioSettings"
 const listSettings = (settings: object): string[] =>
   Object.entries(settings).map(([name, value]) => `${name}=${value}`);
 
-function describeRules({ variant, rules }: Trace): string {
+function describeRules({
+  variant,
+  rules,
+  rollout,
+}: Pick<Trace, "variant" | "rules" | "rollout">): string {
+  if (rollout !== undefined) {
+    const [from, to] = [rollout.from, rollout.to].map(({ name, rules }) =>
+      describeRules({ variant: name, rules }),
+    );
+    return `a rollout from ${from} to ${to}`;
+  }
   // A module with `storage` gets this rule only as a default, which its `sync` replaces.
   const { fsync, ...others } = rules;
   const isDefault = rules.module !== undefined && fsync === "beforeSend";
@@ -95,6 +105,7 @@ const switchDescriptions: Record<ScenarioSwitch, string> = {
   sparesLeaders: "no fault strikes a connected leader or candidate",
   queuesWhileDown: "messages wait for a member that is down",
   messagesOutliveCrashes: "messages in flight survive a crash",
+  onlyUpgrades: "a member restarts only to become a new one",
   appliesLate: "members may apply entries late",
 };
 

@@ -54,7 +54,8 @@ export function describeCircumstances({ member, before, traceStep }: TimelineSte
   if ("fires" in traceStep.action)
     facts.push(`on tick ${state.electionElapsed! + 1} of its election timer`);
   if (state.isApplyPaused) facts.push(`applied index was ${state.applied}`);
-  const own = state.own ?? traceStep.declaredOwn;
+  // In a rollout, the declared state is that of both variants together.
+  const own = state.version ? state.own : (state.own ?? traceStep.declaredOwn);
   if (own) facts.push(`own state was ${formatOwnState({ ...state, own })}`);
   return facts.join("; ");
 }

@@ -26,8 +26,11 @@ export const abandoned = "abandoned";
 
 export const builtInQueue = "built-in";
 
-export const nameQueue = ({ rules }: RaftVariant): string =>
-  hasUserModule(rules) ? rules.module! : builtInQueue;
+/** A worker builds a rollout from its two variants. So it goes to those that have the new module, or else the old. */
+export function nameQueue(variant: RaftVariant): string {
+  const candidates = variant.rollout ? [variant.rollout.to, variant.rollout.from] : [variant];
+  return candidates.find(({ rules }) => hasUserModule(rules))?.rules.module ?? builtInQueue;
+}
 
 export const nameJob = (task: Task): string => `task-${hashSourceTexts([JSON.stringify(task)])}`;
 

@@ -127,7 +127,8 @@ export class TaskQueue {
 
       if (job?.finishedOn === undefined) {
         await this.#announceWaiting(request);
-        if (job === undefined) await queue.add("task", task, { jobId, ...retention });
+        const lifo = task.isUrgent === true;
+        if (job === undefined) await queue.add("task", task, { jobId, lifo, ...retention });
         if (this.#isFirstIn(queue, request)) await this.#noteMissingWorker(queue, task);
         await delay(pollMs);
         continue;

@@ -53,14 +53,30 @@ export function buildReport(rows: readonly Row[], saved?: SavedFiles): CheckRepo
 
 export function summarizeRow(row: Row, saved?: SavedFiles): RowSummary {
   const culprit = findCulprit(row);
-  const properties = selectForEachProperty(row.results).map(
-    (result) => [result.property, summarizeProperty(result, row, saved)] as const,
-  );
+  const inherited = row.results.filter(({ cause }) => cause === "inherited");
+  const properties = selectForEachProperty(row.results).map((result) => {
+    // A property that a rollout was excused from in one search must not seem to hold.
+    const isProblem = result.verdict === "violated" || result.verdict === "unknown";
+    const excused = inherited.find(({ property }) => property === result.property);
+    return [
+      result.property,
+      summarizeProperty(isProblem ? result : (excused ?? result), row, saved),
+    ] as const;
+  });
+  const { rollout } = row.question.variant;
   return {
     label: row.question.label,
     variant: row.question.variant.name,
     verdict: decideAnswer(row),
     ...(culprit && { culprit: culprit.property }),
+    ...(rollout && {
+      rollout: {
+        from: rollout.from.name,
+        to: rollout.to.name,
+        inherited: uniq(inherited.map(({ property }) => property)),
+        failsAlone: culprit?.search.kind === "alone" && isViolation(culprit),
+      },
+    }),
     states: countStates(row.results.filter(({ basis }) => basis === "exhaustive")),
     properties: Object.fromEntries(properties),
   };
@@ -110,7 +126,8 @@ function nameScope({ kind, id, scope }: SearchName): ScopeName {
     case "otherScenario":
       return { kind: "scenario", scenario: id };
     case "everydayFault":
-      return { kind, scenario: id };
+    case "oneUpgrade":
+      return { kind: "everydayFault", scenario: id };
     case "generatedStarts":
       return { kind: "randomStarts" };
     case "randomFaults":
@@ -118,6 +135,7 @@ function nameScope({ kind, id, scope }: SearchName): ScopeName {
     case "anyState":
     case "stories":
     case "wholeCheck":
+    case "alone":
       return { kind };
     default:
       throw new Error(`a search of the kind ${kind} affects no verdict, and has no scope`);

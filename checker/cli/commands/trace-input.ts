@@ -8,25 +8,31 @@
 import { existsSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 
+import { Option } from "commander";
+
 import { loadWithTimeout } from "#checker/check/executors/endless-calls.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { loadUserProperties } from "#checker/options/property-files.ts";
 import { readTextFile } from "#checker/options/user-files.ts";
 import { findBuiltInVariant } from "#checker/options/variant-files.ts";
-import { assertTraceUsesVariantModule } from "#checker/library/replay/verify.ts";
+import { assertTraceUsesVariantModule, usesModule } from "#checker/library/replay/verify.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";
 import { tryStat } from "#traces/util/files.ts";
 import { UsageError, unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
 
-export const variantHelp = "the variant module with which the trace was recorded";
+export const createVariantOption = (): Option =>
+  new Option(
+    "--variant <file>",
+    "the variant module with which the trace was recorded; a rollout may need two",
+  ).argParser((file, earlier: readonly string[] = []) => [...earlier, file]);
 
 /** The user's code that a trace needs. */
 export interface TraceOptions {
   /** The file that defines the trace's property, if it is a user-defined property. */
   readonly property?: string | undefined;
-  /** The variant module with which the trace was recorded. */
-  readonly variant?: string | undefined;
+  /** The variant modules with which the trace was recorded. */
+  readonly variant?: string | readonly string[] | undefined;
 }
 
 /** A check writes trace.json, and a comparison also row-2.json and so on. */
@@ -52,12 +58,10 @@ export function selectTraceOptions(
 ): TraceOptions {
   if (traceCount === 1) return { property, variant };
 
-  const { claim, rules } = readTraceFile(path);
-  const usesModule =
-    variant !== undefined && loadNamedVariant(variant).rules.module === rules.module;
+  const trace = readTraceFile(path);
   return {
-    property: claim.propertyFile === undefined ? undefined : property,
-    variant: usesModule ? variant : undefined,
+    property: trace.claim.propertyFile === undefined ? undefined : property,
+    variant: [variant ?? []].flat().filter((file) => usesModule(trace, loadNamedVariant(file))),
   };
 }
 
@@ -66,7 +70,7 @@ export function selectTraceOptions(
  *
  * @throws UsageError if the file is not a trace, or was recorded with another module.
  */
-export function readTraceFile(path: string, variant?: string): Trace {
+export function readTraceFile(path: string, variant: TraceOptions["variant"] = []): Trace {
   if (findBuiltInVariant(path) !== null && !existsSync(path))
     throw new UsageError(
       `${path} is a variant; expected a trace file. To write one, run "quorate check ${path} --out trace.json".`,
@@ -77,7 +81,7 @@ export function readTraceFile(path: string, variant?: string): Trace {
     throw new UsageError(`${path}: expected a trace, got a log of etcd. Use "quorate incident".`);
 
   const trace = unwrapOrThrowUsageError(parseTraceDocument(text), path);
-  if (variant !== undefined) assertTraceUsesVariantModule(trace, loadNamedVariant(variant));
+  for (const file of [variant].flat()) assertTraceUsesVariantModule(trace, loadNamedVariant(file));
   return trace;
 }
 

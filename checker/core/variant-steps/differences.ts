@@ -7,6 +7,7 @@
  * their values in words, for people.
  */
 
+import { isRollout, versionField } from "#model/cluster/rollout.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import type { Trace } from "#traces/format/documents.ts";
@@ -14,7 +15,7 @@ import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { listDifferences } from "./compare-steps.ts";
 import { describeDifferences, describeOwnState, findDeclaredOwn } from "./describe-differences.ts";
 import { findStepCall, type StepWithCall } from "./recover-call.ts";
-import type { VariantSteps } from "./step-call.ts";
+import type { StepFunctionCall, VariantSteps } from "./step-call.ts";
 
 /** Marks the trace of a path from the initial state of `cluster`. */
 export function markDifferencesOnPath(
@@ -51,7 +52,7 @@ export function markDifferences(
     const fields = listDifferences(call.result, ofBase);
 
     // The base has no such state, but a change of it can be the step that decides the outcome.
-    const showsOwnState = !isJsonEqual(call.node.own, call.result.node.own);
+    const showsOwnState = changesOwnState(call);
     if (fields.length === 0 && !showsOwnState) return step;
 
     const differences = describeDifferences(call, ofBase, trace.members);
@@ -65,4 +66,15 @@ export function markDifferences(
     };
   });
   return { ...trace, steps };
+}
+
+/** In a rollout, a step may also change the version and drop the other variant's fields. Neither counts. */
+function changesOwnState(call: StepFunctionCall): boolean {
+  if (!isRollout(call.rules)) return !isJsonEqual(call.node.own, call.result.node.own);
+  const [before, after] = [call.node, call.result.node].map(
+    ({ own }) => own ?? findDeclaredOwn(call)!,
+  );
+  return Object.keys(after!).some(
+    (name) => name !== versionField && !isJsonEqual(before![name], after![name]),
+  );
 }

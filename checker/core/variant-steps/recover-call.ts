@@ -92,7 +92,7 @@ export function toNodeInput(action: ClusterAction): InputWithoutTimeoutDraws | n
     case "retryRead":
       return { kind: "readIndex", context: action.context };
     case "restart":
-      return { kind: "restart", advance: action.advance };
+      return omit(action, ["member", "draws", "writes"]);
     default:
       return null;
   }

@@ -1,5 +1,8 @@
 /** Anyone can edit the names in a trace. Here a built-in name is held to mean the built-in thing. */
 
+import { compact } from "es-toolkit";
+
+import { hashRollout } from "#checker/variants/rollout.ts";
 import { builtInScenarios } from "#model/cluster/scenarios.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { findClosestVariant } from "#traces/render/configuration.ts";
@@ -12,10 +15,20 @@ import { findBuiltInVariant } from "#checker/options/variant-files.ts";
 const definingFields = ["start", "cluster", "memberOverrides", "voters", "learners"] as const;
 
 /** Describes a built-in name that a trace gives to something else. Returns null if there is none. */
-export function findMisusedName({ variant, rules, scenarioSettings, claim }: Trace): string | null {
-  const builtIn = findBuiltInVariant(variant);
-  if (builtIn !== null && !hasUserModule(rules) && !isJsonEqual(builtIn.rules, rules))
-    return `the trace's rules do not match the variant ${variant}; correct either "rules" or "variant".`;
+export function findMisusedName({
+  variant,
+  rules,
+  rollout,
+  scenarioSettings,
+  claim,
+}: Trace): string | null {
+  for (const named of compact([{ name: variant, rules }, rollout?.from, rollout?.to])) {
+    const builtIn = findBuiltInVariant(named.name);
+    if (builtIn !== null && !hasUserModule(named.rules) && !isJsonEqual(builtIn.rules, named.rules))
+      return `the trace's rules do not match the variant ${named.name}; correct either "rules" or "variant".`;
+  }
+  if (rollout && !isJsonEqual(rules, { ...rollout.to.rules, module: hashRollout(rollout) }))
+    return `"rules" does not match "rollout"; expected the rules of the new variant, with the hash of both.`;
   const scenario = builtInScenarios.find(({ name }) => name === scenarioSettings.name);
   const field =
     scenario && definingFields.find((name) => !isJsonEqual(scenario[name], scenarioSettings[name]));

@@ -16,6 +16,7 @@ import { ensureVariantModuleLoaded } from "#checker/variants/load.ts";
 import { findUnfoundedSetting } from "./settings-audit.ts";
 import { searchObligation } from "#checker/core/obligations.ts";
 import { findMisusedName, nameVariant } from "./trace-names.ts";
+import { readVariant } from "#checker/core/exhaustive/traces/concrete-steps.ts";
 
 /** What a replay has verified. `reason` and `variant` are derived anew, whatever the file says. */
 export interface VerifiedTrace extends Pick<Trace, "reason" | "variant"> {
@@ -40,8 +41,10 @@ export function verifyTrace(
   trace: Trace,
   given: ClusterInvariant | UserLivenessProperty | null = null,
 ): VerifiedTrace | ReplayMismatch {
-  ensureVariantModuleLoaded({ name: trace.variant, rules: trace.rules });
-  const misuse = findMisusedName(trace) ?? findUnfoundedSetting(trace);
+  // An edited rollout has another hash, which would otherwise be reported as a missing module.
+  const misnamed = findMisusedName(trace);
+  if (misnamed === null) ensureVariantModuleLoaded(readVariant(trace));
+  const misuse = misnamed ?? findUnfoundedSetting(trace);
   if (misuse !== null) return createMismatch(misuse);
 
   const property = given ?? findClaimedInvariant(trace) ?? findProperty(trace.claim.property);
@@ -77,9 +80,25 @@ const mergesStates = ({
 }: Trace): boolean =>
   ["lasso", "deadlock", "witness"].includes(claim.kind) && (abstraction !== "none" || symmetry);
 
+/** Tests whether a trace needs the module of a variant. That of a rollout may need two. */
+export const usesModule = (
+  { rules, rollout }: Trace,
+  { rules: { module } }: RaftVariant,
+): boolean =>
+  module !== undefined &&
+  [rules, rollout?.from.rules, rollout?.to.rules].some((each) => each?.module === module);
+
 /** Throws `UsageError` unless `variant` is the module with which the trace was recorded, with its rules. */
 export function assertTraceUsesVariantModule(trace: Trace, variant: RaftVariant): void {
   const { name, rules } = variant;
+  if (trace.rollout !== undefined) {
+    if (usesModule(trace, variant)) return;
+    const { from, to } = trace.rollout;
+    throw new UsageError(
+      `--variant: ${name} is no module of the rollout from ${from.name} to ${to.name}. Specify each of those that is a module, as it was when the trace was recorded.`,
+    );
+  }
+
   const expected = trace.rules.module;
   if (expected === undefined) {
     throw new UsageError(

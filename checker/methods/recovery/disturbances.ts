@@ -8,6 +8,7 @@ import type { NodeState } from "#model/raft/node.ts";
 import { mustRecover } from "#checker/core/properties/must-recover.ts";
 import { rarely, sometimes, usually } from "#checker/methods/dice.ts";
 import { isVote } from "#checker/methods/sampling/nemesis/network.ts";
+import { drawRestart } from "#checker/methods/sampling/schedule.ts";
 import { listMembers, type RandomRun } from "./random-run.ts";
 
 /** Usually crashes as many members as it can while recovery can still be demanded, and otherwise none. */
@@ -77,7 +78,7 @@ export function disturbIdleCluster(run: RandomRun): void {
   const inputs = dice.happens(sometimes) ? listOwnInputs(runner.rules, member) : [];
   const draw = run.drawTimeouts();
   if (inputs.length > 0) run.apply({ kind: "input", input: dice.pick(inputs), member, draw });
-  else run.apply({ kind: "restart", member, draw });
+  else run.apply(drawRestart(member, draw, runner.rules, dice));
 
   // A third of the messages that this causes are lost.
   run.deliverAll(() => dice.pick([0, 0, 100]));

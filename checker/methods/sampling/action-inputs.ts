@@ -17,6 +17,7 @@ import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { forwardsRead } from "./known-bugs.ts";
 import { createReadRequest } from "./reads.ts";
 import type { ActionWithStep, ScheduleState, TakenAction } from "./schedule.ts";
+import { mayUpgrade } from "#model/cluster/rollout.ts";
 
 /** Returns the input of an action's Raft steps, or null if the exact model does not enable it. */
 export function createInput(
@@ -36,8 +37,10 @@ export function createInput(
       return node.isApplyPaused ? { kind: "resumeApply" } : null;
     case "propose":
       return mayReceiveWrite(node, rules) ? { kind: "propose" } : null;
-    case "restart":
-      return { kind: "restart", advance: countImmediateRestartTicks(rules) };
+    case "restart": {
+      const input = { kind: "restart", advance: countImmediateRestartTicks(rules) } as const;
+      return action.upgrades && mayUpgrade(node, rules) ? { ...input, upgrades: true } : input;
+    }
     case "transfer": {
       const isEnabled = mayReceiveTransfer(node, action.to, rules);
       return isEnabled ? { kind: "transferLeader", to: action.to } : null;

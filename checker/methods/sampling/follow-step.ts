@@ -43,7 +43,7 @@ export function loseOldestMessage(path: Path, member: NodeId): boolean {
 
 function isSameAction(action: ClusterAction, step: ModelStep): boolean {
   if (action.kind !== step.kind) return false;
-  if (action.kind === "input")
+  if (action.kind === "input" || action.kind === "restart")
     return isJsonEqual(toNodeInput(action), omit(step.call!.input, ["draws"]));
   const message = "message" in action ? action.message : undefined;
   return isJsonEqual(message, findDeliveredMessage(step));

@@ -8,7 +8,7 @@ import { resolve } from "node:path";
 import { Command, CommanderError } from "commander";
 
 import { createIntegerParser } from "#checker/cli/commands/options.ts";
-import { readTraceFile, variantHelp } from "#checker/cli/commands/trace-input.ts";
+import { createVariantOption, readTraceFile } from "#checker/cli/commands/trace-input.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { buildDriver } from "./build.ts";
@@ -19,7 +19,7 @@ interface Flags {
   readonly library: string;
   readonly random?: number;
   readonly seed?: number;
-  readonly variant?: string;
+  readonly variant?: readonly string[];
 }
 
 function conform(subject: string, { library, random, seed, variant }: Flags): Answer {
@@ -39,7 +39,7 @@ const program = new Command("npm run conform --")
   .requiredOption("--library <dir>", "a checkout that has raft.go, or raft/raft.go")
   .option("--random <n>", "take this many random executions", createIntegerParser(1))
   .option("--seed <n>", "selects the executions of --random; default: 1", createIntegerParser(0))
-  .option("--variant <file>", variantHelp)
+  .addOption(createVariantOption())
   .exitOverride()
   .action((subject: string, flags: Flags) => {
     const { agrees, text } = conform(subject, flags);

@@ -1,7 +1,8 @@
 /**
  * Chooses what the cells of a counterexample's table show. A cell has a line for each facet of a
- * member's state, and at most these three:
+ * member's state, and at most these four:
  *
+ *     old       the version, in a rollout
  *     L 3 a     the role and the term, and the vote if it matters
  *     1 1|3     the log
  *     <vvl>     the membership
@@ -21,16 +22,17 @@ import { computeMaxCellWidth, cutBeginning, type Facet } from "./layout.ts";
 
 /** A facet that the table does not show is null. */
 export interface Facets {
+  readonly version: Facet | null;
   readonly role: Facet;
   readonly log: Facet | null;
   readonly membership: Facet | null;
 }
 
-export const listFacets = ({ role, log, membership }: Facets): Facet[] =>
-  compact([role, log, membership]);
+export const listFacets = ({ version, role, log, membership }: Facets): Facet[] =>
+  compact([version, role, log, membership]);
 
 export function selectFacets(
-  { claim, initial, members }: Trace,
+  { claim, initial, members, rollout }: Trace,
   steps: readonly TimelineStep[],
 ): Facets {
   const names = members.map(({ name }) => name);
@@ -51,6 +53,7 @@ export function selectFacets(
     differingFields.some((field) => /^(log|commit|Msg(Pre)?Vote)/.test(field));
 
   return {
+    version: rollout ? createVersionFacet(rollout, steps) : null,
     role: createRoleFacet(states, showsVotes),
     log: showsLogs ? createLogFacet(states, computeMaxCellWidth(names.length)) : null,
     membership: showsMembership ? createMembershipFacet(states, names) : null,
@@ -67,6 +70,19 @@ function isAboutLogs({ property, step }: TraceClaim): boolean {
   if (voteProperties.includes(property) || roleProperties.test(property)) return false;
   // Any other property that is violated at a step may depend on the logs, including a user's.
   return step !== undefined;
+}
+
+function createVersionFacet(
+  { from, to }: NonNullable<Trace["rollout"]>,
+  [first]: readonly TimelineStep[],
+): Facet {
+  const isOpen =
+    first === undefined || [...first.before.values()].some(({ version }) => version === "?");
+  const open = isOpen ? " A ? means that the trace leaves that open." : "";
+  return {
+    format: ({ version }) => version!,
+    legend: `An old member runs ${from.name}, and a new one ${to.name}.${open}`,
+  };
 }
 
 const roleLetters = { follower: "F", preCandidate: "P", candidate: "C", leader: "L" } as const;

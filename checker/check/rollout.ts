@@ -1,0 +1,94 @@
+/**
+ * Plans what is particular to `check NEW --from OLD`. Its searches of mixtures are a table in suite.ts, and
+ * inheritance.ts decides who is to blame for what they find.
+ *
+ * Few mixtures consist only of new members, so they would often miss a bug that the new variant has by
+ * itself. The plain check of that variant therefore comes first. It counts only if it does not pass, since
+ * its "holds" says nothing about a mixture. The code that a module has for old peers never runs there, so its
+ * coverage is that of both parts together.
+ */
+
+import { omit } from "es-toolkit";
+
+import { findProperties } from "#checker/options/property-files.ts";
+import type { RaftVariant } from "#model/cluster/variants.ts";
+import { listDifferingRules } from "#model/raft/rules.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import type { Question } from "./question.ts";
+import type { Row, SearchName } from "./result.ts";
+import type { SearchLister } from "./searches.ts";
+import type { Task } from "./task.ts";
+
+/** Returns the question about the new variant alone. */
+export const askAboutNew = (question: Question): Question => ({
+  ...question,
+  variant: question.variant.rollout!.to,
+});
+
+/** Returns a task of that question as a part of the rollout's check, or nothing if it only gives advice. */
+export function adoptTask(task: Task): Task[] {
+  const { search, setup, scope, affectsAnswer, unlessProved } = task;
+  if (!affectsAnswer || scope.kind === "latency") return [];
+  const fallback = unlessProved !== undefined && { unlessProved: newPrefix + unlessProved };
+  const adopted = { ...task, search: nameAlone(search, setup.variant, newPrefix), ...fallback };
+  return [{ ...adopted, endsAt: "anyViolation" }];
+}
+
+const newPrefix = "new/";
+export const withoutChangePrefix = "old/";
+
+const nameAlone = (search: SearchName, { name }: RaftVariant, prefix: string): SearchName => ({
+  ...omit(search, ["scope"]),
+  kind: "alone",
+  id: prefix + search.id,
+  subject: name,
+});
+
+/** Repeats searches in a cluster of old members, where a restart changes nothing. */
+export const withoutChange =
+  (searches: SearchLister): SearchLister =>
+  (question) => {
+    const variant = question.variant.rollout!.from;
+    return searches(question)
+      .filter(({ obstacle }) => obstacle === undefined)
+      .map(({ name, setup, ...search }) => ({
+        ...search,
+        name: nameAlone(name, variant, withoutChangePrefix),
+        setup: { ...setup, variant, scenario: omit(setup.scenario, ["onlyUpgrades"]) },
+      }));
+  };
+
+/** Returns the results of the plain check of the new variant that are not among `results`. */
+export const listPassedAlone = ({ besideBase }: Row) =>
+  besideBase.filter(({ search }) => search.id.startsWith(newPrefix));
+
+/** Returns all results in which the new variant ran, for the assessment of its coverage and its known bugs. */
+export const toRowOfNew = (row: Row): Row => ({
+  question: askAboutNew(row.question),
+  results: [...row.results, ...listPassedAlone(row).filter(({ verdict }) => verdict !== "vacuous")],
+  besideBase: [],
+});
+
+/** @throws UsageError if an option would have no meaning in a mixture, or no effect on its old members. */
+export function rejectInRollout(question: Question, tasks: readonly Task[]): void {
+  const { variant, named, customProperties } = question;
+  const { from, to } = variant.rollout!;
+  const estimate = findProperties(named, variant, customProperties).find(
+    ({ kind }) => kind === "recoveryTime" || kind === "comparison",
+  );
+  if (estimate !== undefined)
+    throw new UsageError(
+      `${estimate.name} cannot be checked with --from, because a mixture has no probability. Compare the variants instead: quorate check OLD NEW.`,
+    );
+
+  const overrides = tasks.flatMap(({ setup }) =>
+    Object.values(setup.scenario.memberOverrides ?? {}),
+  );
+  const rule = listDifferingRules(from.rules, to.rules).find((name) =>
+    overrides.some((rules) => name in rules),
+  );
+  if (rule !== undefined)
+    throw new UsageError(
+      `--from: the rollout changes ${rule}, so no member can have its own value of it. To check one fixed mixture, leave out --from.`,
+    );
+}

@@ -1,0 +1,247 @@
+/**
+ * Joins two variants into one module, in which each member takes the steps of its own version. Each variant
+ * sees only what it has declared, as a real program would:
+ *
+ *     an unknown type of message    it gets it. A release then only adopts a higher term
+ *     an unknown field or input     it never sees it
+ *     a message without its fields  it panics if it fails to read them
+ *     an upgrade                    a field of `own` survives if both variants keep it on disk under one name
+ */
+
+import { intersection, isEqual, mergeWith, omit, pick, pickBy, union } from "es-toolkit";
+
+import {
+  getVariantSteps,
+  resolveModule,
+  type LoadedModule,
+} from "#checker/core/variant-steps/loaded-module.ts";
+import {
+  VariantModuleContractError,
+  type ConcreteTimeoutStepFunction as Step,
+  type InputWithChosenTimeouts as Input,
+} from "#checker/core/variant-steps/step-call.ts";
+import { classifyOwnField } from "#model/cluster/numbered-fields.ts";
+import { listDrawnNodes, mergeDrawnNodes } from "#model/cluster/open-timeouts.ts";
+import { versionField, versionOf, type Version } from "#model/cluster/rollout.ts";
+import type { ModuleStart } from "#model/cluster/variant-modules.ts";
+import type { RaftVariant, Rollout } from "#model/cluster/variants.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import { stepWithoutOutput } from "#model/raft/inputs.ts";
+import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
+import { listDifferingRules, type RaftRules } from "#model/raft/rules.ts";
+import { copyNode, copyWith } from "#model/raft/update.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { createCheckedVariantTransitions } from "./audited-transitions.ts";
+import { stepWithBoundedTimer } from "./base-step.ts";
+import { hashSourceTexts } from "./compile.ts";
+import { runWithoutCoverage } from "./coverage.ts";
+import { createModuleStart } from "./module-start.ts";
+import { OwnStateCodec } from "./own-state.ts";
+import { multiplyWithinLimit, type TermAndIndexConstants } from "./source-constants.ts";
+import { quorumSize } from "#model/raft/quorum.ts";
+
+type Module = LoadedModule & { readonly constants: TermAndIndexConstants };
+
+/** Returns the hash that stands for a rollout in `rules.module`. */
+export const hashRollout = ({
+  from,
+  to,
+}: Record<keyof Rollout, Pick<RaftVariant, "rules">>): string =>
+  hashSourceTexts([from, to].map(({ rules }) => JSON.stringify(Object.entries(rules).sort())));
+
+/** @param load - Returns the module of a variant, or null if it has built-in rules. */
+export function joinVariants(
+  name: string,
+  { from, to }: Rollout,
+  load: (variant: RaftVariant) => Module | null,
+): Module {
+  const ends = { old: new End("old", from, load(from), to), new: new End("new", to, load(to), to) };
+  const modules = [ends.old.module, ends.new.module];
+  const own = { ...ends.old.declaredOwn, ...ends.new.declaredOwn, [versionField]: "old" };
+  const codec = new OwnStateCodec({ extends: name, own });
+
+  const unchecked = joinSteps(ends, "unchecked");
+  const uncanonical = joinSteps(ends, "checked");
+  const checked: Step = (node, input, rules) => {
+    const result = uncanonical(node, input, rules);
+    return codec.completeResult(node, result, result.drawn);
+  };
+  // A counterexample compares each member with the base of its own variant, and a release has none.
+  const base = ends.old.steps.base || ends.new.steps.base ? joinSteps(ends, "base") : null;
+
+  const constants = joinConstants(modules.flatMap((module) => module.constants ?? []));
+  const branches = createCheckedVariantTransitions(name, checked, constants);
+  const { restart } = createModuleStart({ extends: name, own }, branches);
+  const prepare: ModuleStart["prepare"] = (node, rules, version) => {
+    const nodes = listStarts(version ? [ends[version]] : [ends.old, ends.new], node, rules);
+    const stored = nodes.map((each) => codec.canonicalize(each));
+    return mergeDrawnNodes(stored, rules.electionTick, codec.initialOwn);
+  };
+
+  return {
+    ...joinDeclarations(ends.old.module, ends.new.module),
+    isRollout: true,
+    own,
+    steps: { checked, unchecked, base },
+    branches,
+    start: { prepare, restart },
+    constants,
+    design: {
+      // A module's own invariants presuppose that every member has its state.
+      invariants: [],
+      hasInit: modules.some(({ design }) => design?.hasInit),
+      allowsStart: modules.some(({ design }) => design?.allowsStart)
+        ? (setup) =>
+            [ends.old, ends.new].every(
+              ({ module, variant }) => module.design?.allowsStart?.({ ...setup, variant }) ?? true,
+            )
+        : undefined,
+    },
+  };
+}
+
+type Form = "checked" | "unchecked" | "base";
+
+function joinSteps(ends: Record<Version, End>, form: Form): Step {
+  const kept = intersection(ends.old.module.durable ?? [], ends.new.module.durable ?? []);
+  return (node, input, rules) => {
+    if (input.kind !== "restart" || !input.upgrades)
+      return ends[versionOf(node)].step(form, node, input, rules);
+    const own = pick({ ...ends.old.declaredOwn, ...node.own }, kept);
+    const { upgrades, ...restart } = input;
+    return ends.new.step(form, copyNode(node, { own }), restart, rules);
+  };
+}
+
+/** One of the two variants. It converts between its own view of a step and that of the rollout. */
+class End {
+  /** It is empty for built-in rules. */
+  readonly module: Partial<Module>;
+  readonly declaredOwn: VariantModuleState;
+  readonly steps: Record<"checked" | "unchecked", Step> & { base: Step | null };
+  /** Gives the rules of the cluster, which are those of the new variant, the values of this one. */
+  readonly adaptRules: (rules: RaftRules) => RaftRules;
+
+  constructor(
+    readonly version: Version,
+    readonly variant: RaftVariant,
+    module: Module | null,
+    newVariant: RaftVariant,
+  ) {
+    this.module = module ?? {};
+    this.declaredOwn = module?.own ?? {};
+    const steps = getVariantSteps(variant);
+    // To the model, every member runs a module, whose timer must not count forever.
+    const builtIn = { checked: stepWithBoundedTimer, unchecked: stepWithBoundedTimer };
+    this.steps = module ? steps : { ...builtIn, base: steps.base };
+
+    const names = [...listDifferingRules(variant.rules, newVariant.rules), "module" as const];
+    this.adaptRules = memoizeByObject((rules: RaftRules) =>
+      resolveModule({ ...omit(rules, names), ...pick(variant.rules, names) } as RaftRules),
+    );
+  }
+
+  readonly #toOwnView = memoizeByObject((own: VariantModuleState) => ({
+    ...this.declaredOwn,
+    ...pick(own, Object.keys(this.declaredOwn)),
+  }));
+
+  readonly addVersion = memoizeByObject((own: VariantModuleState) => ({
+    ...own,
+    [versionField]: this.version,
+  }));
+
+  step(form: Form, before: NodeState, given: Input, rules: RaftRules) {
+    const input = this.#hideUnknown(given);
+    const node = copyNode(before, { own: this.#toOwnView(before.own ?? this.declaredOwn) });
+    const step = this.steps[form] ?? this.steps.unchecked;
+    const run = () => (input ? step(node, input, this.adaptRules(rules)) : stepWithoutOutput(node));
+    try {
+      // Each module numbers its statements from 0, so those of the old one would count as the new one's.
+      const result = this.version === "old" && this.module.steps ? runWithoutCoverage(run) : run();
+      const own = this.addVersion(result.node.own ?? this.declaredOwn);
+      return copyWith(result, { node: copyNode(result.node, { own }) });
+    } catch (error) {
+      const missing = this.#describeMissingFields(given);
+      const hasMisread =
+        error instanceof VariantModuleContractError && error.cause instanceof TypeError;
+      if (!hasMisread || missing === null) throw error;
+      return { ...stepWithoutOutput(before), panic: missing };
+    }
+  }
+
+  /** Returns an input as this variant sees it, or null if it does not have that kind. */
+  #hideUnknown(input: Input): Input | null {
+    if (input.kind === "input") return this.module.inputs?.[input.name] ? input : null;
+    if (input.kind !== "deliver" || input.message.own === undefined) return input;
+    const { own, ...plain } = input.message;
+    const known = pick(own, this.module.messages?.[plain.type] ?? []);
+    return { ...input, message: Object.keys(known).length > 0 ? { ...plain, own: known } : plain };
+  }
+
+  #describeMissingFields(input: Input): string | null {
+    if (input.kind !== "deliver") return null;
+    const { type, own = {} } = input.message;
+    const missing = this.module.messages?.[type]?.filter((field) => !(field in own)) ?? [];
+    return missing.length === 0 ? null : `${type} lacks the field ${missing.join(", ")}`;
+  }
+}
+
+/**
+ * Lists the nodes with which a member may begin. While the choice is open, a search renumbers only the values
+ * that all choices share. So each gets the terms, indexes and durable fields of both variants.
+ */
+function listStarts(ends: readonly End[], described: NodeState, rules: RaftRules): NodeState[] {
+  const shared: Record<string, VariantModuleState[string]> = {};
+  const nodes = ends.flatMap((end) => {
+    const { start, durable = [] } = end.module;
+    const prepared = start?.prepare(described, end.adaptRules(rules)) ?? described;
+    return listDrawnNodes(prepared, rules.electionTick).map((node) => {
+      const own = node.own ?? end.declaredOwn;
+      for (const [name, value] of Object.entries(own)) {
+        if (!classifyOwnField(name) && !durable.includes(name)) continue;
+        if (!isEqual((shared[name] ??= value), value))
+          throw new UsageError(
+            `--from: the two variants begin with different values of own.${name}; expected one value for a term, an index or a durable field. Give it another name in one of them.`,
+          );
+      }
+      return copyNode(node, { own: end.addVersion(own) });
+    });
+  });
+  return nodes.map((node) => copyNode(node, { own: { ...shared, ...node.own } }));
+}
+
+function joinDeclarations(old: Partial<Module>, next: Partial<Module>): Partial<Module> {
+  const timings = [old.timing, next.timing].flatMap((timing) => timing ?? []);
+  const delays = timings.flatMap(({ delay }) => delay ?? []);
+  const joined: Partial<Module> = {
+    durable: [...union(old.durable ?? [], next.durable ?? []), versionField],
+    messages:
+      (old.messages ?? next.messages) &&
+      mergeWith({ ...old.messages }, next.messages ?? {}, (a = [], b = []) => union(a, b)),
+    inputs: (old.inputs ?? next.inputs) && { ...old.inputs, ...next.inputs },
+    // Each member counts with its own quorums. Progress is owed only while those of both variants run.
+    quorum:
+      (old.quorum ?? next.quorum) &&
+      ((query) =>
+        [old, next].every(
+          ({ quorum }) => quorum?.(query) ?? query.ids.length >= quorumSize(query.voters.length),
+        )),
+    // Reads are promised only within the bounds of both.
+    timing: timings[0] && {
+      ...timings[0],
+      skew: Math.min(...timings.map(({ skew }) => skew)),
+      ...(delays.length > 0 && { delay: Math.min(...delays) }),
+    },
+  };
+  return pickBy(joined, Boolean);
+}
+
+function joinConstants(all: readonly TermAndIndexConstants[]): TermAndIndexConstants {
+  const periods = all.flatMap(({ period }) => period ?? []);
+  return {
+    terms: all.flatMap(({ terms }) => terms),
+    indexes: all.flatMap(({ indexes }) => indexes),
+    period: periods.length === 0 ? null : multiplyWithinLimit(periods),
+  };
+}
