@@ -3,7 +3,7 @@
  * states as one runs the module in only some of them, and tests that the others give the same result.
  */
 
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import { runsModule, type RaftVariant } from "#model/cluster/variants.ts";
 import type { MethodRun } from "#checker/core/findings/method.ts";
 
 /** See variants/normalization-audit.ts and proofs/any-network/simulation-audit.ts. */
@@ -16,9 +16,9 @@ export const hasNoRareRule =
 /** Returns undefined if the rules are built in, or the run took every step that it speaks of. */
 export function findTestedAssumptions(
   run: MethodRun,
-  { rules }: RaftVariant,
+  variant: RaftVariant,
 ): readonly string[] | undefined {
-  if (rules.module === undefined) return undefined;
+  if (!runsModule(variant)) return undefined;
   const renumbers = run.searches.some(({ reductions }) =>
     reductions?.includes("term normalization"),
   );
