@@ -30,9 +30,12 @@ export function adoptTask(task: Task): Task[] {
   const { search, setup, scope, affectsAnswer, unlessProved } = task;
   if (!affectsAnswer || scope.kind === "latency") return [];
   const fallback = unlessProved !== undefined && { unlessProved: newPrefix + unlessProved };
-  const adopted = { ...task, search: nameAlone(search, setup.variant, newPrefix), ...fallback };
+  const adopted = { ...task, search: adoptSearch(search, setup.variant), ...fallback };
   return [{ ...adopted, endsAt: "anyViolation" }];
 }
+
+export const adoptSearch = (search: SearchName, variant: RaftVariant): SearchName =>
+  nameAlone(search, variant, newPrefix);
 
 const newPrefix = "new/";
 export const withoutChangePrefix = "old/";
@@ -58,16 +61,13 @@ export const withoutChange =
       }));
   };
 
-/** Returns the results of the plain check of the new variant that are not among `results`. */
-export const listPassedAlone = ({ besideBase }: Row) =>
-  besideBase.filter(({ search }) => search.id.startsWith(newPrefix));
-
 /** Returns all results in which the new variant ran, for the assessment of its coverage and its known bugs. */
-export const toRowOfNew = (row: Row): Row => ({
-  question: askAboutNew(row.question),
-  results: [...row.results, ...listPassedAlone(row).filter(({ verdict }) => verdict !== "vacuous")],
-  besideBase: [],
-});
+export function toRowOfNew({ question, results, besideBase }: Row): Row {
+  const passed = besideBase.filter(
+    ({ search, verdict }) => search.id.startsWith(newPrefix) && verdict !== "vacuous",
+  );
+  return { question: askAboutNew(question), results: [...results, ...passed], besideBase: [] };
+}
 
 /** @throws UsageError if an option would have no meaning in a mixture, or no effect on its old members. */
 export function rejectInRollout(question: Question, tasks: readonly Task[]): void {

@@ -1,0 +1,117 @@
+/** Tests the steps of two variants that are joined into one rollout. */
+
+import { uniq } from "es-toolkit";
+import { expect, test } from "vitest";
+
+import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
+import { buildRollout } from "#checker/options/rollout.ts";
+import { buildModel } from "#checker/options/setup.ts";
+import { loadVariantSteps } from "#checker/variants/load.ts";
+import type { VariantModule } from "#checker/variants/types.ts";
+import { listUncoveredFeatures } from "#model/cluster/features.ts";
+import { listDrawnNodes } from "#model/cluster/open-timeouts.ts";
+import { startPath } from "#model/cluster/path.ts";
+import { versionField, versionOf, type Version } from "#model/cluster/rollout.ts";
+import type { Scenario } from "#model/cluster/scenarios.ts";
+import { resolveSetupRules } from "#model/cluster/setup.ts";
+import { asNodeId } from "#model/raft/ids.ts";
+import type { InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { termByTermFeatures } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";
+import { untimedFeatures } from "#checker/methods/proofs/untimed/model.ts";
+import { buildMessage, buildNode } from "#test/support/builders.ts";
+
+type Variant = ModelConfig["variant"];
+const join = (from: Variant, to: Variant) => buildRollout(toVariant(from), toVariant(to));
+const preVote = join("etcd-3.4", "etcd-3.4+prevote");
+
+/** Returns a function that takes one step of a member whose timer is about to expire. */
+function createStepper(rollout: typeof preVote) {
+  const rules = resolveSetupRules(buildModel(rollout, { electionTick: 5 }));
+  return (version: Version, input: InputWithoutTimeoutDraws, fields = {}) => {
+    const own = { ...fields, [versionField]: version };
+    const node = buildNode({ timeout: 5, timeoutOpen: false, electionElapsed: 4, own });
+    return loadVariantSteps(rollout).checked(node, { ...input, draws: [5, 5, 5, 5] }, rules);
+  };
+}
+
+const defineModule = (fields: Partial<VariantModule>): VariantModule => ({
+  extends: "etcd-3.6",
+  init: () => ({}),
+  step: (node, input, rules, base) => base(node, input, rules),
+  ...fields,
+});
+
+const restart = { kind: "restart", advance: 0 } as const;
+
+test("each member follows the rules of its own version", () => {
+  const step = createStepper(preVote);
+  expect(step("old", { kind: "tick", fires: false }).node.role).toBe("candidate");
+  expect(step("new", { kind: "tick", fires: false }).node.role).toBe("preCandidate");
+});
+
+test("an upgrade keeps only the fields that both variants have on disk", () => {
+  const from = defineModule({
+    own: { both: 0, before: 0, gone: 0 },
+    durable: ["both", "before", "gone"],
+  });
+  const to = defineModule({ own: { both: 0, before: 7, added: 7 }, durable: ["both", "added"] });
+  const step = createStepper(join(from, to));
+  const own = { both: 1, before: 1, gone: 1 };
+  expect(step("old", restart, own).node.own).toEqual({ ...own, [versionField]: "old" });
+  const upgraded = step("old", { ...restart, upgrades: true }, own).node.own;
+  expect(upgraded).toEqual({ both: 1, before: 7, added: 7, [versionField]: "new" });
+});
+
+test("a member sees only the fields of a message that it declares, and panics if it misses one", () => {
+  const reads = (field: string) =>
+    defineModule({
+      messages: { MsgVote: [field] },
+      step: (node, input) => ({
+        node,
+        sent: [],
+        error: "message" in input ? Object.keys(input.message.own!).join() : null,
+      }),
+    });
+  const step = createStepper(join(reads("a"), reads("b")));
+  const deliver = (own: Record<string, number>) =>
+    ({ kind: "deliver", message: buildMessage("MsgVote", { own }) }) as const;
+  expect(step("old", deliver({ a: 1, b: 1 })).error).toBe("a");
+  expect(step("new", deliver({ a: 1 })).panic).toBe("MsgVote lacks the field b");
+});
+
+function crashFirstMember(fields: Partial<Scenario>) {
+  const setup = buildModel(preVote, {
+    scenario: "bootstrap",
+    crashes: 1,
+    restarts: 1,
+    targets: ["mn-0"],
+  });
+  const path = startPath(createCluster({ ...setup, scenario: { ...setup.scenario, ...fields } }));
+  const { node } = path.state.localStates[0]!;
+  path.take(({ action }) => action.kind === "crash");
+  const restarts = path.listEnabled().filter(({ action }) => action.kind === "restart");
+  return {
+    begins: uniq(listDrawnNodes(node, setup.scenario.electionTick).map(versionOf)),
+    restarts: uniq(
+      restarts.map(
+        ({ action, after }) =>
+          `${"upgrades" in action ? "becomes" : "stays"} ${versionOf(after.localStates[0]!.node)}`,
+      ),
+    ),
+  };
+}
+
+test.for<[Partial<Scenario>, Version[], string[]]>([
+  [{}, ["old", "new"], ["stays old", "stays new", "becomes new"]],
+  [{ oldMembers: [asNodeId(1)] }, ["old"], ["stays old", "becomes new"]],
+  [{ oldMembers: [] }, ["new"], ["stays new"]],
+  [{ onlyUpgrades: true }, ["old", "new"], ["becomes new"]],
+])("with %j, a member begins as %j, and its restart is one of %j", ([fields, begins, restarts]) => {
+  expect(crashFirstMember(fields)).toEqual({ begins, restarts });
+});
+
+test("the proofs decline a rollout, because their restarts never upgrade", () => {
+  for (const covered of [termByTermFeatures, untimedFeatures])
+    expect(listUncoveredFeatures(buildModel(preVote), covered)).toContain("rollout");
+});
