@@ -31,7 +31,6 @@ test.for<[string, string, CheckOptions, RegExp]>([
   ["etcd-3.6", "etcd-3.6", {}, /cannot change timers.*--set/],
   ["etcd-3.6+parallel-fsync", "etcd-3.6", {}, /storage or fsync/],
   ["etcd-3.6+joint", "etcd-3.6", {}, /to both variants or to neither/],
-  ["etcd-3.6", "etcd-3.4", { set: ["preVote=true"] }, /Append \+prevote/],
   ["etcd-3.6", "etcd-3.4", { set: ["mn-1.preVote=false"] }, /the rollout changes preVote/],
   ["etcd-3.6", "etcd-3.4", { properties: ["RecoveryTime"] }, /cannot be checked with --from/],
   ["etcd-3.6", "etcd-3.4", { properties: ["BaseComparison"] }, /cannot be checked with --from/],
@@ -145,14 +144,18 @@ extendedTest(
   "another process replays the trace of two modules only if it is given both",
   async (context) => {
     const path = join(createTempDirectory(context), "trace.json");
-    const [to, from] = [findCase("moved-vote"), findCase("before-prevote")];
+    const [to, from] = [findCase("moved-vote"), findCase("version-gate")];
     const checked = await runQuorate(
       "check",
       to,
       "--from",
       from,
       "--scenario",
-      "leader-crash",
+      "rejoin",
+      "--set",
+      "mn-1.condition=down,mn-1.vote=mn-1",
+      "--restarts",
+      "1",
       "--property",
       "VoteOncePerTerm",
       "--out",
