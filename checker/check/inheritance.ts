@@ -24,13 +24,20 @@ import type { Executor, Task } from "./task.ts";
 
 /** Answers the tasks of a rollout like `execute`, but says of each violation who is to blame. */
 export const withControls =
-  (execute: Executor, rollout: Rollout): Executor =>
+  (execute: Executor, rollout: Rollout, named: readonly string[]): Executor =>
   async (task, cancellation) => {
     const results = await execute(task, cancellation);
     if (!task.affectsAnswer) return results;
     // These would otherwise wait behind the whole suite, which a violation is about to cancel.
     const run = (next: Task) => execute({ ...next, isUrgent: true }, cancellation);
-    return assignBlame(task, results, rollout, run);
+    const blamed = await assignBlame(task, results, rollout, run);
+
+    // An excuse is no answer to `--max-rounds 2`, which the search that the user has asked for must decide.
+    const isAsked = ({ property }: Result) =>
+      task.endsAt === "unsafety" && named.includes(property);
+    return blamed.map((result) =>
+      result.cause === "inherited" && isAsked(result) ? { ...result, verdict: "unknown" } : result,
+    );
   };
 
 type Run = (task: Task) => Promise<Result[]>;

@@ -56,6 +56,7 @@ export function describeCircumstances({ member, before, traceStep }: TimelineSte
   if (state.isApplyPaused) facts.push(`applied index was ${state.applied}`);
   // In a rollout, the declared state is that of both variants together.
   const own = state.version ? state.own : (state.own ?? traceStep.declaredOwn);
-  if (own) facts.push(`own state was ${formatOwnState({ ...state, own })}`);
+  if (own && !("upgrades" in traceStep.action))
+    facts.push(`own state was ${formatOwnState({ ...state, own })}`);
   return facts.join("; ");
 }

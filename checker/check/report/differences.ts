@@ -32,10 +32,12 @@ export function describeDifferences(rows: readonly Row[], verbose = false): stri
 const maxNamedRules = 2;
 
 export function describeDifference(
-  { name, rules }: RaftVariant,
+  variant: RaftVariant,
   other: RaftVariant,
   verbose = false,
 ): string {
+  const { name, rules, rollout, description } = variant;
+  if (rollout !== undefined) return `${name} is ${description}.`;
   if (rules.module !== undefined) return `${name} is a module that extends ${other.name}.`;
 
   const otherValues = listRuleValues(other.rules);

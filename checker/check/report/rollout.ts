@@ -120,7 +120,7 @@ export function listRolloutNotes(row: Row): string[] {
   const inherited = isCompared && isAboutOneScenario(row.question) && nameInherited(row);
   return compact([
     habits.length > 0 && `in a mixture, old members ${formatList(habits)} as ${to.name} does`,
-    inherited && `${inherited} was excused`,
+    inherited && `it inherits ${inherited}`,
   ]);
 }
 

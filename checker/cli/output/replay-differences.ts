@@ -188,7 +188,7 @@ function listEffects({ member, after, traceStep }: TimelineStep): Record<string,
   return {
     ...mapValues(sent, (messages) => messages.map(formatMessageFields)),
     "separate writes": state.disk && describeWrites(state.disk),
-    ...omit(state, ["own", "inbox", "timeoutOpen", "undrawn", "progress"]),
+    ...omit(state, ["own", "version", "inbox", "timeoutOpen", "undrawn", "progress"]),
     // Built-in rules clear the values that no step reads again, and modules do not.
     ...selectLiveValues(state as Parameters<typeof selectLiveValues>[0]),
     membership: computeMembership(state),

@@ -135,3 +135,12 @@ test("a control that runs out of time neither blames nor clears its variant", as
   expect(checked.verdict).toBe("fail");
   expect(checked.text).not.toContain("Neither");
 });
+
+test("a property that the user has named is unknown if it is inherited in the search that must decide it", async () => {
+  const facts = [old, mixture].map((variant): Fact => [
+    variant,
+    "one-upgrade/mn-0-under-mn-0",
+    "ElectionRounds:1",
+  ]);
+  expect((await check(facts, { quick: false, maxRounds: 1 })).verdict).toBe("unknown");
+});

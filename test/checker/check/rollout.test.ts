@@ -64,7 +64,7 @@ slowTest("a vote that an upgrade loses is found, shown, replayed and exported", 
   const trace = culprit!.trace!;
   expect(trace.steps.at(-1)!.action).toMatchObject({ kind: "restart", upgrades: true });
   expect(formatCounterexample(trace).join("\n")).toMatch(
-    /start .* old\b[^]*restarts as a new member/,
+    /start .* old\b[^]*restarts with the new version/,
   );
   expect(replay(trace).ok).toBe(true);
   expect(await exportTrace(trace, "log")).toContain("became follower");
