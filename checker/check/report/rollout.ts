@@ -25,16 +25,19 @@ export function nameBlamed({ from, to }: Rollout, culprit: Result): string {
 }
 
 /** Returns the sentence that follows a violation. It claims only what the controls have searched for. */
-export function describeControls({ from, to }: Rollout, culprit: Result): string {
+export function describeControls({ question, results }: Row, culprit: Result): string {
+  const { from, to } = question.variant.rollout!;
   const { old, new: next } = culprit.controls ?? {};
   if (!isViolation(culprit) || old === undefined || next === undefined) return "";
   if (isViolation(next))
     return isViolation(old)
       ? ` So does ${from.name}. The rollout is not to blame.`
       : ` The rollout from ${from.name} is not to blame.`;
+  // A variant may well have been found to violate the property in another search.
+  const where = results.some(isInherited) ? " in that search" : "";
   return isDecided(next)
-    ? " Neither variant was found to do that alone."
-    : ` ${from.name} was not found to do that alone. For ${to.name} that is undecided, because ${next.reason}.`;
+    ? ` Neither variant was found to do that alone${where}.`
+    : ` ${from.name} was not found to do that alone${where}. For ${to.name} that is undecided, because ${next.reason}.`;
 }
 
 /** Returns a text such as "the livelock that etcd-3.4 has alone", or null if nothing was excused. */

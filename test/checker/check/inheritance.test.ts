@@ -114,6 +114,7 @@ test.for<[string, Fact]>([
 ])("an inherited livelock does not excuse %s", async ([, fact]) => {
   const checked = await check([...inheritedLivelock, fact]);
   expect(checked).toMatchObject({ verdict: "fail", culprit: fact[2], failsAlone: false });
+  expect(checked.text).toContain("alone in that search");
 });
 
 test("an inherited violation of safety is unknown until it is skipped, even if only its trace shows it", async () => {
