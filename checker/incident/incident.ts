@@ -21,6 +21,7 @@ import { listRemedies } from "./remedies/list-remedies.ts";
 import type { IncidentReport } from "./schema.ts";
 import type { Incident } from "./types.ts";
 import { describeAnalysis } from "./wording/explanation.ts";
+import { hasPreVoteEverywhere } from "./wording/fix.ts";
 import { describeRemedies } from "./wording/remedies.ts";
 
 /** @throws UsageError if the selected outage does not exist. */
@@ -45,11 +46,9 @@ export async function compareRemedies(incident: Incident, execute: Executor): Pr
 
   const { length } = report.outages[report.explained!]!;
   const remedies = await checkRemedies(applicable, length?.isExact ? length.ms : null, execute);
-  return {
-    ...incident,
-    remedies,
-    report: { ...report, remedies: describeRemedies(remedies, report) },
-  };
+  const hasPreVote = hasPreVoteEverywhere(analysis.logs);
+  const table = describeRemedies(remedies, { fixes: report.fixes, hasPreVote });
+  return { ...incident, remedies, report: { ...report, remedies: table } };
 }
 
 /**

@@ -74,6 +74,8 @@ const remedies = strictObject({
   safety: verdict,
   /** The simulated chance of so long an outage, as a sentence. It is null unless the length is exact. */
   chance: orNull(text),
+  /** It is set if a row looks helpful, but the way to it is dangerous. */
+  warning: orNull(text),
   /** Advice that follows from the rows, if none follows from the logs alone. */
   fix: orNull(text),
   checked: Type.Array(text),
@@ -118,6 +120,6 @@ export const incidentReportSchema = createDocumentSchema(
     /** It is null without a match, or if no remedy applies to the cause. */
     remedies: orNull(remedies),
   },
-  8,
+  9,
 );
 export type IncidentReport = InferReadonly<typeof incidentReportSchema>;

@@ -7,7 +7,7 @@
 import { planCheck } from "#checker/check/plan.ts";
 import { runCheck } from "#checker/check/run-plan.ts";
 import { createQuestion, type Question } from "#checker/check/question.ts";
-import { isAboutSafety } from "#checker/check/result.ts";
+import { hasUnrecoveredRuns, isAboutSafety } from "#checker/check/result.ts";
 import type { Executor } from "#checker/check/task.ts";
 import type { CheckedRemedy, Remedy } from "#checker/incident/types.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
@@ -27,7 +27,8 @@ export function checkRemedies(
       rounds: findResult("ElectionRounds"),
       safety: results.filter(isAboutSafety),
       slowest: findResult("TimeToStableLeader"),
-      recovery: results.find(({ verdict }) => verdict === "estimated")?.recovery,
+      recovery: results.find((each) => each.verdict === "estimated" || hasUnrecoveredRuns(each))
+        ?.recovery,
     };
   });
   return Promise.all(checks);

@@ -13,7 +13,7 @@ import { fileNames, nameLivelock, traceNames } from "./traces.ts";
 export function Remedies({ incident, directory }: { incident: Incident; directory: string }) {
   const { report, remedies } = incident;
   if (report.remedies === null) return null;
-  const { rows, safety, chance, checked, assumed } = report.remedies;
+  const { rows, safety, chance, warning, checked, assumed } = report.remedies;
   const { length } = report.outages[report.explained!]!;
   const mark = length?.isExact
     ? { ms: length.ms, label: `this outage: ${length.text}` }
@@ -27,6 +27,7 @@ export function Remedies({ incident, directory }: { incident: Incident; director
           />
           <tbody>{rows.map(renderRow)}</tbody>
         </table>
+        {warning !== null && <p>{warning}</p>}
         {chance !== null && <p>{chance}</p>}
         {safety === "violated" && <a href={`${traceNames.unsafe}.html`}>The violation of safety</a>}
         <p class="bounds">{`Checked: ${checked.join(" ")}`}</p>

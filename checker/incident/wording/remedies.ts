@@ -3,30 +3,36 @@
 import { compact, sumBy, uniq } from "es-toolkit";
 
 import { formatChance } from "#checker/check/report/estimate.ts";
-import { formatSeconds } from "#checker/check/report/table.ts";
+import { describeMean, formatSeconds } from "#checker/check/report/table.ts";
 import type { CheckedRemedy } from "#checker/incident/types.ts";
 import { boundsNewEntries } from "#checker/check/result.ts";
-import type { IncidentReport, RemedyRow, RemedyTable } from "#checker/incident/schema.ts";
+import type { RemedyRow, RemedyTable } from "#checker/incident/schema.ts";
 import {
   formatCountWithNoun,
   formatWithThousandsSeparators,
   toPlainLine,
 } from "#traces/util/format.ts";
-import { adviseOnRestarts } from "./fix.ts";
+import { describeRollout } from "./fix.ts";
 
-/** @param remedies - The first is the cluster as it was. */
+/**
+ * @param remedies - The first is the cluster as it was.
+ * @param cluster - The advice that follows from its logs alone, and whether every member has PreVote.
+ */
 export function describeRemedies(
   remedies: readonly CheckedRemedy[],
-  { fixes }: Pick<IncidentReport, "fixes">,
+  cluster: { readonly fixes: readonly string[]; readonly hasPreVote: boolean },
 ): RemedyTable {
   const asItWas = remedies[0]!;
   const safety = judgeSafety(remedies);
   const latencyMs = remedies.find(({ recovery }) => recovery !== undefined)?.recovery?.latencyMs;
+  const timersHelp = doDefaultTimersHelp(remedies);
+  const advisesTimers = timersHelp && cluster.hasPreVote && cluster.fixes.length === 0;
   return {
     rows: remedies.map(toRow),
     safety: safety.verdict,
     chance: describeChance(asItWas),
-    fix: fixes.length === 0 ? adviseOnTimers(remedies) : null,
+    warning: timersHelp && !cluster.hasPreVote ? warningAboutTimers : null,
+    fix: advisesTimers ? describeRollout([{ kind: "defaultTimers" }]) : null,
     checked: [
       describeExtent(asItWas),
       compact([safety.text, describeLivelock(asItWas)]).join(" "),
@@ -48,8 +54,8 @@ function toRow(remedy: CheckedRemedy): RemedyRow {
     label: toPlainLine(label),
     variant: variant.name,
     ...describeWorstCase(remedy),
-    mean: recovery === undefined ? null : formatSeconds(recovery.meanMs),
-    p99: recovery === undefined ? null : formatSeconds(recovery.p99Ms),
+    mean: recovery === undefined ? null : describeMean(recovery),
+    p99: recovery?.p99Ms ? formatSeconds(recovery.p99Ms) : null,
   };
 }
 
@@ -121,11 +127,12 @@ function describeChance({ recovery }: CheckedRemedy): string | null {
 /** A change counts as helpful if it cuts the mean outage to at most this fraction. */
 const helpfulFraction = 0.8;
 
-function adviseOnTimers(remedies: readonly CheckedRemedy[]): string | null {
+function doDefaultTimersHelp(remedies: readonly CheckedRemedy[]): boolean {
   const [beforeMs, afterMs] = ["none", "timers"].map(
     (wanted) => remedies.find(({ id }) => id === wanted)?.recovery?.meanMs?.value,
   );
-  if (beforeMs === undefined || afterMs === undefined || afterMs > helpfulFraction * beforeMs)
-    return null;
-  return `etcd's default timers would shorten such an outage, but not prevent it. With them, a slow disk or network deposes a healthy leader sooner. ${adviseOnRestarts([])}`;
+  return beforeMs !== undefined && afterMs !== undefined && afterMs <= helpfulFraction * beforeMs;
 }
+
+const warningAboutTimers =
+  "Do not shorten the timers until every member has PreVote. Without it, changing them member by member can block all elections.";

@@ -26,7 +26,7 @@ const outage: OutageSummary = {
 };
 const quiet: IncidentReport = {
   format: "quorate-incident",
-  version: 8,
+  version: 9,
   quorateVersion: "1",
   title: "Title",
   files: ["logs/a.log"],
@@ -130,6 +130,7 @@ const remedies: RemedyTable = {
   ],
   safety: "holds",
   chance: null,
+  warning: "Wait.",
   fix: "Upgrade.",
   checked: ["Searched."],
   assumed: ["No loss."],
@@ -146,6 +147,7 @@ test.for<[string, Partial<IncidentReport>, string[]]>([
       "  as it was             LIVELOCK",
       "  PreVote               1 round             2 s         4 s",
       "",
+      "Warning  Wait.",
       "Fix      Upgrade.",
       "",
       "Checked  Searched.",

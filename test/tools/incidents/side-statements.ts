@@ -95,9 +95,11 @@ function deniesEvidence({ text }: Statement, report: IncidentReport, logs: Logs)
 }
 
 function isBadAdvice(fix: string, { schedule, faults }: IncidentGroundTruth): boolean {
-  if (!/only when .*every member is healthy.* one at a time/.test(fix)) return true;
+  if (!/one member at a time.* Before each restart, wait until every member is healthy/.test(fix))
+    return true;
   if (fix.includes("Enable PreVote")) return schedule.preVote;
   // All members of a recording have the same timers.
   if (fix.includes("the same --heartbeat-interval")) return true;
-  return fix.includes("default timers") && faults.some(({ fault }) => fault.kind === "slowDisks");
+  const hasSlowDisks = faults.some(({ fault }) => fault.kind === "slowDisks");
+  return fix.includes("default timers") && (hasSlowDisks || !schedule.preVote);
 }

@@ -118,15 +118,29 @@ describe("causes", () => {
     const { title, fixes } = await explain(...rejoin, ...elect(15, "a", 6, "c"));
     expect(title).toMatch(/no stable leader for 1\.0 s after c rejoined$/);
     expect(fixes.join()).toMatch(
-      /^Enable PreVote.*Set --pre-vote on every member\. Begin only when/,
+      /^Enable PreVote.*Set --pre-vote on every member\. Restart one member at a time\./,
     );
   });
 
-  test.for([[["a.log", "b.log"]], [["a.log"]]])("so does a rejoin in only %s", async ([files]) => {
-    const logs = writeLogs(...bootstrap, ...rejoin, ...elect(15, "a", 6, "b"));
-    const { fixes } = await explainLogs(logs.filter(({ name }) => files!.includes(name)));
-    expect(fixes.join()).toMatch(/^Enable PreVote/);
+  const slow = (member: string): Step => [0.1, member, ["election = 5000ms"]];
+  test.for<[string, Step[], string, RegExp]>([
+    ["one fast member", [slow("a"), slow("b")], "", /Give c the same .* beginning with c\./],
+    ["two fast members", [slow("a")], "", /Once every member has PreVote.* with b and c\./],
+    ["a missing log", [slow("a"), slow("b")], "b.log", /Once every member has PreVote/],
+  ])("timers change before PreVote only in one restart: %s", async ([, steps, missing, advice]) => {
+    const logs = writeLogs(...bootstrap, ...steps, ...rejoin, ...elect(15, "a", 6, "c"));
+    const { fixes } = await explainLogs(logs.filter(({ name }) => name !== missing));
+    expect(fixes.join()).toMatch(advice);
   });
+
+  test.for([[["a.log", "b.log"]], [["a.log"]]])(
+    "a rejoin in only %s gets PreVote too",
+    async ([files]) => {
+      const logs = writeLogs(...bootstrap, ...rejoin, ...elect(15, "a", 6, "b"));
+      const { fixes } = await explainLogs(logs.filter(({ name }) => files!.includes(name)));
+      expect(fixes.join()).toMatch(/^Enable PreVote/);
+    },
+  );
 
   test("a leader that hears of its successor through a reply does not", async () => {
     const follow: Step = [14.1, "a", ["raft.node: $ elected leader $b at term 5"]];

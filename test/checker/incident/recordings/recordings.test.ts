@@ -45,7 +45,7 @@ test.for([
   ["only-startup-lines", /cp1 and cp2 started, and found no leader/, /second cluster/],
   [
     "follower-still-cut-off",
-    /--pre-vote.* Begin only when cp2 has a leader again and every member is healthy, and restart one at a time/,
+    /--pre-vote.* Before each restart, wait until every member is healthy.* Begin only when cp2 has a leader again/,
     /do not show/,
   ],
   [

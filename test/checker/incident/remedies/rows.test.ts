@@ -156,11 +156,13 @@ test("a rejoin starts after the campaign, with the leader still in office", asyn
 
 test("a silent leader is down from the start", async () => {
   const { analysis, match } = await matchReplacement();
-  const { cluster } = listRemedies(analysis, match)[0]!.scenario;
-  expect(cluster!.filter(({ condition }) => condition === "down")).toMatchObject([
+  const { scenario } = listRemedies(analysis, match)[0]!;
+  expect(scenario.cluster!.filter(({ condition }) => condition === "down")).toMatchObject([
     { name: "a", role: "follower", lead: noNode },
   ]);
 });
+
+const cluster = { fixes: [], hasPreVote: true };
 
 function createChecked(fields: object): CheckedRemedy {
   const results = { stableLeader: { verdict: "holds" }, safety: [] };
@@ -174,18 +176,32 @@ test.for<[string, string, object, string]>([
   ["an unfinished count", "unknown", { value: 2, bound: "exact" }, "recovers"],
 ])("worst case: %s", ([, verdict, worstCase, expected]) => {
   const remedy = createChecked({ rounds: { verdict, worstCase } });
-  expect(describeRemedies([remedy], { fixes: [] }).rows[0]!.worstCase).toBe(expected);
+  expect(describeRemedies([remedy], cluster).rows[0]!.worstCase).toBe(expected);
 });
 
-test.for<[string, number, string[], boolean]>([
-  ["a fifth shorter", 800, [], true],
-  ["less than that", 801, [], false],
-  ["beside other advice", 800, ["Enable PreVote."], false],
-])("advice on timers: %s", ([, meanMs, fixes, expected]) => {
+test.for<[string, number, object, string[]]>([
+  ["a fifth shorter", 800, {}, ["fix"]],
+  ["less than that", 801, {}, []],
+  ["beside other advice", 800, { fixes: ["Give c the same timers."] }, []],
+  ["without PreVote", 800, { hasPreVote: false }, ["warning"]],
+  ["beside PreVote", 800, { hasPreVote: false, fixes: ["Enable PreVote."] }, ["warning"]],
+  ["without PreVote, and of no help", 801, { hasPreVote: false }, []],
+])("advice on timers: %s", ([, meanMs, fields, expected]) => {
   const remedies = Object.entries({ none: 1000, timers: meanMs }).map(([id, value]) =>
     createChecked({ id, recovery: { meanMs: { value }, p99Ms: null, atLeast: [] } }),
   );
-  expect(describeRemedies(remedies, { fixes }).fix !== null).toBe(expected);
+  const table = describeRemedies(remedies, { ...cluster, ...fields });
+  expect((["warning", "fix"] as const).filter((key) => table[key] !== null)).toEqual(expected);
+});
+
+test.for<[[number, number][], string]>([
+  [[], "no run recovered"],
+  [[[5, 0.75]], "25 % did not recover"],
+])("a row whose runs end as %j says %s", ([distribution, mean]) => {
+  const unrecovered = { value: 0.25, low: 0.25, high: 0.25 };
+  const recovery = { meanMs: null, p99Ms: null, atLeast: [], distribution, unrecovered };
+  const { rows } = describeRemedies([createChecked({ recovery })], cluster);
+  expect(rows).toMatchObject([{ mean, p99: null }]);
 });
 
 test("a table has each row's figures, and the extent and chance of the first", () => {
@@ -212,7 +228,7 @@ test("a table has each row's figures, and the extent and chance of the first", (
     { id: "upgrade", stableLeader: { verdict: "none found" } },
     { id: "prevention", rounds: { verdict: "holds", worstCase: { value: 0 } } },
   ];
-  expect(describeRemedies(remedies.map(createChecked), { fixes: [] })).toMatchObject({
+  expect(describeRemedies(remedies.map(createChecked), cluster)).toMatchObject({
     rows: [
       {
         id: "none",
@@ -242,7 +258,7 @@ test("a table has each row's figures, and the extent and chance of the first", (
 });
 
 test("a table without a simulation mentions none", () => {
-  expect(describeRemedies([createChecked({})], { fixes: [] })).toMatchObject({
+  expect(describeRemedies([createChecked({})], cluster)).toMatchObject({
     chance: null,
     assumed: [expect.stringContaining("Messages are instant")],
   });
@@ -250,9 +266,10 @@ test("a table without a simulation mentions none", () => {
 
 test("a simulation of only the default timers is mentioned, but gives no advice", () => {
   const recovery = { meanMs: { value: 1 }, p99Ms: null, latencyMs: 0 };
-  const { fix, assumed } = describeRemedies([{}, { id: "timers", recovery }].map(createChecked), {
-    fixes: [],
-  });
+  const { fix, assumed } = describeRemedies(
+    [{}, { id: "timers", recovery }].map(createChecked),
+    cluster,
+  );
   expect(fix).toBeNull();
   expect(assumed[1]).toContain("0 ms latency");
 });
@@ -266,7 +283,7 @@ test.for<[string, object, string]>([
     stableLeader,
     safety: [{ verdict: "unknown", reason: "no memory" }],
   });
-  expect(describeRemedies([remedy], { fixes: [] }).checked.slice(1)).toEqual([
+  expect(describeRemedies([remedy], cluster).checked.slice(1)).toEqual([
     "Safety is unknown.",
     `Some results are unknown: ${expected}.`,
   ]);

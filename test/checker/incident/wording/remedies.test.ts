@@ -32,7 +32,7 @@ test.for<[Verdict, Verdict[], RegExp, string]>([
     slowest: undefined,
     recovery: undefined,
   } as const;
-  const remedies = describeRemedies([remedy], report);
+  const remedies = describeRemedies([remedy], { fixes: [], hasPreVote: false });
   expect(remedies.checked.join(" ")).toMatch(text);
   expect(judgeIncident({ ...report, remedies })).toBe(answer);
 });

@@ -76,7 +76,7 @@ test.for<[string, Step[], "unexplained" | "gaps" | "warnings" | "fixes", RegExp]
     "warnings",
     /^a lost contact with b at 10:00:30\.$/,
   ],
-  ["timers that still differ", [slowMember, ...rejoin], "fixes", /^Give every member the same/],
+  ["timers that still differ", [slowMember, ...rejoin], "fixes", /give them all the same/],
   [
     "timers that were fixed",
     [slowMember, ...rejoin, [20, "b", start(4)]],
