@@ -1,0 +1,97 @@
+/**
+ * Checks the states on the way to each change that `incident` can advise. A new kind of change does not
+ * compile until it has its checks here.
+ */
+
+import { expect, test } from "vitest";
+
+import { check, type CheckOptions } from "#checker/api.ts";
+import { findVariant } from "#checker/incident/explain/models.ts";
+import type { Change } from "#checker/incident/wording/fix.ts";
+import { extendedTest } from "#test/support/suite.ts";
+
+type Step = readonly [title: string, variant: string, options: CheckOptions];
+
+/** @param server - A release and its flag, as in "3.4 --pre-vote" or "3.5 --pre-vote=false". */
+function findModelOf(server: string): string {
+  const [version, flag] = server.split(" ");
+  const preVote = flag === undefined ? null : flag === "--pre-vote";
+  return findVariant({ version: version!, preVote, tickAdvance: null }).name;
+}
+
+/** Every mixture of two servers, and the restart that turns an old member into a new one. */
+const rollOut = (from: string, to: string, options: CheckOptions = { quick: true }): Step => [
+  `from ${from} to ${to}`,
+  findModelOf(to),
+  { from: findModelOf(from), ...options },
+];
+
+/**
+ * A rollout cannot change timers, so these steps fix one mixture. In it, mn-1 has just restarted with a stale
+ * log and a higher term, and sn-2 leads. A fast member always times out before a slow one.
+ */
+function mixTimers(variant: string, fast: readonly string[], ...rules: string[]): Step {
+  const set = [...fast.map((member) => `${member}.electionTick=3`), ...rules];
+  const options = { scenario: "rejoin", electionTick: 9, set, property: "EventuallyStableLeader" };
+  return [`${variant} with ${set.join(", ")}`, variant, options];
+}
+
+const fastMembers = [
+  ["mn-1"],
+  ["mn-0"],
+  ["sn-2"],
+  ["mn-1", "mn-0"],
+  ["mn-1", "sn-2"],
+  ["mn-0", "sn-2"],
+];
+const mixturesWithPreVote = ["etcd-3.4+prevote", "etcd-3.6"].flatMap((variant) =>
+  fastMembers.map((fast) => mixTimers(variant, fast)),
+);
+
+const stepsByChange: Record<Change["kind"], readonly Step[]> = {
+  preVote: [
+    rollOut("3.4", "3.4 --pre-vote"),
+    ...["3.5", "3.6", "3.7"].map((version) => rollOut(`${version} --pre-vote=false`, version)),
+    // A fast member gets PreVote first, even if it has left the cluster without a leader. Then the others do.
+    mixTimers("etcd-3.4", ["mn-1"], "mn-1.preVote=true"),
+    mixTimers("etcd-3.4", ["mn-0"], "mn-0.preVote=true", "mn-1.preVote=true"),
+    mixTimers("etcd-3.4", ["sn-2"], "sn-2.preVote=true", "mn-1.preVote=true"),
+  ],
+  upgrade: [
+    // In 3.2, a restart can begin the livelock by itself. The advice says so, and the cluster must not get stuck.
+    rollOut("3.1.4", "3.2.32", { property: ["safety", "StableLeaderReachable"] }),
+    rollOut("3.2.32", "3.3"),
+    rollOut("3.3", "3.4 --pre-vote"),
+    rollOut("3.3", "3.4"),
+    rollOut("3.4", "3.5"),
+    rollOut("3.5", "3.6"),
+  ],
+  // After its one restart the timers are equal. The release keeps its livelock, but chance can end that.
+  longerTimers: ["3.1.4", "3.3", "3.4"].map((server) => [
+    `the restart in ${server}`,
+    findModelOf(server),
+    { scenario: "rejoin", property: "StableLeaderReachable" },
+  ]),
+  equalTimers: mixturesWithPreVote,
+  defaultTimers: mixturesWithPreVote,
+};
+
+const steps = [...new Set(Object.values(stepsByChange).flat())];
+
+test("every change has a step to check", () => {
+  expect(Object.values(stepsByChange)).not.toContainEqual([]);
+});
+
+extendedTest.for(steps)("%s passes", async ([, variant, options]) => {
+  const { verdict, summary } = await check(variant, { ...options, maxSeconds: 3600 });
+  expect(verdict, JSON.stringify(summary.properties[summary.culprit ?? ""])).toBe("pass");
+});
+
+extendedTest(
+  "shorter timers without PreVote, which are never advised, fail that check",
+  async () => {
+    const [, variant, options] = mixTimers("etcd-3.4", ["mn-1"]);
+    const { verdict } = await check(variant, { ...options, property: "StableLeaderReachable" });
+    expect(verdict).toBe("fail");
+  },
+);
