@@ -60,6 +60,21 @@ export const hasMember = (set: MemberSet, index: number): boolean => (set & (1 <
 export const memberWithId = (members: readonly UntimedMember[], id: NodeId): UntimedMember =>
   members[id - 1]!;
 
+/**
+ * Finds the *hub*: the member that sent every request in flight, and will receive every other message.
+ *
+ * @returns Its index, or null if there is no such member or the network is empty.
+ */
+export function findHub(messages: readonly UntimedMessage[]): number | null {
+  let hub: number | null = null;
+  for (const { isRequest, from, to } of messages) {
+    const member = isRequest ? from : to;
+    if (hub !== null && member !== hub) return null;
+    hub = member;
+  }
+  return hub;
+}
+
 /** Returns the members in the form that properties read. Their timers and inboxes are empty. */
 export const toModelMembers = ({ members }: UntimedState): Member[] =>
   members.map(({ node, up, isolated }) => ({ ...createMember(node.state), up, isolated }));

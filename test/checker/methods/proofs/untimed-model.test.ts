@@ -9,6 +9,7 @@ import { avoidTermZero, createRenumberer } from "#checker/methods/proofs/untimed
 import { endElection } from "#checker/methods/proofs/untimed/forget.ts";
 import { UntimedSteps } from "#checker/methods/proofs/untimed/steps.ts";
 import { StateNumbering } from "#checker/methods/proofs/untimed/symmetry.ts";
+import { mayPropose } from "#checker/methods/proofs/untimed/writes.ts";
 import { emptyMember } from "#model/cluster/scenarios.ts";
 import { resolveSetupRules } from "#model/cluster/setup.ts";
 import { withTimeoutDraws } from "#model/raft/inputs.ts";
@@ -17,6 +18,7 @@ import type { NodeState } from "#model/raft/node.ts";
 import {
   buildFixtureSetup,
   buildLeader,
+  buildLog,
   buildMemberSpecs,
   buildMessage,
   buildNode,
@@ -47,17 +49,21 @@ interface Situation {
   readonly budget?: Partial<UntimedState["budget"]>;
   readonly edit?: Edit;
   readonly isModule?: boolean;
+  readonly omitsForwarding?: boolean;
 }
 
 const setup = buildSmallSetup([{ role: "leader" }, {}, {}], { targets: [] });
 
-function createModel({ edit = noEdit, isModule }: Situation) {
+function createModel({ edit = noEdit, isModule, omitsForwarding }: Situation) {
   const rules = resolveSetupRules(setup);
   const steps = new UntimedSteps([rules, rules, rules], () => undefined, {
     step: (node, input) => editStep(edit)(node, withTimeoutDraws(input, "open"), rules),
     ...(isModule && { audit() {} }),
   });
-  return createUntimedModel(setup, edit, steps);
+  return {
+    steps,
+    model: new UntimedModel(setup, createCluster(setup), steps, null, omitsForwarding),
+  };
 }
 
 function buildState(
@@ -115,6 +121,11 @@ specify(
       "no partition is there to heal": { budget: { heals: 1 } },
       "a write would go to it": { budget: { proposals: 1 }, third: { node: { lead: 0 } } },
       "their answers depose it": { second: ahead, third: ahead, budget: { crashes: 1 } },
+      "only their sender can get a write": {
+        omitsForwarding: true,
+        budget: { proposals: 1 },
+        third: { node: { lead: 2 } },
+      },
       "a module cannot crash": { isModule: true, budget: { restarts: 1 } },
     },
     yes: {
@@ -127,6 +138,11 @@ specify(
       "a write may go to another leader": {
         budget: { proposals: 1 },
         third: { node: { lead: 2 } },
+      },
+      "another leader may get a write": {
+        omitsForwarding: true,
+        budget: { proposals: 1 },
+        third: { node: buildLeader({ id: 3, lead: 3, term: 6 }) },
       },
       "a forwarded write may do so": {
         messages: [...heartbeats.messages, buildMessage("MsgProp", { term: 0 })],
@@ -174,6 +190,7 @@ specify(
     yes: {
       "a module gets them": { isModule: true },
       "a write may follow": { budget: { proposals: 1 } },
+      "their receiver may get a write": { omitsForwarding: true, budget: { proposals: 1 } },
       "a crash may intervene": { budget: { crashes: 1 } },
       "a restart may intervene": { budget: { restarts: 1 } },
       "a partition may intervene": { budget: { partitions: 1 } },
@@ -233,6 +250,16 @@ test.for([
   ]);
 });
 
+test("a member restarts before a response if a write may then reach it", () => {
+  const targets = listFirstSteps({
+    omitsForwarding: true,
+    third: { up: false, isTarget: true },
+    messages: [answers.messages[0]!],
+    budget: { restarts: 1, proposals: 1 },
+  });
+  expect(targets.some(({ budget }) => budget.restarts === 0)).toBe(true);
+});
+
 const describeMember = ({ node, up, isolated, silence, isLeaseExpired, advance }: UntimedMember) =>
   [
     up ? node.role : "down",
@@ -259,6 +286,40 @@ const preVote = {
   third: { node: { role: "preCandidate", lead: 0 } },
 } as const;
 const expired = { silence: 1, isLeaseExpired: true };
+
+const refusal = buildMessage("MsgPreVoteResp", { from: 2, to: 3, reject: true });
+
+function mayLeaderGetWrite(fields: Situation): boolean {
+  const situation = { ...preVote, ...fields, budget: { proposals: 1, ...fields.budget } };
+  const created = createModel(situation);
+  const { memberRules } = createCluster(setup);
+  const cluster = { memberRules, steps: created.steps, silenceLimit: 1, omitsForwarding: true };
+  return mayPropose(cluster, buildState(situation, created), 0);
+}
+
+specify("during a pre-vote, the leader gets a write", mayLeaderGetWrite, {
+  no: {
+    "the voter ignores the request": {},
+    "the voter has refused": { messages: [refusal] },
+  },
+  yes: {
+    "the voter has granted it": { messages: [{ ...refusal, reject: false }] },
+    "the voter's lease may have ended": { second: { silence: 1 } },
+    "the voter rejects, but would ignore after an append": {
+      second: { ...expired, node: { log: buildLog("4445555") } },
+    },
+    "the voter has another leader": { second: { node: { lead: 3 } } },
+    "the voter has no entry of this term": { second: { node: { log: buildLog("444444") } } },
+    "a term is above the leader's": { third: ahead },
+    "a tick advance may cause a timeout": { second: { advance: "late" } },
+    "there is a second pre-vote": { messages: [refusal, { ...refusal, from: 1, to: 2 }] },
+    "a message may be lost": { budget: { losses: 1 } },
+    "a member may crash": { budget: { crashes: 1 } },
+    "a member may restart": { budget: { restarts: 1 } },
+    "a partition may begin": { budget: { partitions: 1 } },
+    "a partition may heal": { budget: { heals: 1 } },
+  },
+});
 
 specify("a member becomes", listFates, {
   follower: {
