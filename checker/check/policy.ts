@@ -22,6 +22,8 @@ export interface Policy {
   readonly onlyRefutes?: true;
   /** Makes it a *fallback*, which is left out if the proof with this id succeeds. That must precede it. */
   readonly unlessProved?: string;
+  /** It is a proof that was not asked for, and runs only to spare its fallbacks. Its results are dropped. */
+  readonly onlySpares?: true;
 }
 
 // prettier-ignore

@@ -77,6 +77,7 @@ async function collect(
 ): Promise<Row> {
   let row: Row = { question: plan.question, results: plan.omitted, besideBase: [] };
   for (const [i, { task, cancellation, answer }] of started.entries()) {
+    if (task.onlySpares) continue;
     const results = cancellation.signal.aborted ? reportCancelled(task) : await answer;
     const [counted, shown] = partition(
       results.filter(

@@ -22,9 +22,10 @@ export function listOpenProperties(
   const hasSuspicion = earlier.some(({ findings }) => findings.some(isSuspected));
   if (method.needsSuspicion && !hasSuspicion) return [];
 
-  return listNeeded(problem, earlier).filter(
-    (property) => method.accepts(property) && canSayMore(method, property, earlier),
-  );
+  const proved = listProved(problem, earlier);
+  return listNeeded(problem, earlier)
+    .filter((property) => method.accepts(property) && canSayMore(method, property, earlier))
+    .filter((property) => !method.isNeedless?.(property, problem.setup, proved));
 }
 
 /** Lists the asked properties, and the premises of those that are not refuted (see implications.ts). */

@@ -27,6 +27,16 @@ const listNames = (tasks: readonly Task[]): string[] =>
   uniq(tasks.flatMap(({ properties }) => properties));
 const listAsked = ({ tasks }: Plan): Task[] => tasks.filter(isAsked);
 
+test.for([
+  ["LinearizableReads", "any-network"],
+  ["EventuallyRecovers", "any-state"],
+] as const)("the fallbacks for %s alone wait for the proof %s too", ([property, id]) => {
+  const { tasks } = planFor("etcd-3.6", { properties: [property] });
+  const firstFallback = tasks.findIndex(({ unlessProved }) => unlessProved === id);
+  expect(tasks.filter(({ onlySpares }) => onlySpares)).toEqual([tasks[firstFallback - 1]]);
+  expect(tasks[firstFallback - 1]!.search.id).toBe(id);
+});
+
 // One scenario
 
 test.for<CheckOptions>([

@@ -181,6 +181,19 @@ specify("a fallback runs", runsFallback, {
   },
 });
 
+test.for([
+  ["holds", ""],
+  ["violated", "none found"],
+] as const)(
+  "a proof that only spares its fallback is not reported: %s",
+  async ([outcome, left]) => {
+    const unasked: Task = { ...define(outcome, "attempt", stable, "anyState"), onlySpares: true };
+    const fallback = { ...define("none found"), unlessProved: "anyState" };
+    const { results, besideBase } = await runCheck(toPlan([unasked, fallback]), answer);
+    expect([results, besideBase].map(format)).toEqual([left, ""]);
+  },
+);
+
 test("progress is reported after each task", async () => {
   const reports: unknown[] = [];
   await runCheck(toPlan([define("holds"), define("none found")]), answer, ({ results }, pending) =>
