@@ -56,7 +56,7 @@ export async function runComparison(
     comparison,
   } as const;
   if (example === undefined) return [result];
-  const reason = `in this run, ${describeDifference(example.difference)}, where ${example.trace.reason}`;
+  const reason = `${describeDifference(example.difference, "this run, ")}; ${example.trace.reason}`;
   return [{ ...result, trace: { ...example.trace, reason } }];
 }
 

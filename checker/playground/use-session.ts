@@ -28,7 +28,7 @@ export function useSession(page: Page): { session: Session; view: View } {
   // If a trace stops its faults, its branch ends at that step. The model then cannot continue the trace.
   const canContinue = position !== null && position.branch.steps.length === stepCount;
   const playback = usePlayback(view.timeline, {
-    opensAt: view.isBranch ? stepCount - 1 : findOpeningStep(view.timeline),
+    opensAt: view.isBranch ? stepCount - 1 : findOpeningStep(view.timeline, view.data),
     isLive: view.isBranch,
     extend: canContinue ? () => computeAhead(position, update) : undefined,
   });

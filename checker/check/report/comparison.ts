@@ -1,8 +1,8 @@
 /**
  * Words the comparison of a change with its base:
  *
- *     Against its base  worse  a write takes 3.3 s instead of 2.1 s (3 members, a leads: a crashes).
- *                              Better: catching up takes 0.6 s instead of 1.5 s (…). Simulated means.
+ *     Beside etcd-3.6  worse  if the leader crashes, a write takes 3.3 s instead of 2.1 s (simulated
+ *                             means, 3 members). Better: if …
  */
 
 import { compact } from "es-toolkit";
@@ -26,16 +26,15 @@ export function describeComparison({ comparison, bounds }: Result): {
   );
   const gaps = describeGaps(comparison!);
   if (loss !== undefined) {
-    const sentences = [describeDifference(loss), gain && `Better: ${describeDifference(gain)}`];
-    const basis = ["Simulated means", ...gaps].join("; ");
-    return { status: "worse", text: `${compact([...sentences, basis]).join(". ")}.` };
+    const sentences = [describeMeans(loss), gain && `Better: ${describeMeans(gain)}`, ...gaps];
+    return { status: "worse", text: compact(sentences).join(". ") };
   }
 
   const sizes = formatBounds({ members: bounds!.members! });
   const extent = `${formatCount(stories)} simulated stories with ${sizes}`;
   if (gain === undefined)
     return { status: "no loss", text: [`found in ${extent}`, ...gaps].join("; ") };
-  const clauses = [`${describeDifference(gain)}. No loss found in ${extent}`, ...gaps];
+  const clauses = [`${describeMeans(gain)}. No loss found in ${extent}`, ...gaps];
   return { status: "better", text: clauses.join("; ") };
 }
 
@@ -58,8 +57,12 @@ function describeGaps({ untoldStories, undecidedStories }: Comparison): string[]
   return open === 0 ? [] : [`${formatCount(open)} undecided, which a higher --effort may decide`];
 }
 
-export const describeDifference = (difference: Difference): string =>
-  `${describeFigures(difference)} (${difference.story})`;
+const describeMeans = (difference: Difference): string =>
+  describeDifference(difference, "simulated means, ");
+
+/** Returns a text such as "if the leader crashes, a write takes 3.3 s instead of 2.1 s (3 members)". */
+export const describeDifference = (difference: Difference, basis = ""): string =>
+  `if ${difference.story}, ${describeFigures(difference)} (${basis}${difference.members} members)`;
 
 const subjects: Record<Exclude<Measure, "elections" | "failedTransfers">, string> = {
   read: "a read",

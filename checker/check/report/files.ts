@@ -28,6 +28,7 @@ import {
   serializeQuorateDocument,
 } from "#traces/format/write.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
+import type { ReportPageOptions } from "#traces/render/html/page-data.ts";
 import { toSharedPath } from "#traces/util/shared-path.ts";
 import { findComparison } from "./comparison.ts";
 import { buildReport } from "./json.ts";
@@ -35,7 +36,7 @@ import { formatJunitReport } from "./junit.ts";
 import type { SavedFiles } from "./saved-files.ts";
 
 /** The playground draws a trace. It builds on the checker, so the command passes it in. */
-type RenderTracePage = (trace: Trace, options?: { jsonPath: string }) => Promise<string>;
+type RenderTracePage = (trace: Trace, options?: ReportPageOptions) => Promise<string>;
 
 /** Every name that a check can write. */
 const checkFileName =
@@ -105,9 +106,10 @@ export async function saveDirectory(
   for (const [trace, name] of traces) texts.set(name, serializeTrace(trace, directory));
   for (const [trace, name] of pages) {
     const json = traces.get(trace);
-    const options =
-      json === undefined ? undefined : { jsonPath: toSharedPath(join(directory, json)) };
-    texts.set(name, await renderTrace(trace, options));
+    const jsonPath = json && toSharedPath(join(directory, json));
+    const openingStep = rows.map(findComparison).find((each) => each?.trace === trace)?.comparison!
+      .firstStep;
+    texts.set(name, await renderTrace(trace, { jsonPath, openingStep }));
   }
   if (!texts.has("index.html")) {
     const { renderResultPage } = await import("./page.tsx");

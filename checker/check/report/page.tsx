@@ -10,6 +10,7 @@ import type { StateSpace } from "#checker/core/findings/state-space.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { renderDocument } from "#traces/render/html/page.tsx";
+import { groupToMap } from "#traces/util/group.ts";
 import { stateHeadline, stateRowAnswer } from "./answer.ts";
 import { describeExtent, describeFigures, findComparison } from "./comparison.ts";
 import { describeDifferences } from "./differences.ts";
@@ -172,43 +173,45 @@ function SearchLines({ row }: { readonly row: Row }) {
   );
 }
 
-/** Ranks the losses of a change against its base, and then its gains. */
+/** Has a row for each story in which a change differs from its base. The largest loss comes first. */
 function Differences({ row, pages }: { readonly row: Row; readonly pages: Pages }) {
   const { comparison, trace } = findComparison(row) ?? {};
   if (comparison === undefined || comparison.differences.length === 0) return null;
   const ranked = partition(comparison.differences, ({ direction }) => direction === "worse").flat();
+  const byStory = groupToMap(ranked, ({ story, members }) => `If ${story} (${members} members)`);
   const page = trace && pages.get(trace);
   return (
     <section>
       <h2>
-        <Prose text={`${row.question.label} against ${row.question.variant.base!.name}`} />
+        <Prose text={`${row.question.label} beside ${row.question.variant.base!.name}`} />
       </h2>
       <p class="bounds">
-        {describeExtent(comparison)}. A story is left out if one with the same events has a similar
-        difference. {page && <a href={page}>A run with the largest loss</a>}
+        {describeExtent(comparison)}. The figures are simulated means. A difference is not repeated
+        for other sizes of the cluster, unless it is twice as large there.{" "}
+        {page && <a href={page}>A run with the largest loss</a>}
       </p>
-      <div class="table-scroll">
-        <table class="verdicts">
-          <thead>
+      <table class="verdicts by-story">
+        <tbody>
+          {[...byStory].map(([story, differences]) => (
             <tr>
-              <th scope="col">Story</th>
-              <th scope="col">Mean of all runs</th>
-              <th scope="col">Runs</th>
+              <th scope="row">{story}</th>
+              <td>
+                {differences.map((each) => (
+                  <div>
+                    <span class={each.direction === "worse" ? "unknown" : "pass"}>
+                      {each.direction}
+                    </span>{" "}
+                    {describeFigures(each)}{" "}
+                    <span class="bounds">
+                      ({each.differingRuns} of {each.runs} runs)
+                    </span>
+                  </div>
+                ))}
+              </td>
             </tr>
-          </thead>
-          <tbody>
-            {ranked.map((each) => (
-              <tr>
-                <td>{each.story}</td>
-                <td>{describeFigures(each)}</td>
-                <td class={each.direction === "worse" ? "unknown" : "pass"}>
-                  {each.direction} in {each.differingRuns} of {each.runs}
-                </td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
+          ))}
+        </tbody>
+      </table>
     </section>
   );
 }

@@ -24,16 +24,13 @@ import { subtract } from "./tally.ts";
 import { Teller } from "./teller.ts";
 import { PanicError } from "./timed-cluster.ts";
 
-/** The steps of both variants together, at an effort of 1. */
-const usualSteps = 1_850_000;
-
 type ComparisonOutcome = { readonly steps: number } & (
   | {
       readonly kind: "compared";
       readonly comparison: Comparison;
       readonly comparedSizes: readonly number[];
       /** One run with the largest loss, and the figures of that run alone. */
-      readonly example?: { readonly trace: Trace; readonly difference: Difference } | undefined;
+      readonly example?: { readonly trace: Trace; readonly difference: Difference };
     }
   /** A new cluster of the change gets no lasting leader, so no story of that size could begin. */
   | { readonly kind: "unsettled"; readonly reason: string }
@@ -69,7 +66,7 @@ export async function compareWithBase(
   const search = new StorySearch(
     shapes.flatMap((shape) => listStories(shape, resize(setup, shape))),
     tellers,
-    effort * usualSteps,
+    effort,
   );
   try {
     await search.run(limits);
@@ -77,7 +74,7 @@ export async function compareWithBase(
     if (!(error instanceof PanicError)) throw error;
     const { story, number } = search.latest!;
     const trace = recordPanic(createRecorder(story), story, number);
-    const reason = `a member panics: "${error.message}" (${describeStory(story)})`;
+    const reason = `a member panics: "${error.message}", if ${describeStory(story)} (${story.shape.voters} members)`;
     return { kind: "panic", steps: search.steps, reason, trace };
   }
 
@@ -97,9 +94,13 @@ export async function compareWithBase(
   const { story, measure, pairs } = worst;
   const losses = pairs.filter((pair) => subtract(pair, measure) > 0);
   const typical = sortBy(losses, [(pair) => subtract(pair, measure)])[losses.length >> 1]!;
-  const trace = recordRun(createRecorder(story), story, typical.number, measure);
-  const difference = summarize({ ...worst, pairs: [typical] }, setup);
-  return { ...outcome, example: trace && { trace, difference } };
+  const run = recordRun(createRecorder(story), story, typical.number, measure);
+  if (run === undefined) return outcome;
+  const example = {
+    trace: run.trace,
+    difference: summarize({ ...worst, pairs: [typical] }, setup),
+  };
+  return { ...outcome, comparison: { ...comparison, firstStep: run.firstStep }, example };
 }
 
 function resize(setup: ModelSetup, { members, voters }: Shape): ModelSetup {
@@ -107,7 +108,7 @@ function resize(setup: ModelSetup, { members, voters }: Shape): ModelSetup {
   const scenario = {
     ...setup.scenario,
     name: "story",
-    description: "A new cluster boots, settles, and then meets one or two events.",
+    description: "A new cluster boots, settles, and then meets the events of a story.",
     members,
     targets: ids,
     ...(modelsMembership(setup.variant) && { voters: ids.slice(0, voters), learners: [] }),
@@ -124,6 +125,7 @@ function summarize(found: ConfirmedDifference, { scenario }: ModelSetup): Differ
   });
   return {
     story: describeStory(story),
+    members: story.shape.voters,
     measure,
     direction: size > 0 ? "worse" : "better",
     changed: summarizeSide("changed"),

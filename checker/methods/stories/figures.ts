@@ -32,8 +32,10 @@ const figureSchema = strictObject({
 });
 
 const differenceSchema = strictObject({
-  /** For example, "3 members, a leads: b crashes; later, b restarts". */
+  /** For example, "the leader is cut off". */
   story: singleLineTextSchema,
+  /** The size of the cluster before the story. */
+  members: countSchema,
   measure: stringEnum(...measures),
   direction: stringEnum("worse", "better"),
   changed: figureSchema,
@@ -47,10 +49,12 @@ export type Difference = InferReadonly<typeof differenceSchema>;
 export const comparisonSchema = strictObject({
   /** The stories that were compared in at least one pair of runs. */
   stories: countSchema,
-  /** The stories that were left when the steps ran out: never told, or with signs of a difference. */
+  /** The stories that were left when the steps ran out: never told, or not often enough. */
   untoldStories: countSchema,
   undecidedStories: countSchema,
   /** The largest comes first. An election or a failed transfer counts as much as an election timeout. */
   differences: Type.Array(differenceSchema),
+  /** In the trace of the largest loss, the number of the step at which the story begins. */
+  firstStep: Type.Optional(countSchema),
 });
 export type Comparison = InferReadonly<typeof comparisonSchema>;

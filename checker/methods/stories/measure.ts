@@ -1,5 +1,5 @@
 /**
- * Measures a cluster after the last event of a story, as a client would.
+ * Measures a cluster at the end of a story, as a client would.
  *
  * A request can cure what was wrong: a write wakes replication, and a read sends heartbeats. So the run itself
  * gets no request, and each client has a copy of it. One reads and one writes as soon as there is a leader to
@@ -22,19 +22,14 @@ interface Measurement {
 
 export type Outcome = Readonly<Record<Measure, Measurement>>;
 
-/** A transfer that an operator has requested. */
-export interface Transfer {
-  readonly at: number;
-  readonly target: NodeId;
-}
-
 /** After this many election timeouts, a client gives up. No time that is measured exceeds it. */
 export const patience = 6;
 
 /** A run lasts until every timer that was running at the last event has expired, and has had its effect. */
 const minTimeouts = 2.3;
 
-export function measure(cluster: TimedCluster, transfers: readonly Transfer[]): Outcome {
+/** @param target - The member to which a transfer has just been requested, if any. */
+export function measure(cluster: TimedCluster, target: NodeId | null): Outcome {
   const { electionTick } = cluster.protocol.rules;
   const start = cluster.now;
   const logEnds = new Map<number, number>();
@@ -52,21 +47,18 @@ export function measure(cluster: TimedCluster, transfers: readonly Transfer[]): 
 
   const late = serveBoth(cluster, cluster.now);
   // A target that loses its election cannot campaign again within a timeout.
-  const completed = transfers.filter(({ at, target }) =>
-    cluster.elections.some(
-      (each) => each.winner === target && each.at >= at && each.at < at + electionTick,
-    ),
+  const isHandedOver = cluster.elections.some(
+    ({ winner, at }) => winner === target && at < start + electionTick,
   );
   const { read, write } = early ?? serveBoth(cluster, start);
-  const handovers = new Set(completed.map(({ target }) => target)).size;
   return {
     read,
     write,
     laterRead: late.read,
     laterWrite: late.write,
     catchUp: { value: laggingTicks / electionTick, cluster },
-    elections: { value: cluster.elections.length - handovers, cluster },
-    failedTransfers: { value: transfers.length === completed.length ? 0 : 1, cluster },
+    elections: { value: cluster.elections.length - Number(isHandedOver), cluster },
+    failedTransfers: { value: Number(target !== null && !isHandedOver), cluster },
   };
 }
 

@@ -12,7 +12,7 @@ import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { recordTrace } from "#traces/format/record.ts";
 import type { Measure } from "./figures.ts";
-import { listEvents, nameRole, type Story } from "./stories.ts";
+import type { Story } from "./stories.ts";
 import type { Teller } from "./teller.ts";
 import { PanicError, type TimedCluster } from "./timed-cluster.ts";
 
@@ -20,8 +20,8 @@ import { PanicError, type TimedCluster } from "./timed-cluster.ts";
 const maxRecordingCost = 30_000;
 
 /**
- * Records the run in which something was measured. The trace claims no violation, and its reason names the
- * member that has each role. Returns undefined if the run is too long.
+ * Records the run in which something was measured, as a trace that claims no violation. Also returns the
+ * number of the story's first step. Returns undefined if the run is too long.
  *
  * @param teller - It must record its runs.
  */
@@ -30,21 +30,20 @@ export function recordRun(
   story: Story,
   number: number,
   measure: Measure,
-): Trace | undefined {
-  const { outcome, cast, bootSteps } = teller.tell(story, number)!;
-  const { cluster } = outcome![measure];
+): { readonly trace: Trace; readonly firstStep: number } | undefined {
+  const { outcome, boot } = teller.tell(story, number)!;
+  const { cluster } = outcome[measure];
   if (cluster.recorded!.length * teller.setup.scenario.electionTick > maxRecordingCost)
     return undefined;
   const followed = follow(teller.setup, cluster);
 
-  const roles = new Set([0, ...listEvents(story).flatMap((event) => event.roles)]);
-  const names = [...roles].map(
-    (role) => `${nameRole(role)} is ${followed.machine.members[cast[role]! - 1]!.name}`,
-  );
+  const firstStep = boot.cluster.recorded!.length + 1;
+  const leader = followed.machine.members[boot.cast[0]! - 1]!.name;
   // For example, the model's server repeats no read before etcd 3.4.20.
   const isCut = followed.path.steps.length < followed.steps.length;
-  const reason = `${names.join(", ")}; the story begins at step ${bootSteps + 1}, after the boot${isCut ? "; the model cannot repeat the end of this run" : ""}`;
-  return toTrace(followed, { claim: { kind: "walk", property: baseComparison.name }, reason });
+  const reason = `the story begins at step ${firstStep}, when the cluster has booted and ${leader} leads${isCut ? "; the model cannot repeat the end of this run" : ""}`;
+  const claim = { kind: "walk", property: baseComparison.name } as const;
+  return { trace: toTrace(followed, { claim, reason }), firstStep };
 }
 
 /** Records a run that ends in a panic. Returns null if the model does not get there. */

@@ -33,6 +33,8 @@ export interface Tally {
   /** The mean difference, in election timeouts or as a count. It is positive if the change is worse. */
   readonly size: number;
   readonly score: number;
+  /** Whether the score is at least half of what it would be if all differences were equal. */
+  readonly leans: boolean;
 }
 
 /** Two mean times count as equal if they differ by no more than this share of an election timeout. */
@@ -46,6 +48,9 @@ export function tally(pairs: readonly Pair[], measure: Measure): Tally {
   const plainSize = meanBy(pairs, ({ changed, base }) => changed[measure] - base[measure]);
   const sizeOfBoth = Math.min(Math.abs(size), Math.sign(size) * plainSize);
   if (size === 0 || sizeOfBoth <= (isTime(measure) ? negligibleTimeouts : 0))
-    return { measure, size, score: 0 };
-  return { measure, size, score: (Math.abs(size) * pairs.length) / Math.sqrt(squares) };
+    return { measure, size, score: 0, leans: false };
+
+  const score = (Math.abs(size) * pairs.length) / Math.sqrt(squares);
+  const highestScore = Math.sqrt(differences.filter((each) => each !== 0).length);
+  return { measure, size, score, leans: score >= highestScore / 2 };
 }

@@ -1,15 +1,11 @@
 /**
- * Tells stories to one variant: a cluster boots, settles, meets the events, and is measured.
+ * Tells stories to one variant: a cluster boots, settles, meets the event, and is measured.
  *
- * The cluster must really have run before the events, because many changes act on what a member has learned
+ * The cluster must really have run before the event, because many changes act on what a member has learned
  * in the meantime. In tikv#8216, for example, a follower falls asleep after a heartbeat, and then misses the
  * first election after its leader's death. A cluster that merely begins with a dead leader shows no difference.
  */
 
-import { sortBy } from "es-toolkit";
-
-import { watchDifferences } from "#checker/core/variant-steps/compare-steps.ts";
-import { listChangedRules } from "#checker/core/variant-steps/base-rules.ts";
 import { getVariantSteps } from "#checker/core/variant-steps/loaded-module.ts";
 import { createInitialState } from "#model/cluster/initial-state.ts";
 import { listDrawnNodes } from "#model/cluster/open-timeouts.ts";
@@ -19,29 +15,15 @@ import type { NodeId } from "#model/raft/ids.ts";
 import { entriesAfter, lastIndex } from "#model/raft/log.ts";
 import { isChangeValid, membershipOf } from "#model/raft/membership.ts";
 import type { NodeState } from "#model/raft/node.ts";
-import { measure, reachesMajority, type Outcome, type Transfer } from "./measure.ts";
-import type { Story, StoryEvent } from "./stories.ts";
+import { measure, reachesMajority, type Outcome } from "./measure.ts";
+import type { Return, Story } from "./stories.ts";
 import { mix, TimedCluster, type Protocol } from "./timed-cluster.ts";
 
-/** A run up to some point of its story. */
+/** A cluster that has settled. */
 interface Scene {
   readonly cluster: TimedCluster;
   /** The member that has each role. */
   readonly cast: readonly NodeId[];
-  readonly transfers: readonly Transfer[];
-  readonly departure: Departure;
-  /** The steps of the boot, if the run is recorded. */
-  readonly bootSteps: number;
-}
-
-/** The latest part of a run in which the variant has taken a step that its base would not have taken. */
-type Departure = "none" | "boot" | "story";
-
-interface Run extends Pick<Scene, "cast" | "departure" | "bootSteps"> {
-  /** Null if an event cannot happen, or if the events leave no majority. */
-  readonly outcome: Outcome | null;
-  /** The roles that led at the second event. If those differ, "b crashes" means two things in two runs. */
-  readonly leaders: string;
 }
 
 /** In election timeouts: how long a boot waits for its first leader without the late member, and in all. */
@@ -51,7 +33,7 @@ const [maxLateTimeouts, maxBootTimeouts] = [3, 30];
 const sharedBoots = 32;
 
 /** What a random number decides. The lower numbers are the IDs of members, for their clocks and links. */
-const purposes = { late: 101, settled: 102, cast: 103, start: 104, range: 105, gap: 106 };
+const purposes = { late: 101, settled: 102, cast: 103, start: 104, absence: 106 };
 
 export class Teller {
   /** The steps of all runs so far. */
@@ -59,8 +41,6 @@ export class Teller {
   readonly #protocol: Protocol;
   readonly #initial: readonly NodeState[];
   readonly #boots = new Map<number, Scene | null>();
-  #lastOpening: { readonly key: readonly unknown[]; readonly scene: Scene | null } | undefined;
-  #departure: Departure = "none";
 
   /**
    * @param setup - Its scenario must be a cluster with empty disks.
@@ -75,83 +55,43 @@ export class Teller {
     this.#initial = localStates.map(({ node }) => listDrawnNodes(node, rules.electionTick)[0]!);
 
     const steps = getVariantSteps(setup.variant);
-    const watched = watchDifferences(steps, () => (this.#departure = "story"));
-    // A changed rule may act outside the steps, as that for the ticks of a restart does.
-    const isWatched = steps.base !== null && listChangedRules(setup.variant).length === 0;
+    // Only the checked step gives its results the form that the model's have.
+    const step = options.records ? steps.checked : steps.unchecked;
     this.#protocol = {
       rules,
       latency: options.latency,
       notices: rules.members.map((id) => listOwnInputs(rules, id, "notices")),
       step: (node, input) => {
         this.steps += 1;
-        // Only the checked step gives its results the form that the model's have.
-        if (options.records) return steps.checked(node, input, rules);
-        if (!isWatched) this.#departure = "story";
-        return (this.#departure === "story" ? steps.unchecked : watched)(node, input, rules);
+        return step(node, input, rules);
       },
     };
   }
 
   /**
-   * Returns null if the cluster does not settle, or the first event cannot happen.
+   * Returns null if the cluster does not settle, the event cannot happen, or it leaves no majority.
    *
    * @param number - Selects the random numbers. Runs of two variants with the same number have the same luck.
    * @throws PanicError if a member panics.
    */
-  tell(story: Story, number: number): Run | null {
-    const opening = this.#open(story, number);
-    if (opening === null) return null;
-    const { cast, bootSteps } = opening;
-    const leaders = opening.cluster.listLeaders().map(({ id }) => cast.indexOf(id));
+  tell(story: Story, number: number): { readonly boot: Scene; readonly outcome: Outcome } | null {
+    const bootNumber = story.kind === "restartAll" ? number % sharedBoots : number;
+    if (!this.#boots.has(bootNumber)) this.#boots.set(bootNumber, this.#boot(bootNumber));
+    const boot = this.#boots.get(bootNumber)!;
+    if (boot === null) return null;
 
-    const scene = story.second === undefined ? opening : this.#play(opening, story.second.event);
-    const mayServe = scene?.cluster.nodes.some((node) => reachesMajority(scene.cluster, node));
-    this.#departure = (scene ?? opening).departure;
-    const outcome = scene && mayServe ? measure(scene.cluster.copy(), scene.transfers) : null;
-    return { outcome, cast, bootSteps, leaders: leaders.sort().join(), departure: this.#departure };
+    const cluster = boot.cluster.copy(mix(this.options.seed, number));
+    const follower = boot.cast[1]!;
+    if (!applyEvent({ ...boot, cluster }, story)) return null;
+    if (story.sequel !== undefined) bringBack(cluster, follower, story.sequel);
+    if (!cluster.nodes.some((node) => reachesMajority(cluster, node))) return null;
+    return { boot, outcome: measure(cluster, story.kind === "transfer" ? follower : null) };
   }
 
   /** Tests whether this cluster has never settled in its boots so far, although that of `other` does. */
   isStuckUnlike(other: Teller): boolean {
     if ([...this.#boots.values()].some((scene) => scene !== null)) return false;
     return [...this.#boots.keys()].some((number) => other.#boot(number) !== null);
-  }
-
-  /** Runs a story up to its second event. */
-  #open({ first, second }: Story, number: number): Scene | null {
-    const key = [first, second?.gap, number];
-    if (this.#lastOpening?.key.every((part, i) => part === key[i])) return this.#lastOpening.scene;
-
-    const boot = first.kind === "restartAll" ? number % sharedBoots : number;
-    if (!this.#boots.has(boot)) this.#boots.set(boot, this.#boot(boot));
-    const booted = this.#boots.get(boot)!;
-    let scene = booted && this.#play(booted, first, mix(this.options.seed, number));
-    if (scene !== null && second !== undefined) {
-      const { ranges, meanwhile = [] } = second.gap;
-      const [min, max] = ranges[Math.floor(scene.cluster.random(purposes.range) * ranges.length)]!;
-      const timeouts = min + (max - min) * scene.cluster.random(purposes.gap);
-      const ticks = timeouts * this.#protocol.rules.electionTick;
-      // What happens meanwhile comes late, when a new leader is more likely to have been elected.
-      const pause = ticks / 8;
-      scene.cluster.wait(ticks - pause * meanwhile.length);
-      for (const kind of meanwhile) {
-        applyEvent(scene, { kind, roles: [] });
-        scene.cluster.wait(pause);
-      }
-      scene = { ...scene, departure: this.#departure };
-    }
-    this.#lastOpening = { key, scene };
-    return scene;
-  }
-
-  /** Returns a copy of the scene after an event, or null if that cannot happen. */
-  #play(before: Scene, event: StoryEvent, seed?: number): Scene | null {
-    const scene = { ...before, cluster: before.cluster.copy(seed) };
-    this.#departure = before.departure;
-    if (!applyEvent(scene, event)) return null;
-    const transfer = { at: scene.cluster.now, target: scene.cast[event.roles[0]!]! };
-    const transfers = event.kind === "transfer" ? [...scene.transfers, transfer] : scene.transfers;
-    return { ...scene, transfers, departure: this.#departure };
   }
 
   /**
@@ -163,7 +103,6 @@ export class Teller {
     const { seed, records } = this.options;
     const cluster = new TimedCluster(this.#protocol, mix(seed, number), [...this.#initial]);
     if (records) cluster.recorded = [];
-    this.#departure = "none";
 
     const late = members[Math.floor(cluster.random(purposes.late) * members.length)]!;
     cluster.crash(late);
@@ -188,36 +127,27 @@ export class Teller {
     const { voters = members } = this.setup.scenario;
     const rank = (id: NodeId) => (voters.includes(id) ? cluster.random(purposes.cast, id) : 1);
     const others = members.filter((id) => id !== leader.id).sort((a, b) => rank(a) - rank(b));
-    const departure = this.#departure === "none" ? "none" : "boot";
-    const bootSteps = cluster.recorded?.length ?? 0;
-    return { cluster, cast: [leader.id, ...others], transfers: [], departure, bootSteps };
+    return { cluster, cast: [leader.id, ...others] };
   }
 }
 
-/** Returns false if the event cannot happen now, as when it is a request that no leader takes. */
-function applyEvent({ cluster, cast }: Scene, { kind, roles, input }: StoryEvent): boolean {
+/** Returns false if the event cannot happen, as when the leader refuses a membership change. */
+function applyEvent({ cluster, cast }: Scene, { kind, roles, input }: Story): boolean {
   const { rules } = cluster.protocol;
   const [member, peer] = roles.map((role) => cast[role]!) as [NodeId, NodeId | undefined];
-  const leader = sortBy(cluster.listLeaders(), ["term"]).at(-1);
+  const leader = cluster.nodes[cast[0]! - 1]!;
 
   switch (kind) {
     case "crash":
     case "isolate":
-      if (cluster.down.includes(member)) return false;
       cluster[kind](member);
       return true;
     case "cut":
-      if (cluster.down.includes(member)) return false;
       cluster.cut(member, peer!);
-      return true;
-    case "heal":
-    case "rejoin":
-      cluster.heal();
-      if (kind === "rejoin") cluster.restart([member]);
       return true;
     case "restart":
     case "restartAll":
-      cluster.restart(kind === "restart" ? [member] : cluster.listRunning());
+      cluster.restart(kind === "restart" ? [member] : rules.members);
       return true;
     case "compact":
       for (const id of rules.members) cluster.compact(id);
@@ -225,18 +155,31 @@ function applyEvent({ cluster, cast }: Scene, { kind, roles, input }: StoryEvent
     case "input":
       return cluster.step(member, kind, { kind, ...input!, ...(peer && { peer }) }) !== null;
     case "write":
-      if (leader !== undefined) cluster.step(leader.id, "propose", { kind: "propose" });
-      return leader !== undefined;
+      return cluster.step(leader.id, "propose", { kind: "propose" }) !== null;
     case "transfer":
-      if (leader === undefined || leader.id === member) return false;
-      cluster.step(leader.id, kind, { kind: "transferLeader", to: member });
-      return true;
+      return cluster.step(leader.id, kind, { kind: "transferLeader", to: member }) !== null;
     default: {
       const change = { kind, member };
-      if (leader === undefined || !isChangeValid(membershipOf(leader, rules), change)) return false;
+      if (!isChangeValid(membershipOf(leader, rules), change)) return false;
       // If only one of two variants made the change, their clusters would differ in size, and not in quality.
       const { log } = cluster.step(leader.id, "change", { kind: "propose", change })!.node;
       return entriesAfter(log, lastIndex(leader.log)).some((entry) => entry.change !== undefined);
     }
   }
+}
+
+/** Lets a follower miss some writes, and then brings it back. */
+function bringBack(cluster: TimedCluster, follower: NodeId, sequel: Return): void {
+  const [min, max] = sequel.timeouts;
+  const timeouts = min + (max - min) * cluster.random(purposes.absence);
+  const ticks = timeouts * cluster.protocol.rules.electionTick;
+  // The writes come late, when a leader that needed this follower has noticed its absence.
+  const pause = ticks / 8;
+  cluster.wait(ticks - pause * sequel.writes);
+  for (let left = sequel.writes; left > 0; left -= 1) {
+    for (const { id } of cluster.listLeaders()) cluster.step(id, "propose", { kind: "propose" });
+    cluster.wait(pause);
+  }
+  cluster.reconnect();
+  if (sequel.restarts) cluster.restart([follower]);
 }

@@ -62,8 +62,9 @@ const tickInput = { kind: "tick", fires: false } as const;
 export class TimedCluster {
   now = 0;
   down: readonly NodeId[] = [];
-  isolated: readonly NodeId[] = [];
-  cutLinks: readonly { readonly from: NodeId; readonly to: NodeId }[] = [];
+  isolated: NodeId | null = null;
+  /** The two ends of a link that is cut, or nobody. */
+  cutLink: readonly NodeId[] = [];
   elections: readonly { readonly at: number; readonly winner: NodeId }[] = [];
   /** If this is set, it gets each step in the terms of the exact model. */
   recorded: (ModelStep & { readonly cutTo?: NodeId })[] | null = null;
@@ -83,7 +84,7 @@ export class TimedCluster {
     copy.now = this.now;
     copy.down = this.down;
     copy.isolated = this.isolated;
-    copy.cutLinks = this.cutLinks;
+    copy.cutLink = this.cutLink;
     copy.elections = this.elections;
     copy.recorded = this.recorded?.slice() ?? null;
     copy.#agenda = this.#agenda.slice();
@@ -102,20 +103,15 @@ export class TimedCluster {
     this.elections = [];
   }
 
-  listRunning(): NodeId[] {
-    return this.protocol.rules.members.filter((id) => !this.down.includes(id));
-  }
-
   /** The running members that believe that they lead, and that a client can reach. */
   listLeaders(): NodeState[] {
     return this.nodes.filter(({ id, role }) => role === "leader" && this.areLinked(id, id));
   }
 
   areLinked(a: NodeId, b: NodeId): boolean {
-    const { down, isolated, cutLinks } = this;
-    if (down.includes(a) || down.includes(b) || isolated.includes(a) || isolated.includes(b))
-      return false;
-    return !cutLinks.some(({ from, to }) => (from === a ? to === b : from === b && to === a));
+    const { down, isolated, cutLink } = this;
+    if (down.includes(a) || down.includes(b) || isolated === a || isolated === b) return false;
+    return a === b || !cutLink.includes(a) || !cutLink.includes(b);
   }
 
   /** Lets time pass. Once `isOver` returns true, steps that were due are left out, so the run must end there. */
@@ -171,32 +167,30 @@ export class TimedCluster {
       this.step(member, "restart", { kind: "restart", advance: countImmediateRestartTicks(rules) });
     }
     for (const member of members) {
-      const advance = this.isolated.includes(member) ? 0 : countDeferredRestartTicks(rules);
-      for (let left = advance; left > 0; left -= 1) this.step(member, "tick", tickInput);
+      for (let left = countDeferredRestartTicks(rules); left > 0; left -= 1)
+        this.step(member, "tick", tickInput);
       this.#schedule({ at: this.now + this.random(member), member, message: null });
     }
   }
 
   isolate(member: NodeId): void {
     this.recorded?.push({ kind: "isolate", member });
-    this.isolated = [...this.isolated, member];
+    this.isolated = member;
     this.#agenda = this.#agenda.filter((each) => each.member !== member || each.message === null);
   }
 
   cut(from: NodeId, to: NodeId): void {
     this.recorded?.push({ kind: "cut", member: from, cutTo: to });
-    this.cutLinks = [...this.cutLinks, { from, to }];
+    this.cutLink = [from, to];
   }
 
-  heal(): void {
-    for (const member of [...this.isolated, ...this.cutLinks.map(({ from }) => from)])
-      this.recorded?.push({ kind: "heal", member });
-    this.isolated = [];
-    this.cutLinks = [];
+  reconnect(): void {
+    if (this.isolated !== null) this.recorded?.push({ kind: "heal", member: this.isolated });
+    this.isolated = null;
   }
 
   compact(member: NodeId): void {
-    const node = this.down.includes(member) ? null : compactNode(this.nodes[member - 1]!);
+    const node = compactNode(this.nodes[member - 1]!);
     if (node === null) return;
     this.recorded?.push({ kind: "compact", member });
     this.nodes[member - 1] = node;

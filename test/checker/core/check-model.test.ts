@@ -88,6 +88,7 @@ specify("what is open", listOpen, {
   },
   nothing: {
     "the method lacks the suspicion that it needs": [safety, [stopped], { needsSuspicion: true }],
+    "the method says that it is needless": [safety, [], { isNeedless: () => true }],
     "this method has since run to its end": [safety, [stopped, unknown()]],
     "it holds": [safety, [holds()], { name: "untimed" }],
     "it is vacuous": [safety, [vacuous()], { name: "untimed" }],

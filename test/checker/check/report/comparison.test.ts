@@ -22,6 +22,7 @@ const differ = (
   givenUp = 0,
 ): Difference => ({
   story: `story of ${measure}`,
+  members: 3,
   measure,
   direction: mean > base ? "worse" : "better",
   changed: { mean, givenUp },
@@ -41,7 +42,7 @@ const compared = (differences: Difference[], untoldStories = 0) =>
     "stories",
     searched("BaseComparison", "estimated", {
       bounds: { members: [2, 3] },
-      comparison: { stories: 1600, untoldStories, undecidedStories: 0, differences },
+      comparison: { stories: 72, untoldStories, undecidedStories: 0, differences, firstStep: 9 },
     }),
   );
 
@@ -57,15 +58,15 @@ test.for([
 
 test.for([
   [
-    "worse | a write takes 3.3 s instead of 2.1 s (story of write). Better: a read takes 0.2 s instead of 2.1 s (story of read). Simulated means.",
+    "worse | if story of write, a write takes 3.3 s instead of 2.1 s (simulated means, 3 members). Better: if story of read, a read takes 0.2 s instead of 2.1 s (simulated means, 3 members)",
     compared([gain, loss, smallLoss]),
   ],
   [
-    "better | a read takes 0.2 s instead of 2.1 s (story of read). No loss found in 1,600 simulated stories with 2 or 3 members",
+    "better | if story of read, a read takes 0.2 s instead of 2.1 s (simulated means, 3 members). No loss found in 72 simulated stories with 2 or 3 members",
     compared([gain]),
   ],
   [
-    "no loss | found in 1,600 simulated stories with 2 or 3 members; 7 undecided, which a higher --effort may decide",
+    "no loss | found in 72 simulated stories with 2 or 3 members; 7 undecided, which a higher --effort may decide",
     compared([], 7),
   ],
 ] as const)("the line says %s", ([expected, result]) => {
@@ -82,27 +83,29 @@ test("a comparison alone has a finding, and no verdict", () => {
 test("several comparisons alone have their figures, and no verdicts", () => {
   const row = buildRow(mine, [compared([loss])], { properties: ["BaseComparison"] });
   const screen = formatCheckScreen(compare(row, row), { elapsedMs: 0 });
-  expect(screen).toContain("mine is worse than etcd-3.4 in some stories: a write takes 3.3 s");
+  expect(screen).toContain("mine is worse than etcd-3.4 in some stories: if story of write,");
   expect(screen).not.toContain("PASS");
 });
 
 test("the details list every difference", () => {
   const [details] = listDetails(buildRow(mine, [compared([loss, smallLoss])]));
   expect(details!.items.at(-1)).toBe(
-    "worse in 18 of 20 runs: catching up takes 0.3 s instead of 0.2 s (story of catchUp)",
+    "worse in 18 of 20 runs: if story of catchUp, catching up takes 0.3 s instead of 0.2 s (3 members)",
   );
 });
 
-test("the page ranks the losses before the gains, and links the trace of the largest", async (context) => {
+test("the page has a row for each story, the losses first, and links the run with the largest", async (context) => {
   const directory = createTempDirectory(context);
-  const besideBase = [{ ...compared([gain, loss, smallLoss]), trace: readExample("incident") }];
-  const saved = await saveDirectory([{ ...buildRow(mine, passing), besideBase }], directory, () =>
-    Promise.resolve("a trace"),
+  const differences = [gain, loss, smallLoss, { ...smallLoss, story: loss.story }];
+  const besideBase = [{ ...compared(differences), trace: readExample("incident") }];
+  const rows = [{ ...buildRow(mine, passing), besideBase }];
+  const saved = await saveDirectory(rows, directory, (_, options) =>
+    Promise.resolve(`opens at ${options?.openingStep}`),
   );
 
   expect([...saved.traces.values()]).toEqual(["trace.json", "worse.json"]);
-  expect(readFileSync(join(directory, "worse.html"), "utf8")).toContain("a trace");
-  expect(readFileSync(join(directory, "index.html"), "utf8")).toMatch(
-    /href="worse.html".*<td>story of write.*<td>story of catchUp.*<td>story of read/s,
-  );
+  expect(readFileSync(join(directory, "worse.html"), "utf8")).toContain("opens at 9");
+  const page = readFileSync(join(directory, "index.html"), "utf8");
+  expect(page).toContain('href="worse.html"');
+  expect(page.match(/(?<=If story of )\w+/g)).toEqual(["write", "catchUp", "read"]);
 });

@@ -1,10 +1,12 @@
 /** Tests the search for lassos with fixed timeouts. */
 
-import { expect } from "vitest";
+import { expect, test } from "vitest";
 
 import type { ModelConfig } from "#checker/library/arguments.ts";
 import { replay } from "#checker/library/traces.ts";
 import { faultFreeLassoSearch, faultyLassoSearch } from "#checker/methods/sampling/lasso-search.ts";
+import { resolveProperties } from "#checker/options/property-files.ts";
+import { resolveModelOptions } from "#checker/options/setup.ts";
 import { checkCore } from "#test/support/core.ts";
 import { slowTest } from "#test/support/suite.ts";
 
@@ -20,6 +22,20 @@ async function assertReplayableLasso(
   expect(trace.claim.kind).toBe("lasso");
   expect(replay(trace).ok).toBe(true);
 }
+
+test.for([
+  ["etcd-3.6", "ElectionRounds", ["EventuallyStableLeader"], true],
+  ["etcd-3.6", "ElectionRounds", [], false],
+  ["etcd-3.6", "EventuallyFollowed", ["EventuallyStableLeader"], false],
+  ["etcd-3.4", "ElectionRounds", ["EventuallyStableLeader"], false],
+] as const)(
+  "in %s, the search for %s is needless once %j is proved: %s",
+  ([release, name, proved, expected]) => {
+    const [property, ...premises] = resolveProperties([name, ...proved]);
+    const setup = resolveModelOptions(release, {});
+    expect(faultyLassoSearch.isNeedless!(property!, setup, premises)).toBe(expected);
+  },
+);
 
 slowTest("finds the deadlock of PreVote in etcd 3.1 with five members (etcd#9586)", () =>
   assertReplayableLasso({ variant: "etcd-3.1.4+prevote", members: 5 }),

@@ -3,7 +3,15 @@
 import { range } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { andThen, campaign, ignore, isMessage, type VariantModule } from "#checker/api.ts";
+import {
+  andThen,
+  campaign,
+  ignore,
+  isMessage,
+  stepDown,
+  update,
+  type VariantModule,
+} from "#checker/api.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { findComparison } from "#checker/check/report/comparison.ts";
 import { runTask } from "#checker/check/run-task.ts";
@@ -31,12 +39,12 @@ const define = (fields: Partial<VariantModule> = {}) =>
 const planComparison = (variant: string | RaftVariant, options: CheckOptions = {}) =>
   selectTasks(planFor(variant, options), "stories");
 
-/** Also returns a line for each difference, such as "worse write: 3 members, a leads: a crashes". */
+/** Also returns a line for each difference, such as "worse write: the leader crashes (3)". */
 async function compare(variant: string | RaftVariant, options: CheckOptions, effort: number) {
   const outcome = await runPlan(scaleSamples(planComparison(variant, options), effort));
   const { comparison, trace, bounds } = findComparison(outcome) ?? {};
   const lines = (comparison?.differences ?? []).map(
-    ({ direction, measure, story }) => `${direction} ${measure}: ${story}`,
+    ({ direction, measure, story, members }) => `${direction} ${measure}: ${story} (${members})`,
   );
   if (trace !== undefined)
     expect(verifyTrace(trace)).toMatchObject({ ok: true, isViolation: false });
@@ -50,16 +58,15 @@ function listTold(variant: RaftVariant, members: number, voters = members) {
   return listStories({ members, voters }, setup);
 }
 
-test("each story is told once, whichever followers it is about", () => {
-  const texts = listTold(define({ inputs: { nudge: { peer: "any" } } }), 3).map(describeStory);
-  const tell = (events: string) => texts.filter((text) => text === `3 members, a leads: ${events}`);
+test("a story is one event or a follower that returns, and has a text of its own", () => {
+  const stories = listTold(define({ inputs: { nudge: { peer: "any" } } }), 3);
+  const texts = stories.map(describeStory);
 
-  expect(new Set(texts).size).toBe(texts.length);
-  expect(tell("b crashes; later, c is removed")).toHaveLength(1);
-  expect(tell("b is cut off; later, after two writes, the network heals")).toHaveLength(1);
-  expect(tell("b gets the input nudge about a")).toHaveLength(1);
-  expect(tell("c crashes")).toEqual([]);
-  expect(tell("b crashes; later, b crashes")).toEqual([]);
+  expect(new Set(texts).size).toBe(21);
+  expect(texts).toHaveLength(21);
+  expect(texts).toContain("the leader is cut off");
+  expect(texts).toContain("a follower is cut off and returns after two writes");
+  expect(texts).toContain("a follower gets the input nudge about the leader");
 });
 
 test("a release without membership changes meets none", () => {
@@ -67,30 +74,17 @@ test("a release without membership changes meets none", () => {
   expect(texts.filter((text) => /removed|added/.test(text))).toEqual([]);
 });
 
-slowTest("the model repeats every kind of event", (context) => {
-  const variant = define({ inputs: { nudge: { peer: "down" } } });
+extendedTest.for([3, 2])("the model repeats every story of %i voters", (count, context) => {
+  const variant = define({ inputs: { nudge: {} } });
   const { setup } = planComparison(variant).tasks[0]!;
-  const voters = resolveSetupRules(setup).members.slice(0, 2);
+  const voters = resolveSetupRules(setup).members.slice(0, count);
   const scenario = { ...setup.scenario, electionTick: 5, voters, learners: [] };
   const options = { seed: getTestSeed(context), latency: 0.1, records: true };
   const teller = new Teller({ ...setup, scenario }, options);
 
-  const wanted = [
-    "c is added as a voter; later, a is removed",
-    "c is added as a voter; later, c crashes",
-    "c is added as a learner; later, the link between a and c is cut",
-    "c is added as a learner; later, c is cut off",
-    "the logs are compacted; later, c is added as a voter",
-    "a transfer to b is requested; a moment later, c is added as a learner",
-    "all running members restart; later, c is added as a voter",
-  ];
-  const stories = listTold(variant, 3, 2).filter((story) =>
-    wanted.some((events) => describeStory(story).endsWith(`: ${events}`)),
-  );
-  expect(stories).toHaveLength(wanted.length);
-  for (const story of stories) {
-    const number = range(20).find((each) => teller.tell(story, each)?.outcome)!;
-    const trace = recordRun(teller, story, number, "laterRead")!;
+  for (const story of listTold(variant, 3, count)) {
+    const number = range(20).find((each) => teller.tell(story, each) !== null)!;
+    const { trace } = recordRun(teller, story, number, "laterRead")!;
     expect(trace.reason, describeStory(story)).not.toContain("cannot repeat");
     expect(trace.steps.some(({ action }) => action.kind === "read")).toBe(true);
   }
@@ -125,6 +119,18 @@ test.for([
   expect(tally(createPairs(count, figures), measure).score).toBeCloseTo(score);
 });
 
+test("differences lean to one side unless they nearly cancel out", () => {
+  const withGains = (count: number) => [
+    ...createPairs(12, { elections: 2 }),
+    ...createPairs(count, { elections: 0 }),
+  ];
+  expect([0, 3, 5].map((count) => tally(withGains(count), "elections").leans)).toEqual([
+    true,
+    true,
+    false,
+  ]);
+});
+
 test("a loss whose plain means show a gain is none", () => {
   const failed = createPairs(50, { write: 0, failedTransfers: 1 }).slice(0, 50);
   const slow = createPairs(50, { write: 1.5 }).slice(0, 50);
@@ -156,14 +162,14 @@ slowTest("a refused write is not served by an entry of the leader's own", (conte
   });
   const { setup } = planComparison(refusing).tasks[0]!;
   const teller = new Teller(setup, { seed: getTestSeed(context), latency: 0.1 });
-  const story = listTold(refusing, 3).find(({ first }) => first.kind === "compact")!;
-  expect(teller.tell(story, 0)!.outcome!.laterWrite.value).toBe(patience);
+  const story = listTold(refusing, 3).find(({ kind }) => kind === "compact")!;
+  expect(teller.tell(story, 0)!.outcome.laterWrite.value).toBe(patience);
 });
 
 slowTest("a module that acts like its base has no difference", async (context) => {
   const { comparison } = await compare(define(), { seed: getTestSeed(context), members: 2 }, 0.05);
   expect(comparison).toMatchObject({ differences: [], untoldStories: 0, undecidedStories: 0 });
-  expect(comparison!.stories).toBeGreaterThan(100);
+  expect(comparison!.stories).toBeGreaterThan(10);
 });
 
 extendedTest("other draws from the same distribution make no difference", async (context) => {
@@ -181,38 +187,45 @@ slowTest(
   "the target of a transfer loses in ra-ad5e674, which changes no verdict",
   async (context) => {
     const options = { seed: getTestSeed(context), members: 2 };
-    const { lines, results, trace } = await compare(findCase("ra-ad5e674"), options, 0.1);
-    expect(lines).toContain(
-      "worse failedTransfers: 2 members, a leads: a transfer to b is requested",
+    const { lines, results, trace, comparison } = await compare(
+      findCase("ra-ad5e674"),
+      options,
+      0.1,
     );
+    expect(lines).toContain("worse failedTransfers: leadership is transferred (2)");
     expect(results).toEqual([]);
     const transfer = trace!.steps.find(({ action }) => action.kind === "transfer")!;
-    expect(trace!.reason).toContain(`the story begins at step ${transfer.number},`);
+    expect(comparison!.firstStep).toBe(transfer.number);
   },
 );
 
 extendedTest.for([
-  ["ra-ad5e674", /^worse failedTransfers: .* a transfer to b is requested$/m],
-  ["logcabin-e333046", /^worse read: 3 members, a leads: the logs are compacted$/m],
-  ["tikv-8216", /^worse write: 3 members, a leads: a crashes$/m],
-  [
-    "hashicorp-494",
-    /^worse elections: .* b (crashes|is cut off); .*(b restarts|the network heals)/m,
-  ],
-  ["scylladb-30099", /^worse elections: 3 members, .*b restarts/m],
-] as const)("the whole table shows the harm of %s", async ([name, line], context) => {
+  ["ra-ad5e674", /^worse failedTransfers: leadership is transferred/m],
+  ["nats-5314", /^worse failedTransfers: leadership is transferred/m],
+  ["logcabin-e333046", /^worse read: the logs are compacted \(3\)$/m],
+  ["tikv-8216", /^worse write: the leader crashes \(3\)$/m],
+  ["hashicorp-494", /^worse elections: a follower .* after two writes/m],
+  ["scylladb-30099", /^worse elections: a follower restarts \(3\)$/m],
+] as const)("the stories show the harm of %s", async ([name, line], context) => {
   const { lines, comparison } = await compare(findCase(name), { seed: getTestSeed(context) }, 1);
   expect(lines.join("\n")).toMatch(line);
   expect(comparison!.untoldStories).toBe(0);
 });
 
 extendedTest.for([
-  ["braft-465", 3, /^worse elections: .*: all running members restart$/m],
-  ["etcd-5879", 2, /^worse elections: .* soon, after a write/m],
-] as const)("rare harm of %s shows with more runs", async ([name, members, line], context) => {
-  const { lines } = await compare(findCase(name), { seed: getTestSeed(context), members }, 1.5);
-  expect(lines.join("\n")).toMatch(line);
-});
+  ["braft-465", 3, 4, /^worse elections: all members restart/m],
+  ["etcd-5879", 2, 1.5, /^worse elections: a follower crashes and quickly restarts/m],
+] as const)(
+  "rare harm of %s shows with more runs",
+  async ([name, members, effort, line], context) => {
+    const { lines } = await compare(
+      findCase(name),
+      { seed: getTestSeed(context), members },
+      effort,
+    );
+    expect(lines.join("\n")).toMatch(line);
+  },
+);
 
 extendedTest.for([1, 2, 3])("member %i has its turn to restart", async (id, context) => {
   // As in scylladb#30099, this member wins every election at which it boots with the others.
@@ -223,9 +236,9 @@ extendedTest.for([1, 2, 3])("member %i has its turn to restart", async (id, cont
       return campaign(result, input, { ...rules, preVote: false });
     },
   });
-  const { lines } = await compare(hasty, { seed: getTestSeed(context), members: 3 }, 0.5);
-  expect(lines.join("\n")).toMatch(/^worse elections: .*b restarts/m);
-  expect(lines).toContain("better write: 3 members, a leads: all running members restart");
+  const { lines } = await compare(hasty, { seed: getTestSeed(context), members: 3 }, 1);
+  expect(lines.join("\n")).toMatch(/^worse elections: a follower restarts/m);
+  expect(lines).toContain("better write: all members restart (3)");
 });
 
 extendedTest.for([
@@ -240,10 +253,31 @@ extendedTest.for([
     });
     const { lines } = await compare(switched, { seed: getTestSeed(context), members: 3 }, 0.5);
     expect(lines.join("\n")).toMatch(
-      new RegExp(`^${direction} elections: .* b is cut off; later`, "m"),
+      new RegExp(`^${direction} elections: a follower is cut off and returns`, "m"),
     );
   },
 );
+
+slowTest.for([
+  ["resigns", false, []],
+  ["refuses writes from then on", true, ["worse laterWrite: the leader gets the input order (3)"]],
+] as const)("a leader that %s on an input of its own", async ([, refuses, expected], context) => {
+  const obedient = define({
+    inputs: { order: {} },
+    own: { refuses: false },
+    init: () => ({}),
+    step(node, input, rules, base) {
+      if (input.kind === "propose" && node.own["refuses"]) return ignore(node);
+      if ((input.kind as string) !== "order") return base(node, input, rules);
+      if (node.role !== "leader") return ignore(node);
+      return refuses
+        ? update(ignore(node), { own: { refuses } })
+        : stepDown(ignore(node), input, rules);
+    },
+  });
+  const { lines } = await compare(obedient, { seed: getTestSeed(context), members: 3 }, 0.2);
+  expect(lines).toEqual(expected);
+});
 
 slowTest("a cluster boots with the durable fields that init gives it", async (context) => {
   const slow = define({
@@ -256,7 +290,7 @@ slowTest("a cluster boots with the durable fields that init gives it", async (co
     },
   });
   const { lines } = await compare(slow, { seed: getTestSeed(context), members: 2 }, 0.15);
-  expect(lines).toContain("worse write: 2 members, a leads: all running members restart");
+  expect(lines).toContain("worse write: all members restart (2)");
 });
 
 // What goes wrong
@@ -284,7 +318,7 @@ slowTest("a panic leaves the comparison alone unknown", async () => {
   expect(culprit).toMatchObject({
     verdict: "unknown",
     reason:
-      'a member panics: "not now" (2 members, a leads: a transfer to b is requested); check NoPanic too for a trace',
+      'a member panics: "not now", if leadership is transferred (2 members); check NoPanic too for a trace',
   });
 });
 
