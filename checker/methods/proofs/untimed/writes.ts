@@ -72,15 +72,17 @@ export function mayOmitForwarding(setup: ModelSetup, exact: ClusterTransitionSys
  *
  * - **A voter** is not changed by the request, so it takes the same steps for the writes. It also gives the
  *   same answer, as `refuses` explains.
- * - **The pre-candidate** gets only refusals. They can end its campaign and raise its term as far as the
- *   leader's, but they change neither its log nor its commit index, and it sends nothing in return. If the
- *   leader sends it nothing, its steps are the same as before. Otherwise the first append makes it the
- *   leader's follower with a reset timer, however many refusals it has had, and it ignores the rest of them.
+ * - **The pre-candidate** gets only refusals. They cannot elect it, because it would have acted on a quorum of
+ *   grants at once, so it sends nothing in return. They can end its campaign and raise its term as far as the
+ *   leader's, but they change neither its log nor its commit index. If the leader sends it nothing, its steps
+ *   are the same as before. Otherwise the first append or snapshot makes it the leader's follower with a reset
+ *   timer, however many refusals it has had, and it ignores the rest of them.
  * - **Any other member** has no part in the pre-vote.
  *
- * The states in between differ only in the pre-candidate's role, term and vote. It leads in neither order,
- * and casts no vote. Its term stays at or below that of the only leader, so LeaderCompleteness compares the
- * same logs. No violation is therefore hidden, and neither order has a campaign or a step-down.
+ * The same members have their timers reset, so both orders are equally fair, and neither has a campaign or a
+ * step-down. In between, the others pass through the same combinations of states. The pre-candidate may differ
+ * in anything but its log and its commit index. But it leads in neither order, and casts no vote. Its term stays
+ * at or below that of the only leader, so LeaderCompleteness compares the same logs. No violation is hidden.
  *
  * The steps of the pre-vote keep this condition true until the network is empty. partial-order.ts relies on
  * that when it concludes that the leader will not start an exchange of its own.
@@ -112,6 +114,9 @@ function isPreVoteFailing(
  * has an entry of the leader's term, appends leave the first three alone, and only extend its log. A request
  * whose log is too old stays so. But an append also renews the lease, so a voter that rejects now might
  * ignore then. Its answer must therefore be the one that it gives during a lease.
+ *
+ * All this also holds for a snapshot, and if the voter is the leader itself, or a pre-candidate of etcd 3.1
+ * that has kept its leader. The answer does not depend on the voter's role.
  */
 function refuses(
   cluster: UntimedCluster,

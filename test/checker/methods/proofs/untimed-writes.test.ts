@@ -1,6 +1,6 @@
 /** Compares the untimed model in which only leaders get writes with the one in which every member does. */
 
-import { range } from "es-toolkit";
+import { attemptAsync, range } from "es-toolkit";
 import fc from "fast-check";
 import { expect, vi } from "vitest";
 
@@ -116,8 +116,9 @@ async function summarize(setup: ModelSetup, omitsForwarding: boolean) {
 }
 
 /** Returns a fact that the reduced model lacks, if there is one, and the number of states that it saves. */
-async function compare(setup: ModelSetup) {
-  const [full, reduced] = [await summarize(setup, false), await summarize(setup, true)];
+async function compare(setup: ModelSetup, known?: Awaited<ReturnType<typeof summarize>>) {
+  const full = known ?? (await summarize(setup, false));
+  const reduced = await summarize(setup, true);
   const lost = [...full.facts].find((fact) => !reduced.facts.has(fact));
   return { lost, saved: full.states - reduced.states };
 }
@@ -129,7 +130,10 @@ const leaderless = { lead: 0 };
 
 /** In each of these, an exchange is lost if the condition that it names is dropped from the argument. */
 const cases: Record<string, Omit<Case, "release">> = {
-  "a voter knows no leader": { others: [leaderless, leaderless] },
+  "the leader may get a write during another member's campaign": {
+    others: [{}, { ...lagging, term: 4, vote: 0 }],
+    rules: { checkQuorum: false, preVote: false },
+  },
   "a voter grants the pre-vote": { others: [{}, leaderless], rules: { checkQuorum: false } },
   "the leader may crash": { others: [{}, leaderless], budgets: { crashes: 1 }, targets: [1] },
   "a write may precede a response": { others: [{}, { ...lagging, term: 4, vote: 0 }], loss: 1 },
@@ -192,13 +196,13 @@ extendedTest("no exchange is lost in generated scenarios", async (context) => {
   for (const fields of fc.sample(arbitraryCase, { ...options, unbiased: true })) {
     const setup = buildSetup(fields);
     if (!isReduced(setup)) continue;
-    try {
-      const { lost, saved } = await compare(setup);
-      expect(lost, JSON.stringify(fields)).toBeUndefined();
-      if (saved > 0) smaller += 1;
-    } catch (error) {
-      if (!(error instanceof LimitReachedError || error instanceof ProofFailure)) throw error;
-    }
+    // Only the unreduced model may give up. If the reduced one does, a proof has been lost.
+    const [error, full] = await attemptAsync(() => summarize(setup, false));
+    if (error instanceof LimitReachedError || error instanceof ProofFailure) continue;
+    expect(error).toBeNull();
+    const { lost, saved } = await compare(setup, full!);
+    expect(lost, JSON.stringify(fields)).toBeUndefined();
+    if (saved > 0) smaller += 1;
   }
   void context.annotate(`${smaller} of ${options.numRuns} scenarios compared and reduced`);
   expect(smaller).toBeGreaterThan(options.numRuns / 3);
