@@ -1,6 +1,6 @@
 /** The rules of each patch release of etcd, as changes to the variants of variants.ts. */
 
-import { isEqual } from "es-toolkit";
+import { isEqual, mapValues } from "es-toolkit";
 
 import type { VersionRules } from "#model/raft/rules.ts";
 import { etcdVariants, type RaftVariant } from "./variants.ts";
@@ -30,6 +30,8 @@ const retriedReadBug = { report: "etcd#20418", ...staleRead };
 
 interface MinorVersion {
   readonly baseVariant: string;
+  /** The latest patch release for which `changes` is known to be correct. */
+  readonly latestPatch: number;
   /** The first patch release in which a sole voter syncs an entry before it commits it (etcd#14370). */
   readonly syncsBeforeCommitFrom: number;
   readonly changes: readonly PatchRuleChange[];
@@ -44,6 +46,7 @@ const lateTicks = { restartTicks: "electionTickLess2OncePeersConnect" } as const
 const releases: Readonly<Record<string, MinorVersion>> = {
   "3.1": {
     baseVariant: "etcd-3.1.4",
+    latestPatch: 20,
     syncsBeforeCommitFrom: Infinity,
     changes: [
       { from: 0, rules: { earlyRead: "answered" } },
@@ -53,6 +56,7 @@ const releases: Readonly<Record<string, MinorVersion>> = {
   },
   "3.2": {
     baseVariant: "etcd-3.1.4",
+    latestPatch: 32,
     syncsBeforeCommitFrom: Infinity,
     changes: [
       { from: 0, rules: {} },
@@ -61,6 +65,7 @@ const releases: Readonly<Record<string, MinorVersion>> = {
   },
   "3.3": {
     baseVariant: "etcd-3.1.4+lead-fix",
+    latestPatch: 27,
     syncsBeforeCommitFrom: Infinity,
     changes: [
       { from: 0, rules: { preVoteGrantTerm: "requests", preCandidateKeeps: "lead" } },
@@ -73,6 +78,7 @@ const releases: Readonly<Record<string, MinorVersion>> = {
   },
   "3.4": {
     baseVariant: "etcd-3.4",
+    latestPatch: 45,
     syncsBeforeCommitFrom: 21,
     changes: [
       { from: 0, rules: { earlyRead: "dropped", repeatedRead: "none" } },
@@ -82,6 +88,7 @@ const releases: Readonly<Record<string, MinorVersion>> = {
   },
   "3.5": {
     baseVariant: "etcd-3.5",
+    latestPatch: 33,
     syncsBeforeCommitFrom: 5,
     changes: [
       { from: 0, rules: { repeatedRead: "sameId" } },
@@ -90,28 +97,23 @@ const releases: Readonly<Record<string, MinorVersion>> = {
   },
   "3.6": {
     baseVariant: "etcd-3.6",
+    latestPatch: 14,
     syncsBeforeCommitFrom: 0,
     changes: [
       { from: 0, rules: { repeatedRead: "sameId" } },
       { from: 9, rules: {}, fixes: retriedReadBug },
     ],
   },
-  "3.7": { baseVariant: "etcd-3.7", syncsBeforeCommitFrom: 0, changes: [] },
+  "3.7": { baseVariant: "etcd-3.7", latestPatch: 4, syncsBeforeCommitFrom: 0, changes: [] },
 };
 
-/**
- * For each minor version, the latest patch release for which the table above is known to be
- * correct.
- */
-export const latestKnownPatchVersions: Readonly<Record<string, number>> = {
-  "3.1": 20,
-  "3.2": 32,
-  "3.3": 27,
-  "3.4": 45,
-  "3.5": 33,
-  "3.6": 14,
-  "3.7": 4,
-};
+/** Logs of a later release are read with the rules of this one. */
+export const newestRelease = "3.7";
+
+/** The minor releases in the model, the oldest first. */
+export const modeledReleases = Object.keys(releases);
+
+export const latestKnownPatchVersions = mapValues(releases, ({ latestPatch }) => latestPatch);
 
 /** Returns the fix that the next change to a release's rules brings, or null if it is not a bug's fix. */
 export function findNextBugFix(minor: string, patch: number): BugFix | null {

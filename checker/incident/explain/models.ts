@@ -4,6 +4,7 @@
  */
 
 import type { EpisodeModel } from "#checker/incident/reproduction/reproduce.ts";
+import { newestRelease } from "#model/cluster/releases.ts";
 import { etcdVariants, type RaftVariant } from "#model/cluster/variants.ts";
 import type { MemberRuleOverrides } from "#model/raft/rules.ts";
 import type { MemberHistory } from "#traces/logs/history/history.ts";
@@ -47,7 +48,14 @@ export function listModels(settings: Settings): [Model, ...Model[]] {
 const oldestRelease = "3.1";
 
 /** The order is a guess, and only decides which search comes first. */
-const releasesByUse = ["3.5", "3.4", "3.6", oldestRelease, "3.3", "3.7"];
+const releasesByUse = [
+  "3.5",
+  "3.4",
+  "3.6",
+  oldestRelease,
+  "3.3",
+  ...listReleases(`3.7-${newestRelease}`),
+];
 
 function listVersions({ version, isVersionStated, processes }: Settings): string[] {
   if (isVersionStated) return [...new Set([version!, ...listStatedVersions(processes)])];

@@ -71,7 +71,8 @@ export function buildDriver(checkout: string): string {
       write(path.replace("probe/", "raft/quorate_"), text);
     write("go.mod", `${driver["go.mod"]}\nreplace ${modulePath} => ./raft\n`);
     const flags = ["-mod=mod", "-buildvcs=false", "-ldflags=-s -w", `-tags=${selectTags(library)}`];
-    runGo(`${checkout}: the driver does not compile with it`, ["build", ...flags], cwd);
+    const failure = `${checkout}: it does not compile with the driver, whose go.mod replaces its own`;
+    runGo(failure, ["build", ...flags], cwd);
     renameSync(join(cwd, "driver"), binary);
     return binary;
   } finally {
@@ -137,8 +138,9 @@ export function run(failure: string, [program, ...args]: readonly string[], cwd:
   });
   if (result.status === 0) return result.stdout;
   const lines = (result.error?.message ?? (result.stderr || result.stdout)).split("\n");
-  const problems = lines.filter((line) => !/^($|#|go: downloading|exit status)/.test(line));
-  throw new UsageError(`${failure}: ${problems.slice(0, 5).join("; ")}`);
+  // Go gives the reason last, after a line for each module that it has looked for.
+  const problems = lines.filter((line) => !/^($|#|go: (downloading|finding|found) )/.test(line));
+  throw new UsageError(`${failure}: ${problems.join("; ")}`);
 }
 
 function readSources(directory: string): Sources {

@@ -1,14 +1,16 @@
-/** Takes whole executions of the model in the library of 3.7, and tests what `npm run conform` says. */
+/** Takes whole executions of the model in the newest library, and tests what `npm run conform` says. */
 
 import { spawnSync } from "node:child_process";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
+import { range } from "es-toolkit";
 import { expect, test, type TestContext } from "vitest";
 
 import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
 import { parseVariantDocument } from "#checker/options/variant-files.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
+import { newestRelease } from "#model/cluster/releases.ts";
 import { bugsDirectory } from "#test/checker/examples/known-bugs.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
@@ -19,23 +21,24 @@ import { buildDriver } from "./build.ts";
 import { conformRandom, conformTrace } from "./conform.ts";
 import { connectToEtcdDriver } from "./connection.ts";
 import { findCounterexample } from "./counterexamples.ts";
-import { fetchLibrary } from "./libraries.ts";
+import { fetchLibrary, newestLibrary } from "./libraries.ts";
 
-const library = fetchLibrary("3.7.0");
+const library = fetchLibrary(newestLibrary);
+const newest = `etcd-${newestRelease}`;
 const driver = connectToEtcdDriver(buildDriver(library));
 
 const oldLivelock = join(repositoryRoot, "traces/examples/livelock.trace.json");
 const livelockOptions = ["--property", "EventuallyStableLeader", "--election-tick", "3"];
 
-test("the library matches etcd-3.7+joint in random executions", (context) => {
+test("the library matches the model in random executions", (context) => {
   const sample = { count: 20, seed: getTestSeed(context) };
-  expect(conformRandom(resolveVariant("etcd-3.7+joint"), sample, driver).text).toMatch(
-    /^SAME .* 20 executions \([\d,]{4,} steps/,
+  expect(conformRandom(resolveVariant(`${newest}+joint`), sample, driver).text).toMatch(
+    /^SAME .* 20 executions \([\d,]{4,} steps.*\nNever exercised: /,
   );
 });
 
-test("the library repeats the livelock of etcd-3.7 without PreVote", async () => {
-  const trace = await findCounterexample("etcd-3.7+no-prevote", livelockOptions);
+test("the library repeats the livelock of the model without PreVote", async () => {
+  const trace = await findCounterexample(`${newest}+no-prevote`, livelockOptions);
   expect(trace.claim.kind).toBe("lasso");
   const { text } = conformTrace(trace, driver);
   expect(text).toMatch(/^REPRODUCED .* EventuallyStableLeader/);
@@ -50,11 +53,23 @@ test("the command shows both states, and takes a difference for no cure", () => 
   expect(status).toBe(1);
 });
 
+test("a violation of a user's property is reproduced, and needs that property's file", async (context) => {
+  const file = join(createTempDirectory(context), "mine.mjs");
+  const checkState = `({ members }) => members.some(({ role }) => role === "leader") ? "one leads" : null`;
+  writeFileSync(
+    file,
+    `export const property = { name: "NoLeader", description: "None leads.", checkState: ${checkState} };`,
+  );
+  const trace = await findCounterexample(newest, ["--property", file, "--scenario", "bootstrap"]);
+  expect(conformTrace(trace, driver, file).text).toMatch(/^REPRODUCED .* NoLeader/);
+  expect(() => conformTrace(trace, driver)).toThrow(/--property/);
+});
+
 test("a wrong rule in the model is found", (context) => {
   const wrong = parseVariantDocument({
     format: "quorate-variant",
     version: 2,
-    extends: "etcd-3.7+no-prevote",
+    extends: `${newest}+no-prevote`,
     rules: { higherTermLead: "sender" },
   });
   const { agrees, text } = conformRandom(wrong, { count: 20, seed: getTestSeed(context) }, driver);
@@ -75,7 +90,7 @@ test("a module is told in how many steps it departs from its base", async () => 
 test("what a library cannot be given is declined", async () => {
   const conformOne = (variant: string) => () =>
     conformRandom(resolveVariant(variant), { count: 10, seed: 1 }, driver);
-  expect(conformOne("etcd-3.7+no-fsync")).toThrow(/power loss/);
+  expect(conformOne(`${newest}+no-fsync`)).toThrow(/power loss/);
   expect(conformOne(findCase("own-prevote"))).toThrow(/is a message of the module/);
 
   const trace = await findCounterexample(findCase("longer"), livelockOptions);
@@ -100,7 +115,7 @@ extendedTest(
     const upToDate = "func (l *raftLog) isUpToDate(their entryID) bool {";
     const forked = fork(context, "log.go", upToDate, `${upToDate}\nif true { return true }`);
     const { agrees, text } = conformRandom(
-      resolveVariant("etcd-3.7"),
+      resolveVariant(newest),
       { count: 40, seed: getTestSeed(context) },
       forked,
     );
@@ -123,4 +138,10 @@ extendedTest("a field that a fork has renamed is an error", (context) => {
   expect(() => conformTrace(readTraceFile(oldLivelock), forked)).toThrow(
     /has no field Inflights\.buffer/,
   );
+});
+
+extendedTest("a fork that does not build is shown all that the compiler says", (context) => {
+  const mistakes = range(8).map((i) => `var _ = unknown${i}`);
+  const edit = [...mistakes, "type raftLog struct"].join("\n");
+  expect(() => fork(context, "log.go", "type raftLog struct", edit)).toThrow(/log\.go.*unknown7/);
 });

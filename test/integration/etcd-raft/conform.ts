@@ -1,5 +1,6 @@
 /** The two questions of `npm run conform`, and the wording of their answers. checker/docs/model.md has examples. */
 
+import { loadClaimedProperty } from "#checker/cli/commands/trace-input.ts";
 import { readSetup } from "#checker/core/exhaustive/traces/concrete-steps.ts";
 import { verifyTrace, type VerifiedTrace } from "#checker/library/replay/verify.ts";
 import { listScenarioMembers } from "#model/cluster/scenarios.ts";
@@ -21,10 +22,17 @@ export interface Answer {
 /**
  * Takes the steps of a trace in a library.
  *
+ * @param propertyFile - The file that defines the trace's property, if that is a user's.
  * @throws UsageError if the trace does not replay in the model, or if no library can repeat it.
  */
-export function conformTrace(trace: Trace, driver: EtcdDriver): Answer {
-  const verified = verifyTrace(trace);
+export function conformTrace(trace: Trace, driver: EtcdDriver, propertyFile?: string): Answer {
+  // Without the property, a violation of it would be reported as SAME.
+  if (trace.claim.propertyFile !== undefined && propertyFile === undefined)
+    throw new UsageError(
+      `the trace violates ${trace.claim.property}, a property of your own; expected its file with --property.`,
+    );
+  const property = propertyFile === undefined ? null : loadClaimedProperty(trace, propertyFile);
+  const verified = verifyTrace(trace, property);
   if (!verified.ok)
     throw new UsageError(`the trace does not replay in the model: ${verified.error}`);
   const execution = readExecution(readSetup(trace), verified.path);
@@ -49,10 +57,18 @@ const showsViolation = ({ isViolation, unverified }: VerifiedTrace): boolean =>
 const timeoutsGiven =
   "The library was given the model's election timeouts. Whether it can draw them was not compared.";
 
+/** The driver writes each step to disk before the next, sets no limit on bytes, and gives one input at a time. */
+const neverExercised = "Never exercised: writes that take time, quotas and batches.";
+
 function describeAgreement({ claim }: Trace, verified: VerifiedTrace): string[] {
   const steps = formatCountWithNoun(verified.path.steps.length, "step");
   const agreement = `the library matches ${verified.variant} in all ${steps}`;
-  if (!showsViolation(verified)) return [`SAME  ${agreement}.`, timeoutsGiven];
+  if (!showsViolation(verified)) {
+    const doubt = verified.unverified
+      ? `, but whether they violate ${claim.property} is undecided: ${verified.unverified}`
+      : "";
+    return [`SAME  ${agreement}${doubt}.`, neverExercised, timeoutsGiven];
+  }
   return [
     `REPRODUCED  ${agreement}, and they violate ${claim.property}: ${verified.reason}.`,
     ...(verified.restsOnSearch || claim.kind === "trap"
@@ -107,7 +123,7 @@ export function conformRandom(
     agrees
       ? `SAME  the library matches ${variant.name} in ${size}.`
       : `DIFFERENT  the library departs from ${variant.name} in ${total.differences} of ${size}.`,
-    ...(agrees ? [timeoutsGiven] : []),
+    ...(agrees ? [neverExercised, timeoutsGiven] : []),
     ...describeModule(variant.rules.module, total.departures, total.steps),
     ...firstDifference,
   ];

@@ -4,6 +4,9 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } f
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 
+import { resolveVariant } from "#checker/options/setup.ts";
+import { newestRelease } from "#model/cluster/releases.ts";
+import { listRuleValues } from "#model/raft/rules.ts";
 import { cacheDirectory, run, runGo } from "./build.ts";
 
 /** The Go module that has the library of each release of etcd. */
@@ -20,6 +23,13 @@ const debianRelease = "3.4.23";
 const debianPackage = "golang-etcd-server-dev";
 
 export type LibraryRelease = keyof typeof goModules | typeof debianRelease;
+
+/** The library with which every change is compared. A new release does not compile until it has one. */
+export const newestLibrary: LibraryRelease = `${newestRelease}.0`;
+
+/** Returns the value that the model gives a rule in a library. */
+export const readLibraryValue = (release: LibraryRelease, rule: string) =>
+  listRuleValues(resolveVariant(release).rules).get(rule)!;
 
 /**
  * Returns the directory of a release's library, which is downloaded on first use and must not be changed.

@@ -20,14 +20,16 @@ interface Flags {
   readonly random?: number;
   readonly seed?: number;
   readonly variant?: readonly string[];
+  readonly property?: string;
 }
 
-function conform(subject: string, { library, random, seed, variant }: Flags): Answer {
+function conform(subject: string, { library, random, seed, variant, property }: Flags): Answer {
   const connect = () => connectToEtcdDriver(buildDriver(resolve(library)));
   if (random === undefined) {
     if (seed !== undefined) throw new UsageError("--seed has no effect without --random.");
-    return conformTrace(readTraceFile(subject, variant), connect());
+    return conformTrace(readTraceFile(subject, variant), connect(), property);
   }
+  if (property !== undefined) throw new UsageError("--property has no effect with --random.");
   if (variant !== undefined)
     throw new UsageError("--variant has no effect with --random; expected it as the argument.");
   return conformRandom(resolveVariant(subject), { count: random, seed: seed ?? 1 }, connect());
@@ -40,6 +42,7 @@ const program = new Command("npm run conform --")
   .option("--random <n>", "take this many random executions", createIntegerParser(1))
   .option("--seed <n>", "selects the executions of --random; default: 1", createIntegerParser(0))
   .addOption(createVariantOption())
+  .option("--property <file>", "the file that defines the trace's property, if it is your own")
   .exitOverride()
   .action((subject: string, flags: Flags) => {
     const { agrees, text } = conform(subject, flags);

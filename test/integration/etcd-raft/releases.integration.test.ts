@@ -2,7 +2,6 @@
 
 import { join } from "node:path";
 
-import { memoize } from "es-toolkit";
 import { expect } from "vitest";
 
 import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
@@ -21,10 +20,7 @@ import { connectToEtcdDriver } from "./connection.ts";
 import { findCounterexample } from "./counterexamples.ts";
 import { drawExecutions } from "./executions.ts";
 import { fetchLibrary, type LibraryRelease } from "./libraries.ts";
-
-const connect = memoize((release: LibraryRelease) =>
-  connectToEtcdDriver(buildDriver(fetchLibrary(release))),
-);
+import { connectToLibrary } from "./oracle.ts";
 
 /** For each library, its server's defaults, and a variant with the other value of each option. */
 const variants: Record<LibraryRelease, readonly [usual: string, other: string]> = {
@@ -43,7 +39,7 @@ for (const [release, [usual, other]] of Object.entries(variants))
       [usual, 100],
       [other, 50],
     ] as const) {
-      const driver = connect(release as LibraryRelease);
+      const driver = connectToLibrary(release as LibraryRelease);
       const { agrees, text } = conformRandom(resolveVariant(name), { count, seed }, driver);
       expect(agrees, text).toBe(true);
       await context.annotate(text);
@@ -96,7 +92,9 @@ for (const [name, options, releases] of bugs)
   for (const [release, variant] of Object.entries(releases))
     extendedTest(`the library of ${release} has ${name}`, async () => {
       const trace = await findCounterexample(variant, options);
-      expect(conformTrace(trace, connect(release as LibraryRelease)).text).toMatch(/^REPRODUCED /);
+      expect(conformTrace(trace, connectToLibrary(release as LibraryRelease)).text).toMatch(
+        /^REPRODUCED /,
+      );
     });
 
 // The search takes long, so the later releases repeat its actions. Their servers were fixed, not their libraries.
@@ -111,7 +109,7 @@ extendedTest(
         resolveVariant(name),
         findProperty("LinearizableReads")!,
       );
-      const { text } = conformTrace(trace!, connect(release as LibraryRelease));
+      const { text } = conformTrace(trace!, connectToLibrary(release as LibraryRelease));
       expect(text).toMatch(/^REPRODUCED .* LinearizableReads/);
     }
   },
@@ -128,8 +126,8 @@ extendedTest(
     const variant = { name: "joint", description: "", rules };
     const executions = drawExecutions(variant, getTestSeed(context));
     const panics = (): boolean =>
-      compareExecution(executions.next().value, connect("3.4.23")).harms.some(({ reason }) =>
-        reason.includes("can't leave a non-joint config"),
+      compareExecution(executions.next().value, connectToLibrary("3.4.23")).harms.some(
+        ({ reason }) => reason.includes("can't leave a non-joint config"),
       );
     expect(Array.from({ length: 1000 }).some(panics)).toBe(true);
   },
@@ -138,7 +136,7 @@ extendedTest(
 extendedTest("the library of 3.3 differs from a model with the appends of 3.4", (context) => {
   const wrong = withRules("etcd-3.3.27", { appendsAfterAccept: "whileRoom" });
   const sample = { count: 50, seed: getTestSeed(context) };
-  expect(conformRandom(wrong, sample, connect("3.3.27")).text).toMatch(/^DIFFERENT /);
+  expect(conformRandom(wrong, sample, connectToLibrary("3.3.27")).text).toMatch(/^DIFFERENT /);
 });
 
 extendedTest("the driver decodes the end of a joint change that 3.4 writes by itself", () => {

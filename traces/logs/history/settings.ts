@@ -9,6 +9,7 @@
 
 import { memoize } from "es-toolkit";
 
+import { modeledReleases, newestRelease } from "#model/cluster/releases.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import type { LoggedServerSettings, MemberHistory, RaftLogLine } from "./history.ts";
@@ -17,8 +18,6 @@ import { namesResponder, toComparableVersion } from "./versions.ts";
 
 /** The longest election timeout that etcd accepts (embed/config.go, `maxElectionMs`). */
 export const maxElectionMs = 50_000;
-
-const modeledReleases = ["3.1", "3.2", "3.3", "3.4", "3.5", "3.6", "3.7"];
 
 /** Lists the minor releases in the model that a version, a range such as "3.1-3.3", or null allows. */
 export function listReleases(version: string | null): string[] {
@@ -46,6 +45,8 @@ interface ReleaseSign {
 const isOwnVote = (line?: ParsedRaftLine): boolean =>
   line?.kind === "receivedVote" && line.fields.from === line.fields.node;
 
+const since = (release: string): string => `${release}-${newestRelease}`;
+
 /** Source: raft.go and node.go of each release. */
 const releaseSigns: readonly ReleaseSign[] = [
   // Until 3.3, a tally has "[quorum:2]". `wordings` lists the releases whose template fits the line.
@@ -54,19 +55,19 @@ const releaseSigns: readonly ReleaseSign[] = [
     matches: ({ line }) => line.kind === "tally" && !line.wordings.includes("3.4"),
   },
   {
-    range: "3.4-3.7",
+    range: since("3.4"),
     matches: ({ line }) => line.kind === "tally" && !line.wordings.includes("3.1"),
   },
-  { range: "3.4-3.7", matches: ({ line }) => line.kind === "switchedConfiguration" },
-  { range: "3.6-3.7", matches: ({ line }) => line.kind === "forgotLeader" },
+  { range: since("3.4"), matches: ({ line }) => line.kind === "switchedConfiguration" },
+  { range: since("3.6"), matches: ({ line }) => line.kind === "forgotLeader" },
 
   // Until 3.2, a leader that is deposed by a response takes the sender for its successor.
   { range: "3.1-3.2", matches: ({ line, twoBefore }) => namesResponder(line, twoBefore) },
-  { range: "3.3-3.7", matches: isDeposedWithoutSuccessor },
+  { range: since("3.3"), matches: isDeposedWithoutSuccessor },
 
   { range: "3.1-3.5", matches: countsOwnVoteBeforeRequests },
-  { range: "3.6-3.7", matches: printsTallyOfOwnVote },
-  { range: "3.5-3.7", matches: announcesTransferElectionTwice },
+  { range: since("3.6"), matches: printsTallyOfOwnVote },
+  { range: since("3.5"), matches: announcesTransferElectionTwice },
 ];
 
 function isDeposedWithoutSuccessor({ line, twoBefore }: RecentLines): boolean {

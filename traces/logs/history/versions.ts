@@ -1,5 +1,6 @@
 /** Interprets the etcd version and settings of a member, and maps them to a model variant. */
 
+import { newestRelease } from "#model/cluster/releases.ts";
 import { isMessageType, isResponseType } from "#model/raft/message.ts";
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import type { LoggedServerSettings } from "./history.ts";
@@ -43,5 +44,6 @@ export function selectVariantForEtcdVersion(
   if (minor === 303) return "etcd-3.1.4+lead-fix";
   const advance = tickAdvance === false ? "+no-tick-advance" : "";
   if (minor === 304) return `etcd-3.4${preVote === true ? "+prevote" : ""}${advance}`;
-  return `etcd-3.${Math.min(minor - 300, 7)}${preVote === false ? "+no-prevote" : ""}${advance}`;
+  const modeled = Math.min(minor, toComparableVersion(newestRelease)!);
+  return `etcd-3.${modeled - 300}${preVote === false ? "+no-prevote" : ""}${advance}`;
 }
