@@ -46,29 +46,27 @@ export function findUnusableBudgets(setup: ModelSetup): Map<BudgetName, string> 
     : "no member knows who the leader is, and no member can reach a quorum to be elected";
   // Otherwise, clocks drive the timers, and nothing counts how often they fire.
   const hasFreeTimers = setup.searchConfig.network.timers === "free";
-  const reasons: [BudgetName, string | null][] = [
-    ["crashes", hasRunningTarget(cluster) ? null : noRunningTarget],
-    ["powerLosses", explainUnusablePowerLosses(cluster)],
-    ["partitions", explainUnusablePartitions(cluster)],
-    ["restarts", explainUnusableRestarts(cluster)],
-    ["heals", explainUnusableHeals(cluster)],
-    ["soloCampaigns", explainUnusableSoloCampaigns(cluster)],
-    ["proposals", noLeader],
-    ["transfers", noLeader],
-    ["reads", noLeader],
-    ["reconfigurations", noLeader],
-    ["readRetries", explainUnusableReadRetries(cluster)],
-    ["inputs", explainUnusableInputs(setup)],
-    [
-      "expiries",
-      hasFreeTimers ? null : "it applies only with --delay async and unbounded clock skew",
-    ],
-    [
-      "heartbeats",
-      hasFreeTimers ? null : "heartbeats are only counted with --delay async and --set expiries=N",
-    ],
-  ];
-  return new Map(reasons.filter((entry): entry is [BudgetName, string] => entry[1] !== null));
+  const reasons: Record<BudgetName, string | null> = {
+    crashes: hasRunningTarget(cluster) ? null : noRunningTarget,
+    powerLosses: explainUnusablePowerLosses(cluster),
+    partitions: explainUnusablePartitions(cluster),
+    restarts: explainUnusableRestarts(cluster),
+    heals: explainUnusableHeals(cluster),
+    soloCampaigns: explainUnusableSoloCampaigns(cluster),
+    proposals: noLeader,
+    transfers: noLeader,
+    reads: noLeader,
+    reconfigurations: noLeader,
+    compactions: null,
+    readRetries: explainUnusableReadRetries(cluster),
+    inputs: explainUnusableInputs(setup),
+    expiries: hasFreeTimers ? null : "it applies only with --delay async and unbounded clock skew",
+    heartbeats: hasFreeTimers
+      ? null
+      : "heartbeats are only counted with --delay async and --set expiries=N",
+  };
+  const unusable = Object.entries(reasons).filter(([, reason]) => reason !== null);
+  return new Map(unusable as [BudgetName, string][]);
 }
 
 /**

@@ -138,6 +138,24 @@ export function OccasionalMoves({ session, branch, actions, id, hasKeys }: Membe
   });
 }
 
+/** Any other action is a compile error until `describeAction` words it, so that the menu cannot miss a fault. */
+type KindWithoutOccasionalMove =
+  // These are common moves.
+  | ("crash" | "losePower" | "isolate" | "cut" | "pause" | "propose")
+  // These happen as time passes (see scheduler.ts).
+  | (
+      | "tick"
+      | "advance"
+      | "peersConnect"
+      | "resume"
+      | "resumeApply"
+      | "reportSnapshot"
+      | "notice"
+      | "missedTick"
+    )
+  // These occur only in a recorded trace.
+  | ("duplicate" | "retryRead" | "pauseApply" | "stopFaults");
+
 /** Words an occasional move, or returns null if the action is not one. */
 function describeAction(action: ClusterAction, { trace: { members } }: Branch): string | null {
   const nameOf = (id: number): string => members[id - 1]!.name;
@@ -169,6 +187,7 @@ function describeAction(action: ClusterAction, { trace: { members } }: Branch): 
     case "heal":
       return action.link ? `regains ${nameOf(action.link.to)}` : null;
     default:
+      action.kind satisfies KindWithoutOccasionalMove;
       return null;
   }
 }

@@ -18,7 +18,7 @@ import {
   requiredRuleDefinitions,
   type RaftRuleDefinition,
 } from "#model/raft/rules.ts";
-import { zeroFaultBudgets } from "#model/cluster/budgets.ts";
+import { zeroFaultBudgets, type BudgetName } from "#model/cluster/budgets.ts";
 import { arbitraryCluster } from "./random-cluster.ts";
 import { createSeededFastCheckOptions } from "./seeded.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
@@ -87,24 +87,36 @@ const variant = fc.oneof(
   fc.constantFrom(...mutantVariants.map(({ name }) => name)),
 );
 
+/** The budgets that are drawn with another, or that only some variants or networks can use. */
+type DependentBudget =
+  | ("restarts" | "heals" | "soloCampaigns" | "reconfigurations" | "readRetries")
+  | ("powerLosses" | "inputs" | "expiries" | "heartbeats");
+
+const budgetDraws: Record<
+  Exclude<BudgetName, DependentBudget>,
+  fc.Arbitrary<object | undefined>
+> = {
+  crashes: rarely(fc.record({ crashes: fc.constant(1), restarts: fc.nat(1) })),
+  partitions: rarely(
+    fc.record({
+      partitions: fc.constant(1),
+      heals: fc.nat(1),
+      soloCampaigns: rarely(fc.nat(1), 2),
+    }),
+  ),
+  proposals: rarely(fc.constant({ proposals: 1 })),
+  transfers: rarely(fc.constant({ transfers: 1 }), 9),
+  compactions: rarely(fc.constantFrom({ compactions: 1 }, { reconfigurations: 1 }), 9),
+  reads: rarely(fc.record({ reads: fc.constant(1), readRetries: fc.nat(1) }), 9),
+};
+
 const budgets = fc
   .tuple(
     fc.oneof(
       { arbitrary: fc.constant(zeroFaultBudgets), weight: 4 },
       { arbitrary: fc.constant({}), weight: 1 },
     ),
-    rarely(fc.record({ crashes: fc.constant(1), restarts: fc.nat(1) })),
-    rarely(
-      fc.record({
-        partitions: fc.constant(1),
-        heals: fc.nat(1),
-        soloCampaigns: rarely(fc.nat(1), 2),
-      }),
-    ),
-    rarely(fc.constant({ proposals: 1 })),
-    rarely(fc.constant({ transfers: 1 }), 9),
-    rarely(fc.constantFrom({ compactions: 1 }, { reconfigurations: 1 }), 9),
-    rarely(fc.record({ reads: fc.constant(1), readRetries: fc.nat(1) }), 9),
+    ...Object.values(budgetDraws),
   )
   .map(merge);
 

@@ -8,6 +8,7 @@
 
 import { groupBy } from "es-toolkit";
 
+import { isKindWithoutStep } from "#checker/methods/sampling/schedule.ts";
 import { messageKey } from "#model/cluster/state-keys.ts";
 import { computeMaxElectionTimeout } from "#model/raft/election.ts";
 import type { NodeId } from "#model/raft/ids.ts";
@@ -55,7 +56,8 @@ export class LibraryCluster {
     if (kind === "restart") member.up = true;
     if (!member.up) return null;
     if (raft !== undefined) return this.#takeRaftStep(id, raft);
-    if (kind === "compact" || kind === "pauseApply") return this.#run(id, { kind });
+    // An execution with a stalled disk is declined before it gets here.
+    if (isKindWithoutStep(kind) && kind !== "stallDisk") return this.#run(id, { kind });
     if (kind !== "crash") return null;
     member.up = false;
     return { ...this.stateOf(id), sent: [], panic: null };
