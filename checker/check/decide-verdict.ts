@@ -26,7 +26,8 @@ import type { Task } from "./task.ts";
  * some faults, such as a lost disk. So if the user has named properties without NoPanic, it is only mentioned.
  */
 export function decideAboutPanics(tasks: readonly Task[]): readonly Task[] {
-  if (tasks.some(({ properties }) => properties.includes("NoPanic"))) return tasks;
+  const asked = tasks.filter(({ onlySpares }) => !onlySpares);
+  if (asked.some(({ properties }) => properties.includes("NoPanic"))) return tasks;
   return tasks.map(toleratePanics);
 }
 
