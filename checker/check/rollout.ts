@@ -41,7 +41,7 @@ const newPrefix = "new/";
 export const withoutChangePrefix = "old/";
 
 const nameAlone = (search: SearchName, { name }: RaftVariant, prefix: string): SearchName => ({
-  ...omit(search, ["scope"]),
+  ...omit(search, ["scenario", "aside"]),
   kind: "alone",
   id: prefix + search.id,
   subject: name,

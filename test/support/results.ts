@@ -1,15 +1,18 @@
 /** Builds the tasks and results of a check, without any search. */
 
 import { policies } from "#checker/check/policy.ts";
-import type { Result, SearchName, SearchKind } from "#checker/check/result.ts";
+import type { Result, SearchName, ScopeKind } from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";
 import { buildFixtureSetup } from "./builders.ts";
 
-export const nameSearch = (kind: SearchKind, id: string = kind): SearchName => ({
-  kind,
-  id,
-  where: `in ${id}`,
-});
+/** A kind of scope, or a scenario that is shown aside. */
+export type ScreenPart = ScopeKind | NonNullable<SearchName["aside"]>;
+
+export function nameSearch(part: ScreenPart, id: string = part): SearchName {
+  const name = { id, where: `in ${id}` };
+  const isAside = part === "base" || part === "otherScenario";
+  return isAside ? { ...name, kind: "scenario", aside: part } : { ...name, kind: part };
+}
 
 /** By default, a task asks about NoPanic in a scenario. */
 export const buildTask = (fields: Partial<Task> = {}): Task => ({

@@ -11,6 +11,7 @@ import { compact, omit, pick, sortBy, sumBy, uniq } from "es-toolkit";
 
 import { formatBounds, type Bounds } from "#checker/check/bounds.ts";
 import {
+  isInTable,
   isLivelock,
   isViolation,
   scopeKinds,
@@ -18,7 +19,6 @@ import {
   verdicts,
   type Result,
   type Row,
-  type ScopeName,
   type SearchName,
 } from "#checker/check/result.ts";
 import { decideAnswer, findCulprit, selectForEachProperty } from "#checker/check/decide-answer.ts";
@@ -114,37 +114,22 @@ function summarizeProperty(prevailing: Result, row: Row, saved?: SavedFiles): Pr
     ...(hasOwnFigures && listFigures(prevailing)),
     scopes: sortBy(mergeParts(scopes), [
       ({ verdict }) => verdicts.indexOf(verdict),
+      // A proof has the widest scope.
+      ({ kind }) => Number(kind !== "anyState" && kind !== "anyNetwork"),
       ({ kind }) => scopeKinds.indexOf(kind),
     ]),
   };
 }
 
-function nameScope({ kind, id, scope }: SearchName): ScopeName {
-  if (scope !== undefined) return scope;
-  switch (kind) {
-    case "scenario":
-    case "otherScenario":
-      return { kind: "scenario", scenario: id };
-    case "everydayFault":
-    case "oneUpgrade":
-      return { kind: "everydayFault", scenario: id };
-    case "generatedStarts":
-      return { kind: "randomStarts" };
-    case "randomFaults":
-    case "anyNetwork":
-    case "anyState":
-    case "stories":
-    case "wholeCheck":
-    case "alone":
-      return { kind };
-    default:
-      throw new Error(`a search of the kind ${kind} affects no verdict, and has no scope`);
-  }
+function nameScope({ kind, id, scenario }: SearchName): Pick<ScopeSummary, "kind" | "scenario"> {
+  if (kind === "scenario" || kind === "everydayFault" || kind === "oneUpgrade")
+    return { kind, scenario: id };
+  return scenario === undefined ? { kind } : { kind, scenario };
 }
 
 /** `--set` lengthens the name of the scenario that is searched, but a script looks for the one that it gave. */
 function nameAskedScenario({ search }: Result, { question: { options } }: Row) {
-  if (options.set === undefined || search.kind !== "scenario") return {};
+  if (options.set === undefined || !isInTable(search)) return {};
   return { scenario: resolveScenario(options.scenario ?? "rejoin").name };
 }
 
@@ -168,7 +153,7 @@ function mergeParts(scopes: readonly ScopeSummary[]): ScopeSummary[] {
 export function summarizeResult(
   result: Result,
   saved?: SavedFiles,
-): Omit<ScopeSummary, keyof ScopeName> {
+): Omit<ScopeSummary, "kind" | "scenario"> {
   const { states, bounds = {}, assumes, notes = [] } = result;
   const unit = nameUnit(result) === "states" ? "states" : "steps";
   return {

@@ -46,7 +46,7 @@ test.for<[string, ...Case]>([
     { scenario: "partition" },
   ],
   ["scenario: in the scenario bootstrap", searches.scenarioForProgress, { scenario: "bootstrap" }],
-  ["scenario: in a simulation of rejoin", searches.simulation(1)],
+  ["simulation: in a simulation of rejoin", searches.simulation(1)],
   ["base: in the scenario rejoin", searches.ofBase(searches.scenario())],
   ["otherScenario: in the scenario reads", searches.scenarioWithinTiming("reads")],
   ["otherScenario: in the scenario partition", searches.builtIn("partition")],
@@ -56,7 +56,7 @@ test.for<[string, ...Case]>([
   ["randomFaults: under random faults", searches.randomFaults(sample)],
   ["randomFaults: under random faults within its timing", searches.timedFaults(sample), {}, lease],
   ["randomFaults: after random faults", searches.faultsThenRecovery(sample)],
-  ["generatedStarts: from generated initial states", searches.generatedStarts("first")],
+  ["randomStarts: from generated initial states", searches.generatedStarts("first")],
   ["stories: against its base", searches.stories],
   ["everydayFault: if mn-0 stays down", faults.memberDown],
   ["everydayFault: if mn-0 and sn-4 stay down", faults.memberDown, { members: 5 }],
@@ -64,8 +64,8 @@ test.for<[string, ...Case]>([
   ["everydayFault: if a joint change removes sn-2, which is down", faults.jointRemoval],
   ["everydayFault: if the follower mn-1 drops out and returns", faults.followerDisrupts],
 ])("a search is shown as %s", ([expected, ...given]) => {
-  const { kind, where } = findFirst(given).name;
-  expect(`${kind}: ${where}`).toBe(expected);
+  const { kind, aside, where } = findFirst(given).name;
+  expect(`${aside ?? kind}: ${where}`).toBe(expected);
 });
 
 function describeStart(given: Case): string {

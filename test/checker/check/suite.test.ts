@@ -74,7 +74,7 @@ test.for(["etcd-3.1.4", "etcd-3.3.14+prevote", "etcd-3.5.20"])(
   (release) => {
     const listIds = (variant: AnyVariant) =>
       planFor(variant, { properties: ["EventuallyStableLeader", "StepDowns:0"] })
-        .tasks.filter(({ search }) => search.kind !== "base")
+        .tasks.filter(({ search }) => search.aside !== "base")
         .map(({ search }) => search.id)
         .sort();
     expect(listIds(release)).toEqual(listIds(defineChange(release)));

@@ -7,7 +7,7 @@ import {
   type Coverage,
   type Decision,
   type Result,
-  type SearchKind,
+  type ScopeKind,
 } from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";
 import {
@@ -138,11 +138,10 @@ test("of two results about a property, the more telling verdict or else the earl
     "otherScenario",
     "everydayFault",
     "randomFaults",
-    "generatedStarts",
+    "randomStarts",
     "anyNetwork",
     "anyState",
     "wholeCheck",
-    "base",
     "stories",
   ] as const;
   const weaker = ["estimated", "vacuous", "none found", "not checked"] as const;
@@ -194,7 +193,7 @@ test("the result that best explains an answer comes first", () => {
 
 /** Builds a result of a search that has run all of a change but these lines. */
 function measured(
-  kind: SearchKind,
+  kind: ScopeKind,
   lines: number[],
   fields: Partial<Coverage> = {},
   property = "NoPanic",

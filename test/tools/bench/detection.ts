@@ -164,7 +164,7 @@ async function detect(
 
 /** The other tasks only compare a change with its base. */
 const looksForBugs = ({ search, scope }: Task): boolean =>
-  search.kind !== "base" && search.kind !== "stories" && scope.kind !== "latency";
+  search.aside !== "base" && search.kind !== "stories" && scope.kind !== "latency";
 
 const sumSeconds = (attempts: readonly Attempt[]) => sumBy(attempts, (each) => each.cpuSeconds);
 

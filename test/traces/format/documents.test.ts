@@ -7,7 +7,7 @@ import fc from "fast-check";
 import { expect, test, type TestContext } from "vitest";
 
 import { replay } from "#checker/api.ts";
-import { verdicts, scopeKinds, searchKinds } from "#checker/check/result.ts";
+import { verdicts, scopeKinds } from "#checker/check/result.ts";
 import { etcdVariants } from "#model/cluster/variants.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import type { CheckReport } from "#checker/check/report/schema.ts";
@@ -55,7 +55,7 @@ const scopeFields = {
 const result = fc.record(
   {
     label: name,
-    kind: fc.constantFrom(...searchKinds),
+    kind: fc.constantFrom(...scopeKinds),
     search: name,
     property: name,
     notes: fc.array(name, { maxLength: 2 }),

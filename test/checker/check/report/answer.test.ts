@@ -58,7 +58,7 @@ test.for<[string, Result[], CheckOptions?]>([
   ["mine can livelock in the scenario rejoin: no leader becomes stable.", [sampled, livelock]],
   [
     "mine can livelock with one member down: no leader becomes stable.",
-    [moveTo("generatedStarts", { ...livelock, start: "one member down" })],
+    [moveTo("randomStarts", { ...livelock, start: "one member down" })],
   ],
   ["mine violates NoPanic: mn-1 panics.", [livelock, moveTo("randomFaults", panic)]],
   [
@@ -84,7 +84,7 @@ test.for<[string, Result[], CheckOptions?]>([
   ],
   [
     "mine violates NoPanic from a generated initial state: mn-1 panics.",
-    [moveTo("generatedStarts", panic)],
+    [moveTo("randomStarts", panic)],
   ],
   [
     "mine: no violation found in the scenario partition.",

@@ -76,7 +76,7 @@ test("a report has one verdict, a summary of each row, and every result", () => 
   ]);
   expect(report.results).toMatchObject([
     holds,
-    { kind: "base" },
+    { search: "base" },
     holds,
     { label: "mine", search: "sample", property: "NoPanic", ...violated },
   ]);

@@ -4,11 +4,11 @@ import type { Bounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { createQuestion } from "#checker/check/question.ts";
-import type { Decision, Result, Row, Verdict, SearchKind } from "#checker/check/result.ts";
+import type { Decision, Result, Row, Verdict } from "#checker/check/result.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";
 import { readDocument } from "#test/documents/markdown.ts";
-import { nameSearch } from "#test/support/results.ts";
+import { nameSearch, type ScreenPart } from "#test/support/results.ts";
 import type { Trace } from "#traces/format/documents.ts";
 
 export const readExample = (name: "livelock" | "prevote" | "incident") =>
@@ -69,7 +69,7 @@ export const notRun = (property: string, decision: Decision): Result => ({
   ...decision,
 });
 
-export const moveTo = (kind: SearchKind, result: Result, id: string = kind): Result => ({
+export const moveTo = (kind: ScreenPart, result: Result, id: string = kind): Result => ({
   ...result,
   search: nameSearch(kind, id),
 });
@@ -79,7 +79,7 @@ export const estimate = (value: number) => ({ value, low: 0.99 * value, high: 1.
 export function simulated(meanMs: number, fields: Partial<RecoveryTimeEstimate> = {}): Result {
   const [mean, tail] = [estimate(meanMs), estimate(2 * meanMs)];
   return searched("RecoveryTime", "estimated", {
-    search: { kind: "scenario", id: "simulation", where: "in a simulation of rejoin" },
+    search: { kind: "simulation", id: "simulation", where: "in a simulation of rejoin" },
     method: "simulation",
     basis: "sample",
     states: 70_000,

@@ -102,8 +102,8 @@ test.for<[string, Result[]]>([
   [
     "Random starts | none found | in 50,007 states with 2 to 5 members",
     [
-      moveTo("generatedStarts", missingChange(sampled)),
-      moveTo("generatedStarts", { ...sampled, states: 7, bounds: { members: [2] } }, "second"),
+      moveTo("randomStarts", missingChange(sampled)),
+      moveTo("randomStarts", { ...sampled, states: 7, bounds: { members: [2] } }, "second"),
     ],
   ],
   [

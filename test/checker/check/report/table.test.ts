@@ -318,7 +318,7 @@ test.for<[string, number, Result[]]>([
 });
 
 test("only random executions count steps", () => {
-  const fromStarts = moveTo("generatedStarts", { ...sampled, method: "generated-starts" });
+  const fromStarts = moveTo("randomStarts", { ...sampled, method: "generated-starts" });
   const results = [fromStarts, moveTo("randomFaults", safe), sampled, moveTo("scenario", sampled)];
   expect(results.map(nameUnit)).toEqual(["states", "states", "steps", "steps"]);
 });

@@ -232,7 +232,7 @@ slowDescribe("asking differently never turns FAIL into PASS", () => {
   ])("%s fails with %j, although it recovers in rejoin", async ([release, options]) => {
     const { verdict, culprit } = await runPlan(planFor(release, { ...options, electionTick: 3 }));
     expect(verdict).toBe("fail");
-    expect(culprit!.search.kind).not.toBe("scenario");
+    expect(culprit!.search.aside ?? culprit!.search.kind).not.toBe("scenario");
   });
 
   extendedTest.for(["etcd-3.1.1", "etcd-3.6+lease-reads"])(
