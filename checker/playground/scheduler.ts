@@ -38,10 +38,10 @@ interface Schedule {
 }
 
 /** A step, and its time in ticks from the start of the run. */
-export type TimedStep = ClusterStep & { readonly time: number };
+export type PlaygroundStep = ClusterStep & { readonly time: number };
 
 /** Yields the steps that follow a branch, until none is possible or the run is too long. */
-export function* takeSteps(branch: Branch, schedule: Schedule): Generator<TimedStep> {
+export function* takeSteps(branch: Branch, schedule: Schedule): Generator<PlaygroundStep> {
   const { cluster, state } = getTip(branch);
   const scheduler = new Scheduler(cluster, state, schedule);
   for (let count = 0; count < maxRunSteps; count += 1) {
@@ -80,7 +80,7 @@ class Scheduler {
     this.#dueAt = [...schedule.tickOffsets];
   }
 
-  takeStep(): TimedStep | undefined {
+  takeStep(): PlaygroundStep | undefined {
     const next =
       this.#tryImmediate() ?? this.#tryDelivery() ?? this.#tryNotice() ?? this.#tryReportOrTick();
     if (next === undefined) return undefined;

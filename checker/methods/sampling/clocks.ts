@@ -19,7 +19,7 @@ import { countDeferredRestartTicks } from "#model/raft/restart.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 
 /** A step that the passing of time brings about. */
-export type TimedStep = { readonly member: NodeId; readonly draw: number } & (
+export type ClockAction = { readonly member: NodeId; readonly draw: number } & (
   | { readonly kind: "tick" | "advance" }
   | { readonly kind: "reportSnapshot"; readonly to: NodeId; readonly hasFailed: true }
 );
@@ -59,8 +59,12 @@ export class Clocks {
   }
 
   /** Lists one member's tick, after the steps that the model requires of it first. */
-  #listOwnSteps({ id: member, progress }: NodeState, draw: number, rules: RaftRules): TimedStep[] {
-    const steps: TimedStep[] = [];
+  #listOwnSteps(
+    { id: member, progress }: NodeState,
+    draw: number,
+    rules: RaftRules,
+  ): ClockAction[] {
+    const steps: ClockAction[] = [];
     // The ticks that etcd adds after a restart come as late as possible. They then also shorten a promise
     // not to vote that the member has given since the restart.
     const advances = this.restarted.includes(member) ? countDeferredRestartTicks(rules) : 0;

@@ -21,10 +21,10 @@ import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
-import { findDeliveredMessage, type ModelStep } from "./model-steps.ts";
+import { findDeliveredMessage, type StepToFollow } from "./model-steps.ts";
 
 /** Extends a path by a step, and returns whether the model has that step. */
-export function followStep(path: Path, step: ModelStep): boolean {
+export function followStep(path: Path, step: StepToFollow): boolean {
   if (step.kind === "lose") return loseOldestMessage(path, step.member);
   return path.take((next) => isSameAction(next.action, step) && hasResult(next, step), step.member);
 }
@@ -41,7 +41,7 @@ export function loseOldestMessage(path: Path, member: NodeId): boolean {
   return true;
 }
 
-function isSameAction(action: ClusterAction, step: ModelStep): boolean {
+function isSameAction(action: ClusterAction, step: StepToFollow): boolean {
   if (action.kind !== step.kind) return false;
   if (action.kind === "input" || action.kind === "restart")
     return isJsonEqual(toNodeInput(action), omit(step.call!.input, ["draws"]));
@@ -49,7 +49,7 @@ function isSameAction(action: ClusterAction, step: ModelStep): boolean {
   return isJsonEqual(message, findDeliveredMessage(step));
 }
 
-function hasResult({ sent, after }: ClusterStep, { member, call }: ModelStep): boolean {
+function hasResult({ sent, after }: ClusterStep, { member, call }: StepToFollow): boolean {
   if (call === undefined) return true;
   return isJsonEqual(sent, call.result.sent) && standsFor(after.localStates[member - 1]!, call);
 }

@@ -18,14 +18,14 @@ import type { ClusterActionKind } from "#model/cluster/actions.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import type { Message } from "#model/raft/message.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
-import type { TimedStep } from "./clocks.ts";
+import type { ClockAction } from "./clocks.ts";
 import { hasPendingRead } from "./reads.ts";
 import { ScheduleRunner } from "./runner.ts";
 import { hasNoRaftStep, type ScheduleAction, type ScheduleState } from "./schedule.ts";
 import type { Failure } from "./shrinking/candidate.ts";
 
 /** A step that the exact model must take. */
-export interface ModelStep {
+export interface StepToFollow {
   readonly kind: ClusterActionKind;
   readonly member: NodeId;
   /** The call of the step function whose result it must have. A crash, for example, has none. */
@@ -41,7 +41,10 @@ interface RecordedAction {
 }
 
 /** Lists the steps of a failure's schedule. Those that lose overdue messages are left to trace.ts. */
-export function listModelSteps(failure: Failure, step: ConcreteTimeoutStepFunction): ModelStep[] {
+export function listModelSteps(
+  failure: Failure,
+  step: ConcreteTimeoutStepFunction,
+): StepToFollow[] {
   const steps = recordActions(failure, step).flatMap(translateAction);
   return steps.map((each, i) =>
     isDeliveredAgain(steps, i) ? { ...each, kind: "duplicate" } : each,
@@ -72,7 +75,7 @@ function recordActions(
   return recorded;
 }
 
-function translateAction({ action, before, after, calls }: RecordedAction): ModelStep[] {
+function translateAction({ action, before, after, calls }: RecordedAction): StepToFollow[] {
   const { member } = action;
   if (hasNoRaftStep(action)) return [{ kind: action.kind, member }];
 
@@ -95,8 +98,8 @@ function translateAction({ action, before, after, calls }: RecordedAction): Mode
 }
 
 /** @param calls - One for each of the `parts`. */
-function translateTimedSteps(parts: readonly TimedStep[], calls: readonly StepFunctionCall[]) {
-  return calls.flatMap((call, i): ModelStep[] => {
+function translateTimedSteps(parts: readonly ClockAction[], calls: readonly StepFunctionCall[]) {
+  return calls.flatMap((call, i): StepToFollow[] => {
     const { kind, member } = parts[i]!;
     // In the model, a restarted member advances its timer only once its peers have connected.
     const beginsAdvance = kind === "advance" && parts[i - 1]?.kind !== "advance";
@@ -106,14 +109,14 @@ function translateTimedSteps(parts: readonly TimedStep[], calls: readonly StepFu
 }
 
 /** Returns the message that a step takes from the network. The report of a snapshot only looks like one. */
-export const findDeliveredMessage = ({ kind, call }: ModelStep): Message | undefined =>
+export const findDeliveredMessage = ({ kind, call }: StepToFollow): Message | undefined =>
   kind !== "reportSnapshot" && call?.input.kind === "deliver" ? call.input.message : undefined;
 
 /**
  * Tests whether the step at `position` delivers a message that is delivered again before another copy is sent.
  * The model must then leave a copy in the network.
  */
-function isDeliveredAgain(steps: readonly ModelStep[], position: number): boolean {
+function isDeliveredAgain(steps: readonly StepToFollow[], position: number): boolean {
   const message = findDeliveredMessage(steps[position]!);
   if (message === undefined) return false;
   for (const later of steps.slice(position + 1)) {

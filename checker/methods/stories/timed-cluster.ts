@@ -9,7 +9,7 @@
  */
 
 import type { ConcreteTimeoutStepFunction } from "#checker/core/variant-steps/step-call.ts";
-import type { ModelStep } from "#checker/methods/sampling/model-steps.ts";
+import type { StepToFollow } from "#checker/methods/sampling/model-steps.ts";
 import { drawTimeouts } from "#checker/methods/sampling/schedule.ts";
 import type { ClusterActionKind } from "#model/cluster/actions.ts";
 import { appliesOwnRemoval } from "#model/cluster/member-transition.ts";
@@ -67,7 +67,7 @@ export class TimedCluster {
   cutLink: readonly NodeId[] = [];
   elections: readonly { readonly at: number; readonly winner: NodeId }[] = [];
   /** If this is set, it gets each step in the terms of the exact model. */
-  recorded: (ModelStep & { readonly cutTo?: NodeId })[] | null = null;
+  recorded: (StepToFollow & { readonly cutTo?: NodeId })[] | null = null;
   onStep: ((result: RaftStepResult) => void) | null = null;
   /** In order of time. */
   #agenda: Appointment[] = [];

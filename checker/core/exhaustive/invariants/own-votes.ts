@@ -16,7 +16,7 @@ import { isMessageType, type Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { weaken, type Finding } from "#checker/core/findings/finding.ts";
 import { voteOncePerTermInvariant } from "#checker/core/properties/invariants.ts";
-import { becomesLeader, type NodeStep } from "./step-rules.ts";
+import { becomesLeader, type MonitoredStep } from "./step-rules.ts";
 
 export class OwnVoteMonitor {
   /** The messages that a candidate has counted as votes, by their keys. */
@@ -24,7 +24,7 @@ export class OwnVoteMonitor {
   /** The keys of the messages that were sent without a stored vote for their receiver. */
   readonly #unrecorded = new Set<string>();
 
-  check({ before, received, after, sent }: NodeStep): void {
+  check({ before, received, after, sent }: MonitoredStep): void {
     const stored = after.disk?.synced ?? after;
     for (const message of sent) {
       if (!isOwnMessage(message)) continue;

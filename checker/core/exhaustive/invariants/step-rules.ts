@@ -45,7 +45,7 @@ import {
 } from "#checker/core/properties/invariants.ts";
 
 /** One member's step, which may also be a crash or a compaction. */
-export interface NodeStep {
+export interface MonitoredStep {
   readonly before: NodeState;
   readonly received: Message | undefined;
   readonly after: NodeState;
@@ -60,14 +60,17 @@ export interface Assumption {
 
 export interface StepRule extends Assumption {
   /** @param voters - The initial voters, even if the membership has changed since. */
-  readonly isObeyed: (step: NodeStep, voters: readonly NodeId[]) => boolean;
+  readonly isObeyed: (step: MonitoredStep, voters: readonly NodeId[]) => boolean;
 }
 
-export const becomesLeader = ({ before, after }: Pick<NodeStep, "before" | "after">): boolean =>
+export const becomesLeader = ({
+  before,
+  after,
+}: Pick<MonitoredStep, "before" | "after">): boolean =>
   after.role === "leader" && (before.role !== "leader" || before.term !== after.term);
 
 /** Tests whether a member leads its new term at either end of a step. */
-const actsAsLeader = ({ before, after }: NodeStep): boolean =>
+const actsAsLeader = ({ before, after }: MonitoredStep): boolean =>
   after.role === "leader" || (before.role === "leader" && before.term === after.term);
 
 const isMajority = (voters: readonly NodeId[], isCounted: (id: NodeId) => boolean): boolean =>
@@ -85,22 +88,22 @@ const isPartOf = (log: RaftLog, message: Message): boolean =>
   log.base.last <= message.index && findMissingEntry(log, toLog(message)) === null;
 
 /** Tests whether a step removes or replaces an entry. Compaction does not count. */
-const losesEntry = ({ before, after }: NodeStep): boolean =>
+const losesEntry = ({ before, after }: MonitoredStep): boolean =>
   findMissingEntry(after.log, before.log) !== null;
 
 /** Returns the first index at which a step adds or replaces an entry, or null. */
-const findFirstNewIndex = ({ before, after }: NodeStep): number | null =>
+const findFirstNewIndex = ({ before, after }: MonitoredStep): number | null =>
   findMissingEntry(before.log, after.log);
 
 /** Returns the message of a step if it has the member's new term. */
-const findCurrentMessage = ({ received, after }: NodeStep): Message | undefined =>
+const findCurrentMessage = ({ received, after }: MonitoredStep): Message | undefined =>
   received?.term === after.term ? received : undefined;
 
 const isAcceptance = (message: Message | undefined, type: Message["type"]): message is Message =>
   message?.type === type && !message.reject;
 
 /** Returns the index up to which an append or a snapshot shows that a log is its leader's, or 0. */
-function findVerifiedIndex(step: NodeStep): number {
+function findVerifiedIndex(step: MonitoredStep): number {
   const message = findCurrentMessage(step);
   if (message === undefined || !carriesEntries(message)) return 0;
   const [offered, { log }] = [toLog(message), step.after];
@@ -110,7 +113,7 @@ function findVerifiedIndex(step: NodeStep): number {
 }
 
 /** Returns the index up to which a member has acknowledged a leader's log in its present term. */
-function findAcknowledgedIndex(step: NodeStep, id: NodeId): number {
+function findAcknowledgedIndex(step: MonitoredStep, id: NodeId): number {
   const { before, after } = step;
   if (id === after.id) return lastIndex(after.log);
   const wasLeader = before.role === "leader" && before.term === after.term;
@@ -245,7 +248,10 @@ export const reportsTruly: StepRule = {
 };
 
 /** Tests whether a sent message acknowledges or commits no more than its sender knows. */
-function isJustified({ type, to, term, index, commit, reject }: Message, step: NodeStep): boolean {
+function isJustified(
+  { type, to, term, index, commit, reject }: Message,
+  step: MonitoredStep,
+): boolean {
   const sender = step.after;
   switch (type) {
     case "MsgAppResp":
@@ -347,7 +353,7 @@ export class StepRuleMonitor {
       this.#broken.add(keepsCommitIndex);
   }
 
-  check(step: NodeStep): void {
+  check(step: MonitoredStep): void {
     for (const rule of stepRules) if (!rule.isObeyed(step, this.#voters)) this.#broken.add(rule);
   }
 

@@ -49,11 +49,11 @@ export const assumptionsOfTermOrder = [
  */
 export class TermOrderMonitor {
   /** For a member's state, its steps in which it is elected or commits an entry. */
-  readonly #advances = new WeakMap<Member, readonly rules.NodeStep[]>();
+  readonly #advances = new WeakMap<Member, readonly rules.MonitoredStep[]>();
 
   constructor(private readonly cluster: ClusterTransitionSystem) {}
 
-  note(member: Member, step: rules.NodeStep): void {
+  note(member: Member, step: rules.MonitoredStep): void {
     if (rules.becomesLeader(step) || step.after.commit > step.before.commit)
       this.#advances.set(member, [...this.#listAdvances(member), step]);
   }
@@ -81,13 +81,13 @@ export class TermOrderMonitor {
     return JSON.stringify(nodes.map(({ term, role, commit, log }) => [term, role, commit, log]));
   }
 
-  #listAdvances(member: Member): readonly rules.NodeStep[] {
+  #listAdvances(member: Member): readonly rules.MonitoredStep[] {
     return this.#advances.get(member) ?? [];
   }
 }
 
 /** Tests an election or a commit against the nodes of the state in which it happens. */
-function isStepInOrder(step: rules.NodeStep, nodes: readonly NodeState[]): boolean {
+function isStepInOrder(step: rules.MonitoredStep, nodes: readonly NodeState[]): boolean {
   const { term, log, commit } = step.after;
   const highestTerm = findHighestEntryTerm(nodes);
   const hasEntryOfOwnTerm = lastTerm(log) === term;

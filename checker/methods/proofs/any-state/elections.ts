@@ -21,7 +21,7 @@ import {
   listTallies,
   listTimeouts,
   type AbstractMessage,
-  type AbstractStep,
+  type AnyStateStep,
 } from "./steps.ts";
 
 /** A running member, and the campaigner's requests that are in flight to it, oldest first. */
@@ -51,16 +51,16 @@ export const isOver = ({ others }: Election): boolean =>
 
 /** Returns the functions that list the first states of an election, and the successors of a state. */
 export function createElectionModel(protocol: Protocol) {
-  const cache = new Map<string, AbstractStep[]>();
+  const cache = new Map<string, AnyStateStep[]>();
 
   /** Lists a member's reactions to a message, or its timeouts if there is no message. */
-  function listSteps(member: AbstractMember, message?: AbstractMessage): AbstractStep[] {
+  function listSteps(member: AbstractMember, message?: AbstractMessage): AnyStateStep[] {
     const key = `${numberOf(member)} ${message && numberOf(message)}`;
     if (!cache.has(key)) cache.set(key, computeSteps(member, message));
     return cache.get(key)!;
   }
 
-  function computeSteps(member: AbstractMember, message?: AbstractMessage): AbstractStep[] {
+  function computeSteps(member: AbstractMember, message?: AbstractMessage): AnyStateStep[] {
     if (message === undefined) return listTimeouts(member, protocol);
     if (member.campaign === undefined) return listAnswers(member, message, protocol);
     return listTallies(member, message, protocol);
@@ -102,7 +102,7 @@ export function createElectionModel(protocol: Protocol) {
 }
 
 /** If the campaigner enters the next term, that becomes the top term. */
-function applyCampaignerStep(election: Election, step: AbstractStep): Election {
+function applyCampaignerStep(election: Election, step: AnyStateStep): Election {
   const { member: campaigner, sent } = step;
   const raisesTerm = election.raisesTerm || step.raisesTerm;
   const others =

@@ -10,7 +10,7 @@ import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "#model/raft/inp
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
-import type { NodeStep } from "#checker/core/exhaustive/invariants/step-rules.ts";
+import type { MonitoredStep } from "#checker/core/exhaustive/invariants/step-rules.ts";
 import { isMessage, type Trigger, type UntimedNode, type UntimedStep } from "./interner.ts";
 import { assertQuietTicks, assertSymmetric, type UntimedStepFunction } from "./step-assumptions.ts";
 
@@ -26,7 +26,7 @@ export const builtInProtocol: UntimedProtocol = {
 };
 
 /** Checks the invariants on a step. `wasUp` is false for a restart. */
-export type StepListener = (step: NodeStep, wasUp: boolean) => void;
+export type StepListener = (step: MonitoredStep, wasUp: boolean) => void;
 
 /** The arguments of one call of the step function. `before` has a particular value of the timer. */
 export interface TimedCall {

@@ -24,7 +24,7 @@ export interface Failure {
 }
 
 /** An action that has been run. The state `after` it also serves as its identity. */
-export interface Step {
+export interface ExecutedAction {
   readonly action: ScheduleAction;
   readonly after: ScheduleState;
   /** For a delivery, the `after` of the step that sent the message. */
@@ -33,7 +33,7 @@ export interface Step {
 
 /** A failure to try. Its steps still have the results of the run from which it was derived. */
 export interface Candidate extends Omit<Failure, "execution"> {
-  readonly steps: readonly Step[];
+  readonly steps: readonly ExecutedAction[];
 }
 
 /**
@@ -45,8 +45,8 @@ export interface Candidate extends Omit<Failure, "execution"> {
 export type AppendChoice = "fromSource" | "fitting";
 
 /** Returns the steps of a failure, each with its source. */
-export function listSteps({ runner, execution }: Failure): Step[] {
-  const steps: Step[] = [];
+export function listSteps({ runner, execution }: Failure): ExecutedAction[] {
+  const steps: ExecutedAction[] = [];
   for (const action of execution.schedule) appendStep(steps, runner, action);
   return steps;
 }
@@ -81,7 +81,7 @@ export function runCandidate(
 }
 
 /** Applies an action after `steps`, and returns the result, or null if it is not enabled. */
-function appendStep(steps: Step[], runner: ScheduleRunner, requested: ScheduleAction) {
+function appendStep(steps: ExecutedAction[], runner: ScheduleRunner, requested: ScheduleAction) {
   const after = runner.apply(steps.at(-1)?.after ?? runner.initial, requested);
   if (after === null) return null;
   // The runner may have delivered a similar message instead of the requested one.
@@ -108,7 +108,7 @@ function findCounterpart(
 }
 
 /** If `old` is an append, finds the latest one on the same link that continues the log of its receiver. */
-function findFittingAppend(steps: readonly Step[], old: Message): Message | undefined {
+function findFittingAppend(steps: readonly ExecutedAction[], old: Message): Message | undefined {
   const receiver = steps.at(-1)?.after.nodes[old.to - 1];
   if (old.type !== "MsgApp" || receiver === undefined) return undefined;
   const fits = (sent: Message): boolean =>

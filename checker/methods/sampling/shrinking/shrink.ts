@@ -19,7 +19,7 @@ import {
   type AppendChoice,
   type Candidate,
   type Failure,
-  type Step,
+  type ExecutedAction,
 } from "./candidate.ts";
 import { listSimplifications, type Change, type Simplest } from "./simplifications.ts";
 
@@ -180,13 +180,13 @@ class Shrinker {
  * Moves each delivery directly behind its source, unless its receiver acts in between. A trace is easier to
  * read if a response follows its request. The last step shows the violation, so it is not moved forward.
  */
-function deliverPromptly(steps: readonly Step[]): Step[] {
+function deliverPromptly(steps: readonly ExecutedAction[]): ExecutedAction[] {
   const waiting = [...steps];
-  const ordered: Step[] = [];
-  const isNextOfMember = (step: Step): boolean =>
+  const ordered: ExecutedAction[] = [];
+  const isNextOfMember = (step: ExecutedAction): boolean =>
     step === waiting.find(({ action }) => action.member === step.action.member);
 
-  function takeWithDeliveries(step: Step): void {
+  function takeWithDeliveries(step: ExecutedAction): void {
     waiting.splice(waiting.indexOf(step), 1);
     ordered.push(step);
     for (const next of steps.slice(0, -1))

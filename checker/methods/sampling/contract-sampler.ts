@@ -14,7 +14,7 @@ import { ScheduleRunner } from "./runner.ts";
 /** The most steps between two checks. */
 const maxUncheckedSteps = 30_000;
 
-export class ContractChecker {
+export class ContractSampler {
   /** How far the search had got at the last check. */
   #last = { steps: 0, savedKinds: 0, statements: 0n };
 
