@@ -14,7 +14,7 @@
  * so an inherited violation of safety leaves the answer UNKNOWN.
  */
 
-import { compact, union, without } from "es-toolkit";
+import { compact, omit, union, without } from "es-toolkit";
 
 import { findProperty } from "#checker/core/properties/properties.ts";
 import type { RaftVariant, Rollout } from "#model/cluster/variants.ts";
@@ -142,7 +142,11 @@ async function searchAlone(
   { property, trace }: Violation,
   run: Run,
 ): Promise<Result> {
-  const search = { ...task.search, kind: "alone", subject: variant.name } as const;
+  const search = {
+    ...omit(task.search, ["scenario", "aside"]),
+    kind: "alone",
+    subject: variant.name,
+  } as const;
   const same = { ...task, search, setup: { ...task.setup, variant }, properties: [property] };
   const alongTrace = task.scope.kind !== "scenario" && {
     ...same,
