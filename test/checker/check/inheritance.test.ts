@@ -114,7 +114,12 @@ test.for<[string, Fact]>([
 ])("an inherited livelock does not excuse %s", async ([, fact]) => {
   const checked = await check([...inheritedLivelock, fact]);
   expect(checked).toMatchObject({ verdict: "fail", culprit: fact[2], failsAlone: false });
-  expect(checked.text).toContain("alone in that search");
+});
+
+test("a livelock that was inherited earlier limits the claim that neither variant has one", async () => {
+  const earlier = [old, mixture].map((variant): Fact => [variant, memberDown, stable]);
+  const { text } = await check([...earlier, [mixture, starts, stable]]);
+  expect(text).toContain("alone in that search");
 });
 
 test("an inherited violation of safety is unknown until it is skipped, even if only its trace shows it", async () => {
