@@ -30,6 +30,7 @@ import { stepWithoutOutput } from "#model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import { listDifferingRules, type RaftRules } from "#model/raft/rules.ts";
 import { copyNode, copyWith } from "#model/raft/update.ts";
+import { formatList } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { createCheckedVariantTransitions } from "./audited-transitions.ts";
 import { stepWithBoundedTimer } from "./base-step.ts";
@@ -137,7 +138,7 @@ class End {
 
     const names = [...listDifferingRules(variant.rules, newVariant.rules), "module" as const];
     this.adaptRules = memoizeByObject((rules: RaftRules) =>
-      resolveModule({ ...omit(rules, names), ...pick(variant.rules, names) } as RaftRules),
+      resolveModule({ ...omit(rules, names), ...pick(variant.rules, names) }),
     );
   }
 
@@ -183,7 +184,7 @@ class End {
     if (input.kind !== "deliver") return null;
     const { type, own = {} } = input.message;
     const missing = this.module.messages?.[type]?.filter((field) => !(field in own)) ?? [];
-    return missing.length === 0 ? null : `${type} lacks the field ${missing.join(", ")}`;
+    return missing.length === 0 ? null : `${type} lacks ${formatList(missing)}`;
   }
 }
 
@@ -218,7 +219,11 @@ function joinDeclarations(old: Partial<Module>, next: Partial<Module>): Partial<
     durable: [...union(old.durable ?? [], next.durable ?? []), versionField],
     messages:
       (old.messages ?? next.messages) &&
-      mergeWith({ ...old.messages }, next.messages ?? {}, (a = [], b = []) => union(a, b)),
+      mergeWith(
+        { ...old.messages },
+        next.messages ?? {},
+        (a: readonly string[] = [], b: readonly string[] = []) => union(a, b),
+      ),
     inputs: (old.inputs ?? next.inputs) && { ...old.inputs, ...next.inputs },
     // Each member counts with its own quorums. Progress is owed only while those of both variants run.
     quorum:

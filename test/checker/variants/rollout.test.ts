@@ -77,7 +77,7 @@ test("a member sees only the fields of a message that it declares, and panics if
   const deliver = (own: Record<string, number>) =>
     ({ kind: "deliver", message: buildMessage("MsgVote", { own }) }) as const;
   expect(step("old", deliver({ a: 1, b: 1 })).error).toBe("a");
-  expect(step("new", deliver({ a: 1 })).panic).toBe("MsgVote lacks the field b");
+  expect(step("new", deliver({ a: 1 })).panic).toBe("MsgVote lacks b");
 });
 
 function crashFirstMember(fields: Partial<Scenario>) {
