@@ -201,7 +201,7 @@ function Differences({ row, pages }: { readonly row: Row; readonly pages: Pages 
                     <span class={each.direction === "worse" ? "unknown" : "pass"}>
                       {each.direction}
                     </span>{" "}
-                    {describeFigures(each)}{" "}
+                    · {describeFigures(each)}{" "}
                     <span class="bounds">
                       ({each.differingRuns} of {each.runs} runs)
                     </span>

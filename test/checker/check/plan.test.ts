@@ -271,9 +271,10 @@ test.for([
 ] as const)("if %s is named, it keeps its searches, and must be decided in %s", ([name, id]) => {
   const plan = planFor(change, { properties: [name] });
   const usual = planFor(change).tasks.filter(({ properties }) => properties.includes(name));
-  expect(listNames(plan.tasks)).toEqual([name]);
+  const reported = plan.tasks.filter(({ onlySpares }) => !onlySpares);
+  expect(listNames(reported)).toEqual([name]);
   expect(listIds(listAsked(plan))).toEqual([id]);
-  expect(plan.tasks.map(({ search }) => search.id)).toEqual(uniq([id, ...listIds(usual)]));
+  expect(reported.map(({ search }) => search.id)).toEqual(uniq([id, ...listIds(usual)]));
 });
 
 test("only an asked task has a limit on time, or the user's limit on states", () => {
