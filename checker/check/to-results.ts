@@ -101,16 +101,9 @@ function summarizeFailedProof(finding: Finding, run: MethodRun, setup: ModelSetu
   if (reason.kind !== "proofFailed") return {};
 
   const { failureKind } = run.searches[0]!;
-  switch (failureKind) {
-    case "inapplicable":
-      return { isInapplicable: true };
-    case "tooLarge":
-      return {
-        shortReason: `too large for ${setup.scenario.members} members; try --property safety`,
-      };
-    case undefined:
-      return { shortReason: reason.failure };
-  }
+  if (failureKind === "inapplicable") return { isInapplicable: true };
+  const tooLarge = `too large for ${setup.scenario.members} members; try --property safety`;
+  return { shortReason: failureKind === "tooLarge" ? tooLarge : reason.failure };
 }
 
 /**

@@ -312,7 +312,9 @@ specify("during a pre-vote, the leader gets a write", mayLeaderGetWrite, {
     "the voter has no entry of this term": { second: { node: { log: buildLog("444444") } } },
     "a term is above the leader's": { third: ahead },
     "a tick advance may cause a timeout": { second: { advance: "late" } },
-    "there is a second pre-vote": { messages: [refusal, { ...refusal, from: 1, to: 2 }] },
+    "there is a second pre-vote": {
+      messages: [refusal, buildMessage("MsgPreVoteResp", { from: 1, to: 2, reject: true })],
+    },
     "a message may be lost": { budget: { losses: 1 } },
     "a member may crash": { budget: { crashes: 1 } },
     "a member may restart": { budget: { restarts: 1 } },
