@@ -314,9 +314,9 @@ test.for<[string, string, object, RegExp]>([
     "a release with the flag",
     disrupt,
     { version: "3.4" },
-    /Set --pre-vote on every member\. Begin/,
+    /Set --pre-vote on every member\. Restart/,
   ],
-  ["one that may have it", disrupt, { version: "3.3-3.4" }, /needs etcd 3\.4 or later\. Begin/],
+  ["one that may have it", disrupt, { version: "3.3-3.4" }, /needs etcd 3\.4 or later\. Restart/],
   [
     "one without it",
     disrupt,
