@@ -5,7 +5,7 @@
  * So each violation is followed by *controls*, which look for it in each variant alone:
  *
  *     the new one has it           FAIL, with the new variant's own counterexample
- *     the old one has it           it is *inherited*. That also goes for a livelock that both have
+ *     the old one has it           it is *inherited*
  *     the old one is undecided     UNKNOWN, because more time might excuse it
  *     neither                      FAIL, and the mixture is to blame
  *
@@ -60,7 +60,7 @@ async function assignBlame(
   const { property } = violation;
   const oldName = rollout.from.name;
 
-  switch (decideBlame(violation, controls)) {
+  switch (decideBlame(controls)) {
     case "new":
       return [{ ...controls.new!, controls }, ...unviolated];
     case "mixture":
@@ -114,13 +114,10 @@ async function runControls(
   return { old, new: await searchAlone(to, task, violation, run) };
 }
 
-function decideBlame(violation: Violation, { old, new: next }: Controls) {
-  const failsAlone = next !== undefined && isViolation(next);
-  // Two releases without PreVote both have a livelock. The way from one to the other is still worth checking.
-  if (failsAlone && !isLivelock(violation)) return "new";
+function decideBlame({ old, new: next }: Controls) {
+  if (next !== undefined && isViolation(next)) return "new";
   if (isViolation(old)) return "old";
-  if (!isDecided(old)) return "undecided";
-  return failsAlone ? "new" : "mixture";
+  return isDecided(old) ? "mixture" : "undecided";
 }
 
 const isAboutInvariant = ({ property }: Result): boolean => {

@@ -105,9 +105,7 @@ function countsForAnswer({ search, affectsAnswer }: Task, result: Result): boole
   // The stories are only advice, but a panic in one of them counts like any other.
   if (!affectsAnswer) return search.kind === "stories" && isAboutSafety(result);
   // What holds for the new variant alone says nothing about a mixture.
-  const isProblem =
-    ["violated", "unknown"].includes(result.verdict) || result.cause === "inherited";
-  return search.kind !== "alone" || isProblem;
+  return search.kind !== "alone" || ["violated", "unknown"].includes(result.verdict);
 }
 
 interface StartedTask {

@@ -19,7 +19,7 @@ const isInherited = ({ cause }: Result): boolean => cause === "inherited";
 
 /** Returns the subject of the first line, if a result prevents a PASS. */
 export function nameBlamed({ from, to }: Rollout, culprit: Result): string {
-  if (culprit.search.kind === "alone" && !isInherited(culprit)) return `By itself, ${to.name}`;
+  if (culprit.search.kind === "alone") return `By itself, ${to.name}`;
   if (isViolation(culprit)) return `A mixture of ${from.name} and ${to.name}`;
   return `The rollout from ${from.name} to ${to.name}`;
 }
@@ -44,15 +44,13 @@ export function describeControls({ question, results }: Row, culprit: Result): s
 export function nameInherited({ question, results }: Row): string | null {
   const inherited = results.filter(isInherited);
   if (inherited.length === 0) return null;
-  const { from, to } = question.variant.rollout!;
+  const { from } = question.variant.rollout!;
   const [livelocks, others] = [true, false].map((wanted) =>
     inherited.filter(({ controls }) => isLivelock(controls!.old) === wanted),
   ) as [Result[], Result[]];
-  const isShared = livelocks.some(({ controls }) => controls!.new && isViolation(controls!.new));
-  const owner = isShared ? `${from.name} and ${to.name} each have` : `${from.name} has`;
   const properties = formatList(uniq(others.map(({ property }) => property)));
   return compact([
-    livelocks.length > 0 && `the livelock that ${owner} alone`,
+    livelocks.length > 0 && `the livelock that ${from.name} has alone`,
     others.length > 0 && `the violation of ${properties} that ${from.name} has alone`,
   ]).join(", and ");
 }

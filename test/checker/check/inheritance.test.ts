@@ -6,6 +6,7 @@ import type { CheckOptions } from "#checker/check/check-options.ts";
 import { afterLimit } from "#checker/check/decide-verdict.ts";
 import { stateAnswer } from "#checker/check/report/answer.ts";
 import { summarizeRow } from "#checker/check/report/json.ts";
+import { describeInherited } from "#checker/check/report/rollout.ts";
 import type { Result } from "#checker/check/result.ts";
 import { runCheck } from "#checker/check/run-plan.ts";
 import { leaveOpen, type Task } from "#checker/check/task.ts";
@@ -52,7 +53,8 @@ async function check(facts: readonly Fact[], options: CheckOptions = {}) {
   const plan = planFor(rollout, { quick: true, ...options });
   const row = await runCheck(plan, (task) => Promise.resolve(answer(task, facts)));
   const { verdict, culprit, rollout: blame, properties } = summarizeRow(row);
-  return { verdict, culprit, ...blame, properties, text: stateAnswer(row), hint: chooseHint(row) };
+  const [text, hint] = [stateAnswer(row), chooseHint(row)];
+  return { verdict, culprit, ...blame, properties, text, hint, row };
 }
 
 test("the mixture is blamed if neither variant has its violation", async () => {
@@ -100,12 +102,20 @@ test("an inherited livelock passes, but is named, and does not count as holding"
   expect(checked).toMatchObject({ verdict: "pass", inherited: [stable, "EventuallyCommitted"] });
   expect(checked.properties[stable]!.verdict).toBe("not checked");
   expect(checked.text).toContain(`apart from the livelock that ${old} has alone`);
+  expect(describeInherited(checked.row)!.text).toContain("never recover");
 });
 
-test("a livelock that both variants have is excused, and said of both", async () => {
-  const checked = await check([old, next, mixture].map((variant) => [variant, memberDown, stable]));
-  expect(checked.verdict).toBe("pass");
-  expect(checked.text).toContain(`${old} and ${next} each have`);
+test("a livelock that both variants have fails until it is skipped, and is said of both", async () => {
+  const facts = [old, next, mixture].map((variant): Fact => [variant, memberDown, stable]);
+  const checked = await check(facts);
+  expect(checked).toMatchObject({ verdict: "fail", failsAlone: true, inherited: [] });
+  expect(checked.text).toContain(`So does ${old}`);
+  expect(checked.hint).toContain(`--skip ${stable}`);
+
+  const options = { skip: [stable] };
+  expect((await check(facts, options)).verdict).toBe("pass");
+  const trap: Fact = [mixture, "after-faults/1", "EventuallyRecovers"];
+  expect((await check([...facts, trap], options)).verdict).toBe("fail");
 });
 
 test.for<[string, Fact]>([
