@@ -51,18 +51,21 @@ export function buildReport(rows: readonly Row[], saved?: SavedFiles): CheckRepo
   };
 }
 
+/** Selects a result for each property. One that a rollout was excused from in a search must not seem to hold. */
+export const selectReportedResults = ({ results }: Row): Result[] =>
+  selectForEachProperty(results).map((result) => {
+    if (result.verdict === "violated" || result.verdict === "unknown") return result;
+    const isExcuse = ({ property, cause }: Result) =>
+      property === result.property && cause === "inherited";
+    return results.find(isExcuse) ?? result;
+  });
+
 export function summarizeRow(row: Row, saved?: SavedFiles): RowSummary {
   const culprit = findCulprit(row);
   const inherited = row.results.filter(({ cause }) => cause === "inherited");
-  const properties = selectForEachProperty(row.results).map((result) => {
-    // A property that a rollout was excused from in one search must not seem to hold.
-    const isProblem = result.verdict === "violated" || result.verdict === "unknown";
-    const excused = inherited.find(({ property }) => property === result.property);
-    return [
-      result.property,
-      summarizeProperty(isProblem ? result : (excused ?? result), row, saved),
-    ] as const;
-  });
+  const properties = selectReportedResults(row).map(
+    (result) => [result.property, summarizeProperty(result, row, saved)] as const,
+  );
   const { rollout } = row.question.variant;
   return {
     label: row.question.label,

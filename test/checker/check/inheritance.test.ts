@@ -6,6 +6,7 @@ import type { CheckOptions } from "#checker/check/check-options.ts";
 import { afterLimit } from "#checker/check/decide-verdict.ts";
 import { stateAnswer } from "#checker/check/report/answer.ts";
 import { summarizeRow } from "#checker/check/report/json.ts";
+import { formatJunitReport } from "#checker/check/report/junit.ts";
 import { describeInherited } from "#checker/check/report/rollout.ts";
 import type { Result } from "#checker/check/result.ts";
 import { runCheck } from "#checker/check/run-plan.ts";
@@ -103,6 +104,7 @@ test("an inherited livelock passes, but is named, and does not count as holding"
   expect(checked.properties[stable]!.verdict).toBe("not checked");
   expect(checked.text).toContain(`apart from the livelock that ${old} has alone`);
   expect(describeInherited(checked.row)!.text).toContain("never recover");
+  expect(formatJunitReport([checked.row])).toMatch(/"EventuallyStableLeader">\s*<skipped message="inherited/);
 });
 
 test("a livelock that both variants have fails until it is skipped, and is said of both", async () => {
