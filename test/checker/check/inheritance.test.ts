@@ -8,10 +8,11 @@ import { stateAnswer } from "#checker/check/report/answer.ts";
 import { summarizeRow } from "#checker/check/report/json.ts";
 import { formatJunitReport } from "#checker/check/report/junit.ts";
 import { describeInherited } from "#checker/check/report/rollout.ts";
-import type { Result } from "#checker/check/result.ts";
+import { isViolation, type Result } from "#checker/check/result.ts";
 import { runCheck } from "#checker/check/run-plan.ts";
 import { leaveOpen, type Task } from "#checker/check/task.ts";
 import { chooseHint } from "#checker/cli/output/hints.ts";
+import { planForVariant } from "#checker/library/replay/other-variant.ts";
 import { buildRollout } from "#checker/options/rollout.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { createCluster } from "#model/reductions/compose.ts";
@@ -57,6 +58,12 @@ async function check(facts: readonly Fact[], options: CheckOptions = {}) {
   const [text, hint] = [stateAnswer(row), chooseHint(row)];
   return { verdict, culprit, ...blame, properties, text, hint, row };
 }
+
+test("the trace of a mixture cannot clear one variant", async () => {
+  const { row } = await check([[mixture, sample, "LogMatching"]]);
+  const { trace } = row.results.find(isViolation)!;
+  expect(() => planForVariant(trace, resolveVariant(next))).toThrow(/--from OLD/);
+});
 
 test("the mixture is blamed if neither variant has its violation", async () => {
   const checked = await check([[mixture, sample, "LogMatching"]]);
