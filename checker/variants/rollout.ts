@@ -58,7 +58,8 @@ export function joinVariants(
 ): Module {
   const ends = { old: new End("old", from, load(from), to), new: new End("new", to, load(to), to) };
   const modules = [ends.old.module, ends.new.module];
-  const own = { ...ends.old.declaredOwn, ...ends.new.declaredOwn, [versionField]: "old" };
+  // A node omits `own` if it has these values. Only an old member can, so they must be those that it declares.
+  const own = { ...ends.new.declaredOwn, ...ends.old.declaredOwn, [versionField]: "old" };
   const codec = new OwnStateCodec({ extends: name, own });
 
   const unchecked = joinSteps(ends, "unchecked");

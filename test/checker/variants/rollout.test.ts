@@ -42,12 +42,13 @@ const defineModule = (fields: Partial<VariantModule>): VariantModule => ({
   ...fields,
 });
 
+const tick = { kind: "tick", fires: false } as const;
 const restart = { kind: "restart", advance: 0 } as const;
 
 test("each member follows the rules of its own version", () => {
   const step = createStepper(preVote);
-  expect(step("old", { kind: "tick", fires: false }).node.role).toBe("candidate");
-  expect(step("new", { kind: "tick", fires: false }).node.role).toBe("preCandidate");
+  expect(step("old", tick).node.role).toBe("candidate");
+  expect(step("new", tick).node.role).toBe("preCandidate");
 });
 
 test("an upgrade keeps only the fields that both variants have on disk", () => {
@@ -61,6 +62,16 @@ test("an upgrade keeps only the fields that both variants have on disk", () => {
   expect(step("old", restart, own).node.own).toEqual({ ...own, [versionField]: "old" });
   const upgraded = step("old", { ...restart, upgrades: true }, own).node.own;
   expect(upgraded).toEqual({ both: 1, before: 7, added: 7, [versionField]: "new" });
+});
+
+test("an old member keeps a value that the new variant declares as its default", () => {
+  const counting = (count: number) =>
+    defineModule({
+      own: { count },
+      step: (node) => ({ node: { ...node, own: { count: Number(node.own.count) + 1 } }, sent: [] }),
+    });
+  const { node } = createStepper(join(counting(0), counting(1)))("old", tick, { count: 0 });
+  expect(node.own).toMatchObject({ count: 1 });
 });
 
 test("a member sees only the fields of a message that it declares, and panics if it misses one", () => {
