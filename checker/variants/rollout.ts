@@ -4,7 +4,7 @@
  *
  *     an unknown type of message    it gets it. A release then only adopts a higher term
  *     an unknown field or input     it never sees it
- *     a message without its fields  it panics if it fails to read them
+ *     a message without its fields  it panics if it then throws
  *     an upgrade                    a field of `own` survives if both variants keep it on disk under one name
  */
 
@@ -165,9 +165,8 @@ class End {
       return copyWith(result, { node: copyNode(result.node, { own }) });
     } catch (error) {
       const missing = this.#describeMissingFields(given);
-      const hasMisread =
-        error instanceof VariantModuleContractError && error.cause instanceof TypeError;
-      if (!hasMisread || missing === null) throw error;
+      const hasThrown = error instanceof VariantModuleContractError && error.cause !== undefined;
+      if (!hasThrown || missing === null) throw error;
       return { ...stepWithoutOutput(before), panic: missing };
     }
   }

@@ -78,11 +78,11 @@ test("a member sees only the fields of a message that it declares, and panics if
   const reads = (field: string) =>
     defineModule({
       messages: { MsgVote: [field] },
-      step: (node, input) => ({
-        node,
-        sent: [],
-        error: "message" in input ? Object.keys(input.message.own!).join() : null,
-      }),
+      step(node, input) {
+        const own = "message" in input ? input.message.own : {};
+        if (own === undefined) throw new Error("no fields");
+        return { node, sent: [], error: Object.keys(own).join() };
+      },
     });
   const step = createStepper(join(reads("a"), reads("b")));
   const deliver = (own: Record<string, number>) =>
