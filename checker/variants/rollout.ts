@@ -89,8 +89,7 @@ export function joinVariants(
     start: { prepare, restart },
     constants,
     design: {
-      // A module's own invariants presuppose that every member has its state.
-      invariants: [],
+      invariants: listSharedInvariants(ends),
       hasInit: modules.some(({ design }) => design?.hasInit),
       allowsStart: modules.some(({ design }) => design?.allowsStart)
         ? (setup) =>
@@ -100,6 +99,13 @@ export function joinVariants(
         : undefined,
     },
   };
+}
+
+/** Lists the invariants that both variants promise. The new one's code checks them, so all need its fields. */
+function listSharedInvariants({ old, new: next }: Record<Version, End>) {
+  if (Object.keys(next.declaredOwn).some((field) => !(field in old.declaredOwn))) return [];
+  const promised = old.module.design?.invariants.map(({ name }) => name) ?? [];
+  return next.module.design?.invariants.filter(({ name }) => promised.includes(name)) ?? [];
 }
 
 type Form = "checked" | "unchecked" | "base";

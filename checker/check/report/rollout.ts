@@ -5,12 +5,13 @@
  *     Inherited      livelock  etcd-3.4 has it alone, after random faults. …
  */
 
-import { compact, sumBy, uniq } from "es-toolkit";
+import { compact, difference, sumBy, union, uniq } from "es-toolkit";
 
 import { isDecided, neverStuck } from "#checker/check/inheritance.ts";
 import { isAboutOneScenario } from "#checker/check/question.ts";
 import { isLivelock, isViolation, type Result, type Row } from "#checker/check/result.ts";
 import { withoutChangePrefix } from "#checker/check/rollout.ts";
+import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import type { Rollout } from "#model/cluster/variants.ts";
 import { listDifferingRules } from "#model/raft/rules.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
@@ -119,7 +120,12 @@ export function listRolloutNotes(row: Row): string[] {
     (name) => sharedRules[name] ?? [],
   );
   const inherited = isCompared && isAboutOneScenario(row.question) && nameInherited(row);
+  const [ofOld, ofNew, shared] = [from, to, variant].map((each) =>
+    listModuleInvariants(each).map(({ name }) => name),
+  ) as [string[], string[], string[]];
+  const unchecked = difference(union(ofOld, ofNew), shared);
   return compact([
+    unchecked.length > 0 && `no mixture was checked for ${formatList(unchecked, "or")}`,
     habits.length > 0 && `in a mixture, old members ${formatList(habits)} as ${to.name} does`,
     inherited && `it inherits ${inherited}`,
   ]);

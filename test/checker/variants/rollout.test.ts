@@ -3,6 +3,7 @@
 import { uniq } from "es-toolkit";
 import { expect, test } from "vitest";
 
+import { listRolloutNotes } from "#checker/check/report/rollout.ts";
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
 import { buildRollout } from "#checker/options/rollout.ts";
 import { buildModel } from "#checker/options/setup.ts";
@@ -20,6 +21,7 @@ import { createCluster } from "#model/reductions/compose.ts";
 import { termByTermFeatures } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";
 import { untimedFeatures } from "#checker/methods/proofs/untimed/model.ts";
 import { buildMessage, buildNode } from "#test/support/builders.ts";
+import { planFor } from "#test/support/plan.ts";
 
 type Variant = ModelConfig["variant"];
 const join = (from: Variant, to: Variant) => buildRollout(toVariant(from), toVariant(to));
@@ -89,6 +91,20 @@ test("a member sees only the fields of a message that it declares, and panics if
     ({ kind: "deliver", message: buildMessage("MsgVote", { own }) }) as const;
   expect(step("old", deliver({ a: 1, b: 1 })).error).toBe("a");
   expect(step("new", deliver({ a: 1 })).panic).toBe("MsgVote lacks b");
+});
+
+test.for<[Partial<VariantModule>, string[], string]>([
+  [{}, ["Both"], "Gone or Added"],
+  [{ own: { added: 0 } }, [], "Both, Gone or Added"],
+])("with %j, mixtures are checked for the invariants %j, and not %s", ([fields, kept, dropped]) => {
+  const promise = (...names: string[]) => ({
+    invariants: names.map((name) => ({ name, description: "It holds.", checkState: () => null })),
+  });
+  const to = defineModule({ ...fields, ...promise("Both", "Added") });
+  const { question, tasks } = planFor(join(defineModule(promise("Both", "Gone")), to));
+  const asked = tasks.flatMap(({ search, properties }) => (search.kind === "alone" ? [] : properties));
+  expect(["Both", "Gone", "Added"].filter((name) => asked.includes(name))).toEqual(kept);
+  expect(listRolloutNotes({ question, results: [], besideBase: [] }).join()).toContain(dropped);
 });
 
 function crashFirstMember(fields: Partial<Scenario>) {
