@@ -49,6 +49,15 @@ test("a full check upgrades each member under each leader only if a module can t
   ]);
 });
 
+test.for([
+  ["etcd-3.5", ["deaf-leader", "split-votes", "follower-returns"]],
+  ["etcd-3.4", ["deaf-leader", "split-votes"]],
+] as const)("mixtures with %s owe what both variants promise: %j", ([from, expected]) => {
+  const searches = plan("etcd-3.6", from).tasks.map(({ search }) => search.id.split("/")[0]);
+  const faults = ["deaf-leader", "split-votes", "follower-returns"];
+  expect(faults.filter((fault) => searches.includes(fault))).toEqual(expected);
+});
+
 test("a rollout goes to the workers that have its module", () => {
   const { module } = resolveVariant(findCase("moved-vote")).rules;
   expect(nameQueue(loadRollout("etcd-3.6", "etcd-3.5"))).toBe(builtInQueue);
