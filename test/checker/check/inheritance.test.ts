@@ -111,7 +111,9 @@ test("an inherited livelock passes, but is named, and does not count as holding"
   expect(checked.properties[stable]!.verdict).toBe("not checked");
   expect(checked.text).toContain(`apart from the livelock that ${old} has alone`);
   expect(describeInherited(checked.row)!.text).toContain("never recover");
-  expect(formatJunitReport([checked.row])).toMatch(/"EventuallyStableLeader">\s*<skipped message="inherited/);
+  expect(formatJunitReport([checked.row])).toMatch(
+    /"EventuallyStableLeader">\s*<skipped message="inherited/,
+  );
 });
 
 test("a livelock that both variants have fails until it is skipped, and is said of both", async () => {

@@ -102,7 +102,9 @@ test.for<[Partial<VariantModule>, string[], string]>([
   });
   const to = defineModule({ ...fields, ...promise("Both", "Added") });
   const { question, tasks } = planFor(join(defineModule(promise("Both", "Gone")), to));
-  const asked = tasks.flatMap(({ search, properties }) => (search.kind === "alone" ? [] : properties));
+  const asked = tasks.flatMap(({ search, properties }) =>
+    search.kind === "alone" ? [] : properties,
+  );
   expect(["Both", "Gone", "Added"].filter((name) => asked.includes(name))).toEqual(kept);
   expect(listRolloutNotes({ question, results: [], besideBase: [] }).join()).toContain(dropped);
 });
