@@ -6,11 +6,16 @@
 import { expect, test } from "vitest";
 
 import { check, type CheckOptions } from "#checker/api.ts";
+import { summarizeRow } from "#checker/check/report/json.ts";
+import type { RowSummary } from "#checker/check/report/schema.ts";
 import { findVariant } from "#checker/incident/explain/models.ts";
 import type { Change } from "#checker/incident/wording/fix.ts";
+import { buildRollout } from "#checker/options/rollout.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
+import { planFor, runPlan, selectTasks } from "#test/support/plan.ts";
 import { extendedTest } from "#test/support/suite.ts";
 
-type Step = readonly [title: string, variant: string, options: CheckOptions];
+type Step = readonly [title: string, run: () => Promise<RowSummary>];
 
 /** @param server - A release and its flag, as in "3.4 --pre-vote" or "3.5 --pre-vote=false". */
 function findModelOf(server: string): string {
@@ -19,21 +24,43 @@ function findModelOf(server: string): string {
   return findVariant({ version: version!, preVote, tickAdvance: null }).name;
 }
 
-/** Every mixture of two servers, and the restart that turns an old member into a new one. */
-const rollOut = (from: string, to: string, options: CheckOptions = { quick: true }): Step => [
-  `from ${from} to ${to}`,
-  findModelOf(to),
-  { from: findModelOf(from), ...options },
+const checkStep = (title: string, variant: string, options: CheckOptions): Step => [
+  title,
+  async () => (await check(variant, { ...options, maxSeconds: 3600 })).summary,
 ];
+
+/**
+ * Every mixture of two servers, and the restart that turns an old member into a new one. Other tests check the
+ * releases by themselves. One without PreVote can livelock, and the advice says so. The way to it must still be
+ * safe, and never leave the cluster stuck.
+ */
+function rollOut(from: string, to: string): Step {
+  async function run() {
+    const next = resolveVariant(findModelOf(to));
+    const rollout = buildRollout(resolveVariant(findModelOf(from)), next);
+    const properties = ["safety", "StableLeaderReachable", "EventuallyRecovers"];
+    const plan = planFor(rollout, next.rules.preVote ? { quick: true } : { properties });
+    const searches = ["one-upgrade", "random-faults/3", "after-faults/1"];
+    const progress = next.rules.preVote ? ["member-down", "generated-starts"] : [];
+    const mixtures = selectTasks(plan, ...searches, ...progress);
+    return summarizeRow(await runPlan({ ...mixtures, assessesCoverage: false }));
+  }
+  return [`from ${from} to ${to}`, run];
+}
 
 /**
  * A rollout cannot change timers, so these steps fix one mixture. In it, mn-1 has just restarted with a stale
  * log and a higher term, and sn-2 leads. A fast member always times out before a slow one.
  */
-function mixTimers(variant: string, fast: readonly string[], ...rules: string[]): Step {
+function mixTimers(
+  variant: string,
+  fast: readonly string[],
+  rules: readonly string[] = [],
+  property = "EventuallyStableLeader",
+): Step {
   const set = [...fast.map((member) => `${member}.electionTick=3`), ...rules];
-  const options = { scenario: "rejoin", electionTick: 9, set, property: "EventuallyStableLeader" };
-  return [`${variant} with ${set.join(", ")}`, variant, options];
+  const options = { scenario: "rejoin", electionTick: 9, set, property };
+  return checkStep(`${variant} with ${set.join(", ")}`, variant, options);
 }
 
 const fastMembers = [
@@ -53,13 +80,12 @@ const stepsByChange: Record<Change["kind"], readonly Step[]> = {
     rollOut("3.4", "3.4 --pre-vote"),
     ...["3.5", "3.6", "3.7"].map((version) => rollOut(`${version} --pre-vote=false`, version)),
     // A fast member gets PreVote first, even if it has left the cluster without a leader. Then the others do.
-    mixTimers("etcd-3.4", ["mn-1"], "mn-1.preVote=true"),
-    mixTimers("etcd-3.4", ["mn-0"], "mn-0.preVote=true", "mn-1.preVote=true"),
-    mixTimers("etcd-3.4", ["sn-2"], "sn-2.preVote=true", "mn-1.preVote=true"),
+    mixTimers("etcd-3.4", ["mn-1"], ["mn-1.preVote=true"]),
+    mixTimers("etcd-3.4", ["mn-0"], ["mn-0.preVote=true", "mn-1.preVote=true"]),
+    mixTimers("etcd-3.4", ["sn-2"], ["sn-2.preVote=true", "mn-1.preVote=true"]),
   ],
   upgrade: [
-    // In 3.2, a restart can begin the livelock by itself. The advice says so, and the cluster must not get stuck.
-    rollOut("3.1.4", "3.2.32", { property: ["safety", "StableLeaderReachable"] }),
+    rollOut("3.1.4", "3.2.32"),
     rollOut("3.2.32", "3.3"),
     rollOut("3.3", "3.4 --pre-vote"),
     rollOut("3.3", "3.4"),
@@ -67,11 +93,12 @@ const stepsByChange: Record<Change["kind"], readonly Step[]> = {
     rollOut("3.5", "3.6"),
   ],
   // After its one restart the timers are equal. The release keeps its livelock, but chance can end that.
-  longerTimers: ["3.1.4", "3.3", "3.4"].map((server) => [
-    `the restart in ${server}`,
-    findModelOf(server),
-    { scenario: "rejoin", property: "StableLeaderReachable" },
-  ]),
+  longerTimers: ["3.1.4", "3.3", "3.4"].map((server) =>
+    checkStep(`the restart in ${server}`, findModelOf(server), {
+      scenario: "rejoin",
+      property: "StableLeaderReachable",
+    }),
+  ),
   equalTimers: mixturesWithPreVote,
   defaultTimers: mixturesWithPreVote,
 };
@@ -82,16 +109,15 @@ test("every change has a step to check", () => {
   expect(Object.values(stepsByChange)).not.toContainEqual([]);
 });
 
-extendedTest.for(steps)("%s passes", async ([, variant, options]) => {
-  const { verdict, summary } = await check(variant, { ...options, maxSeconds: 3600 });
-  expect(verdict, JSON.stringify(summary.properties[summary.culprit ?? ""])).toBe("pass");
+extendedTest.for(steps)("%s passes", async ([, run]) => {
+  const { verdict, properties, culprit = "" } = await run();
+  expect(verdict, JSON.stringify(properties[culprit])).toBe("pass");
 });
 
 extendedTest(
   "shorter timers without PreVote, which are never advised, fail that check",
   async () => {
-    const [, variant, options] = mixTimers("etcd-3.4", ["mn-1"]);
-    const { verdict } = await check(variant, { ...options, property: "StableLeaderReachable" });
-    expect(verdict).toBe("fail");
+    const [, run] = mixTimers("etcd-3.4", ["mn-1"], [], "StableLeaderReachable");
+    expect((await run()).verdict).toBe("fail");
   },
 );
