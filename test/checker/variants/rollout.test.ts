@@ -70,7 +70,10 @@ test("an old member keeps a value that the new variant declares as its default",
   const counting = (count: number) =>
     defineModule({
       own: { count },
-      step: (node) => ({ node: { ...node, own: { count: Number(node.own.count) + 1 } }, sent: [] }),
+      step: (node) => ({
+        node: { ...node, own: { count: Number(node.own["count"]) + 1 } },
+        sent: [],
+      }),
     });
   const { node } = createStepper(join(counting(0), counting(1)))("old", tick, { count: 0 });
   expect(node.own).toMatchObject({ count: 1 });
