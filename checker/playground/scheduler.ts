@@ -20,7 +20,7 @@ import { memoizeByObject } from "#model/memoize.ts";
 import type { Message } from "#model/raft/message.ts";
 import { applyTransition } from "#model/system/successors.ts";
 import type { Dice } from "#checker/methods/dice.ts";
-import { computeExpiryChance } from "#checker/methods/simulation/expiry-chance.ts";
+import { computeExpiryChance } from "#checker/methods/simulation/steps.ts";
 import { toNodeInput } from "#checker/core/variant-steps/recover-call.ts";
 import { getTip, type Branch } from "./branch.ts";
 
