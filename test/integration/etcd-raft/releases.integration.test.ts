@@ -143,5 +143,8 @@ extendedTest("the driver decodes the end of a joint change that 3.4 writes by it
   const trace = readTraceFile(join(import.meta.dirname, "automatic-leave.trace.json"));
   // A driver that has run before may know the encoding from an earlier proposal.
   const driver = connectToEtcdDriver(buildDriver(fetchLibrary("3.4.23")));
-  expect(conformTrace(trace, driver).text).toMatch(/^DIFFERENT [^]*pendingConfIndex is 6/);
+  const property = join(import.meta.dirname, "automatic-leave.property.mjs");
+  expect(conformTrace(trace, driver, property).text).toMatch(
+    /^NOT REPRODUCED [^]*pendingConfIndex is 6/,
+  );
 });
