@@ -5,6 +5,7 @@
 
 import { leaderOf } from "#checker/incident/explain/facts.ts";
 import { leaveNoQuorum, type Logs } from "#checker/incident/explain/logs.ts";
+import type { Outage } from "#checker/incident/explain/outage.ts";
 import { maxLinesInStep, readFormerLeader } from "#checker/incident/explain/read-facts.ts";
 import type { Statement } from "#checker/incident/schema.ts";
 import type { LogHistory, MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
@@ -73,6 +74,19 @@ function listUnexplainedStepDowns({ id, raft }: MemberHistory): RaftLogLine[] {
       .slice(Math.max(0, i - maxLinesInStep), i)
       .some(({ parsed }) => reasons.includes(parsed.kind));
   return raft.filter(({ parsed }, i) => readFormerLeader(parsed) === id && !hasReason(i));
+}
+
+/** A member's outage ends when it is stopped or restarted, but it may have been all that was left of the cluster. */
+export function findMissingRecovery(outages: readonly Outage[], { facts }: Logs): Statement[] {
+  if (outages.some(({ isOngoing }) => isOngoing)) return [];
+  const leaderMs = facts.findLast((fact) => leaderOf(fact) !== null)?.timeMs ?? -Infinity;
+  const outage = outages.findLast(({ last }) => last.timeMs > leaderMs);
+  if (outage === undefined) return [];
+  return [
+    citeFacts("No line names a leader after this one, so the cluster may have none.", [
+      outage.last,
+    ]),
+  ];
 }
 
 /** No whole log begins with one of these. */

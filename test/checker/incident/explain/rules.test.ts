@@ -230,6 +230,8 @@ describe("causes", () => {
 
   test.for<[string, Step[]]>([
     ["the others are silent", []],
+    ["it is then stopped", [[14, "c", stop]]],
+    ["it is then restarted", [[14, "c", start(5)]]],
     ["another refuses connections", [[9, "c", refusedBy("b")], leaderLogsOn]],
   ])("a lone candidate may be all that is left if %s", async ([, steps]) => {
     const report = await explain(...lonelyCampaigns, ...steps);
