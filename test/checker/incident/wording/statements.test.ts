@@ -311,7 +311,7 @@ test.for<[string, string, RegExp]>([
   ],
   ["a start", "10 c started 2", /c started\.$/],
   ["following after an error", "10 c failed; 20 c follows 2 a", /c exited with an error\.$/],
-  ["a pre-vote", "10 c preCampaign 2", /c campaigned\.$/],
+  ["a pre-vote", "10 c preCampaign 2", /c asked for pre-votes\.$/],
   ["a deposal", "10 a deposed 2→3 c", /^a stepped down\./],
 ])("last facts: %s", ([, timeline, expected]) => {
   const statements = listLastFacts(continueTerm2(timeline));
