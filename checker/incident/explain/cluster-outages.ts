@@ -115,16 +115,25 @@ class LeaderScanner {
 }
 
 /**
- * A member's next log may be missing, and only lines about connections would then show its return. Without
- * any, its exit counts only if its own next start, or the leader's step-down, bears out that it stayed away.
+ * A member's next log may be missing, and a peer that is cut off would not notice its return. So its exit
+ * counts only if its own next start or the leader's log bears out that it stayed away, or the leader is gone too.
  */
-const mayHaveReturned = (exit: Fact, leader: string | null, logs: Logs): boolean =>
-  !sliceByTime(logs.facts, exit.timeMs).some(
+function mayHaveReturned(exit: Fact, leader: string | null, logs: Logs): boolean {
+  const isBorneOut = sliceByTime(logs.facts, exit.timeMs).some(
     (fact) =>
-      isKind(fact, "connected", "disconnected") ||
       (fact.member === exit.member && fact.kind === "started") ||
-      (fact.member === leader && lacksLeader(fact)),
+      (fact.member === leader && lacksLeader(fact)) ||
+      (fact.kind === "disconnected" && fact.peer === leader && fact.isClosedByPeer),
   );
+  // A member closes its connections shortly before it logs its exit.
+  const isWatchedByLeader = sliceByTime(logs.facts, exit.timeMs - logs.timeoutMsOf(exit)).some(
+    (fact) =>
+      fact.member === leader &&
+      isKind(fact, "connected", "disconnected") &&
+      fact.peer === exit.member,
+  );
+  return !isBorneOut && !isWatchedByLeader;
+}
 
 /** A leader that a reply deposes before it is stable has not ended the outage. */
 function mergeLoops(spans: readonly Span[], logs: Logs): Span[] {

@@ -81,8 +81,23 @@ test.for<[string, string, number]>([
 test.for<[string, string, string]>([
   ["the leader exits", "10 a exited; 20 b elected 3", "10-20"],
   ["a follower exits", "10 b exited", ""],
-  ["an exit and a loss", "10 b exited; 20 c campaign 3; 3020 c connected b", "20-20"],
-  ["a shorter exit and a loss", "10 b exited; 20 c campaign 3; 3019 c connected b", ""],
+  ["an exit and a loss", "10 b exited; 20 c campaign 3; 3020 a connected b", "20-20"],
+  [
+    "an exit, and a loser that may be cut off",
+    "10 b exited; 20 c campaign 3; 3020 c connected b",
+    "",
+  ],
+  [
+    "an exit, and the leader's loss of another",
+    "10 b exited; 20 c campaign 3; 30 a disconnected c",
+    "",
+  ],
+  [
+    "an exit that the leader saw",
+    "9 a disconnected b closed; 10 b exited; 20 c campaign 3",
+    "20-20",
+  ],
+  ["a shorter exit and a loss", "10 b exited; 20 c campaign 3; 3019 a connected b", ""],
   ["an exit, and no line about connections", "10 b exited; 20 c campaign 3", ""],
   ["an exit that a peer bears out", "10 b exited; 20 c campaign 3; 3020 a disconnected b", "20-20"],
   ["a refusal and a loss", "10 c disconnected b closed; 20 c campaign 3", ""],
@@ -367,6 +382,16 @@ test.for<[string, string, number]>([
     "the cluster's within a member's",
     "10 c preCampaign 2; 3000 c preCampaign 2; 6000 c preCampaign 2; 6010 b preCampaign 2; 6020 c follows 2 a",
     6010,
+  ],
+  [
+    "the failover before a late step-down",
+    `${timeOut}; 5100 b elected 3; 5800 a lostQuorum 2; 7000 a preCampaign 2; 9900 a preCampaign 2`,
+    5000,
+  ],
+  [
+    "a member's ongoing one around a follower's restart",
+    "10 c campaign 3; 3000 c campaign 4; 3100 b started 2; 3200 b follows 2 a; 6000 c campaign 5; 9000 c campaign 6",
+    10,
   ],
   [
     "a member's ongoing one around a handover",
