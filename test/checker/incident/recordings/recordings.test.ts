@@ -6,6 +6,7 @@ import { formatExplanation } from "#checker/cli/output/incident-screen.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { explainIncident } from "#checker/incident/incident.ts";
 import { validateLogs } from "#checker/incident/invariants/validate.ts";
+import { renderReportFiles } from "#checker/incident/report/files.tsx";
 import { listCauses } from "#checker/incident/wording/explanation.ts";
 import { explainLogs, findSituation, readSituations } from "#test/checker/incident/helpers.ts";
 import { assertTraceMatchesLogs } from "#test/checker/incident/reproduction/matching.ts";
@@ -42,6 +43,9 @@ test.for([
     /no stable leader for at least 16\.4 s.*cp2 and cp3 could not reach cp1/s,
     /no line shows|before the logs/,
   ],
+  ["survivor-stopped", /No line names a leader after/, /Enable PreVote/],
+  ["next-log-missing", /m3 had no leader/, /no stable leader/],
+  ["blocker-without-leader", /restart m3 as soon as/, /Begin only when/],
   ["only-startup-lines", /cp1 and cp2 started, and found no leader/, /second cluster/],
   [
     "follower-still-cut-off",
@@ -166,3 +170,15 @@ extendedTest("each recorded rejoin has its measured length, and a trace", async 
     assertTraceMatchesLogs(match!.trace, history);
   }
 });
+
+slowTest(
+  "the chart gives the logs and their trace the title's length, and the same step-down",
+  async () => {
+    const history = await readLogs(findSituation("leader-still-cut-off"));
+    const incident = await explainIncident(history, {}, new Limits());
+    const page = (await renderReportFiles(incident, ".", async () => "")).get("index.html")!;
+    const chart = /<figure.*?<\/figure>/s.exec(page)![0].replaceAll(/<.*?>/g, "");
+    expect(incident.report.title).toContain("at least 1.1 s");
+    expect(chart).toMatch(/(1 step-down,.*at least 1\.1\ss.*){2}/s);
+  },
+);
