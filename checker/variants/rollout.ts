@@ -82,7 +82,7 @@ export function joinVariants(
 
   return {
     ...joinDeclarations(ends.old.module, ends.new.module),
-    isRollout: true,
+    versions: { old: from.rules, new: to.rules },
     own,
     steps: { checked, unchecked, base },
     branches,

@@ -5,6 +5,7 @@
  */
 
 import type { VersionRules } from "#model/raft/rules.ts";
+import { findModule } from "./variant-modules.ts";
 
 export interface StepGuarantees {
   /** No step reads a timer beyond its timeout, or the index of a change that has been applied. */
@@ -29,5 +30,11 @@ const guarantee = (isGiven: boolean): StepGuarantees => ({
 
 const [all, none] = [guarantee(true), guarantee(false)];
 
-export const guaranteesOf = ({ module }: VersionRules): StepGuarantees =>
-  module === undefined ? all : none;
+/** If a mixture of releases got more requests than each gets alone, it could be blamed for a bug of one. */
+const ofMixedReleases = { ...none, leavesRequestsToLeader: true };
+
+export function guaranteesOf(rules: VersionRules): StepGuarantees {
+  if (rules.module === undefined) return all;
+  const versions = findModule(rules)?.versions;
+  return versions && !versions.old.module && !versions.new.module ? ofMixedReleases : none;
+}

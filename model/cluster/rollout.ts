@@ -24,7 +24,12 @@ export const versionOf = ({ own }: OwnState): Version =>
 export const isVersionOpen = ({ undrawn = [] }: OwnState): boolean =>
   undrawn.some(({ own }) => own?.[versionField] !== undefined);
 
-export const isRollout = (rules: VersionRules): boolean => findModule(rules)?.isRollout === true;
+export const isRollout = (rules: VersionRules): boolean =>
+  findModule(rules)?.versions !== undefined;
+
+/** Returns the rules of the variant that a member runs. Those of a rollout itself are the new variant's. */
+export const findVersionRules = (node: OwnState, rules: VersionRules): VersionRules =>
+  findModule(rules)?.versions?.[versionOf(node)] ?? rules;
 
 export const mayUpgrade = (node: OwnState, rules: VersionRules): boolean =>
   isRollout(rules) && (isVersionOpen(node) || versionOf(node) === "old");

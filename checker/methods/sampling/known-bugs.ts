@@ -6,6 +6,7 @@
  * So the runner treats these steps as not enabled, unless its start has `meetsKnownBugs`.
  */
 
+import { findVersionRules } from "#model/cluster/rollout.ts";
 import { noTerm } from "#model/raft/ids.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "#model/raft/inputs.ts";
 import { listUnappliedConfChanges, votersOf } from "#model/raft/membership.ts";
@@ -46,7 +47,8 @@ export function campaignsBeforeApplying(
   { node, sent }: RaftStepResult,
   rules: RaftRules,
 ): boolean {
-  const hasBug = rules.timeoutNow !== "asTimeout" && hasEtcdMembership(node);
+  const hasBug =
+    findVersionRules(node, rules).timeoutNow !== "asTimeout" && hasEtcdMembership(node);
   if (!hasBug || input.kind !== "deliver") return false;
   const isTransfer =
     input.message.type === "MsgTimeoutNow" ||
