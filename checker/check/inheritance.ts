@@ -17,24 +17,27 @@
 import { compact, omit, union, without } from "es-toolkit";
 
 import { findProperty } from "#checker/core/properties/properties.ts";
+import { findProperties } from "#checker/options/property-files.ts";
 import type { RaftVariant, Rollout } from "#model/cluster/variants.ts";
+import type { Question } from "./question.ts";
 import { isLivelock, isViolation, sortResults, type Result } from "./result.ts";
 import { searchAlongTrace } from "./searches.ts";
 import type { Executor, Task } from "./task.ts";
 
 /** Answers the tasks of a rollout like `execute`, but says of each violation who is to blame. */
 export const withControls =
-  (execute: Executor, rollout: Rollout, named: readonly string[]): Executor =>
+  (execute: Executor, { variant, named, customProperties }: Question): Executor =>
   async (task, cancellation) => {
     const results = await execute(task, cancellation);
     if (!task.affectsAnswer) return results;
     // These would otherwise wait behind the whole suite, which a violation is about to cancel.
     const run = (next: Task) => execute({ ...next, isUrgent: true }, cancellation);
-    const blamed = await assignBlame(task, results, rollout, run);
+    const blamed = await assignBlame(task, results, variant.rollout!, run);
 
     // An excuse is no answer to `--max-rounds 2`, which the search that the user has asked for must decide.
     const isAsked = ({ property }: Result) =>
-      task.endsAt === "unsafety" && named.includes(property);
+      task.endsAt === "unsafety" &&
+      findProperties(named, variant, customProperties).some(({ name }) => name === property);
     return blamed.map((result) =>
       result.cause === "inherited" && isAsked(result) ? { ...result, verdict: "unknown" } : result,
     );

@@ -8,8 +8,9 @@
  * coverage is that of both parts together.
  */
 
-import { omit } from "es-toolkit";
+import { difference, omit } from "es-toolkit";
 
+import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import { findProperties } from "#checker/options/property-files.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";
 import { listDifferingRules } from "#model/raft/rules.ts";
@@ -69,18 +70,28 @@ export function toRowOfNew({ question, results, besideBase }: Row): Row {
   return { question: askAboutNew(question), results: [...results, ...passed], besideBase: [] };
 }
 
-/** @throws UsageError if an option would have no meaning in a mixture, or no effect on its old members. */
-export function rejectInRollout(question: Question, tasks: readonly Task[]): void {
-  const { variant, named, customProperties } = question;
-  const { from, to } = variant.rollout!;
-  const estimate = findProperties(named, variant, customProperties).find(
-    ({ kind }) => kind === "recoveryTime" || kind === "comparison",
+/** @throws UsageError if a named property has no meaning in a mixture. */
+export function rejectNamedInRollout({ variant, named, customProperties }: Question): void {
+  const { to } = variant.rollout!;
+  const properties = findProperties(named, to, customProperties);
+  const unshared = difference(listModuleInvariants(to), listModuleInvariants(variant)).find(
+    (each) => properties.includes(each),
   );
+  if (unshared !== undefined)
+    throw new UsageError(
+      `${unshared.name} cannot be checked with --from, because old members lack it or its fields. Leave out --from.`,
+    );
+
+  const estimate = properties.find(({ kind }) => kind === "recoveryTime" || kind === "comparison");
   if (estimate !== undefined)
     throw new UsageError(
       `${estimate.name} cannot be checked with --from, because a mixture has no probability. Compare the variants instead: quorate check OLD NEW.`,
     );
+}
 
+/** @throws UsageError if a member's own value of a rule would have no effect while that member is old. */
+export function rejectOverridesInRollout({ variant }: Question, tasks: readonly Task[]): void {
+  const { from, to } = variant.rollout!;
   const overrides = tasks.flatMap(({ setup }) =>
     Object.values(setup.scenario.memberOverrides ?? {}),
   );

@@ -41,8 +41,8 @@ export async function runChecks(
   onProgress: OnProgress = noop,
 ): Promise<Row[]> {
   // The plans take turns, so that a time limit does not fall on the last one alone.
-  const executors = plans.map(({ question: { variant, named } }) =>
-    variant.rollout ? withControls(execute, variant.rollout, named) : execute,
+  const executors = plans.map(({ question }) =>
+    question.variant.rollout ? withControls(execute, question) : execute,
   );
   const started = plans.map((): StartedTask[] => []);
   for (const tasks of zip(...plans.map(({ tasks }) => tasks)))

@@ -9,6 +9,7 @@ import { findModule } from "#model/cluster/variant-modules.ts";
 import type { RaftVariant, Release } from "#model/cluster/variants.ts";
 import { mayLoseWrites } from "#model/raft/disk.ts";
 import { allowsJointChanges, listDifferingRules } from "#model/raft/rules.ts";
+import { formatList } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 /** @throws UsageError if the variants are equal, or differ in something that all members must share. */
@@ -35,10 +36,20 @@ export function buildRollout(from: RaftVariant, to: RaftVariant): RaftVariant {
 const mixedTimersAdvice =
   "A rollout cannot change timers. To check a mixture of them, leave out --from and give some members their own, as in --election-timeout 5s --set mn-1.election-timeout=1s";
 
+/** The model reads these rules of the server outside a member's step, where it does not know its version. */
+export const sharedRules: Partial<Record<string, string>> = {
+  restartTicks: "advance their timers after a restart",
+  repeatedRead: "retry reads",
+};
+
 function findProblem(from: RaftVariant, to: RaftVariant): string | null {
   const differing = listDifferingRules(from.rules, to.rules);
   if (differing.length === 0 && from.rules.module === to.rules.module)
     return `${to.name} has the same rules, so there is nothing to roll out. ${mixedTimersAdvice}`;
+
+  const habits = differing.flatMap((name) => sharedRules[name] ?? []);
+  if (habits.length === differing.length && from.rules.module === to.rules.module)
+    return `the variants differ only in how members ${formatList(habits)}, which a rollout cannot mix. Check each by itself`;
 
   const withDisk = [from, to].find(({ rules }) => mayLoseWrites(rules));
   if (withDisk !== undefined)

@@ -12,6 +12,7 @@ import { isAboutOneScenario } from "#checker/check/question.ts";
 import { isLivelock, isViolation, type Result, type Row } from "#checker/check/result.ts";
 import { withoutChangePrefix } from "#checker/check/rollout.ts";
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
+import { sharedRules } from "#checker/options/rollout.ts";
 import type { Rollout } from "#model/cluster/variants.ts";
 import { listDifferingRules } from "#model/raft/rules.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
@@ -32,7 +33,7 @@ export function describeControls({ question, results }: Row, culprit: Result): s
   if (!isViolation(culprit) || old === undefined || next === undefined) return "";
   if (isViolation(next))
     return isViolation(old)
-      ? ` So does ${from.name}. The rollout is not to blame.`
+      ? ` ${from.name} violates that property too. The rollout is not to blame.`
       : ` The rollout from ${from.name} is not to blame.`;
   // A variant may well have been found to violate the property in another search.
   const where = results.some(isInherited) ? " in that search" : "";
@@ -62,7 +63,10 @@ export function describeInherited({ results }: Row): { status: string; text: str
   if (inherited.length === 0) return null;
   const where = formatList(uniq(inherited.map(({ search }) => search.where)));
   if (!inherited.every(({ controls }) => isLivelock(controls!.old)))
-    return { status: "violation", text: `${where}. It may hide others of that property there` };
+    return {
+      status: "violation",
+      text: `${where}. It may hide others of ${formatList(uniq(inherited.map(({ property }) => property)))} there`,
+    };
 
   const isNeverStuck = inherited.every(({ search }) =>
     results.some(
@@ -104,12 +108,6 @@ function describeWorstCase(results: readonly Result[]): string | null {
   if (counts.length === 0 || Number.isNaN(sumBy(counts, ({ worst }) => worst))) return null;
   return `at most ${formatList(counts.map(({ worst, noun }) => formatCountWithNoun(worst, noun)))}`;
 }
-
-/** The model reads these rules of the server outside a member's step, where it does not know its version. */
-const sharedRules: Partial<Record<string, string>> = {
-  restartTicks: "advance their timers after a restart",
-  repeatedRead: "retry reads",
-};
 
 /** Returns clauses for what the first line does not say. A comparison of one scenario has no line for a row. */
 export function listRolloutNotes(row: Row): string[] {

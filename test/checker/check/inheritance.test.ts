@@ -100,6 +100,20 @@ test.for<[string, Fact[]]>([
   expect(checked.text).not.toContain("mixture");
 });
 
+test.for<[CheckOptions, string]>([
+  [{ scenario: "rejoin" }, "EventuallyCommitted"],
+  [{ maxRounds: 5 }, "ElectionRounds:5"],
+])("with %j, the new variant alone is checked for %s", async ([options, property]) => {
+  const checked = await check([[next, "new/rejoin", property]], { quick: false, ...options });
+  expect(checked).toMatchObject({ verdict: "fail", failsAlone: true });
+});
+
+test("an inherited livelock is no answer to the group of liveness properties", async () => {
+  const facts = [old, mixture].map((variant): Fact => [variant, "rejoin", stable]);
+  const options = { quick: false, scenario: "rejoin", properties: ["liveness"] };
+  expect((await check(facts, options)).verdict).toBe("unknown");
+});
+
 const inheritedLivelock: Fact[] = [
   [mixture, starts, stable],
   [old, starts, stable],
@@ -120,7 +134,7 @@ test("a livelock that both variants have fails until it is skipped, and is said 
   const facts = [old, next, mixture].map((variant): Fact => [variant, memberDown, stable]);
   const checked = await check(facts);
   expect(checked).toMatchObject({ verdict: "fail", failsAlone: true, inherited: [] });
-  expect(checked.text).toContain(`So does ${old}`);
+  expect(checked.text).toContain(`${old} violates that property too`);
   expect(checked.hint).toContain(`--skip ${stable}`);
 
   const options = { skip: [stable] };

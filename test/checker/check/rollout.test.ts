@@ -29,6 +29,7 @@ const plan = (to: string, from: string, options?: CheckOptions) =>
 
 test.for<[string, string, CheckOptions, RegExp]>([
   ["etcd-3.6", "etcd-3.6", {}, /cannot change timers.*--set/],
+  ["etcd-3.6+no-tick-advance", "etcd-3.6", {}, /differ only in how members advance/],
   ["etcd-3.6+parallel-fsync", "etcd-3.6", {}, /storage or fsync/],
   ["etcd-3.6+joint", "etcd-3.6", {}, /to both variants or to neither/],
   ["etcd-3.6", "etcd-3.4", { set: ["mn-1.preVote=false"] }, /the rollout changes preVote/],
@@ -115,6 +116,17 @@ extendedTest(
     ]);
   },
 );
+
+extendedTest("the whole check of the upgrade from 3.4 to 3.5 passes", async () => {
+  expect((await runPlan(plan("etcd-3.5", "etcd-3.4"))).verdict).toBe("pass");
+});
+
+extendedTest("a user's invariant can hold in a rollout", async () => {
+  const property = { name: "Fine", description: "It holds.", checkState: () => null };
+  expect((await check("etcd-3.6", { from: "etcd-3.5", property, maxSeconds: 3600 })).verdict).toBe(
+    "pass",
+  );
+});
 
 extendedTest("the rollout of PreVote inherits a livelock, and is never stuck", async () => {
   const { verdict, results } = await runPlan(

@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 
 import { listRolloutNotes } from "#checker/check/report/rollout.ts";
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
+import { campaignsBeforeApplying } from "#checker/methods/sampling/known-bugs.ts";
 import { buildRollout } from "#checker/options/rollout.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { loadVariantSteps } from "#checker/variants/load.ts";
@@ -12,11 +13,12 @@ import type { VariantModule } from "#checker/variants/types.ts";
 import { listUncoveredFeatures } from "#model/cluster/features.ts";
 import { listDrawnNodes } from "#model/cluster/open-timeouts.ts";
 import { startPath } from "#model/cluster/path.ts";
+import { mayReceiveTransfer } from "#model/cluster/requests.ts";
 import { versionField, versionOf, type Version } from "#model/cluster/rollout.ts";
 import type { Scenario } from "#model/cluster/scenarios.ts";
 import { resolveSetupRules } from "#model/cluster/setup.ts";
 import { asNodeId } from "#model/raft/ids.ts";
-import type { InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
+import { stepWithoutOutput, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import { termByTermFeatures } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";
 import { untimedFeatures } from "#checker/methods/proofs/untimed/model.ts";
@@ -51,6 +53,24 @@ test("each member follows the rules of its own version", () => {
   const step = createStepper(preVote);
   expect(step("old", tick).node.role).toBe("candidate");
   expect(step("new", tick).node.role).toBe("preCandidate");
+});
+
+test("a follower is asked for a transfer only if it would be in one of the variants alone", () => {
+  const isAsked = (rollout: typeof preVote) =>
+    mayReceiveTransfer(buildNode({}), asNodeId(2), resolveSetupRules(buildModel(rollout)));
+  expect([preVote, join("etcd-3.6", defineModule({}))].map(isAsked)).toEqual([false, true]);
+});
+
+test.for([
+  ["old", true],
+  ["new", false],
+] as const)("from 3.4 to 3.5, a member that is %s has etcd#12134: %s", ([version, hasBug]) => {
+  const change = { kind: "remove", member: asNodeId(3) } as const;
+  const log = { base: { term: 0, last: 0 }, runs: [{ term: 1, last: 1, change }] };
+  const node = buildNode({ term: 2, log, commit: 1, applied: 0, own: { [versionField]: version } });
+  const input = { kind: "deliver", message: buildMessage("MsgTimeoutNow", { term: 1 }) } as const;
+  const rules = resolveSetupRules(buildModel(join("etcd-3.4", "etcd-3.5")));
+  expect(campaignsBeforeApplying(input, stepWithoutOutput(node), rules)).toBe(hasBug);
 });
 
 test("an upgrade keeps only the fields that both variants have on disk", () => {
@@ -110,6 +130,10 @@ test.for<[Partial<VariantModule>, string[], string]>([
   );
   expect(["Both", "Gone", "Added"].filter((name) => asked.includes(name))).toEqual(kept);
   expect(listRolloutNotes({ question, results: [], besideBase: [] }).join()).toContain(dropped);
+
+  expect(() => planFor(question.variant, { properties: ["Added"] })).toThrow("Leave out --from");
+  const skipping = planFor(question.variant, { skip: ["Added"] }).tasks;
+  expect(skipping.flatMap(({ properties }) => properties)).not.toContain("Added");
 });
 
 function crashFirstMember(fields: Partial<Scenario>) {
