@@ -3,6 +3,7 @@
  * names a leader, or the loss of one. So with a gap, no all-clear is given.
  */
 
+import { doOthersKeepLeader } from "#checker/incident/explain/disruption.ts";
 import { leaderOf } from "#checker/incident/explain/facts.ts";
 import { leaveNoQuorum, type Logs } from "#checker/incident/explain/logs.ts";
 import type { Outage } from "#checker/incident/explain/outage.ts";
@@ -77,11 +78,19 @@ function listUnexplainedStepDowns({ id, raft }: MemberHistory): RaftLogLine[] {
 }
 
 /** A member's outage ends when it is stopped or restarted, but it may have been all that was left of the cluster. */
-export function findMissingRecovery(outages: readonly Outage[], { facts }: Logs): Statement[] {
+export function findMissingRecovery(outages: readonly Outage[], logs: Logs): Statement[] {
   if (outages.some(({ isOngoing }) => isOngoing)) return [];
-  const leaderMs = facts.findLast((fact) => leaderOf(fact) !== null)?.timeMs ?? -Infinity;
+  const leaderMs = logs.facts.findLast((fact) => leaderOf(fact) !== null)?.timeMs ?? -Infinity;
   const outage = outages.findLast(({ last }) => last.timeMs > leaderMs);
   if (outage === undefined) return [];
+  // A leader that nobody disturbs has no reason to say again that it leads.
+  if (
+    doOthersKeepLeader(
+      { member: outage.trigger.member, evidence: [outage.trigger, outage.last] },
+      logs,
+    )
+  )
+    return [];
   return [
     citeFacts("No line names a leader after this one, so the cluster may have none.", [
       outage.last,

@@ -238,6 +238,11 @@ describe("causes", () => {
     expect([report.fixes, judgeIncident(report)]).toEqual([[], "unknown"]);
   });
 
+  test("a lone candidate that is stopped leaves no doubt if the leader's log goes on", async () => {
+    const report = await explain(...lonelyCampaigns, leaderLogsOn, [14, "c", stop]);
+    expect(judgeIncident(report)).toBe("pass");
+  });
+
   test("an upgrade names the patch releases without the stale read", async () => {
     const { fixes } = await explain([8, "c", start(2, "3.3.15")], ...lonelyCampaigns, leaderLogsOn);
     expect(fixes.join()).toMatch(/3\.4\.42.*3\.5\.28.*3\.6\.9/);
