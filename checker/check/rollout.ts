@@ -24,6 +24,7 @@ import type { Task } from "./task.ts";
 export const askAboutNew = (question: Question): Question => ({
   ...question,
   variant: question.variant.rollout!.to,
+  isPartOfRollout: true,
 });
 
 /** Returns a task of that question as a part of the rollout's check, or nothing if it only gives advice. */

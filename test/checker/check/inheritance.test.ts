@@ -103,6 +103,7 @@ test.for<[string, Fact[]]>([
 test.for<[CheckOptions, string]>([
   [{ scenario: "rejoin" }, "EventuallyCommitted"],
   [{ maxRounds: 5 }, "ElectionRounds:5"],
+  [{ properties: ["StepDowns:0"] }, "StepDowns:0"],
 ])("with %j, the new variant alone is checked for %s", async ([options, property]) => {
   const checked = await check([[next, "new/rejoin", property]], { quick: false, ...options });
   expect(checked).toMatchObject({ verdict: "fail", failsAlone: true });

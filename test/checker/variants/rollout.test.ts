@@ -136,6 +136,11 @@ test.for<[Partial<VariantModule>, string[], string]>([
   expect(skipping.flatMap(({ properties }) => properties)).not.toContain("Added");
 });
 
+test("a rollback may have a budget for inputs that only old members know", () => {
+  const rollback = join(defineModule({ inputs: { poke: {} } }), "etcd-3.6");
+  expect(() => planFor(rollback, { set: ["inputs=1"], properties: ["safety"] })).not.toThrow();
+});
+
 function crashFirstMember(fields: Partial<Scenario>) {
   const setup = buildModel(preVote, {
     scenario: "bootstrap",
