@@ -3,6 +3,8 @@
  * names a leader, or the loss of one. So with a gap, no all-clear is given.
  */
 
+import { compact } from "es-toolkit";
+
 import { doOthersKeepLeader } from "#checker/incident/explain/disruption.ts";
 import { leaderOf } from "#checker/incident/explain/facts.ts";
 import { leaveNoQuorum, type Logs } from "#checker/incident/explain/logs.ts";
@@ -77,25 +79,23 @@ function listUnexplainedStepDowns({ id, raft }: MemberHistory): RaftLogLine[] {
   return raft.filter(({ parsed }, i) => readFormerLeader(parsed) === id && !hasReason(i));
 }
 
-/** A member's outage ends when it is stopped or restarted, but it may have been all that was left of the cluster. */
+/**
+ * For logs whose outages have all ended, lists the signs that the cluster is down all the same. For example, a
+ * member's outage ends when it is stopped or restarted, but it may have been all that was left of the cluster.
+ */
 export function findMissingRecovery(outages: readonly Outage[], logs: Logs): Statement[] {
-  if (outages.some(({ isOngoing }) => isOngoing)) return [];
+  if (outages.length === 0 || outages.some(({ isOngoing }) => isOngoing)) return [];
   const leaderMs = logs.facts.findLast((fact) => leaderOf(fact) !== null)?.timeMs ?? -Infinity;
   const outage = outages.findLast(({ last }) => last.timeMs > leaderMs);
-  if (outage === undefined) return [];
-  // A leader that nobody disturbs has no reason to say again that it leads.
-  if (
-    doOthersKeepLeader(
-      { member: outage.trigger.member, evidence: [outage.trigger, outage.last] },
-      logs,
-    )
-  )
-    return [];
-  return [
-    citeFacts("No line names a leader after this one, so the cluster may have none.", [
-      outage.last,
-    ]),
-  ];
+  if (outage === undefined) return findMissingQuorum(logs);
+
+  // A leader that nobody disturbs has no reason to say again that it leads. But only its own log shows
+  // that it stayed, because another member may be a learner, which never campaigns.
+  const { trigger, last, formerLeader } = outage;
+  const lonely = { member: trigger.member, evidence: [trigger, last] };
+  if (doOthersKeepLeader(lonely, logs, compact([formerLeader]))) return [];
+  const text = "No line names a leader after this one, so the cluster may have none.";
+  return [citeFacts(text, [last])];
 }
 
 /** No whole log begins with one of these. */

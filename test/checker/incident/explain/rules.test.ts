@@ -243,6 +243,18 @@ describe("causes", () => {
     expect(judgeIncident(report)).toBe("pass");
   });
 
+  test("a learner's log, which goes on whatever happens, does not show that the leader stayed", async () => {
+    const quietFollower: Step = [12, "b", ["peer $c became inactive"]];
+    const report = await explain(...lonelyCampaigns, quietFollower, [14, "c", stop]);
+    expect(judgeIncident(report)).toBe("unknown");
+  });
+
+  test("an earlier outage does not hide that the quorum is gone", async () => {
+    const report = await explain(...elect(10, "b", 3, "a", "c"), [20, "a", stop], [20, "c", stop]);
+    expect(report.gaps.map(({ text }) => text).join()).toContain("what became of the leader");
+    expect(judgeIncident(report)).toBe("unknown");
+  });
+
   test("an upgrade names the patch releases without the stale read", async () => {
     const { fixes } = await explain([8, "c", start(2, "3.3.15")], ...lonelyCampaigns, leaderLogsOn);
     expect(fixes.join()).toMatch(/3\.4\.42.*3\.5\.28.*3\.6\.9/);
