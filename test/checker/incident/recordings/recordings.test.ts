@@ -182,3 +182,11 @@ slowTest(
     expect(chart).toMatch(/(1 step-down,.*at least 1\.1\ss.*){2}/s);
   },
 );
+
+slowTest("the chart draws no outage of the cluster if only a member lacked a leader", async () => {
+  const history = await readLogs(findSituation("leader-still-cut-off"));
+  const incident = await explainIncident(history, { outage: 2 }, new Limits());
+  const page = (await renderReportFiles(incident, ".", async () => "")).get("index.html")!;
+  expect(incident.analysis.outage?.isClusterWide).toBe(false);
+  expect(page).not.toContain("becomes leader after");
+});
