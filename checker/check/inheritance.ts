@@ -35,9 +35,11 @@ export const withControls =
     const blamed = await assignBlame(task, results, variant.rollout!, run);
 
     // An excuse is no answer to `--max-rounds 2`, which the search that the user has asked for must decide.
+    // The same goes for a property that the scenario lists.
+    const asked = named.length > 0 ? named : (task.setup.scenario.properties ?? []);
     const isAsked = ({ property }: Result) =>
       task.endsAt === "unsafety" &&
-      findProperties(named, variant, customProperties).some(({ name }) => name === property);
+      findProperties(asked, variant, customProperties).some(({ name }) => name === property);
     return blamed.map((result) =>
       result.cause === "inherited" && isAsked(result) ? { ...result, verdict: "unknown" } : result,
     );

@@ -15,7 +15,7 @@ import { findProperties } from "#checker/options/property-files.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";
 import { listDifferingRules } from "#model/raft/rules.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import type { Question } from "./question.ts";
+import { isAboutOneScenario, type Question } from "./question.ts";
 import type { Row, SearchName } from "./result.ts";
 import type { SearchLister } from "./searches.ts";
 import type { Task } from "./task.ts";
@@ -72,7 +72,8 @@ export function toRowOfNew({ question, results, besideBase }: Row): Row {
 }
 
 /** @throws UsageError if a named property has no meaning in a mixture. */
-export function rejectNamedInRollout({ variant, named, customProperties }: Question): void {
+export function rejectNamedInRollout(question: Question): void {
+  const { variant, named, customProperties } = question;
   const { to } = variant.rollout!;
   const properties = findProperties(named, to, customProperties);
   const unshared = difference(listModuleInvariants(to), listModuleInvariants(variant)).find(
@@ -81,6 +82,13 @@ export function rejectNamedInRollout({ variant, named, customProperties }: Quest
   if (unshared !== undefined)
     throw new UsageError(
       `${unshared.name} cannot be checked with --from, because old members lack it or its fields. Leave out --from.`,
+    );
+
+  // In the search of one upgrade, the member may also stay down, which a user's goal need not allow for.
+  const goal = properties.find(({ kind }) => kind === "eventually");
+  if (goal !== undefined && !isAboutOneScenario(question))
+    throw new UsageError(
+      `${goal.name} needs a scenario if it is checked with --from. Add one, such as --scenario rejoin.`,
     );
 
   const estimate = properties.find(({ kind }) => kind === "recoveryTime" || kind === "comparison");

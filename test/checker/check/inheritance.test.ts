@@ -115,6 +115,19 @@ test("an inherited livelock is no answer to the group of liveness properties", a
   expect((await check(facts, options)).verdict).toBe("unknown");
 });
 
+test("an inherited violation is no answer to a property that the scenario lists", async () => {
+  const facts = [old, mixture].map((variant): Fact => [variant, "mine", stable]);
+  const scenario = {
+    format: "quorate-scenario",
+    version: 2,
+    extends: "rejoin",
+    name: "mine",
+  } as const;
+  expect(await check(facts, { quick: false, scenario })).toMatchObject({ verdict: "pass" });
+  const listing = { ...scenario, properties: [stable] };
+  expect((await check(facts, { quick: false, scenario: listing })).verdict).toBe("unknown");
+});
+
 const inheritedLivelock: Fact[] = [
   [mixture, starts, stable],
   [old, starts, stable],

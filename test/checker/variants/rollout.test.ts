@@ -141,6 +141,12 @@ test("a rollback may have a budget for inputs that only old members know", () =>
   expect(() => planFor(rollback, { set: ["inputs=1"], properties: ["safety"] })).not.toThrow();
 });
 
+test("a user's goal needs a scenario, because the member of an upgrade may stay down", () => {
+  const properties = ["checker/examples/eventually-replicates.mjs"];
+  expect(() => planFor(preVote, { properties })).toThrow("needs a scenario");
+  expect(() => planFor(preVote, { properties, scenario: "rejoin" })).not.toThrow();
+});
+
 function crashFirstMember(fields: Partial<Scenario>) {
   const setup = buildModel(preVote, {
     scenario: "bootstrap",
