@@ -85,7 +85,17 @@ const stepsByChange: Record<Change["kind"], readonly Step[]> = {
     mixTimers("etcd-3.4", ["sn-2"], ["sn-2.preVote=true", "mn-1.preVote=true"]),
   ],
   upgrade: [
-    rollOut("3.1.4", "3.2.32"),
+    // These differ only in their timers after a restart, which a rollout cannot mix. So each is checked alone.
+    ...["3.1.4", "3.2.32"].flatMap((server) => [
+      checkStep(`${server} by itself`, findModelOf(server), {
+        property: ["safety", "StableLeaderReachable", "EventuallyRecovers"],
+      }),
+      checkStep(`the restart of a leader of ${server}`, findModelOf(server), {
+        scenario: "leader-crash",
+        restarts: 1,
+        property: ["safety", "StableLeaderReachable"],
+      }),
+    ]),
     rollOut("3.2.32", "3.3"),
     rollOut("3.3", "3.4 --pre-vote"),
     rollOut("3.3", "3.4"),
