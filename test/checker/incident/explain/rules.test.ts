@@ -243,7 +243,7 @@ describe("causes", () => {
     expect(judgeIncident(report)).toBe("pass");
   });
 
-  test("a learner's log, which goes on whatever happens, does not show that the leader stayed", async () => {
+  test("the log of a follower, which may be a learner, does not show that the leader stayed", async () => {
     const quietFollower: Step = [12, "b", ["peer $c became inactive"]];
     const report = await explain(...lonelyCampaigns, quietFollower, [14, "c", stop]);
     expect(judgeIncident(report)).toBe("unknown");
