@@ -12,6 +12,7 @@ import { difference, omit } from "es-toolkit";
 
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import { findProperties } from "#checker/options/property-files.ts";
+import { resolveScenario } from "#checker/options/setup.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";
 import { listDifferingRules } from "#model/raft/rules.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
@@ -71,11 +72,12 @@ export function toRowOfNew({ question, results, besideBase }: Row): Row {
   return { question: askAboutNew(question), results: [...results, ...passed], besideBase: [] };
 }
 
-/** @throws UsageError if a named property has no meaning in a mixture. */
+/** @throws UsageError if a property that the user or the scenario names has no meaning in a mixture. */
 export function rejectNamedInRollout(question: Question): void {
-  const { variant, named, customProperties } = question;
+  const { variant, options, named, customProperties } = question;
   const { to } = variant.rollout!;
-  const properties = findProperties(named, to, customProperties);
+  const listed = resolveScenario(options.scenario ?? "rejoin").properties ?? [];
+  const properties = findProperties(named.length > 0 ? named : listed, to, customProperties);
   const unshared = difference(listModuleInvariants(to), listModuleInvariants(variant)).find(
     (each) => properties.includes(each),
   );

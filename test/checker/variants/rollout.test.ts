@@ -147,6 +147,12 @@ test("a user's goal needs a scenario, because the member of an upgrade may stay 
   expect(() => planFor(preVote, { properties, scenario: "rejoin" })).not.toThrow();
 });
 
+test("a scenario cannot ask for an estimate, which a mixture does not have", () => {
+  const file = { format: "quorate-scenario", version: 2, extends: "rejoin", name: "mine" } as const;
+  const scenario = { ...file, properties: ["safety", "RecoveryTime"] };
+  expect(() => planFor(preVote, { scenario })).toThrow("has no probability");
+});
+
 function crashFirstMember(fields: Partial<Scenario>) {
   const setup = buildModel(preVote, {
     scenario: "bootstrap",
