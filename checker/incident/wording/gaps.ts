@@ -6,9 +6,9 @@
 import { compact } from "es-toolkit";
 
 import { doOthersKeepLeader } from "#checker/incident/explain/disruption.ts";
-import { leaderOf } from "#checker/incident/explain/facts.ts";
+import { lacksLeader, leaderOf } from "#checker/incident/explain/facts.ts";
 import { leaveNoQuorum, type Logs } from "#checker/incident/explain/logs.ts";
-import type { Outage } from "#checker/incident/explain/outage.ts";
+import { findInitialLeader, type Outage } from "#checker/incident/explain/outage.ts";
 import { maxLinesInStep, readFormerLeader } from "#checker/incident/explain/read-facts.ts";
 import type { Statement } from "#checker/incident/schema.ts";
 import type { LogHistory, MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
@@ -85,15 +85,20 @@ function listUnexplainedStepDowns({ id, raft }: MemberHistory): RaftLogLine[] {
  */
 export function findMissingRecovery(outages: readonly Outage[], logs: Logs): Statement[] {
   if (outages.length === 0 || outages.some(({ isOngoing }) => isOngoing)) return [];
-  const leaderMs = logs.facts.findLast((fact) => leaderOf(fact) !== null)?.timeMs ?? -Infinity;
-  const outage = outages.findLast(({ last }) => last.timeMs > leaderMs);
-  if (outage === undefined) return findMissingQuorum(logs);
+  const named = logs.facts.findLast((fact) => leaderOf(fact) !== null);
+  // These need not belong to an outage, because a member's is left out if it is brief, or outlasts an election.
+  const doubts = logs.facts.filter(
+    (fact) =>
+      fact.timeMs > (named?.timeMs ?? -Infinity) && lacksLeader(fact) && fact.kind !== "started",
+  );
+  const last = doubts.at(-1);
+  if (last === undefined) return findMissingQuorum(logs);
 
   // A leader that nobody disturbs has no reason to say again that it leads. But only its own log shows
   // that it stayed, because another member may be a learner, which never campaigns.
-  const { trigger, last, formerLeader } = outage;
-  const lonely = { member: trigger.member, evidence: [trigger, last] };
-  if (doOthersKeepLeader(lonely, logs, compact([formerLeader]))) return [];
+  const leader = named === undefined ? findInitialLeader(logs) : leaderOf(named);
+  const evidence = doubts.filter(({ member }) => member === last.member);
+  if (doOthersKeepLeader({ member: last.member, evidence }, logs, compact([leader]))) return [];
   const text = "No line names a leader after this one, so the cluster may have none.";
   return [citeFacts(text, [last])];
 }

@@ -1,5 +1,6 @@
 /** Tests each rule by which lines become outages, causes and advice, on the shortest logs that show it. */
 
+import { range } from "es-toolkit";
 import { describe, expect, test } from "vitest";
 
 import { judgeIncident } from "#checker/incident/incident.ts";
@@ -253,6 +254,25 @@ describe("causes", () => {
     const report = await explain(...elect(10, "b", 3, "a", "c"), [20, "a", stop], [20, "c", stop]);
     expect(report.gaps.map(({ text }) => text).join()).toContain("what became of the leader");
     expect(judgeIncident(report)).toBe("unknown");
+  });
+
+  test.for<[string, Step[], string]>([
+    ["ends", [], "unknown"],
+    ["goes on", [[39, "b", ["peer $c became inactive"]]], "pass"],
+  ])("a candidate outlasts an election, and the winner's log %s", async ([, steps, answer]) => {
+    const campaigns = range(20).map((i) => campaign(10 + 1.5 * i, "c", 3 + i));
+    const report = await explain(...campaigns, ...elect(15, "b", 3, "a"), ...steps, [
+      40,
+      "c",
+      stop,
+    ]);
+    expect(judgeIncident(report)).toBe(answer);
+  });
+
+  test("an earlier outage does not hide that the logs end during an election", async () => {
+    const vote: Step = [20, "c", hear("MsgVote", "a", 3, 4)];
+    const report = await explain(...elect(10, "b", 3, "a", "c"), vote);
+    expect(report.gaps.map(({ text }) => text).join()).toContain("No line names a leader");
   });
 
   test("an upgrade names the patch releases without the stale read", async () => {
