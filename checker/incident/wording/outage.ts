@@ -13,6 +13,9 @@ import { formatDuration, formatList, toPlainLine } from "#traces/util/format.ts"
 import { describeCause } from "./cause.ts";
 import { formatTime } from "./statement.ts";
 
+/** The words for a length that was not measured, or whose lower bound is too small to say anything. */
+export const unknownLength = "an unknown time";
+
 /** @param lacksLines - Whether lines are missing. One of them may name a leader, so no length is given. */
 export function summarizeOutage(
   outage: ExplainedOutage,
@@ -29,7 +32,7 @@ export function summarizeOutage(
   };
 
   let text = isClusterWide ? "no stable leader" : `${formatList(members.toSorted())} had no leader`;
-  text += ` for ${length?.text ?? "an unknown time"}`;
+  text += ` for ${length?.text ?? unknownLength}`;
   if (cause.kind === "disruption" && cause.hasRejoined) text += ` after ${cause.member} rejoined`;
   if (isOngoing && logs.history.reset === null)
     text += isClusterWide || members.length > 1 ? ", until the logs end" : ", until its log ends";
@@ -52,7 +55,7 @@ const maxFractionalMs = 20_000;
 function describeLength({ ms, isExact }: Length, outage: Outage): string {
   if (!isExact) {
     if (ms >= outage.timeoutMs / 2) return `at least ${formatDuration(ms)}`;
-    return beganWithTimeout(outage) ? "about an election timeout or more" : "an unknown time";
+    return beganWithTimeout(outage) ? "about an election timeout or more" : unknownLength;
   }
 
   const { resolutionMs } = outage.trigger.source.line.timestamp!;

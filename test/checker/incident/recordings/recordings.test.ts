@@ -171,22 +171,40 @@ extendedTest("each recorded rejoin has its measured length, and a trace", async 
   }
 });
 
+/** Returns the text of the chart on the page about a situation. */
+async function readChart(situation: string, outage: number) {
+  const history = await readLogs(findSituation(situation));
+  const incident = await explainIncident(history, { outage }, new Limits());
+  const page = (await renderReportFiles(incident, ".", async () => "")).get("index.html")!;
+  const chart = /<figure.*?<\/figure>/s.exec(page)![0].replaceAll(/<.*?>/g, "");
+  return { title: incident.report.title, chart };
+}
+
 slowTest(
   "the chart gives the logs and their trace the title's length, and the same step-down",
   async () => {
-    const history = await readLogs(findSituation("leader-still-cut-off"));
-    const incident = await explainIncident(history, {}, new Limits());
-    const page = (await renderReportFiles(incident, ".", async () => "")).get("index.html")!;
-    const chart = /<figure.*?<\/figure>/s.exec(page)![0].replaceAll(/<.*?>/g, "");
-    expect(incident.report.title).toContain("at least 1.1 s");
+    const { title, chart } = await readChart("leader-still-cut-off", 1);
+    expect(title).toContain("at least 1.1 s");
     expect(chart).toMatch(/(1 step-down,.*at least 1\.1\ss.*){2}/s);
   },
 );
 
 slowTest("the chart draws no outage of the cluster if only a member lacked a leader", async () => {
-  const history = await readLogs(findSituation("leader-still-cut-off"));
-  const incident = await explainIncident(history, { outage: 2 }, new Limits());
-  const page = (await renderReportFiles(incident, ".", async () => "")).get("index.html")!;
-  expect(incident.analysis.outage?.isClusterWide).toBe(false);
-  expect(page).not.toContain("becomes leader after");
+  const { title, chart } = await readChart("leader-still-cut-off", 2);
+  expect(title).toContain("m1 had no leader");
+  expect(chart).not.toContain("becomes leader after");
 });
+
+slowTest("the chart draws no bar for an outage of unknown length", async () => {
+  const { title, chart } = await readChart("all-killed-and-back-3.4.23", 1);
+  expect(title).toContain("no stable leader for an unknown time");
+  expect(chart).not.toContain("becomes leader after");
+});
+
+slowTest(
+  "the chart of a handover ends before the next, which follows within a second",
+  async () => {
+    const { chart } = await readChart("unknown-flag-3.1", 1);
+    expect(chart).toMatch(/The logs, from [\d:]+1 election round, 1 step-down, \S+ becomes leader/);
+  },
+);
