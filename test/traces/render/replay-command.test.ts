@@ -16,9 +16,9 @@ function readCommand(trace: Trace): string | undefined {
 
 test("a mutant is built in, so only the trace of a user's module needs --variant", () => {
   expect(figure8Trace.variant).toMatch(/^mutant:/);
-  expect(readCommand(figure8Trace)).toBe("quorate replay a.json");
+  expect(readCommand(figure8Trace)).toBe("npx quorate replay a.json");
   const rules = { ...figure8Trace.rules, module: "0123456789abcdef" };
   expect(readCommand({ ...figure8Trace, variant: "own", rules })).toBe(
-    "quorate replay a.json --variant MODULE",
+    "npx quorate replay a.json --variant MODULE",
   );
 });

@@ -20,8 +20,13 @@ export type LogSource = string | { readonly name: string; readonly text: string 
 export const nameOfSource = (source: LogSource): string =>
   typeof source === "string" ? source : source.name;
 
-export const describeUnreadablePath = (path: string, error: unknown): string =>
-  `${path}: cannot be read (${describeSystemError(error)}). Check the path and its permissions.`;
+export function describeUnreadablePath(path: string, error: unknown): string {
+  // The shells of Windows pass a pattern such as logs\*.gz on as it is.
+  const advice = /[*?]/.test(path)
+    ? "quorate does not expand wildcards. Name the folder, and it reads all files in it."
+    : "Check the path and its permissions.";
+  return `${path}: cannot be read (${describeSystemError(error)}). ${advice}`;
+}
 
 /** Lists the files of a source. They are opened lazily, because a directory can contain thousands. */
 export function openSource(source: LogSource, signal?: AbortSignal): StreamedLogFile[] {
