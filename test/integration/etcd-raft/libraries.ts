@@ -2,14 +2,18 @@
 
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, resolve } from "node:path";
 
 import { resolveVariant } from "#checker/options/setup.ts";
 import { newestRelease } from "#model/cluster/releases.ts";
 import { listRuleValues } from "#model/raft/rules.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
 import { cacheDirectory, run, runGo } from "./build.ts";
 
-/** The Go module that has the library of each release of etcd. */
+/**
+ * The Go module that has the library of each release of etcd. For a library that is not published yet,
+ * write the path of a checkout instead, from the top of this repository, as in "../raft".
+ */
 const goModules = {
   "3.3.8": "github.com/coreos/etcd@v3.3.8+incompatible",
   "3.3.27": "github.com/coreos/etcd@v3.3.27+incompatible",
@@ -39,6 +43,7 @@ export const readLibraryValue = (release: LibraryRelease, rule: string) =>
 export function fetchLibrary(release: LibraryRelease): string {
   if (release === debianRelease) return unpackDebianPackage();
   const module = goModules[release];
+  if (!module.includes("@")) return resolve(repositoryRoot, module);
   // Outside a module, the download cannot change the driver's go.sum.
   const found = runGo(`cannot download ${module}`, ["mod", "download", "-json", module], tmpdir());
   return (JSON.parse(found) as { Dir: string }).Dir;

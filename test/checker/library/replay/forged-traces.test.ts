@@ -94,7 +94,7 @@ test("replay quotes a property's file, and states the overrides", async (context
   const path = join(createTempDirectory(context), "trace.json");
   writeFileSync(path, JSON.stringify(trace));
   const { out } = await runQuorate("replay", path);
-  expect(out).toMatch(/--property 'x\.mjs; echo ran'/);
+  expect(out).toMatch(/--property "x\.mjs; echo ran"/);
   expect(out).toMatch(/Overrides +mn-0 has preVote=false/);
   const claim = { ...trace.claim, property: "EventuallyRecovers" };
   assertRejected({ ...trace, claim }, /is a built-in property/);
