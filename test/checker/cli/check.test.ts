@@ -14,7 +14,7 @@ import {
   type CheckFlags,
 } from "#checker/cli/commands/check-flags.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 
@@ -128,7 +128,7 @@ slowTest(
   },
 );
 
-slowTest("each row has the verdicts that it has alone, on any number of threads", async () => {
+extendedTest("each row has the verdicts that it has alone, on any number of threads", async () => {
   async function summarize(args: string) {
     const { out } = await check(`${args} --property safety,ElectionRounds --json`);
     return (JSON.parse(out) as CheckReport).summary;

@@ -7,7 +7,7 @@ import { expect } from "vitest";
 
 import { runQuorate } from "./in-process.ts";
 import { findCase } from "#test/support/corpus.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import type { Trace } from "#traces/format/documents.ts";
 
@@ -17,7 +17,7 @@ const run = (line: string, ...more: string[]) =>
     ...more,
   );
 
-slowTest(
+extendedTest(
   "replay --on fails a change that causes another violation, and rejects a forged budget",
   async (context) => {
     const directory = createTempDirectory(context);

@@ -274,7 +274,7 @@ describe("a teacher's lessons", () => {
     return await page.innerText(".lesson");
   }
 
-  test("the incident's lesson shows the log's two loops, and then PreVote", async () => {
+  extendedTest("the incident's lesson shows the log's two loops, and then PreVote", async () => {
     await withPage(
       await writePage("raft-basic"),
       { width: 1366, height: 768 },

@@ -22,7 +22,7 @@ import { createScenario } from "#test/support/builders.ts";
 import { buildModelSetup, type ModelSetupOptions } from "#test/support/model.ts";
 import { createMutantStep, withoutModule } from "#test/support/mutants.ts";
 import { assertForRandomSetups, withSearchOverrides } from "#test/support/random-config.ts";
-import { selectBySuite } from "#test/support/suite.ts";
+import { ifExtended, selectBySuite } from "#test/support/suite.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 import { preserved, search, type Model, type Preserved, type Search } from "./preserved.ts";
 
@@ -39,7 +39,6 @@ interface Comparison {
 }
 
 const slow = <Item>(...items: Item[]) => selectBySuite({ fast: [], slow: items });
-const extended = <Item>(...items: Item[]) => selectBySuite({ fast: [], slow: [], extended: items });
 
 /** The incident's scenario, with a short election timeout. */
 const rejoin = (variant: string, electionTick: number, searchConfig: SearchConfigOverrides) =>
@@ -175,7 +174,8 @@ const comparisons: readonly Comparison[] = [
     where: "after a rejoin",
     models: [
       "etcd-3.1.4",
-      ...slow("etcd-3.4+prevote", "etcd-3.4", "etcd-3.1.4+no-check-quorum"),
+      ...slow("etcd-3.4+prevote"),
+      ...ifExtended("etcd-3.4", "etcd-3.1.4+no-check-quorum"),
     ].map((variant) => rejoin(variant, 3, fewCampaigns)),
     without: [
       ["term-normalization"],
@@ -217,10 +217,12 @@ const comparisons: readonly Comparison[] = [
   {
     where: "about safety",
     models: slow(
-      rejoin("etcd-3.4", 3, { ...forSafety, maxCampaigns: 1 }),
       rejoin("etcd-3.4+prevote", 3, { ...forSafety, ...sync }),
       rejoin("etcd-3.1.4", 3, { ...forSafety, ...sync }),
-      rejoin("etcd-3.4", 4, { ...forSafety, ...sync, loss: 1 }),
+      ...ifExtended(
+        rejoin("etcd-3.4", 3, { ...forSafety, maxCampaigns: 1 }),
+        rejoin("etcd-3.4", 4, { ...forSafety, ...sync, loss: 1 }),
+      ),
     ),
     without: [["abstraction", "symmetry"]],
     preserves: ["leaderless states"],
@@ -228,7 +230,7 @@ const comparisons: readonly Comparison[] = [
   {
     where: "while the members change",
     models: slow(
-      ...listMembershipModels({ transfers: 1 }),
+      ...ifExtended(...listMembershipModels({ transfers: 1 })),
       ...listMembershipModels({ network: "async", expiries: 1, crashes: 0 }),
     ),
     without: [["term-normalization", "abstraction", "symmetry", "partial-order"]],
@@ -236,7 +238,7 @@ const comparisons: readonly Comparison[] = [
   },
   {
     where: "about the safety of mutants",
-    models: extended({ loss: 0 }, { loss: 1, maxCampaigns: 1 }).flatMap((bounds) =>
+    models: ifExtended({ loss: 0 }, { loss: 1, maxCampaigns: 1 }).flatMap((bounds) =>
       mutantVariants.map(({ name }) => ({
         ...rejoin("etcd-3.4", 4, { ...sync, ...forSafety, ...bounds }),
         stepNode: createMutantStep(name),
@@ -267,7 +269,7 @@ const comparisons: readonly Comparison[] = [
 
 const sample = selectBySuite({
   fast: { count: 3, maxStates: 150 },
-  slow: { count: 24, maxStates: 1000 },
+  slow: { count: 12, maxStates: 1000 },
   extended: { count: 40, maxStates: 1000 },
 });
 

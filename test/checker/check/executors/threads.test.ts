@@ -12,14 +12,14 @@ import { buildReport } from "#checker/check/report/json.ts";
 import type { Executor } from "#checker/check/task.ts";
 import { decideAnswer } from "#checker/check/decide-answer.ts";
 import { planFor, scaleSamples } from "#test/support/plan.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { ifExtended, slowTest } from "#test/support/suite.ts";
 
 const small = { scenario: "rejoin", members: 2, electionTick: 3, properties: ["ElectionSafety"] };
 
 slowTest.for([
   ["etcd-3.4", "fail"],
-  ["mutant:minority-quorum", "fail"],
   ["etcd-3.6", "pass"],
+  ...ifExtended(["mutant:minority-quorum", "fail"]),
 ] as const)(
   "the report about %s is the same on one thread and on three",
   async ([name, verdict], context) => {

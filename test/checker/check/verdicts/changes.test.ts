@@ -23,7 +23,7 @@ import {
   type AnyVariant,
 } from "#test/support/plan.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
-import { extendedTest, slowTest } from "#test/support/suite.ts";
+import { extendedTest, ifExtended, slowTest } from "#test/support/suite.ts";
 
 const [stable, reads] = ["EventuallyStableLeader", "LinearizableReads"];
 
@@ -37,7 +37,7 @@ const overrideRules = (base: string, changed: Partial<VersionRules>) =>
     step: (node, input, rules, step) => step(node, input, { ...rules, ...changed }),
   });
 
-slowTest.for(["follower-lease", "ack-old-heartbeat"])(
+slowTest.for(["follower-lease", ...ifExtended("ack-old-heartbeat")])(
   "the stale read of %s counts, although its base has another",
   async (name, context) => {
     const { traces } = await search(
@@ -101,7 +101,7 @@ slowTest("the read that a scenario allows is checked", async () => {
   expect(byProperty[reads]!.verdict).toBe("violated");
 });
 
-slowTest("a skipped property hides only itself", async () => {
+extendedTest("a skipped property hides only itself", async () => {
   const run = (...skip: string[]) =>
     search(findCase("stale-and-livelock"), { electionTick: 3, skip }, "random-faults/3", "rejoin");
   expect((await run()).culprit!.property).toBe(reads);

@@ -17,7 +17,7 @@ import { check } from "#test/support/api.ts";
 import { matchUsageError } from "#test/support/assertions.ts";
 import { isAsked, planFor, toProblem } from "#test/support/plan.ts";
 import { buildTask } from "#test/support/results.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 const scenarioFile = (fields: Partial<ScenarioFile>): ScenarioFile => ({
@@ -262,7 +262,7 @@ slowTest(
   },
 );
 
-slowTest(
+extendedTest(
   "enabling client reads does not implicitly limit the number of election timeouts",
   async () => {
     const config = { variant: "mutant:two-votes-in-one-term", scenario: "bootstrap", reads: 1 };

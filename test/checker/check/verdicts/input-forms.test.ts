@@ -18,7 +18,7 @@ import { defineModule } from "#test/checker/check/support.ts";
 import { writeFile } from "#test/checker/variants/modules.support.ts";
 import { planFor, runPlan, scaleSamples } from "#test/support/plan.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
-import { extendedTest, selectBySuite, slowTest } from "#test/support/suite.ts";
+import { extendedTest, selectBySuite } from "#test/support/suite.ts";
 import { scenarioFileSchema } from "#traces/format/input-files.ts";
 
 const runs = selectBySuite({ fast: 3, slow: 8, extended: 60 });
@@ -102,45 +102,50 @@ const listModuleFields = (isMarked: boolean, isChecked: boolean) => ({
     : "[]",
 });
 
-slowTest("a module gets the same verdict in each form, and on each executor", async (context) => {
-  const options = { scenario: { ...small, properties: ["ElectionSafety"] }, maxStates: 300 };
-  const throughJson: Executor = async (task, signal) => {
-    const copy = (value: unknown) => JSON.parse(JSON.stringify(value)) as never;
-    return readAllResults(copy(await createLocalExecutor()(copy(task), signal)), task);
-  };
+extendedTest(
+  "a module gets the same verdict in each form, and on each executor",
+  async (context) => {
+    const options = { scenario: { ...small, properties: ["ElectionSafety"] }, maxStates: 300 };
+    const throughJson: Executor = async (task, signal) => {
+      const copy = (value: unknown) => JSON.parse(JSON.stringify(value)) as never;
+      return readAllResults(copy(await createLocalExecutor()(copy(task), signal)), task);
+    };
 
-  const property = fc.asyncProperty(
-    fc.boolean(),
-    fc.boolean(),
-    anyForm,
-    async (isMarked, isChecked, form) => {
-      const fields = Object.entries(listModuleFields(isMarked, isChecked));
-      const literal = `{ ${fields.map(([name, code]) => `${name}: ${code}`).join(", ")} }`;
-      const getters = fields.map(([name, code]) => `get ${name}() { return ${code}; }`);
-      const plainFile = writeFile(`export const variant = ${literal};`);
-      const classFile = writeFile(`export const variant = new (class { ${getters.join(" ")} })();`);
-      const { variant } = (await import(plainFile)) as { variant: VariantModule };
+    const property = fc.asyncProperty(
+      fc.boolean(),
+      fc.boolean(),
+      anyForm,
+      async (isMarked, isChecked, form) => {
+        const fields = Object.entries(listModuleFields(isMarked, isChecked));
+        const literal = `{ ${fields.map(([name, code]) => `${name}: ${code}`).join(", ")} }`;
+        const getters = fields.map(([name, code]) => `get ${name}() { return ${code}; }`);
+        const plainFile = writeFile(`export const variant = ${literal};`);
+        const classFile = writeFile(
+          `export const variant = new (class { ${getters.join(" ")} })();`,
+        );
+        const { variant } = (await import(plainFile)) as { variant: VariantModule };
 
-      const plan = scaleSamples(planFor(classFile, options), 0.01);
-      const threads = new ThreadPool({ threads: 1 });
-      context.onTestFinished(() => threads.close());
-      const rows = [
-        await runPlan(planFor(plainFile, options)),
-        await runPlan(planFor(reshape(variant, form), options)),
-        await runCheck(plan, threads.execute),
-        await runCheck(plan, throughJson),
-      ];
-      const verdicts = rows.map((row) => buildReport([row]).verdict);
-      expect(verdicts).toEqual(rows.map(() => verdicts[0]));
-      expect(verdicts[0] === "fail").toBe(isMarked && isChecked);
-    },
-  );
-  const examples = [[true, true, forms.at(-1)!]] as never;
-  await fc.assert(property, {
-    ...createSeededFastCheckOptions(context, selectBySuite({ fast: 1, slow: 2, extended: 12 })),
-    examples,
-  });
-});
+        const plan = scaleSamples(planFor(classFile, options), 0.01);
+        const threads = new ThreadPool({ threads: 1 });
+        context.onTestFinished(() => threads.close());
+        const rows = [
+          await runPlan(planFor(plainFile, options)),
+          await runPlan(planFor(reshape(variant, form), options)),
+          await runCheck(plan, threads.execute),
+          await runCheck(plan, throughJson),
+        ];
+        const verdicts = rows.map((row) => buildReport([row]).verdict);
+        expect(verdicts).toEqual(rows.map(() => verdicts[0]));
+        expect(verdicts[0] === "fail").toBe(isMarked && isChecked);
+      },
+    );
+    const examples = [[true, true, forms.at(-1)!]] as never;
+    await fc.assert(property, {
+      ...createSeededFastCheckOptions(context, selectBySuite({ fast: 1, slow: 2, extended: 12 })),
+      examples,
+    });
+  },
+);
 
 test.for(forms)("options and a property take effect in the form %#", async (form) => {
   class Never {

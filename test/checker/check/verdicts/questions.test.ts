@@ -21,7 +21,7 @@ import { createScenario } from "#test/support/builders.ts";
 import { findCase, listCases } from "#test/support/corpus.ts";
 import { planFor, runPlan, selectTasks } from "#test/support/plan.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
-import { extendedTest, slowDescribe, slowTest } from "#test/support/suite.ts";
+import { extendedTest, ifExtended, slowDescribe, slowTest } from "#test/support/suite.ts";
 
 const stable = "EventuallyStableLeader";
 const [healthy, leaderDown] = [createScenario("Lff"), createScenario("xff")];
@@ -286,7 +286,7 @@ slowDescribe("to commit an entry that one lacks violates safety", () => {
     },
   );
 
-  slowTest.for([{ scenario: "bootstrap", maxStates: 3000 }, { maxEntries: 1 }])(
+  slowTest.for([{ scenario: "bootstrap", maxStates: 3000 }, ...ifExtended({ maxEntries: 1 })])(
     "a commit beyond the log is a violation with %j",
     async (options) => {
       const file = writeModule('if (r.node.role === "leader") return set({ commit: 1e9 })');

@@ -58,7 +58,7 @@ const listSearched = ({ tasks }: Pick<Plan, "tasks">): string[] =>
 
 const nameCase = (id: string, property: string) => `${id.replace("-rearranged", "")} ${property}`;
 
-slowTest("each row gets the tasks that it would get alone", (context) => {
+extendedTest("each row gets the tasks that it would get alone", (context) => {
   const rows = fc.shuffledSubarray(variants, { minLength: 1, maxLength: 2 });
   const sizes = fc.uniqueArray(fc.integer({ min: 2, max: 7 }), { minLength: 1, maxLength: 2 });
   // Only a comparison draws the states that it has searched.
@@ -103,7 +103,7 @@ test("a quick check keeps every search in a larger cluster too", () => {
   expect(difference(listQuick(3), listQuick(5))).toEqual([]);
 });
 
-slowTest(
+extendedTest(
   "a module that rules out clusters gets each search with one that it allows, or is unknown",
   (context) => {
     const usual = listSearched(planFor(defineModule()));

@@ -22,7 +22,7 @@ import { etcdVariants } from "#model/cluster/variants.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import { canonicalizeState } from "#model/system/successors.ts";
 import { buildFixtureSetup, buildMemberSpecs } from "#test/support/builders.ts";
-import { extendedTest, slowTest } from "#test/support/suite.ts";
+import { extendedTest, ifExtended, slowTest } from "#test/support/suite.ts";
 import { findWinningStates, type Choice } from "./plain-end-components.ts";
 
 type Module = Parameters<typeof loadVariantModuleObject>[0];
@@ -121,7 +121,9 @@ const designs: [subject: string, verdict: string, Module][] = [
 ];
 
 for (const [subject, verdict, module] of designs) {
-  slowTest(`with ${subject}, the search and a plain solver both say "${verdict}"`, async () => {
+  // With PreVote, a search has several times as many states.
+  const defineTest = module.extends === preVote ? extendedTest : slowTest;
+  defineTest(`with ${subject}, the search and a plain solver both say "${verdict}"`, async () => {
     const setup = buildSetup(module);
     expect((await decide(setup)).verdict).toBe(verdict);
     expect(canPreventElection(setup)).toBe(verdict === "violated");
@@ -151,13 +153,11 @@ async function judgeAsFair(module: Module, property: Property) {
 
 const names = [
   "EventuallyStableLeader",
-  "ElectionRounds",
-  "TimeToStableLeader",
-  "EventuallyFollowed",
+  ...ifExtended("ElectionRounds", "TimeToStableLeader", "EventuallyFollowed"),
 ];
 const hasLeader = defineGoal((members) => members.some(({ role }) => role === "leader"));
 
-for (const property of [...names.map((name) => findProperty(name)!), hasLeader]) {
+for (const property of [...names.map((name) => findProperty(name)!), ...ifExtended(hasLeader)]) {
   slowTest(`a cycle of collisions violates ${property.name} only if no draw ends it`, async () => {
     expect(await judgeAsFair(storesUnusedJitter, property)).toBe("confirmed");
     expect(await judgeAsFair(withTimeouts(plain, sevenOrEight), property)).toBe("refuted");

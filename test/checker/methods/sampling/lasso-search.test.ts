@@ -8,7 +8,7 @@ import { faultFreeLassoSearch, faultyLassoSearch } from "#checker/methods/sampli
 import { resolveProperties } from "#checker/options/property-files.ts";
 import { resolveModelOptions } from "#checker/options/setup.ts";
 import { checkCore } from "#test/support/core.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 
 async function assertReplayableLasso(
   config: ModelConfig,
@@ -45,7 +45,7 @@ slowTest("finds the livelock without PreVote with seven members and etcd's defau
   assertReplayableLasso({ variant: "etcd-3.4", members: 7, electionTick: 10 }),
 );
 
-slowTest("finds a livelock that needs a fault", () =>
+extendedTest("finds a livelock that needs a fault", () =>
   assertReplayableLasso(
     { variant: "etcd-3.1.4", scenario: "partition", members: 5 },
     faultyLassoSearch,

@@ -14,7 +14,7 @@ import { stepNodeUnfrozen } from "#model/raft/step.ts";
 import { buildMessage } from "#test/support/builders.ts";
 import { askSample, buildEmptyCluster } from "#test/support/samples.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest } from "#test/support/suite.ts";
 
 /** Describes each answer whose receiver has restarted or campaigned while it was in flight, as "MsgVoteResp restart". */
 function listLateAnswers(runner: ScheduleRunner, schedule: readonly ScheduleAction[]): string[] {
@@ -40,7 +40,7 @@ function listLateAnswers(runner: ScheduleRunner, schedule: readonly ScheduleActi
   return late;
 }
 
-slowTest("answers often arrive after their receiver's restart or next campaign", (context) => {
+extendedTest("answers often arrive after their receiver's restart or next campaign", (context) => {
   const { setup, scope } = askSample("etcd-3.6", [], { seed: getTestSeed(context) });
   const executions = generateExecutions({ ...scope, setup }, stepNodeUnfrozen);
   const late = range(300).flatMap(() => {

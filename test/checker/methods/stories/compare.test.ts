@@ -183,7 +183,7 @@ extendedTest("other draws from the same distribution make no difference", async 
   expect((await compare(mirrored, { seed: getTestSeed(context) }, 1)).lines).toEqual([]);
 });
 
-slowTest(
+extendedTest(
   "the target of a transfer loses in ra-ad5e674, which changes no verdict",
   async (context) => {
     const options = { seed: getTestSeed(context), members: 2 };
@@ -279,7 +279,7 @@ slowTest.for([
   expect(lines).toEqual(expected);
 });
 
-slowTest("a cluster boots with the durable fields that init gives it", async (context) => {
+extendedTest("a cluster boots with the durable fields that init gives it", async (context) => {
   const slow = define({
     own: { isSlow: false },
     durable: ["isSlow"],
