@@ -10,7 +10,7 @@ import {
   type CheckOptions as QuestionOptions,
 } from "#checker/check/check-options.ts";
 import { createOptionsValidator } from "#checker/options/options-validator.ts";
-import { buildRollout } from "#checker/options/rollout.ts";
+import { buildRollout } from "#checker/options/build-rollout.ts";
 import { nameOrDocumentSchema, settingNames } from "#checker/options/schema.ts";
 import { planCheck } from "#checker/check/plan.ts";
 import { createQuestion } from "#checker/check/question.ts";

@@ -2,7 +2,7 @@
 
 import { isEmptyObject, omit } from "es-toolkit";
 
-import { isVersionOpen, versionField, versionOf, type Version } from "#model/cluster/rollout.ts";
+import { isVersionOpen, versionField, versionOf, type Version } from "#model/cluster/upgrades.ts";
 import type { ExecutionTimeline, MemberStatesByName, TimelineStep } from "./timeline.ts";
 
 type Execution = Pick<ExecutionTimeline, "initial" | "steps">;

@@ -7,7 +7,7 @@
  * their values in words, for people.
  */
 
-import { isRollout, versionField } from "#model/cluster/rollout.ts";
+import { isRollout, versionField } from "#model/cluster/upgrades.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import type { Trace } from "#traces/format/documents.ts";

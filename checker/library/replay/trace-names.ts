@@ -2,7 +2,7 @@
 
 import { compact } from "es-toolkit";
 
-import { hashRollout } from "#checker/variants/rollout.ts";
+import { hashRollout } from "#checker/variants/join-variants.ts";
 import { builtInScenarios } from "#model/cluster/scenarios.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { findClosestVariant } from "#traces/render/configuration.ts";

@@ -11,7 +11,7 @@ import { readAllResults } from "#checker/check/executors/queue-results.ts";
 import { listSearchLines } from "#checker/check/report/search-lines.ts";
 import { check } from "#checker/library/check-variant.ts";
 import { exportTrace, replay } from "#checker/library/traces.ts";
-import { buildRollout } from "#checker/options/rollout.ts";
+import { buildRollout } from "#checker/options/build-rollout.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { findCase } from "#test/support/corpus.ts";

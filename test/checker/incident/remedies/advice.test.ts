@@ -10,7 +10,7 @@ import { summarizeRow } from "#checker/check/report/json.ts";
 import type { RowSummary } from "#checker/check/report/schema.ts";
 import { findVariant } from "#checker/incident/explain/models.ts";
 import type { Change } from "#checker/incident/wording/fix.ts";
-import { buildRollout } from "#checker/options/rollout.ts";
+import { buildRollout } from "#checker/options/build-rollout.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { planFor, runPlan, selectTasks } from "#test/support/plan.ts";
 import { extendedTest } from "#test/support/suite.ts";

@@ -3,10 +3,10 @@
 import { uniq } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { listRolloutNotes } from "#checker/check/report/rollout.ts";
+import { listRolloutNotes } from "#checker/check/report/rollout-lines.ts";
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
 import { campaignsBeforeApplying } from "#checker/methods/sampling/known-bugs.ts";
-import { buildRollout } from "#checker/options/rollout.ts";
+import { buildRollout } from "#checker/options/build-rollout.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { loadVariantSteps } from "#checker/variants/load.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
@@ -14,7 +14,7 @@ import { listUncoveredFeatures } from "#model/cluster/features.ts";
 import { listDrawnNodes } from "#model/cluster/open-timeouts.ts";
 import { startPath } from "#model/cluster/path.ts";
 import { mayReceiveTransfer } from "#model/cluster/requests.ts";
-import { versionField, versionOf, type Version } from "#model/cluster/rollout.ts";
+import { versionField, versionOf, type Version } from "#model/cluster/upgrades.ts";
 import type { Scenario } from "#model/cluster/scenarios.ts";
 import { resolveSetupRules } from "#model/cluster/setup.ts";
 import { asNodeId } from "#model/raft/ids.ts";

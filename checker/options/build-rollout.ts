@@ -3,8 +3,8 @@
 import { isEqual } from "es-toolkit";
 
 import { loadVariant } from "#checker/variants/load.ts";
-import { hashRollout } from "#checker/variants/rollout.ts";
-import { versionField } from "#model/cluster/rollout.ts";
+import { hashRollout } from "#checker/variants/join-variants.ts";
+import { versionField } from "#model/cluster/upgrades.ts";
 import { findModule } from "#model/cluster/variant-modules.ts";
 import type { RaftVariant, Release } from "#model/cluster/variants.ts";
 import { mayLoseWrites } from "#model/raft/disk.ts";

@@ -22,7 +22,7 @@ import {
 } from "#checker/core/variant-steps/step-call.ts";
 import { classifyOwnField } from "#model/cluster/numbered-fields.ts";
 import { listDrawnNodes, mergeDrawnNodes } from "#model/cluster/open-timeouts.ts";
-import { versionField, versionOf, type Version } from "#model/cluster/rollout.ts";
+import { versionField, versionOf, type Version } from "#model/cluster/upgrades.ts";
 import type { ModuleStart } from "#model/cluster/variant-modules.ts";
 import type { RaftVariant, Rollout } from "#model/cluster/variants.ts";
 import { memoizeByObject } from "#model/memoize.ts";

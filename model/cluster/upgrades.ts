@@ -1,7 +1,7 @@
 /**
  * What the model needs of a *rollout*: a cluster in which each member runs either an old or a new variant.
  *
- * A rollout is a module (see checker/variants/rollout.ts), which keeps a member's version in `node.own`. The
+ * A rollout is a module (see checker/variants/join-variants.ts), which keeps a member's version in `node.own`. The
  * model adds only the operator's choice: an old member's restart may have `upgrades`, and it is then new.
  */
 
