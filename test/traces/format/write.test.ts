@@ -10,7 +10,6 @@ import { expect, test } from "vitest";
 import {
   serializeQuorateDocument,
   sanitizeFileName,
-  formatTraceFileName,
   writeFilesAtomic,
 } from "#traces/format/write.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
@@ -30,7 +29,7 @@ function withTempDirectory(run: (directory: string) => void): void {
 test("writes and overwrites a document without leaving temporary files", () => {
   withTempDirectory((directory) => {
     const out = join(directory, "new", "out");
-    for (const name of [formatTraceFileName(toyLassoTrace), formatTraceFileName(toyLassoTrace)]) {
+    for (const name of ["trace.json", "trace.json"]) {
       writeFilesAtomic(out, [[name, serializeQuorateDocument(toyLassoTrace, out)]]);
       expect(readFileSync(join(out, name), "utf8")).toBe(
         serializeQuorateDocument(toyLassoTrace, out),
@@ -58,13 +57,6 @@ test("a failed write throws and leaves existing files intact", () => {
 
 test("sanitized file names are safe and distinct", (context) => {
   expect(sanitizeFileName("etcd-3.4+prevote")).toBe("etcd-3.4+prevote");
-  expect(
-    formatTraceFileName({
-      variant: "etcd-3.1.4",
-      scenario: "rejoin",
-      claim: { property: "ElectionSafety" },
-    }),
-  ).toBe("etcd-3.1.4.rejoin.ElectionSafety.trace.json");
   fc.assert(
     fc.property(fc.string(), fc.string(), (a, b) => {
       expect(sanitizeFileName(a)).toMatch(/^[A-Za-z0-9+_][A-Za-z0-9.+_-]{0,68}$/);
