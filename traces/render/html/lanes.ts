@@ -27,7 +27,7 @@ export interface StepSpan<Value> {
   readonly value: Value;
 }
 
-export type RoleBand = Pick<PartialMemberState, "term" | "role" | "up"> & {
+export type RoleBand = Pick<PartialMemberState, "term" | "role" | "up" | "version"> & {
   readonly isLearner: boolean;
 };
 
@@ -56,7 +56,7 @@ export function buildSequenceDiagramLanes(timeline: ExecutionTimeline): Sequence
       return { lead, isFalse: keys.has(`${name} ${term} ${lead}`), hasLease };
     });
     const bands = splitIntoConstantSpans(timeline, name, (state) => ({
-      ...pick(state, ["term", "role"]),
+      ...pick(state, ["term", "role", "version"]),
       up: state.up ?? true,
       isLearner: isLearner(name, state),
     }));
