@@ -1,12 +1,14 @@
 /** Finds what keeps a property from being checked in a search. decide-verdict.ts says what that means for it. */
 
 import { withPremises } from "#checker/core/properties/implications.ts";
+import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
 import { isSampledScope } from "#checker/methods/scopes.ts";
 import { matchesName } from "#checker/options/property-files.ts";
 import { isStartAllowed } from "#checker/variants/design.ts";
 import { hasPowerLosses } from "#model/cluster/scenarios.ts";
 import { findTimingConflict } from "#model/cluster/timing.ts";
+import { hasCarefulOperator } from "#model/cluster/upgrades.ts";
 import type { Obstacle } from "./decide-verdict.ts";
 import type { Search } from "./searches.ts";
 
@@ -22,6 +24,9 @@ export function findObstacle(
     return { kind: "skipped", reason: "--skip leaves it out" };
   if (obstacle !== undefined) return obstacle;
 
+  const lack = explainTolerableLivelock(setup, property);
+  if (lack !== null) return { kind: "notPromised", reason: lack };
+
   const hasOneStart =
     !isSampledScope(scope) && scope.kind !== "anyState" && scope.kind !== "againstBase";
   if (hasOneStart && !isStartAllowed(setup)) {
@@ -34,6 +39,22 @@ export function findObstacle(
 
   const conflict = findTimingConflict(setup, property.name);
   return conflict === null ? undefined : { kind: "notPromised", reason: conflict };
+}
+
+/**
+ * Without PreVote, a member that returns can depose one leader after another. So under faults, a mixture owes a
+ * stable leader only if both variants have that rule. It always owes one to the careful operator.
+ */
+function explainTolerableLivelock(
+  { variant: { rollout }, scenario }: Search["setup"],
+  property: Property,
+): string | null {
+  if (rollout === undefined || hasCarefulOperator(scenario)) return null;
+  if (!withPremises([property]).includes(eventuallyStableLeader)) return null;
+  const lacking = [rollout.from, rollout.to].find(({ rules }) => !rules.preVote);
+  if (lacking === undefined) return null;
+  // A module may well have pre-votes in its own code.
+  return `${lacking.rules.module ? "the base of " : ""}${lacking.name} does not have PreVote`;
 }
 
 function explainUndecidable(

@@ -80,11 +80,19 @@ function collectEvidence(
     ...summarizeFailedProof(finding, run, setup),
   };
   if ("start" in finding) evidence.start = finding.start;
+  if (needsNoUpgrade(conclusion)) evidence.needsNoUpgrade = true;
   if ("estimate" in finding) evidence.recovery = finding.estimate;
 
   const assumption = findTestedAssumptions(run, setup.variant);
   if (finding.verdict === "holds" && assumption !== undefined) evidence.assumes = assumption;
   return evidence;
+}
+
+/** Tests whether the execution behind a violation or a suspicion is that of a rollout, and has no upgrade. */
+function needsNoUpgrade({ finding, suspicion }: Conclusion): boolean {
+  if (!isViolated(finding)) return suspicion?.needsNoUpgrade === true;
+  const { rollout, steps } = finding.trace;
+  return rollout !== undefined && !steps.some(({ action }) => "upgrades" in action);
 }
 
 const shortReasons: Partial<Record<Reason["kind"], string>> = {

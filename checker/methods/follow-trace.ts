@@ -6,7 +6,7 @@
  * entry. Both are delivered, and the second counts as the recorded step. An action with no match is skipped.
  */
 
-import { omit, sortBy, union } from "es-toolkit";
+import { sortBy, union } from "es-toolkit";
 
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import { Path, type ClusterStep } from "#model/cluster/path.ts";
@@ -50,20 +50,19 @@ const maxAddedSteps = 50;
 /** @param property - The property that will be tested on the path. A user's may need a fuller model. */
 export function followTrace(
   original: Trace,
-  variant: RaftVariant,
+  { name, rules }: RaftVariant,
   property: Property | null = null,
 ): FollowedTrace {
   const { steps, bounds, reductions } = original;
   // Neither a reduction nor a full channel may disable an action.
   const retargeted: Trace = {
-    ...omit(original, ["rollout"]),
-    variant: variant.name,
-    rules: variant.rules,
-    ...(variant.rollout && { rollout: variant.rollout }),
+    ...original,
+    variant: name,
+    rules,
     bounds: { ...bounds, capacity: bounds.capacity + steps.length },
     reductions: { ...reductions, por: false, abstraction: "none" },
   };
-  ensureVariantModuleLoaded(variant);
+  ensureVariantModuleLoaded({ name, rules });
   const { system: cluster, machine } = createReplayModel(retargeted, property);
   const setup = readSetup(retargeted);
 

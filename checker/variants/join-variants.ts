@@ -8,7 +8,7 @@
  *     an upgrade                    a field of `own` survives if both variants keep it on disk under one name
  */
 
-import { intersection, isEqual, mergeWith, omit, pick, pickBy, union } from "es-toolkit";
+import { intersection, mergeWith, omit, pick, pickBy, union } from "es-toolkit";
 
 import {
   getVariantSteps,
@@ -20,7 +20,6 @@ import {
   type ConcreteTimeoutStepFunction as Step,
   type InputWithChosenTimeouts as Input,
 } from "#checker/core/variant-steps/step-call.ts";
-import { classifyOwnField } from "#model/cluster/numbered-fields.ts";
 import { listDrawnNodes, mergeDrawnNodes } from "#model/cluster/open-timeouts.ts";
 import { versionField, versionOf, type Version } from "#model/cluster/upgrades.ts";
 import type { ModuleStart } from "#model/cluster/variant-modules.ts";
@@ -31,7 +30,6 @@ import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import { listDifferingRules, type RaftRules } from "#model/raft/rules.ts";
 import { copyNode, copyWith } from "#model/raft/update.ts";
 import { formatList } from "#traces/util/format.ts";
-import { UsageError } from "#traces/util/usage-error.ts";
 import { createCheckedVariantTransitions } from "./audited-transitions.ts";
 import { stepWithBoundedTimer } from "./base-step.ts";
 import { hashSourceTexts } from "./compile.ts";
@@ -74,10 +72,14 @@ export function joinVariants(
   const constants = joinConstants(modules.flatMap((module) => module.constants ?? []));
   const branches = createCheckedVariantTransitions(name, checked, constants);
   const { restart } = createModuleStart({ extends: name, own }, branches);
-  const prepare: ModuleStart["prepare"] = (node, rules, version) => {
-    const nodes = listStarts(version ? [ends[version]] : [ends.old, ends.new], node, rules);
-    const stored = nodes.map((each) => codec.canonicalize(each));
-    return mergeDrawnNodes(stored, rules.electionTick, codec.initialOwn);
+  // Every member begins old, so the new variant's `init` never runs.
+  const prepare: ModuleStart["prepare"] = (described, rules) => {
+    const { module, declaredOwn, adaptRules, addVersion } = ends.old;
+    const prepared = module.start?.prepare(described, adaptRules(rules)) ?? described;
+    const nodes = listDrawnNodes(prepared, rules.electionTick).map((node) =>
+      codec.canonicalize(copyNode(node, { own: addVersion(node.own ?? declaredOwn) })),
+    );
+    return mergeDrawnNodes(nodes, rules.electionTick, codec.initialOwn);
   };
 
   return {
@@ -90,7 +92,7 @@ export function joinVariants(
     constants,
     design: {
       invariants: listSharedInvariants(ends),
-      hasInit: modules.some(({ design }) => design?.hasInit),
+      hasInit: ends.old.module.design?.hasInit ?? false,
       allowsStart: modules.some(({ design }) => design?.allowsStart)
         ? (setup) =>
             [ends.old, ends.new].every(
@@ -192,30 +194,6 @@ class End {
     const missing = this.module.messages?.[type]?.filter((field) => !(field in own)) ?? [];
     return missing.length === 0 ? null : `${type} lacks ${formatList(missing)}`;
   }
-}
-
-/**
- * Lists the nodes with which a member may begin. While the choice is open, a search renumbers only the values
- * that all choices share. So each gets the terms, indexes and durable fields of both variants.
- */
-function listStarts(ends: readonly End[], described: NodeState, rules: RaftRules): NodeState[] {
-  const shared: Record<string, VariantModuleState[string]> = {};
-  const nodes = ends.flatMap((end) => {
-    const { start, durable = [] } = end.module;
-    const prepared = start?.prepare(described, end.adaptRules(rules)) ?? described;
-    return listDrawnNodes(prepared, rules.electionTick).map((node) => {
-      const own = node.own ?? end.declaredOwn;
-      for (const [name, value] of Object.entries(own)) {
-        if (!classifyOwnField(name) && !durable.includes(name)) continue;
-        if (!isEqual((shared[name] ??= value), value))
-          throw new UsageError(
-            `--from: the two variants begin with different values of own.${name}; expected one value for a term, an index or a durable field. Give it another name in one of them.`,
-          );
-      }
-      return copyNode(node, { own: end.addVersion(own) });
-    });
-  });
-  return nodes.map((node) => copyNode(node, { own: { ...shared, ...node.own } }));
 }
 
 function joinDeclarations(old: Partial<Module>, next: Partial<Module>): Partial<Module> {

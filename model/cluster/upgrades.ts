@@ -1,8 +1,9 @@
 /**
  * What the model needs of a *rollout*: a cluster in which each member runs either an old or a new variant.
  *
- * A rollout is a module (see checker/variants/join-variants.ts), which keeps a member's version in `node.own`. The
- * model adds only the operator's choice: an old member's restart may have `upgrades`, and it is then new.
+ * A rollout is a module (see checker/variants/join-variants.ts), which keeps a member's version in `node.own`.
+ * All members begin old. The model adds only the *upgrade*: a restart with `upgrades`, after which the member
+ * is new. So every state of a new member is one that an old member has left to it.
  */
 
 import type { NodeState } from "#model/raft/node.ts";
@@ -11,18 +12,30 @@ import { findModule } from "./variant-modules.ts";
 
 export type Version = "old" | "new";
 
+/** The values of a scenario's field `upgrades`, which says when an old member may become new. */
+export const upgradeRules = [
+  // At any restart after a crash.
+  "afterCrashes",
+  // Also while it runs, by a restart that takes no time and no budget.
+  "atAnyTime",
+  // When the careful operator restarts it (see careful-operator.ts), who takes the members in any order.
+  "anyOrder",
+  // The same, but the operator stops the leader only once all others are new.
+  "leaderLast",
+] as const;
+export type UpgradeRule = (typeof upgradeRules)[number];
+
+export const hasCarefulOperator = ({ upgrades }: { readonly upgrades?: UpgradeRule }): boolean =>
+  upgrades === "anyOrder" || upgrades === "leaderLast";
+
 /** The field of `own` that has a member's version. */
 export const versionField = "rolloutVersion";
 
-type OwnState = Pick<NodeState, "own" | "undrawn">;
+type OwnState = Pick<NodeState, "own">;
 
 /** A node omits `own` while that has its declared value, in which the version is "old". */
 export const versionOf = ({ own }: OwnState): Version =>
   own?.[versionField] === "new" ? "new" : "old";
-
-/** Unless a scenario lists its old members, a member's version is open until its first step, like its timeout. */
-export const isVersionOpen = ({ undrawn = [] }: OwnState): boolean =>
-  undrawn.some(({ own }) => own?.[versionField] !== undefined);
 
 export const isRollout = (rules: VersionRules): boolean =>
   findModule(rules)?.versions !== undefined;
@@ -32,4 +45,4 @@ export const findVersionRules = (node: OwnState, rules: VersionRules): VersionRu
   findModule(rules)?.versions?.[versionOf(node)] ?? rules;
 
 export const mayUpgrade = (node: OwnState, rules: VersionRules): boolean =>
-  isRollout(rules) && (isVersionOpen(node) || versionOf(node) === "old");
+  isRollout(rules) && versionOf(node) === "old";

@@ -22,7 +22,6 @@ const memberFields = [
   "learners",
   "acks",
   "targets",
-  "oldMembers",
 ] as const;
 /** The field whose keys are members. */
 const keyedByMember = "memberOverrides";

@@ -105,7 +105,6 @@ const switchDescriptions: Record<ScenarioSwitch, string> = {
   sparesLeaders: "no fault strikes a connected leader or candidate",
   queuesWhileDown: "messages wait for a member that is down",
   messagesOutliveCrashes: "messages in flight survive a crash",
-  onlyUpgrades: "a member restarts only to become a new one",
   appliesLate: "members may apply entries late",
 };
 

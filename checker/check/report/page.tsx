@@ -164,7 +164,7 @@ function SearchLines({ row }: { readonly row: Row }) {
           <dt>{title}</dt>
           <dd>
             <strong>{status}</strong>
-            {text && " · "}
+            {status && text && " · "}
             <Prose text={text} />
           </dd>
         </>

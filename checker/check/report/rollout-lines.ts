@@ -1,123 +1,194 @@
 /**
- * Words what is particular to the check of a rollout: who is to blame, and these lines.
+ * Words what is particular to the check of a rollout: who is to blame, and a line for each question that an
+ * operator has.
  *
- *     One at a time  holds*    in every interleaving of one upgrade, from any healthy mixture of 3 members: …
- *     Inherited      livelock  etcd-3.4 has it alone, after random faults. …
+ *     Data        No committed write was lost in 450,000 random steps with faults …
+ *     Restarts    With the leader last, the whole rollout costs at most 1 election. …
+ *     Halfway     While nothing fails, no healthy mixture has a step-down …
+ *     Afterwards  The plain check of etcd-3.4+prevote finds no violation.
  */
 
-import { compact, difference, sumBy, union, uniq } from "es-toolkit";
+import { compact, difference, partition, sumBy, union, uniq, uniqBy } from "es-toolkit";
 
-import { isDecided, neverStuck } from "#checker/check/inheritance.ts";
-import { isAboutOneScenario } from "#checker/check/question.ts";
-import { isLivelock, isViolation, type Result, type Row } from "#checker/check/result.ts";
-import { withoutChangePrefix } from "#checker/check/plan-rollout.ts";
+import { formatBounds } from "#checker/check/bounds.ts";
+import { isAboutSafety, type Result, type Row } from "#checker/check/result.ts";
+import { findProperty, safetyProperties } from "#checker/core/properties/properties.ts";
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import { sharedRules } from "#checker/options/build-rollout.ts";
-import type { Rollout } from "#model/cluster/variants.ts";
+import { healthyCondition } from "#model/cluster/careful-operator.ts";
+import { runsModule, type Rollout } from "#model/cluster/variants.ts";
 import { listDifferingRules } from "#model/raft/rules.ts";
-import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
-
-const isInherited = ({ cause }: Result): boolean => cause === "inherited";
+import {
+  formatCountWithNoun,
+  formatList,
+  formatWithThousandsSeparators,
+} from "#traces/util/format.ts";
+import { selectWeakest } from "./table.ts";
 
 /** Returns the subject of the first line, if a result prevents a PASS. */
 export function nameBlamed({ from, to }: Rollout, culprit: Result): string {
   if (culprit.search.kind === "alone") return `By itself, ${to.name}`;
-  if (isViolation(culprit)) return `A mixture of ${from.name} and ${to.name}`;
+  if (culprit.needsNoUpgrade) return `Before any upgrade, ${from.name} alone`;
   return `The rollout from ${from.name} to ${to.name}`;
 }
 
-/** Returns the sentence that follows a violation. It claims only what the controls have searched for. */
-export function describeControls({ question, results }: Row, culprit: Result): string {
-  const { from, to } = question.variant.rollout!;
-  const { old, new: next } = culprit.controls ?? {};
-  if (!isViolation(culprit) || old === undefined || next === undefined) return "";
-  if (isViolation(next))
-    return isViolation(old)
-      ? ` ${from.name} violates that property too. The rollout is not to blame.`
-      : ` The rollout from ${from.name} is not to blame.`;
-  // A variant may well have been found to violate the property in another search.
-  const where = results.some(isInherited) ? " in that search" : "";
-  return isDecided(next)
-    ? ` Neither variant was found to do that alone${where}.`
-    : ` ${from.name} was not found to do that alone${where}. For ${to.name} that is undecided, because ${next.reason}.`;
+type Results = readonly Result[];
+
+/** Returns the lines for which the check has any results. */
+export function listRolloutLines(row: Row) {
+  return Object.entries(describers).flatMap(([title, describe]) => {
+    const results = [...row.results, ...row.besideBase].filter(
+      (each) => chooseLine(each) === title,
+    );
+    if (results.length === 0) return [];
+    const text = compact(describe(results, row)).join(" ");
+    return { title, verdict: selectWeakest(results).verdict, status: "", text, results };
+  });
 }
 
-/** Returns a text such as "the livelock that etcd-3.4 has alone", or null if nothing was excused. */
-export function nameInherited({ question, results }: Row): string | null {
-  const inherited = results.filter(isInherited);
-  if (inherited.length === 0) return null;
-  const { from } = question.variant.rollout!;
-  const [livelocks, others] = [true, false].map((wanted) =>
-    inherited.filter(({ controls }) => isLivelock(controls!.old) === wanted),
-  ) as [Result[], Result[]];
-  const properties = formatList(uniq(others.map(({ property }) => property)));
-  return compact([
-    livelocks.length > 0 && `the livelock that ${from.name} has alone`,
-    others.length > 0 && `the violation of ${properties} that ${from.name} has alone`,
-  ]).join(", and ");
+const describers = {
+  Data: describeData,
+  Restarts: describeRestarts,
+  Halfway: describeHalfway,
+  Afterwards: describeAfterwards,
+  Undecided: (results: Results) => results.map(({ reason }) => `In the whole check, ${reason}.`),
+} satisfies Record<string, (results: Results, row: Row) => (string | false)[]>;
+
+function chooseLine({ search, property }: Result): keyof typeof describers {
+  if (search.kind === "wholeCheck") return "Undecided";
+  if (search.kind === "alone") return "Afterwards";
+  if (search.id.startsWith("any-mixture") && property === "StepDowns:0") return "Halfway";
+  if (search.kind === "oneUpgrade") return "Restarts";
+  const kind = findProperty(property)?.kind;
+  return kind === "progress" || kind === "recovery" ? "Halfway" : "Data";
 }
 
-/** Says where a violation was excused, and what was still demanded there. */
-export function describeInherited({ results }: Row): { status: string; text: string } | null {
-  const inherited = results.filter(isInherited);
-  if (inherited.length === 0) return null;
-  const where = formatList(uniq(inherited.map(({ search }) => search.where)));
-  if (!inherited.every(({ controls }) => isLivelock(controls!.old)))
-    return {
-      status: "violation",
-      text: `${where}. It may hide others of ${formatList(uniq(inherited.map(({ property }) => property)))} there`,
-    };
+function describeData(results: Results) {
+  const sentence = report("Safety under faults is", results, (searched) => {
+    const ofWrites = searched.filter(({ property }) => property === "CommittedEntriesSurvive");
+    const claim = ofWrites.length > 0 ? "No committed write was lost" : "No violation was found";
+    const counted = uniqBy(ofWrites.length > 0 ? ofWrites : searched, ({ search }) => search.id);
+    const steps = formatWithThousandsSeparators(sumBy(counted, ({ states = 0 }) => states));
+    return `${claim} in ${steps} random steps with faults and ${formatSizes(counted)}, which avoid etcd's known bugs.`;
+  });
+  return [sentence, "Formats of data are not checked."];
+}
 
-  const isNeverStuck = inherited.every(({ search }) =>
-    results.some(
-      (result) =>
-        result.search.id === search.id &&
-        [neverStuck, "EventuallyRecovers"].includes(result.property) &&
-        isDecided(result),
-    ),
+function describeRestarts(results: Results, { question: { variant, options } }: Row) {
+  const [anyOrder, leaderLast] = partition(results, ({ search }) =>
+    search.id.startsWith("any-order"),
   );
-  const floor = isNeverStuck ? ". There, no cluster was found that can never recover" : "";
-  return { status: "livelock", text: where + floor };
+  const condition = `if each restart waits until ${healthyCondition}`;
+  return [
+    report(
+      "The rollout with the leader last is",
+      leaderLast,
+      (searched) =>
+        `With the leader last, ${describeCost(searched)}. That covers ${describeExtent(searched)}, ${condition}.`,
+    ),
+    report(
+      "Other orders are",
+      anyOrder,
+      (searched) => `In any order, ${describeCost(searched)}.`,
+    ) || "Other orders are not checked.",
+    // A module may treat its members differently.
+    runsModule(variant) &&
+      (options.quick || anyOrder.length > 0) &&
+      `${options.quick ? "Only" : "For the other orders, only"} one initial leader was tried.`,
+  ];
+}
+
+function describeCost(searched: Results): string {
+  const counts = searched.flatMap(({ property, worstCase }) =>
+    property === "ElectionRounds" && worstCase ? Number(worstCase.value) : [],
+  );
+  const worst = counts.length > 0 && formatCountWithNoun(Math.max(...counts), "election");
+  const finding = `no violation was found of ${nameProperties(searched)}`;
+  if (searched.some(({ verdict }) => verdict === "none found"))
+    return `${worst ? `it can cost at least ${worst}` : finding}, and that search did not finish`;
+  return worst ? `the whole rollout costs at most ${worst}` : finding;
+}
+
+function describeHalfway(results: Results) {
+  const [healthy, faulty] = partition(results, ({ search }) => search.kind === "oneUpgrade");
+  const [recovery, livelocks] = partition(faulty, ({ property }) =>
+    ["EventuallyRecovers", "StableLeaderReachable"].includes(property),
+  );
+  return [
+    report(
+      "Step-downs while nothing fails are",
+      healthy,
+      (searched) =>
+        `While nothing fails, no healthy mixture has a step-down, in ${describeExtent(searched)}.`,
+    ),
+    report(
+      "Livelocks after a fault are",
+      livelocks,
+      () => "No fault that was tried led to a livelock.",
+    ),
+    report("Recovery is", recovery, (searched) =>
+      searched.some(({ property }) => property === "EventuallyRecovers")
+        ? "Recovery was possible in every state tried, but its time is not checked."
+        : "A stable leader stays reachable while one member is down.",
+    ),
+  ];
+}
+
+function describeAfterwards(results: Results, { question: { variant, options, named } }: Row) {
+  const { name, base, rules } = variant.rollout!.to;
+  const isPartial = named.length > 0 || (options.quick && base !== undefined);
+  const check = `${isPartial ? "A part of the" : "The"} plain check of ${name}`;
+  return [
+    report(`${check} is`, results, () => `${check} finds no violation.`),
+    rules.module !== undefined && "It begins from init, and not from what an upgrade leaves.",
+  ];
 }
 
 /**
- * Gives the worst case of the careful operator's step, beside that of the same restart in an old cluster, as in
- * "at most 5 rounds and 1 step-down, as without the change". Returns null if a search has no worst case.
+ * Words some results, or returns false if there are none. It makes no claim if one of them is a problem, or if
+ * the check has ended before them.
+ *
+ * @param subject - Is followed by "undecided" or "not checked".
+ * @param describe - Words the claim of the searches that have run.
  */
-export function compareRestarts(results: readonly Result[], { besideBase }: Row): string | null {
-  const upgrade = describeWorstCase(results);
-  if (upgrade === null) return null;
-  const plain = besideBase.filter(({ search }) => search.id.startsWith(withoutChangePrefix));
-  if (plain.some(isLivelock)) return `${upgrade}; without the change, a livelock`;
-  const before = describeWorstCase(plain);
-  if (before === upgrade) return `${upgrade}, as without the change`;
-  return `${upgrade}; without the change, ${before ?? "undecided"}`;
+function report(subject: string, results: Results, describe: (searched: Results) => string) {
+  if (results.length === 0) return false;
+  const { verdict, property, reason } = selectWeakest(results);
+  if (verdict === "violated") return `${property} is violated.`;
+  if (verdict === "unknown") return `${subject} undecided: ${reason}.`;
+
+  const [missing, searched] = partition(results, (each) => each.verdict === "not checked");
+  if (searched.length === 0 || missing.some(({ cause }) => cause === "ended"))
+    return `${subject} not checked, because ${missing.at(-1)!.reason}.`;
+  const skipped = missing.filter(({ cause }) => cause === "skipped");
+  const gap =
+    skipped.length > 0 ? ` With --skip, it is not checked for ${nameProperties(skipped)}.` : "";
+  return describe(searched) + gap;
 }
 
-function describeWorstCase(results: readonly Result[]): string | null {
-  const counts = Object.entries({ ElectionRounds: "round", StepDowns: "step-down" }).flatMap(
-    ([property, noun]) => {
-      const counted = results.filter((result) => result.property === property);
-      if (counted.length === 0) return [];
-      const values = counted.map(({ verdict, worstCase }) =>
-        verdict === "holds" ? Number(worstCase?.value) : NaN,
-      );
-      return { noun, worst: Math.max(...values) };
-    },
+/** The safety invariants share one name if all of them are there. */
+function nameProperties(results: Results): string {
+  const names = results.map(({ property }) => property);
+  const hasAll = safetyProperties.every(({ name }) => names.includes(name));
+  return formatList(
+    uniq(results.map((each) => (hasAll && isAboutSafety(each) ? "safety" : each.property))),
   );
-  if (counts.length === 0 || Number.isNaN(sumBy(counts, ({ worst }) => worst))) return null;
-  return `at most ${formatList(counts.map(({ worst, noun }) => formatCountWithNoun(worst, noun)))}`;
 }
 
-/** Returns clauses for what the first line does not say. A comparison of one scenario has no line for a row. */
-export function listRolloutNotes(row: Row): string[] {
-  const { variant, isCompared } = row.question;
+const formatSizes = (results: Results): string =>
+  formatBounds({ members: results.flatMap(({ bounds }) => bounds?.members ?? []) });
+
+/** A star refers to what the searches have assumed about a module. */
+const describeExtent = (results: Results): string =>
+  `every interleaving${results.some(({ assumes }) => assumes) ? "*" : ""} with ${formatSizes(results)} and instant messages`;
+
+/** Returns clauses for what neither the first line nor the lines above say. */
+export function listRolloutNotes({ question: { variant } }: Row): string[] {
   if (variant.rollout === undefined) return [];
   const { from, to } = variant.rollout;
   const habits = listDifferingRules(from.rules, to.rules).flatMap(
     (name) => sharedRules[name] ?? [],
   );
-  const inherited = isCompared && isAboutOneScenario(row.question) && nameInherited(row);
   const [ofOld, ofNew, shared] = [from, to, variant].map((each) =>
     listModuleInvariants(each).map(({ name }) => name),
   ) as [string[], string[], string[]];
@@ -125,14 +196,5 @@ export function listRolloutNotes(row: Row): string[] {
   return compact([
     unchecked.length > 0 && `no mixture was checked for ${formatList(unchecked, "or")}`,
     habits.length > 0 && `in a mixture, old members ${formatList(habits)} as ${to.name} does`,
-    inherited && `it inherits ${inherited}`,
   ]);
 }
-
-/** Lists the searches of a variant alone that followed a violation, unless one has taken its place. */
-export const listControls = (results: readonly Result[]): Result[] =>
-  uniq(
-    results.flatMap(({ controls, search }) =>
-      compact([controls?.old, search.kind !== "alone" && controls?.new]),
-    ),
-  );

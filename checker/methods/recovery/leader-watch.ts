@@ -84,6 +84,7 @@ export class LeaderWatch {
       kind: "keptLosingLeader",
       members: rules.members.length,
       down: recovered.down.length,
+      ...(recovered.isBeforeUpgrade && { needsNoUpgrade: true }),
     });
 
     // A search with the shortest timeout is far smaller, and so is its counterexample.

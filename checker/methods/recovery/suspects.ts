@@ -70,7 +70,8 @@ export async function prolongAttempt(
     longest = Math.max(longest, timeouts);
   }
   const members = runner.rules.members.length;
-  return { kind: "undecidedTrap", members, task: goal.task, timeouts: longest };
+  const blame = run.isBeforeUpgrade && { needsNoUpgrade: true };
+  return { kind: "undecidedTrap", members, task: goal.task, timeouts: longest, ...blame };
 }
 
 /**

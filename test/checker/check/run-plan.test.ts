@@ -242,6 +242,19 @@ test("a fallback that is cancelled while it waits for its proof is neither begun
   expect(begun).not.toContain(fallback);
 });
 
+test("tasks begin in the order of the plan, even if fallbacks wait for their proofs", async () => {
+  const [safe, live] = ["safe", "live"].map((id) => define("not checked", "attempt", stable, id));
+  const fallbacks = ["live", "safe"].map((id) => ({ ...define("none found"), unlessProved: id }));
+  const tasks = [safe!, live!, ...fallbacks, define("none found")];
+  const begun: number[] = [];
+  await runCheck(toPlan(tasks), async (task) => {
+    begun.push(tasks.indexOf(task));
+    if (task === live) await setImmediate();
+    return await answer(task);
+  });
+  expect(begun).toEqual([0, 1, 2, 3, 4]);
+});
+
 test("a task that only refutes is reported only for a violation or a doubt", async () => {
   const outcomes = ["holds", "vacuous", "none found", "unknown", "violated"] as const;
   const tasks = outcomes.map((each): Task => ({ ...define(each), onlyRefutes: true }));

@@ -15,7 +15,6 @@ import { listDrawnNodes } from "#model/cluster/open-timeouts.ts";
 import { startPath } from "#model/cluster/path.ts";
 import { mayReceiveTransfer } from "#model/cluster/requests.ts";
 import { versionField, versionOf, type Version } from "#model/cluster/upgrades.ts";
-import type { Scenario } from "#model/cluster/scenarios.ts";
 import { resolveSetupRules } from "#model/cluster/setup.ts";
 import { asNodeId } from "#model/raft/ids.ts";
 import { stepWithoutOutput, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
@@ -136,52 +135,28 @@ test.for<[Partial<VariantModule>, string[], string]>([
   expect(skipping.flatMap(({ properties }) => properties)).not.toContain("Added");
 });
 
-test("a rollback may have a budget for inputs that only old members know", () => {
-  const rollback = join(defineModule({ inputs: { poke: {} } }), "etcd-3.6");
-  expect(() => planFor(rollback, { set: ["inputs=1"], properties: ["safety"] })).not.toThrow();
+test("every member begins old, whatever the new variant's init says", () => {
+  const to = defineModule({ own: { flag: false }, init: () => ({ own: { flag: true } }) });
+  const [{ localStates }] = createCluster(buildModel(join("etcd-3.6", to))).initial;
+  const nodes = localStates.flatMap(({ node }) => listDrawnNodes(node, 10));
+  expect(uniq(nodes.map(versionOf))).toEqual(["old"]);
+  expect(nodes.filter(({ own }) => own?.["flag"] === true)).toEqual([]);
 });
 
-test("a user's goal needs a scenario, because the member of an upgrade may stay down", () => {
-  const properties = ["checker/examples/eventually-replicates.mjs"];
-  expect(() => planFor(preVote, { properties })).toThrow("needs a scenario");
-  expect(() => planFor(preVote, { properties, scenario: "rejoin" })).not.toThrow();
-});
-
-test("a scenario cannot ask for an estimate, which a mixture does not have", () => {
-  const file = { format: "quorate-scenario", version: 2, extends: "rejoin", name: "mine" } as const;
-  const scenario = { ...file, properties: ["safety", "RecoveryTime"] };
-  expect(() => planFor(preVote, { scenario })).toThrow("has no probability");
-});
-
-function crashFirstMember(fields: Partial<Scenario>) {
-  const setup = buildModel(preVote, {
-    scenario: "bootstrap",
-    crashes: 1,
-    restarts: 1,
-    targets: ["mn-0"],
-  });
-  const path = startPath(createCluster({ ...setup, scenario: { ...setup.scenario, ...fields } }));
-  const { node } = path.state.localStates[0]!;
-  path.take(({ action }) => action.kind === "crash");
-  const restarts = path.listEnabled().filter(({ action }) => action.kind === "restart");
-  return {
-    begins: uniq(listDrawnNodes(node, setup.scenario.electionTick).map(versionOf)),
-    restarts: uniq(
-      restarts.map(
-        ({ action, after }) =>
-          `${"upgrades" in action ? "becomes" : "stays"} ${versionOf(after.localStates[0]!.node)}`,
-      ),
-    ),
-  };
-}
-
-test.for<[Partial<Scenario>, Version[], string[]]>([
-  [{}, ["old", "new"], ["stays old", "stays new", "becomes new"]],
-  [{ oldMembers: [asNodeId(1)] }, ["old"], ["stays old", "becomes new"]],
-  [{ oldMembers: [] }, ["new"], ["stays new"]],
-  [{ onlyUpgrades: true }, ["old", "new"], ["becomes new"]],
-])("with %j, a member begins as %j, and its restart is one of %j", ([fields, begins, restarts]) => {
-  expect(crashFirstMember(fields)).toEqual({ begins, restarts });
+test("an object that is loaded again is joined again, because its closure may have changed", () => {
+  let term = 0;
+  const to = defineModule({ step: (node) => ({ node: { ...node, term }, sent: [] }) });
+  for (term of [1, 2]) {
+    const setup = buildModel(join("etcd-3.6", to), {
+      scenario: "bootstrap",
+      crashes: 1,
+      restarts: 1,
+    });
+    const path = startPath(createCluster(setup));
+    path.take(({ action }) => action.kind === "crash");
+    path.take(({ action }) => "upgrades" in action);
+    expect(path.state.localStates.map(({ node }) => node.term)).toContain(term);
+  }
 });
 
 test("the proofs decline a rollout, because their restarts never upgrade", () => {

@@ -53,7 +53,7 @@ export function selectFacets(
     differingFields.some((field) => /^(log|commit|Msg(Pre)?Vote)/.test(field));
 
   return {
-    version: rollout ? createVersionFacet(rollout, steps) : null,
+    version: rollout ? createVersionFacet(rollout) : null,
     role: createRoleFacet(states, showsVotes),
     log: showsLogs ? createLogFacet(states, computeMaxCellWidth(names.length)) : null,
     membership: showsMembership ? createMembershipFacet(states, names) : null,
@@ -72,18 +72,10 @@ function isAboutLogs({ property, step }: TraceClaim): boolean {
   return step !== undefined;
 }
 
-function createVersionFacet(
-  { from, to }: NonNullable<Trace["rollout"]>,
-  [first]: readonly TimelineStep[],
-): Facet {
-  const isOpen =
-    first === undefined || [...first.before.values()].some(({ version }) => version === "?");
-  const open = isOpen ? " A ? means that the trace leaves that open." : "";
-  return {
-    format: ({ version }) => version!,
-    legend: `An old member runs ${from.name}, and a new one ${to.name}.${open}`,
-  };
-}
+const createVersionFacet = ({ from, to }: NonNullable<Trace["rollout"]>): Facet => ({
+  format: ({ version }) => version!,
+  legend: `An old member runs ${from.name}, and a new one ${to.name}.`,
+});
 
 const roleLetters = { follower: "F", preCandidate: "P", candidate: "C", leader: "L" } as const;
 

@@ -60,6 +60,7 @@ function excludeSteps(cluster: ReturnType<typeof createCluster>, excludedLabels:
     ...cluster,
     findExcludedLabels: (state: ClusterState) =>
       excludedLabels |
+      (cluster.findExcludedLabels?.(state) ?? 0) |
       (excludedLabels & edgeLabelFlags.collision ? findCollisionLabels(state, cluster) : 0),
     guard(...request: Parameters<typeof cluster.guard>) {
       const result = cluster.guard(...request);

@@ -74,6 +74,7 @@ export class LeaseSearch {
   /** A few of the usual moves supply the elections and memberships from which attacks begin. */
   #beginAnew(): Nemesis {
     const nemesis = new Nemesis(this.runners.pick(), this.dice, this.#readOrSave);
+    nemesis.upgradeSome();
     takeMoves(nemesis, 1 + this.dice.roll(4));
     return nemesis;
   }

@@ -175,8 +175,12 @@ const listSimplerRequests = ({ steps }: Candidate): Change[] =>
     simplifyRequest(step.action).map((action) => ({ steps: steps.with(i, { ...step, action }) })),
   );
 
-/** A write is simpler than a membership change, and so is a joint change that affects fewer members. */
+/**
+ * A write is simpler than a membership change, and so is a joint change that affects fewer members. A plain
+ * restart is simpler than an upgrade: if no upgrade remains, the old variant has the bug by itself.
+ */
 function simplifyRequest(action: ScheduleAction): ScheduleAction[] {
+  if (action.kind === "restart" && action.upgrades) return [omit(action, ["upgrades"])];
   if (action.kind !== "change") return [];
   const { change, member, draw } = action;
   const write = { kind: "propose", member, draw } as const;

@@ -30,7 +30,7 @@ const checkStep = (title: string, variant: string, options: CheckOptions): Step 
 ];
 
 /**
- * Every mixture of two servers, and the restart that turns an old member into a new one. Other tests check the
+ * The mixtures of two servers, and the chain of restarts that leads through them. Other tests check the
  * releases by themselves. One without PreVote can livelock, and the advice says so. The way to it must still be
  * safe, and never leave the cluster stuck.
  */
@@ -40,9 +40,8 @@ function rollOut(from: string, to: string): Step {
     const rollout = buildRollout(resolveVariant(findModelOf(from)), next);
     const properties = ["safety", "StableLeaderReachable", "EventuallyRecovers"];
     const plan = planFor(rollout, next.rules.preVote ? { quick: true } : { properties });
-    const searches = ["one-upgrade", "random-faults/3", "after-faults/1"];
-    const progress = next.rules.preVote ? ["member-down", "generated-starts"] : [];
-    const mixtures = selectTasks(plan, ...searches, ...progress);
+    const searches = ["oneUpgrade", "random-faults/3", "after-faults/1"];
+    const mixtures = selectTasks(plan, ...searches, "member-down", "generated-starts/first");
     return summarizeRow(await runPlan({ ...mixtures, assessesCoverage: false }));
   }
   return [`from ${from} to ${to}`, run];

@@ -1,0 +1,80 @@
+/**
+ * Models the *careful operator* of a rollout. The operator waits until the cluster is healthy, stops one old
+ * member, starts it again as a new one after any time, and waits again. Nothing else fails.
+ *
+ * A transition can read only its own member, but health depends on all of them. So the operator's transitions
+ * get a label, and the cluster excludes that label in the states in which the operator would wait.
+ */
+
+import { lastIndex, lastTerm } from "#model/raft/log.ts";
+import type { ClusterAction } from "./actions.ts";
+import { edgeLabelFlags } from "./edge-labels.ts";
+import type { Member } from "./member.ts";
+import type { Scenario } from "./scenarios.ts";
+import { mapTransitions, type ClusterState, type ClusterTransitionSystem } from "./system.ts";
+import { versionOf } from "./upgrades.ts";
+
+const { byOperator, stopsLeader, earlyTimeout } = edgeLabelFlags;
+
+/**
+ * Lets a cluster's crashes and transfers occur only when the careful operator would cause them.
+ *
+ * A scenario with a transfer is about the healthy mixture that the operator leaves. So that request is the
+ * operator's last act, and only later step-downs count. The way there is kept short: only the first restart
+ * may be the leader's, and timeouts are as long as possible while a leader runs.
+ */
+export function withCarefulOperator(
+  cluster: ClusterTransitionSystem,
+  { upgrades, budgets }: Scenario,
+): ClusterTransitionSystem {
+  function findExcludedLabels({ localStates: members, shared }: ClusterState): number {
+    const awaitsTransfer = Boolean(shared.remainingBudget.transfers);
+    if (budgets.transfers && !awaitsTransfer) return byOperator;
+
+    const leader = members.find(({ up, node }) => up && node.role === "leader");
+    if (leader === undefined) return byOperator;
+    const timeouts = awaitsTransfer ? earlyTimeout : 0;
+    if (!isHealthy(members, leader)) return timeouts | byOperator;
+    const old = members.filter(({ node }) => versionOf(node) === "old");
+    const sparesLeader = awaitsTransfer
+      ? old.length < members.length
+      : upgrades === "leaderLast" && old.some((each) => each !== leader);
+    return sparesLeader ? timeouts | stopsLeader : timeouts;
+  }
+
+  function labelAction(action: ClusterAction, member: Member): number {
+    const { id, role } = member.node;
+    if (action.kind === "transfer") return byOperator;
+    if (action.kind === "crash") return byOperator | (role === "leader" ? stopsLeader : 0);
+    if (!("fires" in action && action.fires)) return 0;
+    // The longest timeout must still expire, or time would stop.
+    const { transitions } = cluster.transitions(id - 1, member);
+    const mayWait = transitions.some((other) => "fires" in other.action && !other.action.fires);
+    return mayWait ? earlyTimeout : 0;
+  }
+
+  const labeled = mapTransitions(cluster, (transition, member) => ({
+    ...transition,
+    edgeLabels: transition.edgeLabels | labelAction(transition.action, member),
+  }));
+  const guard: typeof cluster.guard = (shared, effect) =>
+    cluster.guard(shared, shared.remainingBudget.transfers ? { ...effect, stepDowns: 0 } : effect);
+  return { ...labeled, findExcludedLabels, guard };
+}
+
+/** What the user is told to wait for. It must say what {@link isHealthy} tests. */
+export const healthyCondition = "all members have the leader's log and have just heard from it";
+
+/**
+ * etcd fast-forwards its election timer after a restart. Until a heartbeat has reset that timer, stopping the
+ * next member can cause an election. So it is not enough that all members run and have the leader's log.
+ */
+function isHealthy(members: readonly Member[], { node: leader }: Member): boolean {
+  return members.every(({ up, pendingAdvanceTicks, node }) => {
+    const follows = up && node.lead === leader.id && node.term === leader.term;
+    const hasLog =
+      lastIndex(node.log) === lastIndex(leader.log) && lastTerm(node.log) === lastTerm(leader.log);
+    const hasJustHeard = pendingAdvanceTicks === 0 && node.electionElapsed === 0;
+    return follows && hasLog && (node === leader || hasJustHeard);
+  });
+}
