@@ -145,14 +145,14 @@ function describeAfterwards(results: Results, { question: { variant, options, na
 }
 
 /**
- * Words some results, or returns false if there are none. It makes no claim if one of them is a problem, or if
- * the check has ended before them.
+ * Words some results, or returns "" if there are none. It makes no claim if one of them is a problem, or if the
+ * check has ended before them.
  *
  * @param subject - Is followed by "undecided" or "not checked".
  * @param describe - Words the claim of the searches that have run.
  */
 function report(subject: string, results: Results, describe: (searched: Results) => string) {
-  if (results.length === 0) return false;
+  if (results.length === 0) return "";
   const { verdict, property, reason } = selectWeakest(results);
   if (verdict === "violated") return `${property} is violated.`;
   if (verdict === "unknown") return `${subject} undecided: ${reason}.`;

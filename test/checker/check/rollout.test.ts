@@ -51,7 +51,12 @@ test.for<[string, string, CheckOptions, RegExp]>([
   ["etcd-3.6", "etcd-3.4", { set: ["preVote=false"] }, /cannot be combined with --from/],
   ["etcd-3.6", "etcd-3.4", { crashes: 1 }, /^--crashes cannot be combined with --from/],
   ["etcd-3.6", "etcd-3.4", { delay: 1 }, /^--delay cannot be combined with --from/],
-  ["etcd-3.6", "etcd-3.4", { quick: true, properties: ["LinearizableReads"] }, /not with --property/],
+  [
+    "etcd-3.6",
+    "etcd-3.4",
+    { quick: true, properties: ["LinearizableReads"] },
+    /not with --property/,
+  ],
   ["etcd-3.6", "etcd-3.4", { properties: [goalFile] }, /a stopped member may stay down/],
   ["etcd-3.6", "etcd-3.4", { properties: ["RecoveryTime"] }, /cannot be checked with --from/],
   ["etcd-3.6", "etcd-3.4", { properties: ["BaseComparison"] }, /cannot be checked with --from/],
@@ -166,7 +171,9 @@ test.for([
   [healthy, ["Halfway"], /has a step-down/],
 ] as const)("with --skip %s, the lines %j say so", async ([property, titles, claim]) => {
   const screen = await showScreen({ skip: [property] });
-  const lines = screen.split("\n").filter((line) => /not checked, because --skip|With --skip, it is not checked/.test(line));
+  const lines = screen
+    .split("\n")
+    .filter((line) => /not checked, because --skip|With --skip, it is not checked/.test(line));
   expect(lines.map((line) => line.trim().split(" ")[0])).toEqual(titles);
   expect(screen).not.toMatch(claim);
 });

@@ -48,10 +48,6 @@ export class AbstractMembers {
     return this.transitions.brokenAssumption;
   }
 
-  nodesIn(set: NodeSet): readonly NodeState[] {
-    return this.sets.elements(set).map((number) => this.transitions.nodes.valueOf(number));
-  }
-
   /** Returns the nodes with which a member starts a term: one for each commit index up to `commit`. */
   startNodes(id: NodeId, { log, commit }: LogAndCommitIndex): NodeSet {
     const { rules } = this.protocol;
