@@ -89,7 +89,7 @@ function describeRestarts(results: Results, { question: { variant, options } }: 
     report(
       "Other orders are",
       anyOrder,
-      (searched) => `In any order, ${describeCost(searched)}.`,
+      (searched) => `In any order with such waits, ${describeCost(searched)}.`,
     ) || "Other orders are not checked.",
     // A module may treat its members differently.
     runsModule(variant) &&

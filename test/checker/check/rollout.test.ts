@@ -150,7 +150,9 @@ test("a quick check claims nothing about other orders, and says where a module's
 test("a search of any order that does not finish gives only a lower bound", async () => {
   const partial = { verdict: "none found", worstCase: { bound: "atLeast", value: 4 } } as const;
   const screen = await showScreen({}, ({ search }) => search.id.startsWith("any-order") && partial);
-  expect(screen).toMatch(/^PASS[^]* In any order, it can cost at least 4 elections/);
+  expect(screen).toMatch(
+    /^PASS[^]* In any order with such waits, it can cost at least 4 elections/,
+  );
 });
 
 test("a chain that is undecided has no cost", async () => {
@@ -168,7 +170,7 @@ test.for([
   ["CommittedEntriesSurvive", ["Data", "Restarts", "Afterwards"], /No committed write/],
   ["EventuallyRecovers", ["Halfway", "Afterwards"], /Recovery was possible/],
   ["LinearizableReads", ["Data", "Afterwards"], /Undecided/],
-  [healthy, ["Halfway"], /has a step-down/],
+  [healthy, ["Halfway", "Afterwards"], /has a step-down/],
 ] as const)("with --skip %s, the lines %j say so", async ([property, titles, claim]) => {
   const screen = await showScreen({ skip: [property] });
   const lines = screen
