@@ -133,11 +133,11 @@ test("the screen of a PASS answers the operator's questions", async () => {
     "PASS  No violation found on the way from etcd-3.4 to etcd-3.4+prevote.
 
       Data        No committed write was lost in 4,000 random steps with faults and 3 members, which avoid etcd's known bugs. Formats of data are not checked.
-      Restarts    With the leader last, the whole rollout costs at most 1 election. In any order, the whole rollout costs at most 6 elections. That covers every interleaving with 3 members and instant messages, if each restart waits until all members have the leader's log and have just heard from it.
-      Halfway     While nothing fails, a healthy mixture has a step-down, in every interleaving with 3 members. Livelocks after a fault are not checked, because etcd-3.4 does not have PreVote. Recovery was possible in every state tried, but its time is not checked.
+      Restarts    With the leader last, the whole rollout costs at most 1 election. That covers every interleaving with 3 members and instant messages, if each restart waits until all members have the leader's log and have just heard from it. In any order with such waits, the whole rollout costs at most 6 elections.
+      Halfway     While nothing fails, no healthy mixture has a step-down, in every interleaving with 3 members and instant messages. Livelocks after a fault are not checked, because etcd-3.4 does not have PreVote. Recovery was possible in every state tried, but its time is not checked.
       Afterwards  The plain check of etcd-3.4+prevote finds no violation.
 
-    Checked  38,000 states and steps in 1 ms. --verbose lists all bounds."
+    Checked  37,000 states and steps in 1 ms. --verbose lists all bounds."
   `);
 });
 
@@ -281,7 +281,7 @@ extendedTest.for([
 extendedTest.for([
   ["migrated-vote", "etcd-3.6"],
   ["cluster-version", "etcd-3.4"],
-  ["longer", "etcd-3.4"],
+  ["longer-prevote", "etcd-3.4"],
 ] as const)("the correct %s passes the searches with faults from %s", async ([to, from]) => {
   const searches = selectTasks(plan(to, from, { quick: true }), "randomFaults", "everydayFault");
   expect((await runPlan({ ...searches, assessesCoverage: false })).verdict).toBe("pass");
