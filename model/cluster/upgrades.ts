@@ -7,8 +7,6 @@
  */
 
 import type { NodeState } from "#model/raft/node.ts";
-import type { VersionRules } from "#model/raft/rules.ts";
-import { findModule } from "./variant-modules.ts";
 
 export type Version = "old" | "new";
 
@@ -31,18 +29,6 @@ export const hasCarefulOperator = ({ upgrades }: { readonly upgrades?: UpgradeRu
 /** The field of `own` that has a member's version. */
 export const versionField = "rolloutVersion";
 
-type OwnState = Pick<NodeState, "own">;
-
 /** A node omits `own` while that has its declared value, in which the version is "old". */
-export const versionOf = ({ own }: OwnState): Version =>
+export const versionOf = ({ own }: Pick<NodeState, "own">): Version =>
   own?.[versionField] === "new" ? "new" : "old";
-
-export const isRollout = (rules: VersionRules): boolean =>
-  findModule(rules)?.versions !== undefined;
-
-/** Returns the rules of the variant that a member runs. Those of a rollout itself are the new variant's. */
-export const findVersionRules = (node: OwnState, rules: VersionRules): VersionRules =>
-  findModule(rules)?.versions?.[versionOf(node)] ?? rules;
-
-export const mayUpgrade = (node: OwnState, rules: VersionRules): boolean =>
-  isRollout(rules) && versionOf(node) === "old";

@@ -7,7 +7,8 @@
  * their values in words, for people.
  */
 
-import { isRollout, versionField } from "#model/cluster/upgrades.ts";
+import { versionField } from "#model/cluster/upgrades.ts";
+import { isRollout } from "#model/cluster/variant-modules.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import type { Trace } from "#traces/format/documents.ts";

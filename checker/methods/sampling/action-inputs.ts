@@ -17,7 +17,7 @@ import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { forwardsRead } from "./known-bugs.ts";
 import { createReadRequest } from "./reads.ts";
 import type { ActionWithStep, ScheduleState, TakenAction } from "./schedule.ts";
-import { mayUpgrade } from "#model/cluster/upgrades.ts";
+import { mayUpgrade } from "#model/cluster/variant-modules.ts";
 
 /** Returns the input of an action's Raft steps, or null if the exact model does not enable it. */
 export function createInput(

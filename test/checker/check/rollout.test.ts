@@ -120,7 +120,7 @@ async function showScreen(
       bounds: { members: [3] },
       ...(property === "ElectionRounds" && { worstCase: { bound: "exact", value } }),
       ...change(task, property),
-    } as Partial<Result>);
+    });
   }
   const row = await runCheck(plan(to, "etcd-3.4", options), (task) =>
     Promise.resolve(task.properties.map((property) => answer(task, property))),
