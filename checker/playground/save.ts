@@ -15,7 +15,7 @@ export async function saveTrace(branch: Branch): Promise<string> {
   const trace = await saveBranch(branch);
   download(name, JSON.stringify(withEvents(trace)));
   const option = hasUserModule(trace.rules) ? " --variant FILE" : "";
-  return `To verify it: quorate replay ${name}${option}`;
+  return `To verify it: npx quorate replay ${name}${option}`;
 }
 
 /** Returns the query that was saved in this page, if it is a copy that {@link savePage} made. */
