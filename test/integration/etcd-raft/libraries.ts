@@ -43,7 +43,7 @@ export const readLibraryValue = (release: LibraryRelease, rule: string) =>
 export function fetchLibrary(release: LibraryRelease): string {
   if (release === debianRelease) return unpackDebianPackage();
   const module = goModules[release];
-  if (!module.includes("@")) return resolve(repositoryRoot, module);
+  if (/^[./]/.test(module)) return resolve(repositoryRoot, module);
   // Outside a module, the download cannot change the driver's go.sum.
   const found = runGo(`cannot download ${module}`, ["mod", "download", "-json", module], tmpdir());
   return (JSON.parse(found) as { Dir: string }).Dir;
