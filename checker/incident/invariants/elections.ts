@@ -19,7 +19,6 @@ import {
   type TermFact,
   type VoteFact,
 } from "./logged-facts.ts";
-import { readNewTerm } from "./member-log.ts";
 import { createViolation, formatEntry, type LogViolation, type NameOf } from "./violations.ts";
 
 export const findTwoLeaders = ({ leaders }: LoggedFacts, nameOf: NameOf): LogViolation[] =>
@@ -75,7 +74,7 @@ export function findUnsentVotes(
   return uniqBy(unconfirmed, subjectAndTermOf).flatMap((vote) => {
     const { subject, candidate, term } = vote;
     const refuting = byMember.get(subject)?.find(({ line }) => rulesOutVote(line, vote));
-    if (refuting === undefined || mayHaveVotedAfterRestart(refuting, term)) return [];
+    if (refuting === undefined) return [];
 
     const statement =
       subject === candidate
@@ -108,19 +107,6 @@ function rulesOutVote({ parsed }: RaftLogLine, { subject, candidate, term }: Vot
   if (isOwnCampaign) return true;
   // It entered the term only after the candidate had won it.
   return isLeaderMessageType(type) && from === candidate;
-}
-
-/**
- * A step is logged before it is persisted, so a crash can undo the line that rules out a vote. Tests
- * whether the member later restarted in a term from which it could still cast that vote.
- */
-function mayHaveVotedAfterRestart({ member, line }: LoggedLine, term: number): boolean {
-  // After a rejection it must be back in the term of the vote, and after a change of term before it.
-  const maxTerm = line.parsed.kind === "rejectedVote" ? term : term - 1;
-  return member.raft.some((later) => {
-    const laterTerm = readNewTerm(later);
-    return later.process > line.process && laterTerm !== null && laterTerm <= maxTerm;
-  });
 }
 
 /** Finds the rejections that a candidate counts, although the voter logs only that it granted the vote. */

@@ -93,9 +93,6 @@ export function findForeignEntries(facts: LoggedFacts, nameOf: NameOf): LogViola
   return facts.logEnds.flatMap((end) => {
     if (end.logTerm <= bootstrapTerm) return [];
     const entry = `${nameOf(end.subject)} has the entry ${formatEntry(end)}`;
-    if (end.logTerm > end.term)
-      return createViolation("LogMatching", `${entry} in term ${end.term}`, end);
-
     const request = elected.get(end.logTerm)?.request;
     if (request !== undefined && end.index <= request.index) {
       const message = `${entry}, but the entries of that term begin after index ${request.index}`;

@@ -3,6 +3,8 @@
  * single line, so it stays true however many other lines are missing.
  */
 
+import { remove } from "es-toolkit";
+
 import { isLeaderMessageType } from "#traces/format/election-events.ts";
 import type { MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
 import { processOf } from "#traces/logs/history/settings.ts";
@@ -55,10 +57,15 @@ export const subjectAndTermOf = ({ subject, term }: TermFact): string => `${subj
 /** Raft logs this ID for a member that has not voted in its term. */
 const noVote = "0";
 
-/** Collects the facts of the given lines, in their order. */
-export function collectLoggedFacts(lines: readonly LoggedLine[]): LoggedFacts {
+/** @param unpersisted - The lines that prove nothing about their own writer, which may have forgotten them. */
+export function collectLoggedFacts(
+  members: readonly MemberHistory[],
+  unpersisted: ReadonlySet<RaftLogLine>,
+): LoggedFacts {
   const facts: LoggedFacts = { leaders: [], votes: [], requests: [], logEnds: [], commits: [] };
-  for (const source of lines) addFacts(facts, source);
+  for (const member of members) for (const line of member.raft) addFacts(facts, { member, line });
+  for (const list of [facts.leaders, facts.votes, facts.requests, facts.logEnds])
+    remove(list, (fact) => isFirstHand(fact) && unpersisted.has(fact.line));
   return facts;
 }
 

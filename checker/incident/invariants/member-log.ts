@@ -10,30 +10,42 @@ import { isCandidateLogStale } from "#traces/format/raft-lines.ts";
 import type { MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
 import { createViolation, type LogViolation, type NameOf } from "./violations.ts";
 
-/** @param persisted - The member's lines, without those of a step that a crash undid. */
+/** @param persisted - The member's lines, without those that a restart may have undone. */
 export function checkMemberLog(
   member: MemberHistory,
   persisted: readonly RaftLogLine[],
   nameOf: NameOf,
 ): LogViolation[] {
-  const cite = ({ first, second }: Decrease) => [first, second].map((line) => ({ member, line }));
-  const terms = findTermDecreases(persisted).map((decrease) => {
-    const message = `the term of ${member.name} decreased from ${decrease.from} to ${decrease.to}`;
-    return createViolation("TermMonotonic", message, ...cite(decrease));
-  });
-  const commits = findDecreases(member.raft, readCommitIndex).map((decrease) => {
-    const message = `the commit index of ${member.name} decreased from ${decrease.from} to ${decrease.to} across a restart`;
-    return createViolation("CommitMonotonic", message, ...cite(decrease));
+  const terms = findTermDecreases(persisted).map(({ first, second, from, to }) => {
+    const message = `the term of ${member.name} decreased from ${from} to ${to}`;
+    return createViolation(
+      "TermMonotonic",
+      message,
+      { member, line: first },
+      { member, line: second },
+    );
   });
   return [
     ...terms,
-    ...commits,
+    ...findLostCommittedEntries(member),
     ...member.raft.flatMap((line) => checkLine(member, line, nameOf)),
-    ...findEntriesOfSkippedTerms(member),
   ];
 }
 
-/** Two lines, of which the second states a lower value. No line between them states one. */
+/** etcd does not wait for its disk to save a commit index, so a lower one counts only if the entries are gone. */
+function findLostCommittedEntries(member: MemberHistory): LogViolation[] {
+  const starts = member.raft.flatMap((line) =>
+    line.parsed.kind === "newRaft" ? { member, line, ...line.parsed.fields } : [],
+  );
+  return starts.flatMap((start, i) => {
+    const earlier = starts[i - 1];
+    if (earlier === undefined || start.lastIndex >= earlier.commit) return [];
+    const message = `${member.name} had committed index ${earlier.commit}, but restarted with a log that ends at index ${start.lastIndex}`;
+    return createViolation("CommitMonotonic", message, earlier, start);
+  });
+}
+
+/** Two lines, of which the second states a lower term. No line between them states one. */
 export interface Decrease {
   readonly first: RaftLogLine;
   readonly second: RaftLogLine;
@@ -41,17 +53,11 @@ export interface Decrease {
   readonly to: number;
 }
 
-export const findTermDecreases = (lines: readonly RaftLogLine[]): Decrease[] =>
-  findDecreases(lines, readCurrentTerm);
-
-function findDecreases(
-  lines: readonly RaftLogLine[],
-  read: (line: RaftLogLine) => number | null,
-): Decrease[] {
+export function findTermDecreases(lines: readonly RaftLogLine[]): Decrease[] {
   const decreases: Decrease[] = [];
   let last: { line: RaftLogLine; value: number } | undefined;
   for (const line of lines) {
-    const value = read(line);
+    const value = readCurrentTerm(line);
     if (value === null) continue;
     if (last !== undefined && value < last.value)
       decreases.push({ first: last.line, second: line, from: last.value, to: value });
@@ -59,9 +65,6 @@ function findDecreases(
   }
   return decreases;
 }
-
-const readCommitIndex = ({ parsed }: RaftLogLine): number | null =>
-  parsed.kind === "newRaft" ? parsed.fields.commit : null;
 
 /** Returns the term that a start or a change of role gives a member, or null for any other line. */
 export function readNewTerm({ parsed: { kind, fields } }: RaftLogLine): number | null {
@@ -108,28 +111,4 @@ function checkLine(member: MemberHistory, line: RaftLogLine, nameOf: NameOf): Lo
   return isCandidateLogStale(parsed.fields)
     ? [createViolation("VoteForStaleLog", message, { member, line })]
     : [];
-}
-
-/**
- * Finds an entry of a term that the member had not reached. It shows in the three lines of one step:
- *
- *     b [term: 2] received a MsgVote message with higher term from c [term: 5]
- *     b became follower at term 5
- *     b [logterm: 4, index: 20, vote: 0] rejected MsgVote from c …
- */
-function findEntriesOfSkippedTerms(member: MemberHistory): LogViolation[] {
-  return member.raft.flatMap((line, i) => {
-    const change = member.raft[i - 2];
-    if (change?.parsed.kind !== "higherTerm") return [];
-    if (line.parsed.kind !== "castVote" && line.parsed.kind !== "rejectedVote") return [];
-
-    const { type, from, term, messageTerm } = change.parsed.fields;
-    const answer = line.parsed.fields;
-    const isSameStep = answer.type === type && answer.from === from && answer.term === messageTerm;
-    // A member in term 0 has only the entries of its bootstrap, which no leader created.
-    if (!isSameStep || term === 0 || answer.logTerm <= term) return [];
-
-    const message = `${member.name} went from term ${term} to ${messageTerm}, yet has an entry of term ${answer.logTerm}`;
-    return createViolation("LogMatching", message, { member, line: change }, { member, line });
-  });
 }

@@ -1,7 +1,6 @@
 /**
- * Tests the TermMonotonic check across restarts. etcd logs a new term before it persists the term,
- * so a member that crashes in between can restart at the previous term. This must not be reported
- * as a violation.
+ * Tests the invariants across restarts. etcd logs a step before it persists it, and goes on stepping while
+ * its disk hangs. So what a restart loses is a violation only if a peer has witnessed it.
  */
 
 import { expect, test } from "vitest";
@@ -24,12 +23,11 @@ const voteFor = (peer: string): string =>
 async function findViolations(
   ownLines: readonly string[],
   peerLines: readonly string[] = [],
+  peerSecond = "03",
 ): Promise<readonly string[]> {
   const line = (text: string, i: number): string =>
     `Mar 13 05:51:${String(i).padStart(2, "0")} host etcd[${pidOf(ownLines, i)}]: ${text}`;
-  const peerLog = peerLines.map(
-    (text, i) => `Mar 13 05:51:${String(i + 10)} there etcd[9]: ${text}`,
-  );
+  const peerLog = peerLines.map((text) => `Mar 13 05:51:${peerSecond} there etcd[9]: ${text}`);
   const files = {
     "a.log": ownLines.map(line).join("\n"),
     "b.log": [`${peerId} became follower at term 2`, ...peerLog].join("\n"),
@@ -71,7 +69,7 @@ test("reports a violation if a restart loses a term that a peer has already seen
   ).toStrictEqual(["TermMonotonic"]);
 });
 
-test("reports a violation if the term decreases without a restart, or by more than one across a restart", async () => {
+test("reports a violation if the term decreases without a restart", async () => {
   expect(
     await findViolations([
       ...startupLines(2),
@@ -79,11 +77,70 @@ test("reports a violation if the term decreases without a restart, or by more th
       `${sampleMemberId} became follower at term 2`,
     ]),
   ).toStrictEqual(["TermMonotonic"]);
-  const twice = [candidate, `${sampleMemberId} became candidate at term 4`];
-  expect(await findViolations([...startupLines(2), ...twice, ...startupLines(2)])).toStrictEqual([
-    "TermMonotonic",
-  ]);
 });
+
+const otherId = "c1c2c3d4e5f60718";
+const hear = (term: number) => [
+  `${sampleMemberId} [term: 2] received a MsgVote message with higher term from ${peerId} [term: ${term}]`,
+  `${sampleMemberId} became follower at term ${term}`,
+];
+const countVote = `${peerId} received MsgVoteResp from ${sampleMemberId} at term 3`;
+const restartWith = (commit: number, lastIndex: number) => [
+  startupLines(2)[0]!,
+  newRaft(2)
+    .replace("commit: 8", `commit: ${commit}`)
+    .replace("lastindex: 8", `lastindex: ${lastIndex}`),
+];
+
+test.for<[string, string[], string[], string[]]>([
+  [
+    "several terms",
+    [...hear(3), candidate.replace("term 3", "term 4"), ...startupLines(2)],
+    [],
+    [],
+  ],
+  [
+    "a term, with a vote that was counted",
+    [...hear(3), voteFor(peerId), ...startupLines(2), ...hear(3)],
+    [countVote],
+    ["TermMonotonic"],
+  ],
+  [
+    "a term, before the vote that was counted",
+    [...hear(3), ...startupLines(2), ...hear(3), voteFor(peerId)],
+    [countVote],
+    [],
+  ],
+  ["a term that a start had read", [...startupLines(3), ...startupLines(2)], [], ["TermMonotonic"]],
+  ["a vote", [...hear(3), voteFor(peerId), ...startupLines(3), voteFor(otherId)], [], []],
+  [
+    "a vote that was counted",
+    [...hear(3), voteFor(peerId), ...startupLines(3), voteFor(otherId)],
+    [countVote],
+    ["VoteOncePerTerm"],
+  ],
+  ["a commit index", restartWith(5, 8), [], []],
+  ["committed entries that a start had read", restartWith(5, 7), [], ["CommitMonotonic"]],
+  [
+    "a term, but not its entries",
+    [startupLines(2)[0]!, newRaft(2).replace("lastterm: 2", "lastterm: 3")],
+    [],
+    [],
+  ],
+])("a restart loses %s", async ([, ownLines, peerLines, expected]) => {
+  expect(await findViolations([...startupLines(2), ...ownLines], peerLines)).toEqual(expected);
+});
+
+test.for([
+  ["03", ["VoteOncePerTerm"]],
+  ["30", []],
+] as const)(
+  "a vote that is counted at second %s may follow a restart whose log is missing",
+  async ([second, expected]) => {
+    const ownLines = [...startupLines(2), ...hear(3), voteFor(otherId)];
+    expect(await findViolations(ownLines, [countVote], second)).toEqual(expected);
+  },
+);
 
 test.for([
   `${peerId} [logterm: 2, index: 8, vote: 0] rejected MsgPreVote from ${sampleMemberId} [logterm: 2, index: 7] at term 3`,
