@@ -47,6 +47,8 @@ const outage = strictObject({
   isOngoing: Type.Boolean(),
   /** A lower bound, unless lines mark both ends. It is null if lines or their times are missing. */
   length: orNull(strictObject({ ms: countSchema, isExact: Type.Boolean(), text })),
+  /** The lines that tell why the leader fell silent, such as a slow disk. It is null if none does. */
+  evidence: orNull(statement),
   cause: strictObject({ kind: causeKind, ...statementFields }),
 });
 export type OutageSummary = InferReadonly<typeof outage>;
@@ -120,6 +122,6 @@ export const incidentReportSchema = createDocumentSchema(
     /** It is null without a match, or if no remedy applies to the cause. */
     remedies: orNull(remedies),
   },
-  9,
+  10,
 );
 export type IncidentReport = InferReadonly<typeof incidentReportSchema>;

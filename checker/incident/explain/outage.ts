@@ -48,6 +48,10 @@ export const maxQuietTimeouts = 3;
 /** A leader is stable once every randomized timeout would have expired. */
 export const stableTimeouts = 2;
 
+/** Returns the earliest time at which a fault can have caused the outage. */
+export const findLeadInMs = ({ trigger, timeoutMs }: Outage): number =>
+  trigger.timeMs - maxQuietTimeouts * timeoutMs;
+
 export const listFactsIn = ({ first, last }: Span, logs: Logs): Fact[] =>
   sliceByTime(logs.facts, first.timeMs, last.timeMs);
 

@@ -5,17 +5,33 @@
  *     PreVote is off on c, but on at a and b.
  */
 
-import { compact, partition } from "es-toolkit";
+import { compact, partition, uniq } from "es-toolkit";
 
 import type { Absence } from "#checker/incident/explain/absences.ts";
 import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import type { Disruption } from "#checker/incident/explain/disruption.ts";
+import { isSilenceOf } from "#checker/incident/explain/evidence.ts";
 import { selectFacts, sliceByTime } from "#checker/incident/explain/facts.ts";
 import type { Difference } from "#checker/incident/explain/settings.ts";
 import type { Statement } from "#checker/incident/schema.ts";
 import type { LoggedServerSettings, LogLine, MemberHistory } from "#traces/logs/history/history.ts";
 import { formatDuration, formatList } from "#traces/util/format.ts";
-import { citeFacts, citeLines, formatMembers } from "./statement.ts";
+import { describeReports } from "./connections.ts";
+import { citeFacts, citeLines, formatAtTime, formatMembers, formatStall } from "./statement.ts";
+
+/** Words the lines that tell why the leader was silent, or returns null if there are none. */
+export function describeEvidence({ evidence, formerLeader }: ExplainedOutage): Statement | null {
+  const [fact] = evidence;
+  if (fact === undefined) return null;
+  const subject = fact.member === formerLeader ? `The leader, ${fact.member},` : fact.member;
+  if (fact.kind === "stalled") return citeFacts(`${subject} ${formatStall(fact)}.`, evidence);
+  if (fact.kind === "disconnected") {
+    const reports = describeReports(selectFacts(evidence, "disconnected"));
+    return citeFacts(reports.map(({ text }) => text).join(" "), evidence);
+  }
+  const event = fact.kind === "stopped" ? "was stopped" : "heard from no quorum, and stepped down";
+  return citeFacts(`${subject} ${event}${formatAtTime(fact)}.`, evidence);
+}
 
 export function describeCause(outage: ExplainedOutage): Statement {
   const { cause, formerLeader } = outage;
@@ -70,30 +86,29 @@ export function describeCause(outage: ExplainedOutage): Statement {
     }
     case "timeout": {
       const { campaigns } = cause;
-      const isOther =
-        formerLeader !== null && campaigns.every(({ member }) => member !== formerLeader);
-      const sender = isOther ? `the ${leader}` : "a leader";
-      return citeFacts(
-        `${formatMembers(campaigns)} heard nothing from ${sender} and timed out.`,
-        campaigns,
-      );
+      const members = formatMembers(campaigns);
+      if (outage.evidence[0]?.kind === "stalled")
+        return citeFacts(`Meanwhile ${members} heard nothing from it, and timed out.`, campaigns);
+      const sender = isSilenceOf(formerLeader, cause) ? `the ${leader}` : "a leader";
+      return citeFacts(`${members} heard nothing from ${sender} and timed out.`, campaigns);
     }
   }
 }
 
 function describeDisruption(disruption: Disruption): Statement {
-  const { member, deposal, before, hasRejoined, hadStaleLog, obstruction } = disruption;
+  const { member, deposal, before, rejoin, obstruction } = disruption;
   const rise =
-    selectFacts(before, "campaign", "enteredTerm").find(({ term }) => term === deposal.term) ??
-    before.at(-1)!;
-  const verb = hasRejoined ? "rejoined with" : "reached";
-  const start = `${member} ${verb} a higher term (${deposal.term} > ${deposal.oldTerm})`;
-  const deposed = `${start}, which deposed the leader, ${deposal.member}.`;
-  if (obstruction === null) return citeFacts(deposed, [rise, deposal]);
-
-  const first = hasRejoined && hadStaleLog ? `${start} and a stale log.` : deposed;
-  const text = `${first} It could not win an election, but kept the others from leading.`;
-  return citeFacts(text, [rise, deposal, obstruction]);
+    selectFacts(before, "campaign", "enteredTerm", "started").findLast(
+      ({ term }) => term === deposal.term,
+    ) ?? before.at(-1)!;
+  const facts = uniq(compact([rise, rejoin, deposal, obstruction]));
+  const verb = rejoin === null ? "reached" : "rejoined with";
+  const text = `${member} ${verb} a higher term (${deposal.term} > ${deposal.oldTerm}), which deposed the leader, ${deposal.member}.`;
+  if (obstruction === null) return citeFacts(text, facts);
+  return citeFacts(
+    `${text} It could not win with its stale log, but kept disrupting the elections.`,
+    facts,
+  );
 }
 
 /** A firewall can refuse connections too, so a refusal is not called an exit. */

@@ -28,14 +28,8 @@ export type Report = FactOf<"disconnected">;
  * Tests whether the peer's own log explains a report: it was being stopped, or had exited. A timeout allows
  * for clocks that differ, and for a report that comes just after the peer is back.
  */
-export const isAboutExit = (report: Report, logs: Logs): boolean =>
-  isNearExit(report, logs.timeoutMsOf(report), logs);
-
-export function isNearExit(
-  report: Pick<Report, "peer" | "timeMs">,
-  marginMs: number,
-  logs: Logs,
-): boolean {
+export function isAboutExit(report: Report, logs: Logs): boolean {
+  const marginMs = logs.timeoutMsOf(report);
   const events = listStartsAndExits(logs).get(report.peer) ?? [];
   const around = [
     findLastByTime(events, report.timeMs - marginMs),

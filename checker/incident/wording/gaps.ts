@@ -19,7 +19,7 @@ import {
 } from "#traces/logs/history/missing-lines.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 import { citeFacts, citeLines, formatMembers } from "./statement.ts";
-import { isReplayed } from "./unexplained.ts";
+import { readAddedMember } from "./unexplained.ts";
 
 /** Lists the files, and the parts of files, that were not read. What the other lines show still holds. */
 export function listUnreadInput({ sources, skipped, unattributed }: LogHistory): Statement[] {
@@ -159,14 +159,7 @@ function findDoubtfulStarts({ history, listFacts }: Logs): Statement[] {
 const wasAdded = (id: string, { members }: LogHistory): boolean =>
   members.some(
     (member) =>
-      member.id !== id &&
-      member.server.some(
-        (line) =>
-          line.event.kind === "memberMap" &&
-          line.text.startsWith("added member") &&
-          line.event.entries.some((entry) => entry.kind === "idAndUrl" && entry.id === id) &&
-          !isReplayed(line, member),
-      ),
+      member.id !== id && member.server.some((line) => readAddedMember(line, member) === id),
   );
 
 /** Logs that end right after a start lose no leader, but they never had one. */

@@ -10,7 +10,7 @@ import {
 } from "#checker/incident/explain/outage.ts";
 import type { OutageSummary } from "#checker/incident/schema.ts";
 import { formatDuration, formatList, toPlainLine } from "#traces/util/format.ts";
-import { describeCause } from "./cause.ts";
+import { describeCause, describeEvidence } from "./cause.ts";
 import { formatTime } from "./statement.ts";
 
 /** The words for a length that was not measured, or whose lower bound is too small to say anything. */
@@ -33,7 +33,7 @@ export function summarizeOutage(
 
   let text = isClusterWide ? "no stable leader" : `${formatList(members.toSorted())} had no leader`;
   text += ` for ${length?.text ?? unknownLength}`;
-  if (cause.kind === "disruption" && cause.hasRejoined) text += ` after ${cause.member} rejoined`;
+  if (cause.kind === "disruption" && cause.rejoin) text += ` after ${cause.member} rejoined`;
   if (isOngoing && logs.history.reset === null)
     text += isClusterWide || members.length > 1 ? ", until the logs end" : ", until its log ends";
 
@@ -44,6 +44,7 @@ export function summarizeOutage(
     isClusterWide,
     isOngoing,
     length,
+    evidence: describeEvidence(outage),
     cause: { kind: cause.kind, ...describeCause(outage) },
   };
 }

@@ -13,7 +13,7 @@ import { compact, uniqBy } from "es-toolkit";
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import { findInvariantViolationsInLogs } from "#checker/incident/invariants/log-invariants.ts";
 import type { Statement } from "#checker/incident/schema.ts";
-import type { LogHistory, MemberHistory, ServerLogLine } from "#traces/logs/history/history.ts";
+import type { LogHistory, LogLine, MemberHistory } from "#traces/logs/history/history.ts";
 import { describeReset } from "#traces/logs/parse/reset.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { citeLines } from "./statement.ts";
@@ -72,8 +72,15 @@ function quoteRemovals({ history, nameOf }: Logs): Statement[] {
   return uniqBy(removals, ({ text }) => text);
 }
 
-/** A member that starts replays all past removals, before it has found a leader. */
-export function isReplayed(line: ServerLogLine, { raft }: MemberHistory): boolean {
+/** Returns the ID of the member whose addition a line reports, or null if it reports none or replays one. */
+export function readAddedMember(line: LogLine, writer: MemberHistory): string | null {
+  if (line.source !== "server" || line.event.kind !== "memberMap") return null;
+  if (!line.text.startsWith("added member") || isReplayed(line, writer)) return null;
+  return line.event.entries.find((entry) => entry.kind === "idAndUrl")?.id ?? null;
+}
+
+/** A member that starts replays all past changes of membership, before it has found a leader. */
+function isReplayed(line: LogLine, { raft }: MemberHistory): boolean {
   const latest = raft.findLast(
     ({ order, parsed }) =>
       order < line.order && (parsed.kind === "newRaft" || parsed.source === "node"),

@@ -3,11 +3,11 @@
  * and lost connection that the rest of the answer leaves out. `grep` would find those, so we must not hide them.
  */
 
-import { intersection, maxBy, uniqBy } from "es-toolkit";
+import { intersection, uniqBy } from "es-toolkit";
 
 import type { Analysis } from "#checker/incident/explain/analysis.ts";
 import type { PendingDisruption } from "#checker/incident/explain/disruption.ts";
-import { selectFacts, sliceByTime } from "#checker/incident/explain/facts.ts";
+import { selectFacts, selectWorstStall, sliceByTime } from "#checker/incident/explain/facts.ts";
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import type { Outage } from "#checker/incident/explain/outage.ts";
 import type { Statement } from "#checker/incident/schema.ts";
@@ -16,8 +16,8 @@ import { formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
 import { shortenMessage } from "#traces/logs/parse/server-warnings.ts";
 import { formatDuration, formatTimesOccurred } from "#traces/util/format.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import { describeStalls, findLeadInMs, listReportsAround } from "./circumstances.ts";
-import { describeReports, isAboutExit, isNearExit, type Report } from "./connections.ts";
+import { describeStalls, listReportsAround } from "./circumstances.ts";
+import { describeReports, isAboutExit, type Report } from "./connections.ts";
 import { citeFacts, citeLines, formatTime } from "./statement.ts";
 
 /** @param told - The other statements of the answer. */
@@ -86,11 +86,7 @@ function isAboutStart({ reports: [report], endMs }: Loss, logs: Logs): boolean {
  * Tests whether a loss ends with the start with which the peer's log begins. The members of a new cluster
  * can start at any distance, but a member that has run before must be about to start.
  */
-function precedesLogOfPeer(
-  { peer, timeMs }: Pick<Report, "peer" | "timeMs">,
-  endMs: number,
-  logs: Logs,
-): boolean {
+function precedesLogOfPeer({ peer, timeMs }: Report, endMs: number, logs: Logs): boolean {
   const [first] = logs.listFactsOf(peer);
   if (first?.kind !== "started" || timeMs > first.timeMs) return false;
   const isDue = first.term === 0 || first.timeMs - timeMs <= settlingMs;
@@ -117,53 +113,23 @@ function describeLosses(losses: readonly Loss[]): Statement[] {
   return groups.flatMap((group) => describeReports(group.map(({ reports }) => reports[0])));
 }
 
-/** Selects one report of an unknown writer about each peer: of the outage, or else one that nothing explains. */
-function selectUnattributedReports(outage: Outage | null, logs: Logs) {
-  const dated = logs.facts.filter(({ source }) => source.line.timestamp !== null);
-  const datedByFile = groupToMap(dated, ({ source }) => source.line.location.file);
-
-  const reports = logs.history.unattributed.flatMap((line) => {
-    if (!("isClosedByPeer" in line.event)) return [];
-    const peer = logs.nameOf(line.event.peer);
-    const anchor = datedByFile.get(line.location.file)?.[0];
-    if (anchor === undefined || line.timestamp === null)
-      return { line, peer, isOfOutage: false, isExplained: false };
-
-    // A line of a known writer in the same file relates the file's clock to the common one.
-    const timeMs =
-      anchor.timeMs + toLocalMs(line.timestamp) - toLocalMs(anchor.source.line.timestamp!);
-    const isOfOutage =
-      outage !== null &&
-      timeMs >= findLeadInMs(outage) &&
-      (outage.isOngoing || timeMs <= outage.last.timeMs);
-    // It is unknown when such a loss ends, but one that outlasts a start is reported again.
-    const starts = sliceByTime(logs.listFacts("started"), timeMs - settlingMs, timeMs);
-    const isExplained =
-      starts.some(({ member }) => member === peer) ||
-      precedesLogOfPeer({ peer, timeMs }, timeMs, logs) ||
-      isNearExit({ peer, timeMs }, logs.timeoutMsOf(anchor), logs);
-    return { line, peer, isOfOutage, isExplained };
-  });
-
-  const ofOutage = reports.filter(({ isOfOutage }) => isOfOutage);
-  const unexplained = reports.filter(({ isExplained }) => !isExplained);
-  return uniqBy([...ofOutage, ...unexplained], ({ peer }) => peer);
-}
-
-const toLocalMs = ({ ms, utcOffsetMs }: NonNullable<UnattributedLine["timestamp"]>): number =>
-  ms + utcOffsetMs;
-
-/** Quotes the longest stall, and one report about each peer, among the lines of unknown writers. */
+/** Quotes the longest stall, and the last report about each peer, among the lines of unknown writers. */
 function quoteUnattributed(outage: Outage | null, logs: Logs): Statement[] {
   const stalls = logs.history.unattributed.flatMap((line) =>
     line.event.kind === "stalled" ? { line, ...line.event } : [],
   );
-  const ofDisk = stalls.filter(({ isDisk }) => isDisk);
-  const stall = maxBy(ofDisk.length > 0 ? ofDisk : stalls, ({ durationMs }) => durationMs);
+  const stall = selectWorstStall(stalls);
 
-  const quotes = selectUnattributedReports(outage, logs).map(({ line, peer }) =>
-    quoteLine(`could not reach ${peer}`, line),
+  const links = logs.history.unattributed.flatMap((line) =>
+    "peer" in line.event
+      ? { line, peer: line.event.peer, isLost: "isClosedByPeer" in line.event }
+      : [],
   );
+  // Every start replaces connections, so without an outage only a loss that lasts is news.
+  const news = links.filter(({ isLost }) => isLost || outage === null);
+  const quotes = uniqBy(news.toReversed(), ({ peer }) => peer)
+    .filter(({ isLost }) => isLost)
+    .map(({ line, peer }) => quoteLine(`could not reach ${logs.nameOf(peer)}`, line));
   if (stall === undefined) return quotes;
   return [
     quoteLine(`reported a stall of ${formatDuration(stall.durationMs)}`, stall.line),
@@ -178,6 +144,6 @@ function quoteLine(what: string, line: UnattributedLine): Statement {
 }
 
 function describePendingDisruption({ member, evidence }: PendingDisruption): Statement {
-  const text = `${member} runs without PreVote, and has raised its term at least ${formatTimesOccurred(evidence.length)} without finding a leader. If the others have one, ${member} will depose it when they are in contact again. PreVote prevents that only for the next time.`;
+  const text = `${member} runs without PreVote, and has raised its term at least ${formatTimesOccurred(evidence.length)} without finding a leader. If the others have one, ${member} can depose it when they are in contact again. PreVote prevents that only for the next time.`;
   return citeFacts(text, [evidence[0]!, evidence.at(-1)!]);
 }

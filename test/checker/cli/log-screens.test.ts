@@ -22,11 +22,12 @@ const outage: OutageSummary = {
   isClusterWide: true,
   isOngoing: false,
   length: null,
+  evidence: null,
   cause: { kind: "timeout", ...say("Timeout.", 2) },
 };
 const quiet: IncidentReport = {
   format: "quorate-incident",
-  version: 9,
+  version: 10,
   quorateVersion: "1",
   title: "Title",
   files: ["logs/a.log"],

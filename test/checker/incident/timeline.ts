@@ -47,7 +47,7 @@ function parseFact(text: string, position: number): Fact {
   const [time, member, kind, ...words] = text.split(" ");
   const timeMs = Number(time);
   const location = { file: `${member}.log`, line: position + 1 };
-  const line = { source: "server", process: 0, timestamp: null, text, location };
+  const line = { source: "server", process: 0, timestamp: null, text, location, event: { kind } };
   const source = { member: createMember(member!), line, position, timeMs, ms: timeMs };
   const details = detailReaders[kind as Fact["kind"]](...words);
   return { kind, member, timeMs, source, ...details } as unknown as Fact;

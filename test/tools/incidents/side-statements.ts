@@ -23,7 +23,8 @@ export function listFalseSideStatements(
 ): string[] {
   const { circumstances, warnings, lastFacts, story, gaps, fixes, remedies } = report;
   const isWhole = given === logs;
-  const statements = [...circumstances, ...warnings, ...lastFacts, ...story].filter(
+  const evidence = compact(report.outages.map((outage) => outage.evidence));
+  const statements = [...evidence, ...circumstances, ...warnings, ...lastFacts, ...story].filter(
     (statement) =>
       misdatesLine(statement, given) ||
       inventsExit(statement, truth) ||
@@ -48,27 +49,17 @@ function misdatesLine({ text, lines }: Statement, logs: Logs): boolean {
   });
 }
 
-type Test = (fault: ScheduledFault) => boolean;
-
-const isKillAndRestart: Test = (fault) => fault.kind === "restart" && fault.signal === "SIGKILL";
-const isStop: Test = (fault) =>
+const isStop = (fault: ScheduledFault): boolean =>
   ["stop", "rollingRestart", "removeMember"].includes(fault.kind) ||
   (fault.kind === "restart" && fault.signal === "SIGTERM");
 
-/** The words that follow the names of members, and the fault that must have struck each of those. */
-const claimsAboutExits: readonly [RegExp, Test][] = [
-  [/ restarted.* shows? no exit/, isKillAndRestart],
-  [/ (?:was stopped|had exited)/, isStop],
-];
-
+/** Tests whether a member that no fault has stopped is said to have been stopped, or to have exited. */
 function inventsExit({ text }: Statement, { aliases, faults }: IncidentGroundTruth): boolean {
-  return claimsAboutExits.some(([claim, isRequired]) => {
-    const offset = text.search(claim);
-    if (offset === -1) return false;
-    return listNamedMembers(text.slice(0, offset), aliases).some(
-      (name) => !faults.some(({ fault, members }) => isRequired(fault) && members.includes(name)),
-    );
-  });
+  const offset = text.search(/ (?:was stopped|had exited)/);
+  if (offset === -1) return false;
+  return listNamedMembers(text.slice(0, offset), aliases).some(
+    (name) => !faults.some(({ fault, members }) => isStop(fault) && members.includes(name)),
+  );
 }
 
 export const listNamedMembers = (text: string, aliases: IncidentGroundTruth["aliases"]): string[] =>
@@ -80,7 +71,7 @@ const electionLine = /became (?:pre-candidate|candidate|leader)|(?:elected|chang
 
 /** Tests whether the logs are said to be silent about the others, although one logged an election meanwhile. */
 function deniesEvidence({ text }: Statement, report: IncidentReport, logs: Logs): boolean {
-  if (!/do not show whether the other|logged no change of leader/.test(text)) return false;
+  if (!/do not show whether the other/.test(text)) return false;
   const { members, cause } = report.outages[report.explained!]!;
   const linesByFile = new Map(logs.map((log) => [log.name, splitIntoTimedLines(log)]));
   const timesMs = [cause, ...report.story]
@@ -95,11 +86,12 @@ function deniesEvidence({ text }: Statement, report: IncidentReport, logs: Logs)
 }
 
 function isBadAdvice(fix: string, { schedule, faults }: IncidentGroundTruth): boolean {
+  const hasSlowDisks = faults.some(({ fault }) => fault.kind === "slowDisks");
+  if (fix.includes("wait for the disk")) return !hasSlowDisks;
   if (!/one member at a time.* Before each restart, wait until every member is healthy/.test(fix))
     return true;
   if (fix.includes("Enable PreVote")) return schedule.preVote;
   // All members of a recording have the same timers.
   if (fix.includes("the same --heartbeat-interval")) return true;
-  const hasSlowDisks = faults.some(({ fault }) => fault.kind === "slowDisks");
   return fix.includes("default timers") && (hasSlowDisks || !schedule.preVote);
 }

@@ -12,36 +12,14 @@ const lead = (term: number) => [`$ became leader at term ${term}`];
 const candidate = (term: number) => `$ became candidate at term ${term}`;
 const request = (logTerm: number, index: number) =>
   `$ [logterm: ${logTerm}, index: ${index}] sent MsgVote request to $b at term 4`;
-const answer = (words: string) =>
-  `$ [logterm: 2, index: 9, vote: 0] ${words} $b [logterm: 2, index: 9] at term 4`;
 
-test.for<[string, Step, boolean]>([
-  ["a longer log in a request", [4, "a", [request(2, 9)]], true],
-  ["a longer log in a vote", [4, "a", [answer("cast MsgVote for")]], true],
-  ["a longer log in a rejection", [4, "a", [answer("rejected MsgVote from")]], true],
-  ["an equal log", [4, "a", [request(2, 8)]], false],
-  ["a longer log of an older term", [4, "a", [request(1, 9)]], false],
-  ["an entry of a later leader", [4, "a", [request(3, 9)]], false],
-  ["a longer log after the outage", [6, "a", [request(2, 9)]], false],
-  ["it catches up in the outage", [4, "c", [request(2, 9)]], true],
-])("a disruptor's log was stale: %s", async ([, step, hadStaleLog]) => {
-  const history = await read(
-    campaign(1, "c", 3),
-    [2, "a", depose("c", 2, 3)],
-    [3, "c", [candidate(4), request(2, 8)]],
-    step,
-    [5, "a", lead(4)],
-  );
-  expect(analyzeLogs(history).outage?.cause).toMatchObject({ hadStaleLog });
-});
-
-test("a leader may have been paused if its lines about peers are filtered out", async () => {
+test("a long campaign alone does not show that a member was away", async () => {
   const history = await read([0, "a", [...start(1), ...lead(2)]], campaign(1, "c", 3), [
     3,
     "a",
     depose("c", 2, 3),
   ]);
-  expect(analyzeLogs(history).outage?.cause).toMatchObject({ hasRejoined: false });
+  expect(analyzeLogs(history).outage?.cause).toMatchObject({ rejoin: null });
 });
 
 test.for<[string, Step[]]>([

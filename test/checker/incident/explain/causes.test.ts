@@ -83,8 +83,14 @@ test.for<[string, string, string]>([
   ["a stall a timeout earlier", `3900 a stalled 500; ${disrupt}`, "A higher term from c"],
   ["an older stall", `3899 a stalled 500; ${disrupt}`, "c reached"],
   ["a follower's stall", `3900 b stalled 500; ${disrupt}`, "c reached"],
-  ["away for a timeout", "10 c campaign 3; 1010 a deposed 2→3 c", "c reached"],
-  ["away for longer", "10 c campaign 3; 1011 a deposed 2→3 c", "c rejoined"],
+  ["a long campaign", "10 c campaign 3; 9000 a deposed 2→3 c", "c reached"],
+  ["a new connection", "10 c campaign 3; 900 a connected c; 1000 a deposed 2→3 c", "c rejoined"],
+  [
+    "one before the campaign",
+    "5 a connected c; 10 c campaign 3; 1000 a deposed 2→3 c",
+    "c reached",
+  ],
+  ["one to another peer", "10 c campaign 3; 900 a connected b; 1000 a deposed 2→3 c", "c reached"],
   ["a restart with a higher term", "10 c started 3; 20 a deposed 2→3 c", "c rejoined"],
   [
     "a stop a timeout after a handover",
@@ -125,7 +131,7 @@ test.for<[string, string, string]>([
   ],
   [
     "away, and the third voter is back",
-    "5 b exited; 10 c campaign 3; 1999 a connected b; 2000 a deposed 2→3 c",
+    "5 b exited; 10 c campaign 3; 1999 a connected b; 1999 c connected a; 2000 a deposed 2→3 c",
     "c rejoined",
   ],
 ])("cause: %s", ([, timeline, expected]) => {
@@ -159,7 +165,7 @@ test.for<[string, string, boolean]>([
   ["two, and another's win", `${obstruct(6000, 4)}; ${obstruct(7000, 5)}; 8990 a campaign 7`, true],
 ])("obstruction: %s", ([, timeline, expected]) => {
   const [outage] = findLastOutage(`${disrupt}; ${timeline}; 9000 a elected 7`);
-  expect(describeCause(outage).text.includes("kept the others")).toBe(expected);
+  expect(describeCause(outage).text.includes("kept disrupting")).toBe(expected);
 });
 
 test.for<[string, string, string[]]>([
@@ -184,22 +190,12 @@ test.for<[string, string, string[]]>([
   ["two", "1 c campaign 3; 2 c campaign 4", ["c"]],
   ["with PreVote", "1 c campaign 3 wonPreVotes; 2 c campaign 4 wonPreVotes", []],
   ["a leader has caught up", "1 c campaign 3; 2 c campaign 4; 3 b elected 4", []],
-  ["requests of a member without a log", "1 a refused d lease; 2 a refused d lease", ["d"]],
+  ["requests of a member without a log", "1 a refused d lease; 2 a refused d lease", []],
   ["requests of one with a log", "1 a refused c lease; 2 a refused c lease", []],
   ["a follower shows that it has caught up", "1 c campaign 3; 2 c campaign 4; 3 a follows 4 b", []],
   ["only the last campaign is ahead", "1 c campaign 3; 2 b elected 3; 3 c campaign 4", ["c"]],
   ["a leader between the campaigns", "1 c campaign 3; 2 c follows 3 b; 3 c campaign 4", []],
   ["one request each of two members", "1 a refused d lease; 2 a refused e lease", []],
-  [
-    "requests in two logs",
-    "1 a refused d lease; 1 b refused d lease; 2 a refused d lease; 2 b refused d lease",
-    ["d"],
-  ],
-  [
-    "two requests only in the second log",
-    "1 a refused d lease; 1 b refused d lease; 2 b refused d lease",
-    ["d"],
-  ],
 ])("pending disruptions: %s", ([, timeline, expected]) => {
   const pending = findPendingDisruptions(continueTerm2(timeline));
   expect(pending.map(({ member }) => member)).toEqual(expected);
@@ -232,7 +228,7 @@ test.for<[string, string, object]>([
   [
     "a disruptor's own stops, starts and terms",
     "1 c stopped; 2 c exited; 3 c started 2; 4 c enteredTerm 3 b; 5 c campaign 4; 6 a refused c lease; 7 a deposed 2→4 c",
-    { before: at(1, 3, 4, 5), hasRejoined: true, hadStaleLog: false },
+    { before: at(1, 3, 4, 5), rejoin: { timeMs: 3 } },
   ],
   [
     "the first rejection of a disruptor's log",

@@ -374,9 +374,9 @@ test.for<[string, string, number]>([
     5000,
   ],
   [
-    "a member's beyond that",
+    "the cluster's, although a member's that has ended is longer",
     `10 c preCampaign 2; 2111 c follows 2 a; ${timeOut}; 5100 b elected 3`,
-    10,
+    5000,
   ],
   [
     "the cluster's within a member's",

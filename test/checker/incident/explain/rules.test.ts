@@ -29,7 +29,7 @@ describe("outages", () => {
   test("the first election of a new cluster is none", async () => {
     const report = await explain();
     expect([report.title, judgeIncident(report)]).toEqual([
-      "etcd 3.4.23: no line shows the loss of a leader.",
+      expect.stringContaining("no line shows the loss of a leader. quorate looks only at"),
       "pass",
     ]);
   });
@@ -116,17 +116,21 @@ test("two members that start are no majority of the five that they list", async 
 
 describe("causes", () => {
   test("a rejoin gets PreVote as its advice, without any trace", async () => {
-    const { title, fixes } = await explain(...rejoin, ...elect(15, "a", 6, "c"));
+    const { title, fixes } = await explain(
+      ...rejoin,
+      [13.9, "a", ["peer $c became active"]],
+      ...elect(15, "a", 6, "c"),
+    );
     expect(title).toMatch(/no stable leader for 1\.0 s after c rejoined$/);
     expect(fixes.join()).toMatch(
-      /^Enable PreVote.*Set --pre-vote on every member\. Restart one member at a time\./,
+      /^Enable PreVote.*Set --pre-vote on every member\. Restart one member at a time, ending with the leader\./,
     );
   });
 
   const slow = (member: string): Step => [0.1, member, ["election = 5000ms"]];
   test.for<[string, Step[], string, RegExp]>([
-    ["one fast member", [slow("a"), slow("b")], "", /Give c the same .* beginning with c\./],
-    ["two fast members", [slow("a")], "", /Once every member has PreVote.* with b and c\./],
+    ["one fast member", [slow("a"), slow("b")], "", /Give c the same .* beginning with c and/],
+    ["two fast members", [slow("a")], "", /Once every member has PreVote.* with b and c and/],
     ["a missing log", [slow("a"), slow("b")], "b.log", /Once every member has PreVote/],
   ])("timers change before PreVote only in one restart: %s", async ([, steps, missing, advice]) => {
     const logs = writeLogs(...bootstrap, ...steps, ...rejoin, ...elect(15, "a", 6, "c"));
@@ -135,21 +139,26 @@ describe("causes", () => {
   });
 
   test.for([[["a.log", "b.log"]], [["a.log"]]])(
-    "a rejoin in only %s gets PreVote too",
+    "in only %s, the disruptor's log is asked for",
     async ([files]) => {
       const logs = writeLogs(...bootstrap, ...rejoin, ...elect(15, "a", 6, "b"));
-      const { fixes } = await explainLogs(logs.filter(({ name }) => files!.includes(name)));
-      expect(fixes.join()).toMatch(/^Enable PreVote/);
+      const { fixes, circumstances } = await explainLogs(
+        logs.filter(({ name }) => files!.includes(name)),
+      );
+      expect([fixes, circumstances[0]!.text]).toEqual([
+        [],
+        expect.stringContaining("add the log of"),
+      ]);
     },
   );
 
-  test("a leader that hears of its successor through a reply does not", async () => {
+  test("a leader that hears of its successor through a reply gets no advice", async () => {
     const follow: Step = [14.1, "a", ["raft.node: $ elected leader $b at term 5"]];
     const [log] = writeLogs(...bootstrap, [14, "a", depose("c", 2, 5)], follow);
     expect((await explainLogs([log!])).fixes).toEqual([]);
   });
 
-  test("so does a loop whose beginning is missing", async () => {
+  test("a loop whose beginning is missing gets PreVote", async () => {
     const logs = writeLogs([1, "a", depose("c", 2, 3)], ...elect(2, "a", 4, "b"), [
       3,
       "a",
@@ -167,13 +176,13 @@ describe("causes", () => {
     const stall: Step = [13.9, "a", ["sync duration of 5s, expected less than 1s"]];
     const { outages, fixes } = await explain(stall, ...rejoin, ...elect(15, "a", 6, "c"));
     expect(outages.map(({ cause }) => cause.kind)).toEqual(["timeout", "higherTerm"]);
-    expect(fixes).toEqual([]);
+    expect(fixes).toEqual([expect.stringMatching(/^Find out why a had to wait for the disk/)]);
   });
 
   test.for([
     [1, false],
     [2, true],
-  ] as const)("%i lost elections keep the others from leading: %s", async ([count, isSaid]) => {
+  ] as const)("%i lost elections are a lasting disruption: %s", async ([count, isSaid]) => {
     const lose = (term: number): Step[] => [
       campaign(9 + term, "c", term),
       [
@@ -190,7 +199,7 @@ describe("causes", () => {
       ...[6, 7].slice(0, count).flatMap(lose),
       ...elect(17, "a", 6 + count, "c"),
     );
-    expect(outages[0]!.cause.text.includes("kept the others from leading")).toBe(isSaid);
+    expect(outages[0]!.cause.text.includes("kept disrupting")).toBe(isSaid);
   });
 
   test("an exit and a refusal leave no quorum", async () => {

@@ -34,7 +34,7 @@ async function summarize(logs: readonly RecordedLogFile[]): Promise<string> {
 test.for([
   ["timers-differ", /The timers are unequal/, /take over|handed over/],
   ["prevote-mixed", /PreVote is enabled on elm and fir, but not on oak/, /timers are/],
-  ["cut-link", /cp1 will depose it.*Enable PreVote/s, /lost \d+ election/],
+  ["cut-link", /cp1 can depose it.*Enable PreVote/s, /lost \d+ election/],
   ["separate-wal", /more than an election problem/, /etcd exited.*etcd exited/s],
   ["restored-alone", /cp1 was restored from a snapshot/, /PreVote/],
   ["two-empty-last", /cp1 started without data/, /PreVote/],
@@ -45,19 +45,23 @@ test.for([
   ],
   ["survivor-stopped", /No line names a leader after/, /Enable PreVote/],
   ["next-log-missing", /m3 had no leader/, /no stable leader/],
-  ["blocker-without-leader", /restart m3 as soon as/, /Begin only when/],
+  [
+    "blocker-without-leader",
+    /restart m3 with the change as soon as.*wait until every member/,
+    /Begin only when/,
+  ],
   ["only-startup-lines", /cp1 and cp2 started, and found no leader/, /second cluster/],
   [
     "follower-still-cut-off",
-    /--pre-vote.* Before each restart, wait until every member is healthy.* Begin only when cp2 has a leader again/,
+    /--pre-vote.* Begin only when cp2 has a leader again.* Before each restart, wait until every member is healthy/,
     /do not show/,
   ],
   [
     "majority-loses-power",
-    /cp4 and cp5 had no leader for at least 24 s.*cp1, cp2 and cp3 restarted.* their logs show no exit/s,
-    /do not show/,
+    /cp4 and cp5 had no leader for at least 24 s.*cp1 restarted.*cp2 started/s,
+    /do not show whether/,
   ],
-  ["rejoin-without-its-log", /Enable PreVote/, /rejoined/],
+  ["rejoin-without-its-log", /add the log of/, /rejoined|PreVote/],
   ["replaced-under-its-name", /etcd exited: "discovery failed/, /several member IDs/],
   ["pasted-stall", /An unidentified member .* 12\.1 s .*"slow fdatasync"/, /waited for its disk/],
   ["expired-client-certificate", /client endpoint.*certificate has expired/, /no line shows/],
@@ -76,6 +80,25 @@ test.for([
     /no stable leader for at least 31 s.*m1 was stopped at 12:38:22/s,
     /had exited/,
   ],
+  ["hung-disk-then-reset", /do not show why m3 was silent/, /conflict|more than an election/],
+  [
+    "hung-disks-of-followers",
+    /heard from no quorum\.\nThe logs do not show why\./,
+    /still believed/,
+  ],
+  [
+    "saturated-uplink",
+    /no stable leader.*\nm2 heard nothing from the leader, m1/,
+    /m1 had no leader/,
+  ],
+  ["saturated-uplink-3.4", /m2 reached a higher term/, /rejoined|kept the others/],
+  [
+    "all-disks-slow",
+    /^.*\nThe leader, m1, waited for its disk for 3\.0 s\.\nMeanwhile m3 [^]* m1 ignored its vote[^]*why m1 and m2 had to wait/,
+    /The others|Enable PreVote|do not show/,
+  ],
+  ["added-voter", /196a012a84fd87bd had just been added/, /do not show/],
+  ["hung-disk-of-leader", /do not show why m2 was silent\. A hanging disk/, /add the log/],
 ] as const)("%s: %s", async ([name, expected, unwanted]) => {
   const answer = await summarize(findSituation(name));
   expect(answer).toMatch(expected);
@@ -88,6 +111,7 @@ test("the election after a power loss is the end of the survivors' outage", asyn
 
 test.for([
   ["exit-then-hung-leader", "m2", /^[^\n]*m3 had no leader.*until its log ends/, /Enable PreVote/],
+  ["hung-disk-of-leader", "m2", /add the log of \w+ from that time/, /disk for/],
   ["restart-after-recovery", "m1", /no stable leader for at least 70 s/, /98 s/],
 ] as const)(
   "%s is no stronger without the log of %s",

@@ -21,7 +21,7 @@ test.for<[string, Partial<IncidentReport>]>([
   ["a gap in whole logs", { gaps: say("A filter has removed lines of kv3.") }],
   ["a wrong time", { lastFacts: say("kv3 campaigned at 00:00:00.") }],
   ["a stop for a kill", { story: [{ time: null, ...say("kv2 was stopped.")[0]! }] }],
-  ["a restart that never was", { warnings: say("kv1 restarted, and its log shows no exit.") }],
+  ["a slow disk that never was", { fixes: ["Find out why kv1 had to wait for the disk."] }],
   [
     "logs that are said to be silent",
     { circumstances: say("The logs do not show whether the other members had a leader.") },

@@ -4,7 +4,11 @@ import { expect, test } from "vitest";
 
 import type { Disruption } from "#checker/incident/explain/disruption.ts";
 import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
-import { describeCause, describeDifference } from "#checker/incident/wording/cause.ts";
+import {
+  describeCause,
+  describeDifference,
+  describeEvidence,
+} from "#checker/incident/wording/cause.ts";
 import { disrupt, findLastOutage, handOver, timeOut } from "#test/checker/incident/timeline.ts";
 import type { MemberHistory } from "#traces/logs/history/history.ts";
 import { createLine, showWithLines } from "./helpers.ts";
@@ -81,21 +85,54 @@ test.for<[string, string, Partial<ExplainedOutage>, RegExp]>([
   expect(describeCause({ ...findLastOutage(timeline)[0], ...fields }).text).toMatch(expected);
 });
 
-test.for<[string, boolean, boolean, string]>([
-  ["rejoins with a stale log", true, true, "(3 > 2) and a stale log."],
-  ["falls behind after its rejoin", true, false, "which deposed the leader, a."],
-  ["was never away", false, true, "which deposed the leader, a."],
-])("an obstructor that %s", ([, hasRejoined, hadStaleLog, expected]) => {
+test("an obstructor's stale log is cited", () => {
   const [outage, { facts }] = findLastOutage(`${disrupt}; 6000 a refused c staleLog`);
-  const cause = {
-    ...outage.cause,
-    hasRejoined,
-    hadStaleLog,
-    obstruction: facts.at(-1),
-  } as Disruption;
+  const cause = { ...outage.cause, obstruction: facts.at(-1) } as Disruption;
   expect(showWithLines(describeCause({ ...outage, cause }))).toContain(
-    `${expected} It could not win an election, but kept the others from leading. [${disrupt}; 6000 a refused c staleLog]`,
+    `with its stale log, but kept disrupting the elections. [${disrupt}; 6000 a refused c staleLog]`,
   );
+});
+
+test.for<[string, string, string | undefined]>([
+  ["none", timeOut, undefined],
+  [
+    "a slow disk",
+    `${timeOut}; 7000 a stalled 4000 disk`,
+    "The leader, a, waited for its disk for 4.0 s.",
+  ],
+  [
+    "a pause, which also costs connections",
+    `${timeOut}; 8000 b disconnected a; 9000 a stalled 6000`,
+    "The leader, a, sent no heartbeat for 6.0 s.",
+  ],
+  ["a stall that was over", `3000 a stalled 900; ${timeOut}`, undefined],
+  ["a stall that began later", `${timeOut}; 7000 a stalled 1500 disk`, undefined],
+  ["a follower's stall", `4500 c stalled 1500 disk; ${timeOut}`, undefined],
+  [
+    "a follower's stall before a step-down",
+    "4500 c stalled 1500 disk; 5000 a lostQuorum 2",
+    "c waited for its disk for 1.5 s.",
+  ],
+  ["a kill", `4000 b disconnected a closed; ${timeOut}`, "a closed or refused connections from b."],
+  [
+    "a kill after the timeout",
+    `${timeOut}; 7000 b disconnected a; 7001 b disconnected a closed`,
+    undefined,
+  ],
+  [
+    "a cut that is noticed after the election",
+    `${timeOut}; 5100 b elected 3; 9000 b disconnected a`,
+    "b lost contact with a.",
+  ],
+  ["a later cut", `${timeOut}; 5100 b elected 3; 10001 b disconnected a`, undefined],
+  [
+    "a leader that goes on ticking",
+    `${timeOut}; 5500 a lostQuorum 2`,
+    "The leader, a, heard from no quorum, and stepped down.",
+  ],
+  ["a shutdown that hangs", `10 a stopped; ${timeOut}`, "The leader, a, was stopped."],
+])("evidence: %s", ([, timeline, expected]) => {
+  expect(describeEvidence(findLastOutage(timeline)[0])?.text).toBe(expected);
 });
 
 const createProcess = (name: string, stated: object[], kinds: string[] = []) =>

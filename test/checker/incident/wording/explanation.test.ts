@@ -49,7 +49,7 @@ function analyze(timeline: string, history: object = {}, ofSettings: object = {}
 }
 
 test.for<[string, string, object, RegExp]>([
-  ["no outage", calm, {}, /^etcd: no line shows the loss of a leader\.$/],
+  ["no outage", calm, {}, /^etcd: no line shows the loss of a leader\. .* only at elections/],
   ["a stall", "10 b stalled 2000 disk", {}, /leader, but some show other trouble\.$/],
   ["a sign of an unseen outage", "10 b exited; 20 c exited", {}, /too incomplete/],
   ["an unread part", calm, { sources: [{ ...file, warnings: ["binary"] }] }, /too incomplete/],
@@ -187,7 +187,7 @@ test("a trace settles which campaign a refusal answers", () => {
     text: "A trace matches 2 election log lines.",
   });
   expect(report.story.map((each) => `${each.time} ${showWithLines(each)}`)).toEqual([
-    "00:00:01-02 c lost 1 election because of its stale log. [1000 c campaign 3; 2000 b refused c staleLog]",
+    "00:00:01-02 c lost 1 election, in which b rejected its stale log. [1000 c campaign 3; 2000 b refused c staleLog]",
     "00:00:02 a started. [2000 a started 2]",
     "00:00:02 c campaigned once without winning. [2000 c campaign 4]",
     "00:00:03 b won term 5 in election round 2. [3000 b elected 5]",
@@ -277,16 +277,17 @@ test.for<[string, string, string[]]>([
 });
 
 test.for<[string, string, number[], string[]]>([
-  ["before a first start", "30000 d started 0", [1000], []],
-  ["just after a start", "1000 d started 2", [2000], []],
-  ["long after it", "1000 d started 2", [2000, 20_000, 25_000], ["20000"]],
-  ["after an exit", "1000 d failed", [20_000], []],
-  ["before and during an outage", timeOut, [1000, 6000], ["6000"]],
+  ["a loss that has ended", calm, [1000], []],
+  ["the last of a loss that lasts", calm, [1000, 8000, 9000], ["9000"]],
+  ["the last beside an outage", timeOut, [1000, 6000], ["6000"]],
 ])("reports of an unknown writer: %s", ([, timeline, times, expected]) => {
-  const unattributed = times.map((ms) => ({
+  const unattributed = [...times, 7000].sort().map((ms) => ({
     ...createLine(String(ms)),
     timestamp: { ms, utcOffsetMs: 0 },
-    event: { kind: "peerUnhealthy", peer: "d", isClosedByPeer: false },
+    event:
+      ms === 7000
+        ? { kind: "peerActive", peer: "d" }
+        : { kind: "peerUnhealthy", peer: "d", isClosedByPeer: false },
   }));
   const analysis = analyze(timeline, { unattributed });
   addTimestamps(analysis.logs);
@@ -299,7 +300,7 @@ test.for<[string, boolean]>([
 ])("a fix need not wait for a leader that may never come: %s", ([timeline, expected]) => {
   const analysis = analyze(timeline);
   vi.spyOn(settings, "resolveSettings").mockReturnValue(analysis.settings);
-  expect(listFixes(analysis)[0]!.endsWith("all members run and can reach each other.")).toBe(
+  expect(listFixes(analysis)[0]!.includes("reach each other. The rest applies once")).toBe(
     expected,
   );
 });
@@ -310,30 +311,13 @@ const runWith = (byName: Record<string, object>) => ({
 });
 
 test.for<[string, string, object, RegExp]>([
-  [
-    "a release with the flag",
-    disrupt,
-    { version: "3.4" },
-    /Set --pre-vote on every member\. Restart/,
-  ],
-  ["one that may have it", disrupt, { version: "3.3-3.4" }, /needs etcd 3\.4 or later\. Restart/],
+  ["a release with the flag", disrupt, { version: "3.4" }, /Set --pre-vote on every member\. If/],
+  ["one that may have it", disrupt, { version: "3.3-3.4" }, /needs etcd 3\.4 or later\. If/],
   [
     "one without it",
     disrupt,
     { version: "3.3" },
-    /Upgrade to etcd 3\.4\.\d+ with --pre-vote, or to 3\.5\.\d+ or 3\.6\.\d+\./,
-  ],
-  [
-    "a disruptor without a log loses an election",
-    "10 a deposed 2→8 d; 20 a refused d staleLog; 30 a elected 9",
-    {},
-    /^Enable PreVote/,
-  ],
-  [
-    "it loses a pre-vote",
-    "10 a deposed 2→8 d; 20 a refused d staleLog preVote; 30 a elected 9",
-    {},
-    /^$/,
+    /Upgrade to etcd 3\.4\.\d+ with --pre-vote, or to 3\.5\.\d+ or 3\.6\.\d+\. These patches fix a bug that served stale reads.* Begin only when the cluster has a leader again\..* wait until/,
   ],
   ["it may have followed a newer leader", "10 a deposed 2→8 d; 20 a follows 8 b", {}, /^$/],
   ["repeated obstructions", `10 a lostQuorum 2; ${obstructions}`, {}, /^Enable PreVote/],
@@ -346,9 +330,21 @@ test.for<[string, string, object, RegExp]>([
   ],
   [
     "one of two disruptors has it",
-    `1 a refused d lease; 2 a refused d lease; ${campaigns}`,
+    `${disrupt}; 5500 a elected 4; 6000 b connected a; 6005 a deposed 4→5 b; 6100 a elected 6; 6200 a deposed 6→7 b; 6300 a elected 8`,
     runWith({ c: { preVote: true } }),
     /^Enable PreVote/,
+  ],
+  [
+    "obstructions after a slow disk",
+    `5 b stalled 2000 disk; 10 a lostQuorum 2; ${obstructions}`,
+    {},
+    /^Find out why b [^]*without PreVote\.$/,
+  ],
+  [
+    "a slow disk during a disruption",
+    `${disrupt}; 7000 b stalled 1000 disk; 7500 a elected 4`,
+    {},
+    /^Find out why b .* Enable PreVote/,
   ],
 ])("advice on PreVote: %s", ([, timeline, latest, expected]) => {
   const analysis = analyze(timeline, {}, latest);

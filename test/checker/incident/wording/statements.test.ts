@@ -1,9 +1,12 @@
 /** Tests what is said about an outage, given its facts. */
 
+import { compact } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
+import type { Logs } from "#checker/incident/explain/logs.ts";
 import * as measuring from "#checker/incident/explain/outage.ts";
-import { findOutages } from "#checker/incident/explain/outages.ts";
+import { findOutages, type ExplainedOutage } from "#checker/incident/explain/outages.ts";
+import { describeEvidence } from "#checker/incident/wording/cause.ts";
 import { describeCircumstances } from "#checker/incident/wording/circumstances.ts";
 import { listLastFacts } from "#checker/incident/wording/last-facts.ts";
 import { summarizeOutage } from "#checker/incident/wording/outage.ts";
@@ -21,12 +24,17 @@ import {
 import { addTimestamps, showWithLines } from "./helpers.ts";
 
 const othersUnknown = "The logs do not show whether the other members had a leader.";
-const noChange = (member: string) => `${member} logged no change of leader meanwhile.`;
+
+/** Lists the evidence and the circumstances, without the admission that there is no evidence. */
+const describeAround = (outage: ExplainedOutage, logs: Logs) =>
+  compact([describeEvidence(outage), ...describeCircumstances(outage, logs)]).filter(
+    ({ text }) => !text.startsWith("The logs do not show why") && !text.startsWith("To learn more"),
+  );
 
 test.for<[string, string, string]>([
   ["a lost connection", `2000 b disconnected a; ${timeOut}`, "b lost contact with a."],
   ["an older one", `1999 b disconnected a; ${timeOut}`, ""],
-  ["one after the end", `${timeOut}; 5010 b elected 3; 5011 b disconnected a`, ""],
+  ["one after the end", `${timeOut}; 5010 b elected 3; 10001 b disconnected a`, ""],
   [
     "a closed one says more",
     `3000 b disconnected a; 3000 c disconnected a; 3001 c disconnected a closed; ${timeOut}`,
@@ -36,17 +44,17 @@ test.for<[string, string, string]>([
   [
     "the longest stall",
     `3000 a stalled 600; 4000 a stalled 900; ${timeOut}`,
-    "a reported that it had sent no heartbeat for 0.9 s.",
+    "The leader, a, sent no heartbeat for 0.9 s.",
   ],
   [
     "a disk's stall says more",
-    `3000 a stalled 600 disk; 4000 a stalled 900; ${timeOut}`,
-    "a reported that it had waited for its disk for 0.6 s.",
+    `4000 a stalled 600 disk; 4000 a stalled 900; ${timeOut}`,
+    "The leader, a, waited for its disk for 0.6 s.",
   ],
   [
     "a silent restart",
     `1 a started 1; 2 a elected 2; ${timeOut}; 6000 a started 2`,
-    "a restarted, and its log shows no exit.",
+    "a restarted.",
   ],
   [
     "a restart in a log that may begin during a shutdown",
@@ -63,11 +71,15 @@ test.for<[string, string, string]>([
     "5 b follows 3 a; 10 c preCampaign 2; 20 c follows 3 a",
     othersUnknown,
   ],
-  ["a restart after a stop", `10 a stopped; ${timeOut}; 6000 a started 2`, "a was stopped."],
+  [
+    "a restart after a stop",
+    `10 a stopped; ${timeOut}; 6000 a started 2`,
+    "The leader, a, was stopped.",
+  ],
   [
     "a shutdown that hangs",
     `10 a stopped; ${timeOut}; 5100 b elected 3; 9000 a exited`,
-    "a was stopped.",
+    "The leader, a, was stopped.",
   ],
   ["a stop that is the cause", "10 a stopped; 20 a exited; 30 b campaign 3", ""],
   [
@@ -77,7 +89,7 @@ test.for<[string, string, string]>([
   ],
   [
     "a late step-down",
-    `${timeOut}; 6000 a lostQuorum 2`,
+    `${timeOut}; 5100 b elected 3; 11000 a lostQuorum 2`,
     "a had not exited. It stepped down, because it heard from no quorum.",
   ],
   [
@@ -93,28 +105,8 @@ test.for<[string, string, string]>([
     "10 c preCampaign 2; 20 c follows 2 a",
     "c followed a again, still in term 2.",
   ],
-  [
-    "a leader that is gone at once",
-    "10 c preCampaign 2; 20 c follows 2 a; 21 c disconnected a closed",
-    othersUnknown,
-  ],
-  [
-    "a lease after a timeout",
-    "10 c campaign 3; 1010 b refused c lease; 2000 c campaign 4",
-    "b still believed in a leader.",
-  ],
-  ["an earlier lease", "10 c campaign 3; 1009 b refused c lease; 2000 c campaign 4", noChange("b")],
-  [
-    "the leader's lease",
-    "10 c campaign 3; 1010 a refused c lease; 2000 c campaign 4",
-    noChange("a"),
-  ],
+  ["a lease", "10 c campaign 3; 1010 b refused c lease; 2000 c campaign 4", ""],
   ["its own lease", "10 c campaign 3; 1010 c refused b lease; 2000 c campaign 4", othersUnknown],
-  [
-    "another refusal",
-    "10 c campaign 3; 1010 b refused c staleLog; 2000 c campaign 4",
-    noChange("b"),
-  ],
   ["another's restart", "10 c campaign 3; 20 b stopped; 2000 c campaign 4", ""],
   ["a leader of a later term", "10 c campaign 3; 20 c follows 4 a", othersUnknown],
   [
@@ -145,7 +137,7 @@ test.for<[string, string, string]>([
   [
     "a restart after another election",
     `10 a started 2; 20 a elected 3; 5000 b campaign 4; 5010 c campaign 4; 6000 a started 3`,
-    "a restarted, and its log shows no exit.",
+    "a restarted.",
   ],
   [
     "a restart of a leader that only others name",
@@ -159,8 +151,8 @@ test.for<[string, string, string]>([
   ],
   [
     "late reports in an ongoing outage",
-    `${timeOut}; 6000 b disconnected d; 6001 b disconnected a`,
-    "b lost contact with a and d.",
+    `${timeOut}; 6000 b disconnected d; 6001 b disconnected e`,
+    "b lost contact with d and e.",
   ],
   [
     "different reporters",
@@ -173,7 +165,7 @@ test.for<[string, string, string]>([
     "b lost contact with a. d closed or refused connections from b.",
   ],
 ])("circumstances: %s", ([, timeline, expected]) => {
-  const statements = describeCircumstances(...findLastOutage(timeline));
+  const statements = describeAround(...findLastOutage(timeline));
   expect(statements.map(({ text }) => text).join(" ")).toBe(expected);
 });
 
@@ -209,7 +201,7 @@ test.for<[string, string, RegExp]>([
   [
     "one obstruction",
     `10 a lostQuorum 2; ${obstruct(20, 3)}; 90 a elected 5`,
-    /^c lost 1 election because/,
+    /^c lost 1 election, in which a rejected/,
   ],
   [
     "two obstructions",
@@ -225,10 +217,14 @@ test.for<[string, string, RegExp]>([
   [
     "ignored requests",
     `${disrupt}; 5010 c campaign 4; 5020 b refused c lease; 6000 a elected 5`,
-    /stayed ahead\. a won/,
+    /b ignored its vote requests while believing in a leader\. a won/,
   ],
   ["a restart first", `4000 c started 2; ${disrupt}`, /^c restarted and campaigned once/],
-  ["a restart last", "10 c campaign 3; 20 c started 3; 30 a deposed 2→3 c", /^While cut off/],
+  [
+    "a restart last",
+    "10 c campaign 3; 20 c started 3; 30 a deposed 2→3 c",
+    /^c raised its term by campaigning, and restarted/,
+  ],
   ["only a restart", "20 c started 3; 30 a deposed 2→3 c", /^c restarted\./],
   ["another's term", "20 c enteredTerm 3 b; 30 a deposed 2→3 c", /^c took on the term/],
   [
@@ -249,12 +245,12 @@ test.for<[string, string, RegExp]>([
   [
     "restarts around a campaign",
     "5 c started 2; 10 c campaign 3; 20 c started 3; 25 c campaign 4; 30 a deposed 2→4 c",
-    /^While cut off/,
+    /^c raised its term by campaigning, and restarted/,
   ],
   [
     "a campaign and a restart at once",
     "10 c campaign 3; 10 c started 3; 30 a deposed 2→3 c",
-    /^While cut off/,
+    /^c raised its term by campaigning, and restarted/,
   ],
   [
     "two deposers",
@@ -269,7 +265,7 @@ test.for<[string, string, RegExp]>([
   [
     "a pre-vote is no election",
     "10 a failed; 20 b preCampaign 2; 21 c refused b staleLog; 30 b campaign 3; 31 c refused b staleLog; 40 c elected 4",
-    /^b lost 1 pre-vote .* b lost 1 election .* c won term 4\.$/,
+    /^b lost 1 pre-vote, .* b lost 1 election, .* c won term 4\.$/,
   ],
   [
     "a lost election that resets no timer",
@@ -361,15 +357,6 @@ test.for([
   ]);
 });
 
-test("a leader that steps down after the outage is not said to have logged no change", () => {
-  const timeline = "10 c campaign 3; 15 a connected b; 20 c campaign 4";
-  const [outage] = findLastOutage(timeline);
-  const statements = describeCircumstances(outage, continueTerm2(`${timeline}; 30 a lostQuorum 2`));
-  expect(statements.map(({ text }) => text)).toEqual([
-    "a had not exited. It stepped down, because it heard from no quorum.",
-  ]);
-});
-
 test("a line that is cited twice is listed once", () => {
   const lines = ["a.log", "b.log", "a.log"].map((file) => ({ file, line: 7, text: "" }));
   expect(formatCitation({ text: "", lines }, ["a.log", "b.log"])).toBe("a.log:7 b.log:7");
@@ -405,12 +392,12 @@ test.for<[string, string, string]>([
   [
     "a restart",
     `1 a started 1; 2 a elected 2; ${timeOut}; 6000 a started 2; 7000 a started 2`,
-    "at 00:00:06, and its log shows no exit. [6000 a started 2]",
+    "at 00:00:06. [6000 a started 2]",
   ],
   [
     "a step-down",
     `${timeOut}; 6000 a lostQuorum 2`,
-    "at 00:00:06, because it heard from no quorum. [6000 a lostQuorum 2]",
+    "and stepped down at 00:00:06. [6000 a lostQuorum 2]",
   ],
   [
     "each member's first report",
@@ -422,15 +409,10 @@ test.for<[string, string, string]>([
     "5 c follows 3 b; 10 c preCampaign 3; 1000 c follows 3 b; 2000 c follows 4 a",
     "again at 00:00:01, still in term 3. [1000 c follows 3 b]",
   ],
-  [
-    "the last lease",
-    "10 c campaign 3; 1500 b refused c lease; 2000 b refused c lease; 2500 c campaign 4",
-    "at 00:00:02. [2000 b refused c lease]",
-  ],
 ])("time and lines of a circumstance: %s", ([, timeline, expected]) => {
   const [outage, logs] = findLastOutage(timeline);
   addTimestamps(logs);
-  expect(describeCircumstances(outage, logs).map(showWithLines).join(" ")).toContain(expected);
+  expect(describeAround(outage, logs).map(showWithLines).join(" ")).toContain(expected);
 });
 
 test.for<[string, string, boolean]>([
@@ -441,7 +423,7 @@ test.for<[string, string, boolean]>([
 ])("without a known leader, %s", ([, timeline, expected]) => {
   const logs = parseTimeline(timeline);
   const outage = { ...findOutages(logs).at(-1)!, formerLeader: null };
-  const text = describeCircumstances(outage, logs).map(showWithLines).join();
+  const text = describeAround(outage, logs).map(showWithLines).join();
   expect(text.startsWith("No earlier line names a leader")).toBe(expected);
 });
 
@@ -474,11 +456,14 @@ test("loops are numbered and labeled, and each chapter has its facts in order", 
   expect(chapters.map(({ facts, loop }) => [facts.map(({ timeMs }) => timeMs), loop])).toEqual([
     [[4900], undefined],
     [[5000, 5020, 6010], { label: "Loop 1: c deposes each new leader", deposes: true }],
-    [[7000, 7002, 8000, 8002], { label: "Loop 2: c loses, and resets timers", deposes: false }],
+    [
+      [7000, 7001, 7002, 8000, 8001, 8002],
+      { label: "Loop 2: c loses, and resets timers", deposes: false },
+    ],
     [[9000], undefined],
   ]);
-  expect(chapters[1]!.text).toMatch(/c's replies deposed 2 leaders\. The others believed/);
-  expect(chapters[2]!.text).toMatch(/^Loop 2: .* Each reset the election timers/);
+  expect(chapters[1]!.text).toMatch(/c's replies deposed 2 leaders\. b ignored/);
+  expect(chapters[2]!.text).toMatch(/^Loop 2: .* Its campaigns reset the election timer of a/);
 });
 
 test.for<[string, boolean, RegExp]>([
