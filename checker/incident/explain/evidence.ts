@@ -38,19 +38,31 @@ export function findEvidence(cause: Cause, outage: Outage, logs: Logs): Evidence
   const state = selectFacts(sliceByTime(own, 0, trigger.timeMs), "started", "stopped").at(-1);
   if (state?.kind === "stopped") return [state];
 
-  const endMs = trigger.timeMs + readTimeoutMs;
-  const reports = selectFirstReports(
-    sliceByTime(logs.listFacts("disconnected"), findLeadInMs(outage), endMs),
-  ).filter(({ member, peer }) => peer === leader || (member === leader && members.includes(peer)));
+  const reports = listEarlyReports(outage, logs).filter(
+    ({ member, peer }) => peer === leader || (member === leader && members.includes(peer)),
+  );
   // A leader that closes its connections after the timeout was silent before it was killed.
   const closed = reports.filter(
     (each) => each.isClosedByPeer && each.peer === leader && each.timeMs <= trigger.timeMs,
   );
   const lost = reports.filter(({ isClosedByPeer }) => !isClosedByPeer);
   // A leader that is paused, or waits for its disk, does not tick, and so does not miss its quorum.
-  const stepDown = selectFacts(sliceByTime(own, first.timeMs, endMs), "lostQuorum").slice(0, 1);
+  const stepDown = selectFacts(
+    sliceByTime(own, first.timeMs, trigger.timeMs + readTimeoutMs),
+    "lostQuorum",
+  ).slice(0, 1);
   return [closed, ownStall, lost, stepDown].find((facts) => facts.length > 0) ?? [];
 }
+
+/** Lists the reports of lost connections that a fault before the outage can have caused. */
+export const listEarlyReports = (outage: Outage, { listFacts }: Logs) =>
+  selectFirstReports(
+    sliceByTime(
+      listFacts("disconnected"),
+      findLeadInMs(outage),
+      outage.trigger.timeMs + readTimeoutMs,
+    ),
+  );
 
 /** Tests whether others timed out on a known leader. */
 export const isSilenceOf = (leader: string | null, cause: Cause): boolean =>

@@ -26,7 +26,6 @@ export const referral = {
 export const listUnexplained = (logs: Logs): Statement[] => [
   ...quoteReset(logs.history),
   ...quoteProblems(logs.history),
-  ...logs.history.members.flatMap(quoteRepeatedRestarts),
   ...quoteRemovals(logs),
   ...quoteConflict(logs.history),
 ];
@@ -43,19 +42,6 @@ function quoteProblems({ sources }: LogHistory): Statement[] {
   const problems = sources.flatMap((source) => source.problems);
   const byText = groupToMap(problems, ({ kind, text }) => `etcd ${problemVerbs[kind]}: "${text}"`);
   return [...byText].map(([text, lines]) => citeLines(text, lines));
-}
-
-/** One restart without a word is a reboot or a kill. This many are more likely a fault that persists. */
-const minSilentRestarts = 3;
-
-function quoteRepeatedRestarts({ name, processes, raft }: MemberHistory): Statement[] {
-  const starts = raft.filter(
-    ({ parsed, process }) => parsed.kind === "newRaft" && processes[process - 1]?.end === null,
-  );
-  if (starts.length < minSilentRestarts) return [];
-  return [
-    citeLines(`${name} restarted ${starts.length} times without having logged an exit.`, starts),
-  ];
 }
 
 function quoteRemovals({ history, nameOf }: Logs): Statement[] {

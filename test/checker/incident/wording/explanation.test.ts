@@ -402,11 +402,6 @@ test.for<[string, object, RegExp]>([
     /^etcd exited: "bad WAL" \[bad WAL; bad WAL\] etcd warned: "full" \[full\]$/,
   ],
   [
-    "restarts, without the first start",
-    logAtA(start, start, start, start, start),
-    /4 times.*\[1; 2; 3; 4\]$/,
-  ],
-  [
     "a removal that is logged twice",
     logAtA(remove("b"), remove("b")),
     /^b was removed from the cluster\. \[0\]$/,

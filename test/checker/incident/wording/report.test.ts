@@ -35,9 +35,7 @@ const loseAndRegain = (lostAt: number, regainedAt: number): Step[] => [
 const slowMember: Step = [0.1, "b", ["election = 2000ms"]];
 
 test.for<[string, Step[], "unexplained" | "gaps" | "warnings" | "fixes", RegExp]>([
-  ["two silent restarts", [5, 6].map(restart), "unexplained", /^$/],
-  ["three", [5, 6, 7].map(restart), "unexplained", /c restarted 3 times/],
-  ["one of them after a stop", [[4, "c", stop], ...[5, 6, 7].map(restart)], "unexplained", /^$/],
+  ["restarts alone", [5, 6, 7].map(restart), "unexplained", /^$/],
   ["a replayed removal", [restart(5), [6, "c", [removal]]], "unexplained", /^$/],
   ["the next term", [campaign(5, "c", 3)], "gaps", /^$/],
   ["a skipped term", [campaign(5, "c", 5)], "gaps", /A term jumps/],
