@@ -37,9 +37,11 @@ function findLostCommittedEntries(member: MemberHistory): LogViolation[] {
   const starts = member.raft.flatMap((line) =>
     line.parsed.kind === "newRaft" ? { member, line, ...line.parsed.fields } : [],
   );
-  return starts.flatMap((start, i) => {
-    const earlier = starts[i - 1];
-    if (earlier === undefined || start.lastIndex >= earlier.commit) return [];
+  let highest = starts[0];
+  return starts.slice(1).flatMap((start) => {
+    const earlier = highest!;
+    if (start.commit >= earlier.commit) highest = start;
+    if (start.lastIndex >= earlier.commit) return [];
     const message = `${member.name} had committed index ${earlier.commit}, but restarted with a log that ends at index ${start.lastIndex}`;
     return createViolation("CommitMonotonic", message, earlier, start);
   });

@@ -310,7 +310,7 @@ describe("more than an election problem", () => {
     const report = await explain([10, "c", lines]);
     expect(report.title).toBe("etcd 3.4.23: these logs show more than an election problem.");
     expect(report.unexplained).toMatchObject([{ text: expect.stringContaining(text) as string }]);
-    expect(report.unexplained[0]!.lines.at(-1)!.file).toBe("c.log");
+    expect(report.unexplained[0]!.lines.map(({ file }) => file)).toContain("c.log");
     expect([report.fixes, judgeIncident(report)]).toEqual([[], "unknown"]);
   });
 

@@ -6,6 +6,7 @@
 import { expect, test } from "vitest";
 
 import { findInvariantViolationsInLogs } from "#checker/incident/invariants/log-invariants.ts";
+import { validateLogs } from "#checker/incident/invariants/validate.ts";
 import { readHistoryFromTexts, sampleMemberId } from "#test/traces/logs/parse/fixtures.ts";
 
 const peerId = "b1b2c3d4e5f60718";
@@ -20,11 +21,11 @@ const startupLines = (term: number): readonly string[] => [
 const voteFor = (peer: string): string =>
   `${sampleMemberId} [logterm: 2, index: 8, vote: 0] cast MsgVote for ${peer} [logterm: 2, index: 8] at term 3`;
 
-async function findViolations(
+async function readHistory(
   ownLines: readonly string[],
   peerLines: readonly string[] = [],
   peerSecond = "03",
-): Promise<readonly string[]> {
+) {
   const line = (text: string, i: number): string =>
     `Mar 13 05:51:${String(i).padStart(2, "0")} host etcd[${pidOf(ownLines, i)}]: ${text}`;
   const peerLog = peerLines.map((text) => `Mar 13 05:51:${peerSecond} there etcd[9]: ${text}`);
@@ -32,10 +33,11 @@ async function findViolations(
     "a.log": ownLines.map(line).join("\n"),
     "b.log": [`${peerId} became follower at term 2`, ...peerLog].join("\n"),
   };
-  return findInvariantViolationsInLogs(await readHistoryFromTexts(files)).violations.map(
-    ({ check }) => check,
-  );
+  return readHistoryFromTexts(files);
 }
+
+const findViolations = async (...logs: Parameters<typeof readHistory>) =>
+  findInvariantViolationsInLogs(await readHistory(...logs)).violations.map(({ check }) => check);
 
 /**
  * Returns the process ID for line `i`. A new process starts one line before each `newRaft` line.
@@ -85,6 +87,8 @@ const hear = (term: number) => [
   `${sampleMemberId} became follower at term ${term}`,
 ];
 const countVote = `${peerId} received MsgVoteResp from ${sampleMemberId} at term 3`;
+const hearFromMember = (type: string) =>
+  `${peerId} [term: 2] received a ${type} message with higher term from ${sampleMemberId} [term: 3]`;
 const restartWith = (commit: number, lastIndex: number) => [
   startupLines(2)[0]!,
   newRaft(2)
@@ -120,6 +124,30 @@ test.for<[string, string[], string[], string[]]>([
     ["VoteOncePerTerm"],
   ],
   ["a commit index", restartWith(5, 8), [], []],
+  [
+    "a commit index, and then its entries",
+    [...restartWith(5, 8), ...restartWith(5, 7)],
+    [],
+    ["CommitMonotonic"],
+  ],
+  [
+    "the second vote of one process",
+    [...hear(3), voteFor(peerId), voteFor(otherId), ...startupLines(3)],
+    [],
+    ["VoteOncePerTerm"],
+  ],
+  [
+    "a term that fell within one process",
+    [...hear(4), ...hear(3).slice(1), ...startupLines(2)],
+    [],
+    ["TermMonotonic"],
+  ],
+  [
+    "a term, with which it rejected a pre-vote",
+    [candidate, ...startupLines(2)],
+    [hearFromMember("MsgPreVoteResp")],
+    ["TermMonotonic"],
+  ],
   ["committed entries that a start had read", restartWith(5, 7), [], ["CommitMonotonic"]],
   [
     "a term, but not its entries",
@@ -131,16 +159,35 @@ test.for<[string, string[], string[], string[]]>([
   expect(await findViolations([...startupLines(2), ...ownLines], peerLines)).toEqual(expected);
 });
 
-test.for([
-  ["03", ["VoteOncePerTerm"]],
-  ["30", []],
-] as const)(
-  "a vote that is counted at second %s may follow a restart whose log is missing",
-  async ([second, expected]) => {
-    const ownLines = [...startupLines(2), ...hear(3), voteFor(otherId)];
-    expect(await findViolations(ownLines, [countVote], second)).toEqual(expected);
-  },
-);
+const voteForOther = [...hear(3), voteFor(otherId)];
+const lostTerm = [candidate, ...startupLines(2)];
+const hearReply = hearFromMember("MsgAppResp");
+
+// The member logs one line in each second, and its first start takes the seconds 0 and 1.
+test.for<[string, string[], string, string, string]>([
+  ["another vote, while it runs", voteForOther, countVote, "03", "violated"],
+  ["another vote, just after its log ends", voteForOther, countVote, "05", "unknown"],
+  ["another vote, long after that", voteForOther, countVote, "30", "unknown"],
+  ["a lost term, before the restart", lostTerm, hearReply, "03", "violated"],
+  ["a lost term, after its log ends", lostTerm, hearReply, "06", "unknown"],
+  [
+    "a lost vote, on a clock that is ahead",
+    [...hear(3), voteFor(peerId), ...startupLines(2)],
+    countVote,
+    "59",
+    "violated",
+  ],
+  [
+    "a vote in a term that it skipped, between two processes",
+    [...hear(4), "", "", "", ...startupLines(5)],
+    countVote,
+    "05",
+    "unknown",
+  ],
+])("a peer logs %s", async ([, ownLines, peerLine, second, verdict]) => {
+  const history = await readHistory([...startupLines(2), ...ownLines], [peerLine], second);
+  expect(validateLogs(history).verdict).toBe(verdict);
+});
 
 test.for([
   `${peerId} [logterm: 2, index: 8, vote: 0] rejected MsgPreVote from ${sampleMemberId} [logterm: 2, index: 7] at term 3`,
