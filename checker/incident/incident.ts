@@ -20,6 +20,7 @@ import { checkRemedies } from "./remedies/check-remedies.ts";
 import { listRemedies } from "./remedies/list-remedies.ts";
 import type { IncidentReport } from "./schema.ts";
 import type { Incident } from "./types.ts";
+import { isCauseUnknown } from "./wording/circumstances.ts";
 import { describeAnalysis } from "./wording/explanation.ts";
 import { hasPreVoteEverywhere } from "./wording/fix.ts";
 import { describeRemedies } from "./wording/remedies.ts";
@@ -46,8 +47,11 @@ export async function compareRemedies(incident: Incident, execute: Executor): Pr
 
   const { length } = report.outages[report.explained!]!;
   const remedies = await checkRemedies(applicable, length?.isExact ? length.ms : null, execute);
-  const hasPreVote = hasPreVoteEverywhere(analysis.logs);
-  const table = describeRemedies(remedies, { fixes: report.fixes, hasPreVote });
+  const table = describeRemedies(remedies, {
+    fixes: report.fixes,
+    hasPreVote: hasPreVoteEverywhere(analysis.logs),
+    isCauseUnknown: isCauseUnknown(analysis.outage!, analysis.logs),
+  });
   return { ...incident, remedies, report: { ...report, remedies: table } };
 }
 

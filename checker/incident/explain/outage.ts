@@ -107,9 +107,11 @@ export interface Length {
 export function measureOutage(outage: Outage, logs: Logs): Length | null {
   const { trigger, last, isClusterWide, timeoutMs } = outage;
   // A leader that is deposed may have been replaced long before, unless the other logs rule that out.
+  // Only the log of the member that deposed it shows what led to the higher term.
   const beganWithDeposal =
     trigger.kind === "deposed" &&
     isClusterWide &&
+    logs.listFactsOf(trigger.from).some((fact) => "term" in fact && fact.term === trigger.term) &&
     wasAtWork(trigger, trigger.timeMs - timeoutMs, logs);
   const isExact =
     (beganWithDeposal && leaderOf(last) !== null) || findHandover(outage, logs) !== null;

@@ -16,17 +16,23 @@ import { describeRollout } from "./fix.ts";
 
 /**
  * @param remedies - The first is the cluster as it was.
- * @param cluster - The advice that follows from its logs alone, and whether every member has PreVote.
+ * @param cluster - The advice that follows from its logs alone, and whether every member has PreVote. If the
+ *   cause is unknown, it may be a slow disk, which shorter timers would make worse.
  */
 export function describeRemedies(
   remedies: readonly CheckedRemedy[],
-  cluster: { readonly fixes: readonly string[]; readonly hasPreVote: boolean },
+  cluster: {
+    readonly fixes: readonly string[];
+    readonly hasPreVote: boolean;
+    readonly isCauseUnknown?: boolean;
+  },
 ): RemedyTable {
   const asItWas = remedies[0]!;
   const safety = judgeSafety(remedies);
   const latencyMs = remedies.find(({ recovery }) => recovery !== undefined)?.recovery?.latencyMs;
   const timersHelp = doDefaultTimersHelp(remedies);
-  const advisesTimers = timersHelp && cluster.hasPreVote && cluster.fixes.length === 0;
+  const advisesTimers =
+    timersHelp && cluster.hasPreVote && !cluster.isCauseUnknown && cluster.fixes.length === 0;
   return {
     rows: remedies.map(toRow),
     safety: safety.verdict,

@@ -1,6 +1,7 @@
 /**
- * Words what an operator should know besides the outage: a disruption that is yet to come, and each stall
- * and lost connection that the rest of the answer leaves out. `grep` would find those, so we must not hide them.
+ * Words what an operator should know besides the outage: a disruption that is yet to come, a crash loop,
+ * and each stall and lost connection that the rest of the answer leaves out. `grep` would find those, so we
+ * must not hide them.
  */
 
 import { intersection, uniqBy } from "es-toolkit";
@@ -11,7 +12,11 @@ import { selectFacts, selectWorstStall, sliceByTime } from "#checker/incident/ex
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import type { Outage } from "#checker/incident/explain/outage.ts";
 import type { Statement } from "#checker/incident/schema.ts";
-import type { SourceLocation, UnattributedLine } from "#traces/logs/history/history.ts";
+import type {
+  MemberHistory,
+  SourceLocation,
+  UnattributedLine,
+} from "#traces/logs/history/history.ts";
 import { formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
 import { shortenMessage } from "#traces/logs/parse/server-warnings.ts";
 import { formatDuration, formatTimesOccurred } from "#traces/util/format.ts";
@@ -34,6 +39,7 @@ export function listWarnings(
   const losses = listLosses(logs).filter(({ reports }) => !reports.some(isTold));
   return [
     ...pending.map(describePendingDisruption),
+    ...logs.history.members.flatMap(describeCrashLoop),
     ...describeStalls(logs.listFacts("stalled")).filter(({ lines }) => !lines.some(isCited)),
     ...describeLosses(selectFirstAndLast(losses)),
     ...quoteUnattributed(outage, logs),
@@ -41,6 +47,16 @@ export function listWarnings(
 }
 
 const formatLocation = ({ file, line }: SourceLocation): string => `${file}:${line}`;
+
+/** One restart without a logged exit is a reboot or a kill. This many are more likely a fault that persists. */
+const minCrashes = 3;
+
+function describeCrashLoop({ name, processes, raft }: MemberHistory): Statement[] {
+  const restarts = raft.filter(({ parsed, process }) => parsed.kind === "newRaft" && process > 0);
+  const crashes = restarts.filter(({ process }) => processes[process - 1]!.end === null);
+  if (crashes.length < minCrashes) return [];
+  return [citeLines(`${name} restarted ${restarts.length} times.`, restarts)];
+}
 
 /** The reports of one member about one peer, until it reaches that peer again. */
 interface Loss {

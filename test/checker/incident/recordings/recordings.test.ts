@@ -2,9 +2,10 @@
 
 import { expect, test } from "vitest";
 
+import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
 import { formatExplanation } from "#checker/cli/output/incident-screen.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
-import { explainIncident } from "#checker/incident/incident.ts";
+import { compareRemedies, explainIncident } from "#checker/incident/incident.ts";
 import { validateLogs } from "#checker/incident/invariants/validate.ts";
 import { renderReportFiles } from "#checker/incident/report/files.tsx";
 import { listCauses } from "#checker/incident/wording/explanation.ts";
@@ -54,7 +55,7 @@ test.for([
   [
     "follower-still-cut-off",
     /--pre-vote.* Begin only when cp2 has a leader again.* Before each restart, wait until every member is healthy/,
-    /do not show/,
+    /do not show wh(ich|ether)/,
   ],
   [
     "majority-loses-power",
@@ -99,6 +100,15 @@ test.for([
   ],
   ["added-voter", /196a012a84fd87bd had just been added/, /do not show/],
   ["hung-disk-of-leader", /do not show why m2 was silent\. A hanging disk/, /add the log/],
+  ["hung-followers-killed", /do not show why\./, /PreVote/],
+  ["stall-then-partition", /m2 reported .* its disk for 1\.2 s/, /Find out why/],
+  ["leader-log-before-restart", /do not show why m1 was silent.*\nIf the log of m1/, /was stopped/],
+  ["leader-log-ends-early", /If the log of m2 goes on/, /To learn more/],
+  ["hung-disk-in-one-file", /do not show why m1 was silent.*unidentified member/s, /add the/],
+  ["one-dead-one-hung", /do not show why\..*m3 could not reach m1/s, /PreVote/],
+  ["deposed-without-its-log", /no stable leader for at least 1\.6 s/, /PreVote/],
+  ["oom-leader", /cp3 restarted 4 times\./, /more than an election/],
+  ["voter-never-started", /had just been added/, /do not show why/],
 ] as const)("%s: %s", async ([name, expected, unwanted]) => {
   const answer = await summarize(findSituation(name));
   expect(answer).toMatch(expected);
@@ -145,6 +155,14 @@ test("an outage whose elections were not searched is not said to have none", asy
   const { story, match } = (await explainIncident(history, {}, new Limits())).report;
   expect(story.at(-1)!.text).toBe("cp1 timed out and won term 3.");
   expect(match!.text).toMatch(/^No trace was sought/);
+});
+
+extendedTest("shorter timers are not advised if a hanging disk may be the cause", async () => {
+  const history = await readLogs(findSituation("long-timers-hung-disk"));
+  const incident = await explainIncident(history, {}, new Limits());
+  const { remedies } = (await compareRemedies(incident, createLocalExecutor())).report;
+  expect(remedies!.rows.map(({ id }) => id)).toContain("timers");
+  expect(remedies!.fix).toBeNull();
 });
 
 slowTest("each situation gets the answer that was reviewed", async () => {

@@ -183,6 +183,7 @@ test.for<[string, number, object, string[]]>([
   ["a fifth shorter", 800, {}, ["fix"]],
   ["less than that", 801, {}, []],
   ["beside other advice", 800, { fixes: ["Give c the same timers."] }, []],
+  ["if the cause is unknown", 800, { isCauseUnknown: true }, []],
   ["without PreVote", 800, { hasPreVote: false }, ["warning"]],
   ["beside PreVote", 800, { hasPreVote: false, fixes: ["Enable PreVote."] }, ["warning"]],
   ["without PreVote, and of no help", 801, { hasPreVote: false }, []],

@@ -119,12 +119,8 @@ test.for<[string, string, string | undefined]>([
     `${timeOut}; 7000 b disconnected a; 7001 b disconnected a closed`,
     undefined,
   ],
-  [
-    "a cut that is noticed after the election",
-    `${timeOut}; 5100 b elected 3; 9000 b disconnected a`,
-    "b lost contact with a.",
-  ],
-  ["a later cut", `${timeOut}; 5100 b elected 3; 10001 b disconnected a`, undefined],
+  ["a cut or a pause", `4000 b disconnected a; ${timeOut}; 9000 c disconnected a`, undefined],
+  ["a stop before its election", `10 a stopped; 20 b follows 2 a; ${timeOut}`, undefined],
   [
     "a leader that goes on ticking",
     `${timeOut}; 5500 a lostQuorum 2`,

@@ -320,7 +320,9 @@ test.for<[string, string, object, RegExp]>([
     /Upgrade to etcd 3\.4\.\d+ with --pre-vote, or to 3\.5\.\d+ or 3\.6\.\d+\. These patches fix a bug that served stale reads.* Begin only when the cluster has a leader again\..* wait until/,
   ],
   ["it may have followed a newer leader", "10 a deposed 2→8 d; 20 a follows 8 b", {}, /^$/],
-  ["repeated obstructions", `10 a lostQuorum 2; ${obstructions}`, {}, /^Enable PreVote/],
+  ["repeated obstructions", `10 a exited; ${obstructions}`, {}, /^Enable PreVote/],
+  ["the same after a step-down", `10 a lostQuorum 2; ${obstructions}`, {}, /^$/],
+  ["a slow disk that was over", "3000 b stalled 1200 disk; 5000 a lostQuorum 2", {}, /^$/],
   ["the same after a lost quorum", `10 a exited; 20 b exited; ${obstructions}`, {}, /^$/],
   [
     "only another has PreVote",

@@ -28,7 +28,7 @@ const othersUnknown = "The logs do not show whether the other members had a lead
 /** Lists the evidence and the circumstances, without the admission that there is no evidence. */
 const describeAround = (outage: ExplainedOutage, logs: Logs) =>
   compact([describeEvidence(outage), ...describeCircumstances(outage, logs)]).filter(
-    ({ text }) => !text.startsWith("The logs do not show why") && !text.startsWith("To learn more"),
+    ({ text }) => !/^(The logs do not show why|To learn more|If the log of)/.test(text),
   );
 
 test.for<[string, string, string]>([
@@ -162,7 +162,7 @@ test.for<[string, string, string]>([
   [
     "different failures",
     `${timeOut}; 6000 b disconnected a; 6001 b disconnected d closed`,
-    "b lost contact with a. d closed or refused connections from b.",
+    "d closed or refused connections from b. b lost contact with a.",
   ],
 ])("circumstances: %s", ([, timeline, expected]) => {
   const statements = describeAround(...findLastOutage(timeline));
@@ -218,6 +218,21 @@ test.for<[string, string, RegExp]>([
     "ignored requests",
     `${disrupt}; 5010 c campaign 4; 5020 b refused c lease; 6000 a elected 5`,
     /b ignored its vote requests while believing in a leader\. a won/,
+  ],
+  [
+    "ignored requests between deposals",
+    `${disrupt}; 5010 c campaign 4; 5020 b refused c lease; 6000 a elected 4; 6010 a deposed 4→5 c`,
+    /2 leaders\. b ignored .* in a leader, so its term stayed ahead\./,
+  ],
+  [
+    "ignored requests after the last deposal",
+    `${disrupt}; 6000 a elected 4; 6010 a deposed 4→5 c; 6020 c campaign 6; 6030 b refused c lease; 7000 a elected 7`,
+    /2 leaders\. b ignored .* in a leader\./,
+  ],
+  [
+    "two timers",
+    `10 a lostQuorum 2; ${obstruct(20, 3)}; 25 b enteredTerm 3 c; ${obstruct(30, 4)}; 90 a elected 5`,
+    /reset the election timers of a and b\./,
   ],
   ["a restart first", `4000 c started 2; ${disrupt}`, /^c restarted and campaigned once/],
   [
