@@ -25,10 +25,8 @@ export function describeEvidence({ evidence, formerLeader }: ExplainedOutage): S
   if (fact === undefined) return null;
   const subject = fact.member === formerLeader ? `The leader, ${fact.member},` : fact.member;
   if (fact.kind === "stalled") return citeFacts(`${subject} ${formatStall(fact)}.`, evidence);
-  if (fact.kind === "disconnected") {
-    const reports = describeReports(selectFacts(evidence, "disconnected"));
-    return citeFacts(reports.map(({ text }) => text).join(" "), evidence);
-  }
+  if (fact.kind === "disconnected")
+    return describeReports(selectFacts(evidence, "disconnected"))[0]!;
   const event = fact.kind === "stopped" ? "was stopped" : "heard from no quorum, and stepped down";
   return citeFacts(`${subject} ${event}${formatAtTime(fact)}.`, evidence);
 }
