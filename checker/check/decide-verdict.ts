@@ -15,6 +15,7 @@ import {
 } from "#checker/core/findings/reasons.ts";
 import type { MethodKind } from "#checker/core/findings/search-statistics.ts";
 import { toPlainLine } from "#traces/util/format.ts";
+import { readLostQuorum } from "#traces/format/documents.ts";
 import type { Policy } from "./policy.ts";
 import { formatLocations, type Decision, type Statement } from "./result.ts";
 import type { Task } from "./task.ts";
@@ -95,8 +96,10 @@ export function decideVerdict(
   { finding, run, suspicion, stopReason }: Conclusion,
 ): Decision {
   switch (finding.verdict) {
-    case "violated":
-      return { verdict: "violated", reason: finding.violation, trace: finding.trace };
+    case "violated": {
+      const { trace, violation } = finding;
+      return { verdict: "violated", reason: readLostQuorum(trace) ?? violation, trace };
+    }
     case "holds":
     case "estimated":
       return { verdict: finding.verdict };

@@ -13,10 +13,12 @@ import { reductionSwitchNames, type ReductionSwitch } from "#model/reductions/re
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 import {
   clusterSizeSchema,
+  durationSchema,
   electionTickSchema,
-  pauseTicksSchema,
+  pauseLengthSchema,
   replacementStepSchema,
   tickMsSchema,
+  type Duration,
 } from "#traces/format/model-schema.ts";
 import {
   countSchema,
@@ -60,10 +62,10 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
    */
   readonly network?: "sync" | "async";
   /**
-   * The maximum message delay, measured in ticks of the receiver. This option is an alternative to
-   * `network`, and also accepts that option's values.
+   * The maximum message delay, in ticks of the receiver, or as a duration such as "150ms", which is rounded
+   * up to ticks. This option is an alternative to `network`, and also accepts that option's values.
    */
-  readonly delay?: number | "sync" | "async";
+  readonly delay?: number | Duration | "sync" | "async";
   /** The delivery order on each link. Default: "fifo". */
   readonly order?: "fifo" | "any";
   /** The number of messages that may be lost. Default: 0. */
@@ -89,8 +91,8 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
   readonly broken?: readonly string[];
   /** Links that break and heal any number of times. */
   readonly flapping?: readonly string[];
-  /** Replaces each partition with a pause of this many ticks. */
-  readonly pauseTicks?: number;
+  /** Replaces each partition with a stall of this many ticks. A duration is rounded up to ticks. */
+  readonly pauseTicks?: number | Duration;
   /** The sequence of membership changes to perform in a scenario that replaces a member. */
   readonly changes?: readonly MemberReplacementStep[];
   /** The maximum number of messages per channel. Default: 8. */
@@ -148,8 +150,9 @@ export const modelOptionSchemas: Record<keyof ModelOptions, TSchema> = {
   electionTimeout: createIntegerSchema("a positive integer (milliseconds)", 1),
   electionTick: electionTickSchema,
   network: stringEnum("sync", "async"),
-  delay: Type.Union([countSchema, stringEnum("sync", "async")], {
-    description: 'a number of ticks (heartbeat intervals), "sync" or "async"',
+  delay: Type.Union([countSchema, durationSchema, stringEnum("sync", "async")], {
+    description:
+      'a number of ticks (heartbeat intervals), a duration such as 150ms, "sync" or "async"',
   }),
   order: stringEnum("fifo", "any"),
   loss: messageCount,
@@ -160,7 +163,7 @@ export const modelOptionSchemas: Record<keyof ModelOptions, TSchema> = {
   fairTimeouts: Type.Boolean(),
   ...budgetSchemas,
   targets: listOf(nameSchema, "members"),
-  pauseTicks: pauseTicksSchema,
+  pauseTicks: pauseLengthSchema,
   broken: listOf(nameSchema, "links"),
   flapping: listOf(nameSchema, "links"),
   changes: listOf(replacementStepSchema, "steps"),

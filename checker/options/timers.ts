@@ -14,6 +14,8 @@ import { mapValues } from "es-toolkit";
 import { listMemberSpecs } from "#model/cluster/initial-state.ts";
 import { resolveMemberRules, type Scenario } from "#model/cluster/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
+import { maxPauseTicks, type Duration } from "#traces/format/model-schema.ts";
+import { parseDurationMs } from "#traces/util/duration.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import type { ModelOptions } from "./schema.ts";
 import { listInitialMembers } from "./unusable-budgets.ts";
@@ -37,6 +39,19 @@ export function withTimers(scenario: Scenario, options: ModelOptions): Scenario 
       : { ...own, electionTick: countTicks(own.electionTick * scenario.tickMs, tickMs) },
   );
   return { ...scenario, tickMs, electionTick, memberOverrides: rescaled };
+}
+
+/** Converts a delay or a stall to ticks. It rounds up, so that a search covers all of the duration. */
+export const roundUpToTicks = (length: number | Duration, tickMs: number): number =>
+  typeof length === "number" ? length : Math.ceil((parseDurationMs(length, "ms") ?? 0) / tickMs);
+
+/** @throws UsageError, prefixed with `where`, if a stall is empty or too long. */
+export function countPauseTicks(length: number | Duration, tickMs: number, where: string): number {
+  const ticks = roundUpToTicks(length, tickMs);
+  if (ticks >= 1 && ticks <= maxPauseTicks) return ticks;
+  throw new UsageError(
+    `${where}: expected 1 to ${maxPauseTicks} ticks of ${tickMs}ms, but ${length} is ${ticks}.`,
+  );
 }
 
 /**

@@ -4,7 +4,7 @@
  */
 
 import type { SearchConfig, SearchConfigOverrides } from "#model/cluster/config.ts";
-import type { Scenario } from "#model/cluster/scenarios.ts";
+import { startsWithDownMember, type Scenario } from "#model/cluster/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import {
@@ -94,11 +94,11 @@ const definitions = {
     description: "Ignores the state of members that stay down, so that a livelock is a cycle.",
     option: "abstraction",
     argument: "renumbering",
-    isEnabled: ({ reductions, scenario: { budgets, steps = [], cluster = [] } }) =>
+    isEnabled: ({ reductions, scenario, scenario: { budgets, steps = [] } }) =>
       reductions.abstraction === "progress" &&
       reductions.termNormalization &&
       budgets.crashes + budgets.restarts + (budgets.reconfigurations ?? 0) + steps.length === 0 &&
-      cluster.some(({ condition }) => condition === "down"),
+      startsWithDownMember(scenario),
   },
   "finished reads": {
     description: "Ends an execution once all of its reads have completed.",

@@ -155,12 +155,17 @@ const memberOverrides = fc
   .tuple(memberName, fc.oneof(anyRuleChange, fc.record({ electionTick: fc.constantFrom(3, 4) })))
   .map(([member, rules]) => ({ [member]: rules }));
 
+/** A member that is down, and a stall, are drawn as fields, so the scenarios that only add those are no bases. */
+const bases = generalScenarioNames.filter(
+  (name) => name !== "leader-down" && name !== "leader-stalls",
+);
+
 const scenario = fc
   .tuple(
     fc.constant({ format: "quorate-scenario", version: 2, name: "random" }),
     initialState,
     fc.record({
-      extends: fc.constantFrom(...generalScenarioNames),
+      extends: fc.constantFrom(...bases),
       electionTick: fc.constantFrom(2, 2, 3, 3, 3, 4),
       budgets,
       targets: rarely(fc.subarray([...memberNames]), 1),

@@ -13,7 +13,7 @@ import {
   memberOverridesSchema,
   raftRuleFieldSchemas,
   clusterSizeSchema,
-  pauseTicksSchema,
+  pauseLengthSchema,
   initialMemberFieldSchemas,
   initialProgressFieldSchemas,
   createConfChangeSchema,
@@ -124,8 +124,8 @@ export const scenarioFileSchema = withOptionalHeader(
       broken: optional(fileLinksSchema),
       /** The links that may break and heal any number of times. */
       flappingLinks: optional(fileLinksSchema),
-      /** If set, a member in `targets` is paused for this many ticks instead of being partitioned. */
-      pauseTicks: optional(pauseTicksSchema),
+      /** If set, a member in `targets` is paused for this long instead of being partitioned. */
+      pauseTicks: optional(pauseLengthSchema),
       /** Allows any number of partitions and pauses, regardless of the budgets. */
       unlimitedFaults: optional(Type.Literal(true)),
       /** Lets every server stop applying committed entries at any time, and catch up later. */

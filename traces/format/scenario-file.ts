@@ -1,5 +1,6 @@
 import {
   initialStatesByScenario,
+  listScenarioConfChanges,
   listScenarioMembers,
   startsWithNewMember,
   type Scenario,
@@ -7,6 +8,15 @@ import {
 import type { ScenarioFile } from "./input-files.ts";
 import { formatNetworkLink, nameMembers } from "./member-names.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
+
+/** Lists a scenario's membership changes as a file states them: each with its kind, and its member's name. */
+export function listNamedChanges(scenario: Scenario) {
+  const identities = listScenarioMembers(scenario);
+  const members = identities.map(({ node }) => node);
+  return listScenarioConfChanges(scenario, { members }).map((each) =>
+    nameMembers(each, identities),
+  );
+}
 
 /** Returns a file that spells out a built-in scenario or a generated start. */
 export function toScenarioFile(scenario: Scenario): ScenarioFile {
@@ -38,13 +48,14 @@ export function toScenarioFile(scenario: Scenario): ScenarioFile {
       "tickMs",
       "oneEntryPerAppend",
       "budgets",
+      "pauseTicks",
     ]),
     targets: names.filter((_, i) => scenario.targets.includes(i + 1)),
     ...(named.broken && { broken: named.broken.map(formatNetworkLink) }),
     ...(needsVoters && { voters: names }),
     ...(startsWithNewMember(scenario) && { voters: names.slice(0, -1), learners: [] }),
     ...pickDefined(named, ["voters", "learners", "memberOverrides"]),
-    ...(named.steps && { changes: named.steps }),
+    ...(named.steps && { changes: listNamedChanges(scenario) }),
     cluster,
   };
 }

@@ -2,7 +2,7 @@
 
 import { minBy, pickBy, union } from "es-toolkit";
 
-import { budgetDefinitions } from "#model/cluster/budgets.ts";
+import { nameBudgets } from "#model/cluster/budgets.ts";
 import { etcdVariants } from "#model/cluster/variants.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import type { Trace } from "#traces/format/documents.ts";
@@ -110,7 +110,7 @@ const switchDescriptions: Record<ScenarioSwitch, string> = {
 
 function describeBounds({ scenarioSettings, network, bounds, claim }: Trace): string {
   const { budgets, steps, pauseTicks, maxInflight, removedMembers } = scenarioSettings;
-  const counts = budgetDefinitions.flatMap(({ name, nouns }) => {
+  const counts = nameBudgets(scenarioSettings).flatMap(({ name, nouns }) => {
     if (name === "soloCampaigns" && network.timers === "free") return [];
     const count = budgets[name];
     const isShown = count !== undefined && (count > 0 || name === "soloCampaigns");

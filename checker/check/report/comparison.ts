@@ -2,7 +2,7 @@
  * Words the comparison of a change with its base:
  *
  *     Beside etcd-3.6  worse  if the leader crashes, a write takes 3.3 s instead of 2.1 s (simulated
- *                             means, 3 members). Better: if …
+ *                             means, a latency of 100 ms, 3 members). Better: if …
  */
 
 import { compact } from "es-toolkit";
@@ -25,6 +25,8 @@ export function describeComparison({ comparison, bounds }: Result): {
     differences.find(({ direction }) => direction === wanted),
   );
   const gaps = describeGaps(comparison!);
+  const describeMeans = (difference: Difference) =>
+    describeDifference(difference, `simulated means, a latency of ${bounds!.latencyMs} ms, `);
   if (loss !== undefined) {
     const sentences = [describeMeans(loss), gain && `Better: ${describeMeans(gain)}`, ...gaps];
     return { status: "worse", text: compact(sentences).join(". ") };
@@ -56,9 +58,6 @@ function describeGaps({ untoldStories, undecidedStories }: Comparison): string[]
   const open = untoldStories + undecidedStories;
   return open === 0 ? [] : [`${formatCount(open)} undecided, which a higher --effort may decide`];
 }
-
-const describeMeans = (difference: Difference): string =>
-  describeDifference(difference, "simulated means, ");
 
 /** Returns a text such as "if the leader crashes, a write takes 3.3 s instead of 2.1 s (3 members)". */
 export const describeDifference = (difference: Difference, basis = ""): string =>

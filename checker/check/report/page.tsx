@@ -55,7 +55,7 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
           {rows.length > 1 && <Suites rows={rows} pages={pages} />}
           <Table rows={rows} pages={pages} />
           <p class="bounds">
-            <Prose text={describeScenarioBounds(rows)} />
+            <Prose text={describeScenarioBounds(rows).replace("\n", " ")} />
           </p>
           {rows.length === 1 && <SearchLines row={rows[0]!} />}
           {remarks.map((text) => (
@@ -175,7 +175,7 @@ function SearchLines({ row }: { readonly row: Row }) {
 
 /** Has a row for each story in which a change differs from its base. The largest loss comes first. */
 function Differences({ row, pages }: { readonly row: Row; readonly pages: Pages }) {
-  const { comparison, trace } = findComparison(row) ?? {};
+  const { comparison, trace, bounds } = findComparison(row) ?? {};
   if (comparison === undefined || comparison.differences.length === 0) return null;
   const ranked = partition(comparison.differences, ({ direction }) => direction === "worse").flat();
   const byStory = groupToMap(ranked, ({ story, members }) => `If ${story} (${members} members)`);
@@ -186,9 +186,9 @@ function Differences({ row, pages }: { readonly row: Row; readonly pages: Pages 
         <Prose text={`${row.question.label} beside ${row.question.variant.base!.name}`} />
       </h2>
       <p class="bounds">
-        {describeExtent(comparison)}. The figures are simulated means. A difference is not repeated
-        for other sizes of the cluster, unless it is twice as large there.{" "}
-        {page && <a href={page}>A run with the largest loss</a>}
+        {describeExtent(comparison)}. The figures are simulated means, with a latency of{" "}
+        {bounds!.latencyMs} ms. A difference is not repeated for other sizes of the cluster, unless
+        it is twice as large there. {page && <a href={page}>A run with the largest loss</a>}
       </p>
       <table class="verdicts by-story">
         <tbody>

@@ -3,7 +3,7 @@
 import { compact } from "es-toolkit";
 
 import { hashRollout } from "#checker/variants/join-variants.ts";
-import { builtInScenarios } from "#model/cluster/scenarios.ts";
+import { findReservedScenario } from "#model/cluster/scenarios.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { findClosestVariant } from "#traces/render/configuration.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
@@ -29,7 +29,7 @@ export function findMisusedName({
   }
   if (rollout && !isJsonEqual(rules, { ...rollout.to.rules, module: hashRollout(rollout) }))
     return `"rules" does not match "rollout"; expected the rules of the new variant, with the hash of both.`;
-  const scenario = builtInScenarios.find(({ name }) => name === scenarioSettings.name);
+  const scenario = findReservedScenario(scenarioSettings.name);
   const field =
     scenario && definingFields.find((name) => !isJsonEqual(scenario[name], scenarioSettings[name]));
   if (field !== undefined)

@@ -51,7 +51,7 @@ test.for<[string, ModelOptions, string?]>([
     "at most 1 client write; any number of partitions",
     { proposals: 1, ...inFile({ unlimitedFaults: true }) },
   ],
-  ["pauses of 3 ticks", { partitions: 1, pauseTicks: 3 }],
+  ["at most 1 stall; a stall lasts 3 ticks", { partitions: 1, pauseTicks: 3 }],
   ["the membership changes add", { scenario: "replace-member", changes: ["add"] }],
   ["a removed member stops; no late application", { reconfigurations: 1 }],
   [

@@ -60,7 +60,7 @@ test.for([
   ["check --json --format junit", "conflicts with"],
   ["check --json --out -", "both write to standard output"],
   ["check --json --verbose", "--verbose has no effect"],
-  ["check etcd-3.6 --scenario leader-crash --property RecoveryTime", "leader-down.json"],
+  ["check etcd-3.6 --scenario leader-crash --property RecoveryTime", "--scenario leader-down"],
   ["export etcd-3.4+prevote --to json", "check etcd-3.4+prevote --out trace.json"],
   ["export a.json", "expected --to FORMAT or --out FILE.FORMAT"],
   ["export a.json --out a.pdf", "one of log, html, itf, json"],

@@ -1,11 +1,10 @@
 /** Tests the first line of a check and of a comparison. */
 
-import { expect, test, vi } from "vitest";
+import { expect, test } from "vitest";
 
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { stateAnswer, stateComparison, stateHeadline } from "#checker/check/report/answer.ts";
 import type { Result } from "#checker/check/result.ts";
-import * as setup from "#checker/options/setup.ts";
 import {
   buildRow,
   compare,
@@ -168,15 +167,15 @@ test("a comparison of estimates does not hide a row that has none", () => {
 });
 
 test("a scenario that lists its own properties clears only those", () => {
-  const row = buildRow(mine, [safe], { scenario: "own.json" });
-  const scenario = {
-    ...setup.resolveScenario("rejoin"),
-    name: "own",
-    properties: ["ElectionSafety"],
-  };
-  vi.spyOn(setup, "resolveScenario").mockReturnValue(scenario);
+  const row = buildRow(mine, [safe], {
+    scenario: {
+      format: "quorate-scenario",
+      version: 2,
+      name: "own",
+      properties: ["ElectionSafety"],
+    },
+  });
   expect(stateAnswer(row)).toBe("mine: no violation of ElectionSafety found in the scenario own.");
-  expect(setup.resolveScenario).not.toHaveBeenCalledWith("rejoin");
 });
 
 test("a comparison says if its scenario lists its own properties", () => {

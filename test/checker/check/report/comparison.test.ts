@@ -41,7 +41,7 @@ const compared = (differences: Difference[], untoldStories = 0) =>
   moveTo(
     "stories",
     searched("BaseComparison", "estimated", {
-      bounds: { members: [2, 3] },
+      bounds: { members: [2, 3], latencyMs: 100 },
       comparison: { stories: 72, untoldStories, undecidedStories: 0, differences, firstStep: 9 },
     }),
   );
@@ -58,11 +58,11 @@ test.for([
 
 test.for([
   [
-    "worse | if story of write, a write takes 3.3 s instead of 2.1 s (simulated means, 3 members). Better: if story of read, a read takes 0.2 s instead of 2.1 s (simulated means, 3 members)",
+    "worse | if story of write, a write takes 3.3 s instead of 2.1 s (simulated means, a latency of 100 ms, 3 members). Better: if story of read, a read takes 0.2 s instead of 2.1 s (simulated means, a latency of 100 ms, 3 members)",
     compared([gain, loss, smallLoss]),
   ],
   [
-    "better | if story of read, a read takes 0.2 s instead of 2.1 s (simulated means, 3 members). No loss found in 72 simulated stories with 2 or 3 members",
+    "better | if story of read, a read takes 0.2 s instead of 2.1 s (simulated means, a latency of 100 ms, 3 members). No loss found in 72 simulated stories with 2 or 3 members",
     compared([gain]),
   ],
   [

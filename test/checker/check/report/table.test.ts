@@ -42,7 +42,7 @@ const atLeast3 = { value: 3, bound: "atLeast" } as const;
 test.for<[string, Result]>([
   ["holds*", { ...safe, assumes: ["it is pure"] }],
   ["at most 1*", { ...oneRound, assumes: ["it is pure"] }],
-  ["at most 1 tick (0.3 s)", { ...oneRound, property: "TimeToStableLeader" }],
+  ["at most 0.3 s with instant messages", { ...oneRound, property: "TimeToStableLeader" }],
   [
     "at most 2 if no timeouts collide",
     { ...oneRound, worstCase: { value: 2, bound: "exact", withoutCollisions: true } },
@@ -61,9 +61,10 @@ test.for<[string, Result]>([
     simulated(1, { atLeast: [{ ms: 13_000, chance: { value: 0, low: 0, high: 0.0025 } }] }),
   ],
   [
-    "none found, at least 3 ticks (0.9 s) if no timeouts collide",
+    "none found, at least 0.9 s if no timeouts collide",
     searched("TimeToStableLeader", "none found", {
       worstCase: { ...atLeast3, withoutCollisions: true },
+      bounds: { ...safe.bounds, delay: 1 },
     }),
   ],
   [
@@ -157,14 +158,17 @@ test("safety has a proof's bound even if only one of its invariants does", () =>
 const usual = "rejoin: 3 members, instant messages, no new faults or requests.";
 
 test.for<[string, Result[]]>([
-  [`Every interleaving of ${usual} Times are simulated.`, [safe, sampled, simulated(1)]],
+  [
+    `Every interleaving of ${usual} Times are simulated, with a latency of 10 ms.`,
+    [safe, sampled, simulated(1)],
+  ],
   [`What holds covers every interleaving of ${usual}`, [safe, undecided("StepDowns")]],
   [`In ${usual}`, [panic, undecided("StepDowns")]],
   [
     `In ${usual} Safety is proved only while no log grows further than that beyond the longest initial one; --max-entries raises the bound.`,
     [bounded, stable],
   ],
-  ["Simulated with 3 members, a latency of 5 to 15 ms.", [simulated(1)]],
+  ["Simulated with 3 members, a latency of 10 ms.", [simulated(1)]],
   ["", [notRun("NoPanic", afterLimit("time"))]],
   [`Every interleaving of ${usual}`, [searched("StepDowns", "vacuous")]],
   [`What holds covers every interleaving of ${usual}`, [safe, searched("StepDowns", "none found")]],

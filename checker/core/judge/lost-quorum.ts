@@ -1,0 +1,72 @@
+/**
+ * Names the plainest cause of a missing leader. If two of four voters stay down, the other two ask for
+ * votes forever. That looks like a livelock, but no change to Raft or to its timers would end it.
+ */
+
+import { maxBy } from "es-toolkit";
+
+import { areLinked } from "#checker/core/properties/leaders.ts";
+import { isVoterIn, viewMembership } from "#checker/core/properties/membership.ts";
+import { eventuallyResigns } from "#checker/core/properties/progress-properties.ts";
+import type { Property } from "#checker/core/properties/properties.ts";
+import type { Member } from "#model/cluster/member.ts";
+import { lostQuorumPrefix } from "#traces/format/documents.ts";
+import { getQuorum, type Confirmation, type Execution } from "./ruling.ts";
+
+type QuorumTest = (ids: readonly number[], voters: readonly number[]) => boolean;
+
+/**
+ * Replaces the reason for a violation of progress by one such as "only 2 of 4 voters are running", if every
+ * member lacks a quorum in all the states that last: those of the cycle, or else the final one.
+ */
+export function withLostQuorum(
+  execution: Execution,
+  ruling: Confirmation,
+  property: Property | null,
+): Confirmation {
+  const { kind, cycle } = ruling.claim;
+  // A leader that fails to resign is at fault, and a finite worst case says nothing about what lasts.
+  if (property?.kind !== "progress" || property === eventuallyResigns) return ruling;
+  if (!ruling.isViolation || (kind !== "lasso" && kind !== "deadlock")) return ruling;
+
+  const { steps, state } = execution.path;
+  const repeated = cycle === undefined ? [] : steps.slice(cycle.firstStep - 1);
+  const lasting = [state, ...repeated.map(({ before }) => before)].map((each) => each.localStates);
+
+  // Without CheckQuorum, a leader stays in office.
+  const hasLeader = lasting.flat().some(({ up, node }) => up && node.role === "leader");
+  const purpose = hasLeader ? "commit" : "elect";
+  const isQuorum: QuorumTest = (ids, voters) =>
+    getQuorum(execution)?.({ purpose, ids, voters }) ?? 2 * ids.length > voters.length;
+
+  const shortages = lasting.map((members) => describeShortage(members, isQuorum));
+  if (shortages.includes(null)) return ruling;
+  const effect = hasLeader ? "commit a write" : "be elected";
+  return { ...ruling, reason: `${lostQuorumPrefix}${shortages[0]}, so no leader can ${effect}` };
+}
+
+/** Returns null if some running voter is connected to a quorum of the membership that it knows. */
+function describeShortage(members: readonly Member[], isQuorum: QuorumTest): string | null {
+  const everyId = members.map(({ node }) => node.id);
+  const lacks = members
+    .filter(({ up, node }) => up && isVoterIn(viewMembership(node), node.id))
+    .map((member) =>
+      (viewMembership(member.node)?.voterSets ?? [everyId])
+        .map((voters) => ({
+          voters: voters.toSorted(),
+          running: voters.filter((id) => members[id - 1]!.up),
+          reached: voters.filter(
+            (id) => id === member.node.id || areLinked(member, members[id - 1]!),
+          ),
+        }))
+        .find(({ reached, voters }) => !isQuorum(reached.toSorted(), voters)),
+    );
+  if (lacks.length === 0) return "no voter is running";
+  if (lacks.includes(undefined)) return null;
+
+  const { voters, running, reached } = maxBy(lacks, (lack) => lack!.reached.length)!;
+  const share = ({ length }: readonly number[]) => `${length} of ${voters.length} voters`;
+  return isQuorum(running.toSorted(), voters)
+    ? `no member reaches more than ${share(reached)}, including itself`
+    : `only ${share(running)} ${running.length === 1 ? "is" : "are"} running`;
+}
