@@ -88,12 +88,16 @@ export function liftSettings({ set = [], ...others }: CheckOptions): CheckOption
   return validateCheckOptions(options);
 }
 
-/** Returns texts such as "members=5", for a row's label or the first line of a screen. */
-export function describeOptions(options: CheckOptions): string[] {
+/** Returns texts such as "members=5", for a row's label or a first line. Each is followed by its remark, if any. */
+export function describeOptions(
+  options: CheckOptions,
+  remarks: Record<string, string> = {},
+): string[] {
+  const withRemark = (item: string) => item + (remarks[camelCase(item.split("=")[0]!)] ?? "");
   return Object.entries(options).map(([name, value]) => {
-    const text = toPlainLine(String(value));
+    const text = toPlainLine(String(name === "set" ? options.set?.map(withRemark) : value));
     if (name === "set" || name === "scenario") return text;
     const isTime = ["heartbeatInterval", "electionTimeout", "latency"].includes(name);
-    return `${kebabCase(name)}=${text}${isTime ? "ms" : ""}`;
+    return `${kebabCase(name)}=${text}${isTime ? "ms" : (remarks[name] ?? "")}`;
   });
 }

@@ -3,6 +3,8 @@
  * task did not run to its end. This module is pure. decide-answer.ts adds these verdicts up.
  */
 
+import { pick } from "es-toolkit";
+
 import { isResourceLimit, type StopReason } from "#checker/core/explore/limits.ts";
 import type { Conclusion } from "#checker/core/findings/conclusion.ts";
 import { coversScope, type Undecided } from "#checker/core/findings/finding.ts";
@@ -15,7 +17,6 @@ import {
 } from "#checker/core/findings/reasons.ts";
 import type { MethodKind } from "#checker/core/findings/search-statistics.ts";
 import { toPlainLine } from "#traces/util/format.ts";
-import { readLostQuorum } from "#traces/format/documents.ts";
 import type { Policy } from "./policy.ts";
 import { formatLocations, type Decision, type Statement } from "./result.ts";
 import type { Task } from "./task.ts";
@@ -96,10 +97,8 @@ export function decideVerdict(
   { finding, run, suspicion, stopReason }: Conclusion,
 ): Decision {
   switch (finding.verdict) {
-    case "violated": {
-      const { trace, violation } = finding;
-      return { verdict: "violated", reason: readLostQuorum(trace) ?? violation, trace };
-    }
+    case "violated":
+      return { ...pick(finding, ["verdict", "trace", "lacksQuorum"]), reason: finding.violation };
     case "holds":
     case "estimated":
       return { verdict: finding.verdict };

@@ -96,10 +96,7 @@ function rejectIneffectiveFaultSettings(
   }
   const mayPartition = unlimitedFaults ? flappingLinks.length === 0 : partitions > 0;
   if (pauseTicks !== undefined && (!mayPartition || targets.length === 0))
-    reject(
-      "pauseTicks",
-      "no member may stall; use --scenario leader-stalls, or add --set partitions=1",
-    );
+    reject("pauseTicks", "stalls use the partition budget, which is 0; add --set partitions=1");
   const hasOtherFault = listTargetedBudgets(budgets).some((name) => name !== "partitions");
   if (given.targets !== undefined && !mayPartition && !hasOtherFault)
     reject("targets", "all fault budgets are 0; add --crashes 1 or --set partitions=1");

@@ -55,7 +55,7 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
           {rows.length > 1 && <Suites rows={rows} pages={pages} />}
           <Table rows={rows} pages={pages} />
           <p class="bounds">
-            <Prose text={describeScenarioBounds(rows).replace("\n", " ")} />
+            <Prose text={describeScenarioBounds(rows).join(" ")} />
           </p>
           {rows.length === 1 && <SearchLines row={rows[0]!} />}
           {remarks.map((text) => (

@@ -10,7 +10,6 @@ import { isVoterIn, viewMembership } from "#checker/core/properties/membership.t
 import { eventuallyResigns } from "#checker/core/properties/progress-properties.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
 import type { Member } from "#model/cluster/member.ts";
-import { lostQuorumPrefix } from "#traces/format/documents.ts";
 import { getQuorum, type Confirmation, type Execution } from "./ruling.ts";
 
 type QuorumTest = (ids: readonly number[], voters: readonly number[]) => boolean;
@@ -42,7 +41,7 @@ export function withLostQuorum(
   const shortages = lasting.map((members) => describeShortage(members, isQuorum));
   if (shortages.includes(null)) return ruling;
   const effect = hasLeader ? "commit a write" : "be elected";
-  return { ...ruling, reason: `${lostQuorumPrefix}${shortages[0]}, so no leader can ${effect}` };
+  return { ...ruling, lacksQuorum: true, reason: `${shortages[0]}, so no leader can ${effect}` };
 }
 
 /** Returns null if some running voter is connected to a quorum of the membership that it knows. */
@@ -52,7 +51,8 @@ function describeShortage(members: readonly Member[], isQuorum: QuorumTest): str
     .filter(({ up, node }) => up && isVoterIn(viewMembership(node), node.id))
     .map((member) =>
       (viewMembership(member.node)?.voterSets ?? [everyId])
-        .map((voters) => ({
+        .map((voters, i, sets) => ({
+          noun: sets.length === 1 ? "voters" : `${i === 0 ? "new" : "old"} voters`,
           voters: voters.toSorted(),
           running: voters.filter((id) => members[id - 1]!.up),
           reached: voters.filter(
@@ -64,8 +64,8 @@ function describeShortage(members: readonly Member[], isQuorum: QuorumTest): str
   if (lacks.length === 0) return "no voter is running";
   if (lacks.includes(undefined)) return null;
 
-  const { voters, running, reached } = maxBy(lacks, (lack) => lack!.reached.length)!;
-  const share = ({ length }: readonly number[]) => `${length} of ${voters.length} voters`;
+  const { noun, voters, running, reached } = maxBy(lacks, (lack) => lack!.reached.length)!;
+  const share = ({ length }: readonly number[]) => `${length} of ${voters.length} ${noun}`;
   return isQuorum(running.toSorted(), voters)
     ? `no member reaches more than ${share(reached)}, including itself`
     : `only ${share(running)} ${running.length === 1 ? "is" : "are"} running`;

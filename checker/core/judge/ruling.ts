@@ -37,6 +37,8 @@ export interface Confirmation extends Pick<Trace, "claim" | "reason"> {
   readonly outcome: "confirmed";
   /** False for an execution that only attains a worst case, or in which time stops. */
   readonly isViolation: boolean;
+  /** Whether too few voters are running or connected. `reason` then has the numbers. */
+  readonly lacksQuorum?: true;
   readonly obligation?: Obligation;
   /** If present, the claim stands only once a search has shown that no draw ends the violation. */
   readonly randomCollisions?: RandomCollisions;

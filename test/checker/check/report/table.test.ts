@@ -192,29 +192,29 @@ test.for<[string, Result[]]>([
     ],
   ],
 ])("the table's bounds are '%s'", ([expected, results]) => {
-  expect(describeScenarioBounds([buildRow(mine, results)])).toBe(expected);
+  expect(describeScenarioBounds([buildRow(mine, results)]).join(" ")).toBe(expected);
 });
 
 test("rows with different scenarios still share their equal bounds", () => {
   const rows = ["reads", "writes"].map((id) =>
     buildRow(mine, [moveTo("scenario", { ...safe, bounds: { members: [3] } }, id)]),
   );
-  expect(describeScenarioBounds(rows)).toBe(
+  expect(describeScenarioBounds(rows).join(" ")).toBe(
     "Every interleaving of each row's scenario: 3 members.",
   );
 });
 
 test("a long timeout that the user has chosen was not raised", () => {
   expect(
-    describeScenarioBounds([buildRow(mine, [withTimeout(8)], { electionTick: 8 })]),
+    describeScenarioBounds([buildRow(mine, [withTimeout(8)], { electionTick: 8 })]).join(" "),
   ).not.toContain("raised");
 });
 
 test("a bound in which the rows differ is not stated for all", () => {
   const larger = { ...safe, bounds: { ...safe.bounds, members: [5] } };
-  expect(describeScenarioBounds([buildRow(mine, [safe]), buildRow(mine, [larger])])).not.toContain(
-    "members",
-  );
+  expect(
+    describeScenarioBounds([buildRow(mine, [safe]), buildRow(mine, [larger])]).join(" "),
+  ).not.toContain("members");
 });
 
 test.for([{ set: ["mn-1.term=151"] }, { scenario: "bootstrap" }])(

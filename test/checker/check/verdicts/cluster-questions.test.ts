@@ -3,14 +3,21 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 
+import { formatBounds, listBounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import { renderResultPage } from "#checker/check/report/page.tsx";
 import type { Row } from "#checker/check/result.ts";
 import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
+import { describeReason } from "#checker/core/findings/reasons.ts";
 import { findMisusedName } from "#checker/library/replay/trace-names.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
-import { buildModel, resolveScenario, resolveVariant } from "#checker/options/setup.ts";
+import {
+  buildModel,
+  resolveModelOptions,
+  resolveScenario,
+  resolveVariant,
+} from "#checker/options/setup.ts";
 import { mayTermsDiverge } from "#model/reductions/applicability.ts";
 import { selectReductions } from "#model/reductions/registry.ts";
 import { compare } from "#test/checker/check/report/rows.ts";
@@ -19,11 +26,13 @@ import { findCase } from "#test/support/corpus.ts";
 import { planFor, runPlan, scaleSamples } from "#test/support/plan.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
+import type { ScenarioFile } from "#traces/format/input-files.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
 import { describeTraceConfiguration } from "#traces/render/configuration.ts";
 import { formatTraceTitle } from "#traces/render/from-trace.ts";
 
 const stable = "EventuallyStableLeader";
+const stallFile = { format: "quorate-scenario", version: 2, extends: "leader-stalls" } as const;
 const ask = (variant: string, options: CheckOptions) => runPlan(planFor(variant, options));
 const show = (...rows: Row[]) => formatCheckScreen(rows, { elapsedMs: 1 }).replaceAll(/\s+/g, " ");
 
@@ -48,29 +57,80 @@ test.for(["leader-down", "leader-stalls"])("%s has the reductions of its printed
   expect(mayTermsDiverge(builtIn!.scenario)).toBe(mayTermsDiverge(printed!.scenario));
 });
 
-slowTest.for(["etcd-3.6", "etcd-3.6+no-prevote"])(
-  "%s survives a stall of 7 ticks, but not of 8",
-  async (variant) => {
-    const stall = (pauseTicks: number) =>
-      ask(variant, { scenario: "leader-stalls", pauseTicks, properties: ["StepDowns:0"] });
-    const [short, long] = [await stall(7), await stall(8)];
-    expect([short.verdict, long.verdict]).toEqual(["pass", "fail"]);
+slowTest.for([
+  ["etcd-3.6", "ElectionRounds:0"],
+  ["etcd-3.6", "StepDowns:0"],
+  ["etcd-3.6+no-prevote", "ElectionRounds:0"],
+  ["etcd-3.6+no-prevote", "StepDowns:0"],
+] as const)("%s has %s after a stall of 7 ticks, but not of 8", async ([variant, property]) => {
+  const stall = (pauseTicks: number) =>
+    ask(variant, { scenario: "leader-stalls", pauseTicks, properties: [property] });
+  const [short, long] = [await stall(7), await stall(8)];
+  expect([short.verdict, long.verdict]).toEqual(["pass", "fail"]);
 
-    const page = describeTraceConfiguration(long.culprit!.trace!).Bounds;
-    for (const text of [show(short), page]) expect(text).toContain("1 stall");
-    expect(show(short) + show(long) + page).not.toContain("partition");
-  },
-);
+  const page = describeTraceConfiguration(long.culprit!.trace!).Bounds;
+  for (const text of [show(short), page]) expect(text).toContain("1 stall");
+  expect(show(short) + show(long) + page).not.toContain("partition");
+});
 
 extendedTest.for([11, 13, 15, 18, 21])(
   "a stall of %i ticks, which cost real leaders, can do so",
   async (pauseTicks) => {
     for (const variant of ["etcd-3.5.16", "etcd-3.5.16+no-prevote"]) {
-      const options = { scenario: "leader-stalls", pauseTicks, properties: ["StepDowns:0"] };
+      const options = { scenario: "leader-stalls", pauseTicks, properties: ["ElectionRounds:0"] };
       expect((await ask(variant, options)).verdict).toBe("fail");
     }
   },
 );
+
+slowTest.for<[string, CheckOptions]>([
+  ["in a file that extends the scenario", { scenario: { ...stallFile, pauseTicks: "900ms" } }],
+  ["by resigning", { broken: ["mn-0->sn-2", "mn-1->sn-2"], partitions: 0 }],
+  ["without a successor", { set: ["mn-0.condition=down", "mn-1.condition=down"] }],
+])("leader-stalls fails by default if the leader is lost %s", async ([, options]) => {
+  const { culprit } = await ask("etcd-3.6", { scenario: "leader-stalls", ...options });
+  expect(culprit).toMatchObject({ property: "ElectionRounds:0", verdict: "violated" });
+});
+
+test("a file on an older base still does not inherit its properties", () => {
+  expect(resolveScenario({ ...stallFile, extends: "bootstrap" }).properties).toBeUndefined();
+});
+
+test.for<CheckOptions>([
+  { scenario: "leader-stalls", set: ["partitions=0"] },
+  { scenario: { ...stallFile, budgets: { partitions: 0 }, broken: ["mn-0--mn-1"] } },
+])("without a budget, %j drops its inherited stall, but rejects a given one", (given) => {
+  const { options, changes } = createQuestion(resolveVariant("etcd-3.6"), given);
+  expect(resolveModelOptions("etcd-3.6", options).scenario).not.toHaveProperty("pauseTicks");
+  expect(changes.join()).not.toContain("stall");
+  expect(() => planFor("etcd-3.6", { ...given, pauseTicks: 5 })).toThrow(/has no effect/);
+});
+
+test("the bounds of stalls mention heals only if a member starts in a partition", () => {
+  const describe = (set: string[]) => {
+    const setup = buildModel("etcd-3.6", { scenario: "partition", pauseTicks: 5, set });
+    return formatBounds({ events: listBounds({ kind: "scenario" }, setup).events });
+  };
+  expect(describe([])).not.toMatch(/heal|partition/);
+  expect(describe(["mn-0.condition=isolated"])).toContain("1 stall, 1 heal");
+});
+
+slowTest("a worst time says how it counts a stall, whose length is stated once", async () => {
+  const options = { scenario: "leader-stalls", properties: ["TimeToStableLeader"] };
+  const screen = show(await ask("etcd-3.6", options));
+  expect(screen).toMatch(/at most 0 s .* counts a stalled leader as a leader/);
+  expect(screen.match(/5 ticks/g)).toHaveLength(1);
+});
+
+test("a simulation with a delay is pointed to --latency", () => {
+  const options = { scenario: "leader-down", delay: "75ms", properties: ["RecoveryTime"] } as const;
+  expect(() => planFor("etcd-3.6", options)).toThrow(/; use --latency instead of --delay/);
+});
+
+test("runs that do not recover are not blamed on the latency", () => {
+  const reason = describeReason({ kind: "unrecoveredRuns", count: 9, runs: 9, horizonMs: 1000 });
+  expect(reason).toMatch(/; check StableLeaderReachable/);
+});
 
 slowTest("a file or trace of 1.1.0 may still have the name leader-down", async () => {
   const scenario = findCase("leader-down.json");
@@ -92,8 +152,6 @@ test("a built-in replacement is printed with the changes that a file would have"
 });
 
 // Durations
-
-const stallFile = { format: "quorate-scenario", version: 2, extends: "leader-stalls" } as const;
 
 test.for<[CheckOptions, number, string]>([
   [{ delay: "150ms" }, 2, "delay=150ms (rounded up to 2 ticks of 100ms)"],
@@ -165,7 +223,8 @@ slowTest(
       scenario: "leader-down",
       properties: ["TimeToStableLeader:2s"],
     });
-    expect(show(row)).toMatch(/^PASS [^.]*\.6[^.]*\. Messages were instant/);
+    expect(show(row)).toMatch(/^PASS [^.]*\.6[^.]*\. The time limit assumes instant messages/);
+    expect(show(row)).not.toContain("--delay");
     expect(show(row)).toContain("an election timeout of 1 s");
     expect(await renderResultPage([row], new Map())).toContain("requests. Instant messages leave");
   },
@@ -174,6 +233,19 @@ slowTest(
 // The loss of a quorum
 
 const down = (...names: string[]) => names.map((name) => `${name}.condition=down`);
+const jointChange: ScenarioFile = {
+  ...stallFile,
+  extends: "replace-dead-member",
+  changes: [
+    {
+      kind: "enterJoint",
+      changes: [
+        { kind: "addVoter", member: "mn-3" },
+        { kind: "remove", member: "mn-0" },
+      ],
+    },
+  ],
+};
 const flexible = "checker/examples/variants/flexible-quorums.variant.ts";
 
 slowTest.for<[string, CheckOptions, string]>([
@@ -191,6 +263,7 @@ slowTest.for<[string, CheckOptions, string]>([
   ],
   [flexible, { members: 5, set: down("mn-0") }, "only 3 of 5 voters are running"],
   ["etcd-3.6", { scenario: findCase("add-first.json") }, "only 2 of 4 voters are running"],
+  ["etcd-3.6+joint", { scenario: jointChange }, "only 1 of 3 new voters is running"],
 ])("%s with %j loses its quorum", async ([variant, options, cause]) => {
   const row = await ask(variant, {
     scenario: "leader-down",
@@ -202,6 +275,7 @@ slowTest.for<[string, CheckOptions, string]>([
   const replayed = verifyTrace(trace);
 
   expect(show(row)).toMatch(/^FAIL \S+ can lose its quorum /);
+  expect(row.culprit).toMatchObject({ lacksQuorum: true, reason: trace.reason });
   for (const text of [
     show(row),
     show(...compare(row, row)),
