@@ -51,6 +51,10 @@ function findProblem(from: RaftVariant, to: RaftVariant): string | null {
   if (habits.length === differing.length && from.rules.module === to.rules.module)
     return `the variants differ only in how members ${formatList(habits)}, which a rollout cannot mix. Check each by itself`;
 
+  // A module may rely on that rule, as a lease does, and would be blamed for what the other variant's causes.
+  if (differing.includes("restartTicks") && (from.rules.module ?? to.rules.module) !== undefined)
+    return "all members must advance their timers after a restart in the same way, if one of them runs a module. Give +no-tick-advance to both variants";
+
   const withDisk = [from, to].find(({ rules }) => mayLoseWrites(rules));
   if (withDisk !== undefined)
     return `a rollout has no power losses, so it cannot model the storage or fsync of ${withDisk.name}. Check that variant by itself, and the rollout without that setting`;

@@ -10,11 +10,12 @@ import { lastIndex, lastTerm } from "#model/raft/log.ts";
 import type { ClusterAction } from "./actions.ts";
 import { edgeLabelFlags } from "./edge-labels.ts";
 import type { Member } from "./member.ts";
+import { extendEffect } from "./member-transition.ts";
 import type { Scenario } from "./scenarios.ts";
 import { mapTransitions, type ClusterState, type ClusterTransitionSystem } from "./system.ts";
 import { versionOf } from "./upgrades.ts";
 
-const { byOperator, stopsLeader, earlyTimeout } = edgeLabelFlags;
+const { byOperator, stopsLeader, earlyTimeout, resignation, stepDown } = edgeLabelFlags;
 
 /**
  * Lets a cluster's crashes and transfers occur only when the careful operator would cause them.
@@ -53,10 +54,13 @@ export function withCarefulOperator(
     return mayWait ? earlyTimeout : 0;
   }
 
-  const labeled = mapTransitions(cluster, (transition, member) => ({
-    ...transition,
-    edgeLabels: transition.edgeLabels | labelAction(transition.action, member),
-  }));
+  const labeled = mapTransitions(cluster, (transition, member) => {
+    const edgeLabels = transition.edgeLabels | labelAction(transition.action, member);
+    // All members of a healthy mixture run, so its leader has no reason to resign. That is a step-down too.
+    if (budgets.transfers && edgeLabels & resignation)
+      return { ...extendEffect(transition, { stepDowns: 1 }), edgeLabels: edgeLabels | stepDown };
+    return { ...transition, edgeLabels };
+  });
   const guard: typeof cluster.guard = (shared, effect) =>
     cluster.guard(shared, shared.remainingBudget.transfers ? { ...effect, stepDowns: 0 } : effect);
   return { ...labeled, findExcludedLabels, guard };

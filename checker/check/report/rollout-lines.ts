@@ -57,7 +57,7 @@ const describers = {
 function chooseLine({ search, property }: Result): keyof typeof describers {
   if (search.kind === "wholeCheck") return "Undecided";
   if (search.kind === "alone") return "Afterwards";
-  if (search.id.startsWith("any-mixture") && property === "StepDowns:0") return "Halfway";
+  if (search.id.startsWith("any-mixture")) return "Halfway";
   if (search.kind === "oneUpgrade") return "Restarts";
   const kind = findProperty(property)?.kind;
   return kind === "progress" || kind === "recovery" ? "Halfway" : "Data";
@@ -86,6 +86,9 @@ function describeRestarts(results: Results, { question: { variant, options } }: 
       (searched) =>
         `With the leader last, ${describeCost(searched)}. That covers ${describeExtent(searched)}, ${condition}.`,
     ),
+    // Only the search for progress finds out whether the operator might wait forever.
+    !leaderLast.some(({ property }) => findProperty(property)?.kind === "progress") &&
+      "Whether the rollout can reach its end is not checked.",
     report(
       "Other orders are",
       anyOrder,
@@ -115,12 +118,11 @@ function describeHalfway(results: Results) {
     ["EventuallyRecovers", "StableLeaderReachable"].includes(property),
   );
   return [
-    report(
-      "Step-downs while nothing fails are",
-      healthy,
-      (searched) =>
-        `While nothing fails, no healthy mixture has a step-down, in ${describeExtent(searched)}.`,
-    ),
+    report("Step-downs while nothing fails are", healthy, (searched) => {
+      const names = nameProperties(searched);
+      const claim = names === "StepDowns:0" ? "has a step-down" : `violates ${names}`;
+      return `While nothing fails, no healthy mixture ${claim}, in ${describeExtent(searched)}.`;
+    }),
     report(
       "Livelocks after a fault are",
       livelocks,
@@ -180,7 +182,7 @@ const formatSizes = (results: Results): string =>
 
 /** A star refers to what the searches have assumed about a module. */
 const describeExtent = (results: Results): string =>
-  `every interleaving${results.some(({ assumes }) => assumes) ? "*" : ""} with ${formatSizes(results)} and instant messages`;
+  `every interleaving${results.some(({ assumes }) => assumes) ? "*" : ""} with ${formatSizes(results)}, instant messages and no client writes`;
 
 /** Returns clauses for what neither the first line nor the lines above say. */
 export function listRolloutNotes({ question: { variant } }: Row): string[] {

@@ -44,6 +44,7 @@ const healthy = "StepDowns:0";
 test.for<[string, string, CheckOptions, RegExp]>([
   ["etcd-3.6", "etcd-3.6", {}, /cannot change timers.*--set/],
   ["etcd-3.6+no-tick-advance", "etcd-3.6", {}, /differ only in how members advance/],
+  ["etcd-3.6", "promised-lease", {}, /advance their timers after a restart in the same way/],
   ["etcd-3.6+parallel-fsync", "etcd-3.6", {}, /storage or fsync/],
   ["etcd-3.6+joint", "etcd-3.6", {}, /to both variants or to neither/],
   ["etcd-3.6", "etcd-3.4", { scenario: "rejoin" }, /^--scenario cannot .* one fixed mixture/],
@@ -133,8 +134,8 @@ test("the screen of a PASS answers the operator's questions", async () => {
     "PASS  No violation found on the way from etcd-3.4 to etcd-3.4+prevote.
 
       Data        No committed write was lost in 4,000 random steps with faults and 3 members, which avoid etcd's known bugs. Formats of data are not checked.
-      Restarts    With the leader last, the whole rollout costs at most 1 election. That covers every interleaving with 3 members and instant messages, if each restart waits until all members have the leader's log and have just heard from it. In any order with such waits, the whole rollout costs at most 6 elections.
-      Halfway     While nothing fails, no healthy mixture has a step-down, in every interleaving with 3 members and instant messages. Livelocks after a fault are not checked, because etcd-3.4 does not have PreVote. Recovery was possible in every state tried, but its time is not checked.
+      Restarts    With the leader last, the whole rollout costs at most 1 election. That covers every interleaving with 3 members, instant messages and no client writes, if each restart waits until all members have the leader's log and have just heard from it. In any order with such waits, the whole rollout costs at most 6 elections.
+      Halfway     While nothing fails, no healthy mixture has a step-down, in every interleaving with 3 members, instant messages and no client writes. Livelocks after a fault are not checked, because etcd-3.4 does not have PreVote. Recovery was possible in every state tried, but its time is not checked.
       Afterwards  The plain check of etcd-3.4+prevote finds no violation.
 
     Checked  37,000 states and steps in 1 ms. --verbose lists all bounds."
@@ -152,6 +153,15 @@ test("a search of any order that does not finish gives only a lower bound", asyn
   const screen = await showScreen({}, ({ search }) => search.id.startsWith("any-order") && partial);
   expect(screen).toMatch(
     /^PASS[^]* In any order with such waits, it can cost at least 4 elections/,
+  );
+});
+
+test("a named property is reported under the search that examined it, with what that leaves out", async () => {
+  expect(await showScreen({ properties: ["NoTransferTimeoutOrStaleTarget"] })).toMatch(
+    /Halfway +While nothing fails, no healthy mixture violates NoTransfer/,
+  );
+  expect(await showScreen({ properties: ["safety"] })).toMatch(
+    /Restarts .* Whether the rollout can reach its end is not checked/,
   );
 });
 
@@ -259,7 +269,7 @@ extendedTest.for([
   },
 );
 
-extendedTest.for(["tikv-7747", "sleeps-after-transfer"])(
+extendedTest.for(["tikv-7747", "sleeps-after-transfer", "counts-tagged-answers"])(
   "a healthy mixture with %s loses its leader while nothing fails",
   async (to) => {
     const search = selectTasks(plan(to, "etcd-3.6", { quick: true }), "any-mixture");

@@ -41,9 +41,9 @@ function rollOut(from: string, to: string): Step {
     const properties = ["safety", "StableLeaderReachable", "EventuallyRecovers"];
     const plan = planFor(rollout, next.rules.preVote ? { quick: true } : { properties });
     const searches = ["random-faults/3", "after-faults/1", "member-down"];
-    // On the way to a release without PreVote, a restart can livelock, and the chain's search then does not end.
-    const progress = next.rules.preVote ? ["oneUpgrade", "generated-starts"] : [];
-    const mixtures = selectTasks(plan, ...searches, ...progress);
+    // On the way to 3.3, a restart can livelock while terms drift apart, so the chain's search cannot decide.
+    const chain = to === "3.3" ? [] : ["oneUpgrade"];
+    const mixtures = selectTasks(plan, ...searches, ...chain, "generated-starts");
     return summarizeRow(await runPlan({ ...mixtures, assessesCoverage: false }));
   }
   return [`from ${from} to ${to}`, run];
