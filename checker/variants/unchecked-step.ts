@@ -17,6 +17,7 @@ import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import { copyNode } from "#model/raft/update.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import { stepBase } from "./base-step.ts";
+import { assertKnownRules } from "./known-rules.ts";
 import type { CompleteModule } from "./types.ts";
 
 /** Returns the forms of a module's step. If the module throws in the unchecked one, `checked` says why. */
@@ -29,6 +30,8 @@ export function createVariantSteps(
   // A search asks for the base's result to compare it, and the module has usually just computed that.
   let last: StepFunctionCall | undefined;
   const base: ConcreteTimeoutStepFunction = (node, input, rules) => {
+    // A wrong rule can hide a violation, so this check cannot wait for one.
+    if (last?.rules !== rules) assertKnownRules(rules);
     if (last?.node !== node || last.input !== input || last.rules !== rules)
       last = { node, input, rules, result: stepBase(node, input, rules, own) };
     return last.result;
