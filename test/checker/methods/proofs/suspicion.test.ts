@@ -4,7 +4,9 @@ import { expect } from "vitest";
 
 import { replay } from "#checker/api.ts";
 import { writeModule } from "#test/checker/variants/modules.support.ts";
+import { findCase } from "#test/support/corpus.ts";
 import { planFor, runPlan, scaleSamples, selectTasks } from "#test/support/plan.ts";
+import { testSeed } from "#test/support/seeded.ts";
 import { slowTest } from "#test/support/suite.ts";
 
 /** Runs the proof as a plain check does, where it may give up without preventing a PASS. */
@@ -22,6 +24,16 @@ slowTest("a suspicion that the random search cannot confirm makes the check unkn
   expect(verdict).toBe("unknown");
   expect(traces).toEqual({});
   expect(results.find(({ property }) => property === "NoPanic")?.reason).toMatch(/cannot rule out/);
+});
+
+slowTest("the proof declines an index in own, whatever the name of its field", async () => {
+  const plan = selectTasks(planFor(findCase("openraft-748"), { seed: testSeed }), "anyNetwork");
+  const { byProperty } = await runPlan(scaleSamples(plan, 0.1));
+
+  expect(byProperty["LeaderCompleteness"], `seed ${testSeed}`).toMatchObject({
+    verdict: "not checked",
+    reason: expect.stringContaining("own.accepted") as string,
+  });
 });
 
 slowTest("a suspicion that the random search confirms makes the check fail", async () => {
