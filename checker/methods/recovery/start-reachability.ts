@@ -78,6 +78,8 @@ function isChangePossible(start: SmallStart): boolean {
       return true;
     case "promote":
       return subject.wasNonVoter;
+    case "demote":
+      return !subject.wasNonVoter && !hasEntry3(subject);
     case "join":
       // A newcomer has a log only if the leader has applied its addition, and so has begun to send to it.
       return subject.wasNonVoter && !start.isPending;
