@@ -72,7 +72,7 @@ export interface CheckResult {
   readonly summary: RowSummary;
   /** The trace of the most important violation, or null unless the verdict is "fail". */
   readonly counterexample: TraceWithEvents | null;
-  /** By the name of each property that has one: its counterexample, or else its worst case. */
+  /** By the name of each property that has one: its counterexample, its worst case, or what raised a suspicion. */
   readonly traces: Readonly<Record<string, TraceWithEvents>>;
   /** The number of states that were searched exhaustively. */
   readonly states: number;

@@ -4,7 +4,7 @@
  *     index.html    the counterexample of a check that fails, and otherwise its results
  *     report.json   the results, for a script
  *     junit.xml     the results, for a CI
- *     trace.json    the first counterexample or, without one, an execution that attains a worst case
+ *     trace.json    the first counterexample or, without one, the way into a suspected state, or a worst case
  *     worse.html    a run in which a change does worse than its base, and that as a trace in worse.json
  *
  * A comparison adds row-2.json, row-1.html, row-1-loop-1.html and so on. Before a check begins, it empties
@@ -62,6 +62,12 @@ export function selectTrace(rows: readonly Row[]): Trace | undefined {
 export function findCounterexample(row: Row): Trace | undefined {
   const culprit = findCulprit(row);
   return culprit && isViolation(culprit) ? culprit.trace : undefined;
+}
+
+/** Returns the execution behind an answer: the counterexample, or the way into a suspected state. */
+export function findShownTrace(row: Row): Trace | undefined {
+  const culprit = findCulprit(row);
+  return culprit?.trace?.claim.kind === "walk" ? culprit.trace : findCounterexample(row);
 }
 
 export const serializeTrace = (trace: Trace, directory?: string): string =>

@@ -5,10 +5,18 @@
  */
 
 import type { Trace } from "#traces/format/documents.ts";
+import { recordTrace } from "#traces/format/record.ts";
 import { searchWayOut } from "#checker/core/exhaustive/progress/trap.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
-import type { Reason } from "#checker/core/findings/reasons.ts";
-import { isCaughtUp, transferGoal, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
+import { leaveUndecided, type Finding } from "#checker/core/findings/finding.ts";
+import { describeReason } from "#checker/core/findings/reasons.ts";
+import {
+  eventuallyRecovers,
+  isCaughtUp,
+  transferGoal,
+  type RecoveryGoal,
+} from "#checker/core/properties/recovery.ts";
+import { markDifferences } from "#checker/core/variant-steps/differences.ts";
 import type { VariantSteps } from "#checker/core/variant-steps/step-call.ts";
 import type { Dice } from "#checker/methods/dice.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
@@ -28,7 +36,7 @@ export interface Suspect {
   readonly goal: RecoveryGoal;
 }
 
-/** The further election timeouts that a suspect gets, if no search can tell whether it is trapped. */
+/** The further election timeouts that a suspect gets, unless a search shows that it is trapped. */
 const maxProlongation = 256;
 /** The same for each attempt in which one member has all the luck. It gains a term in about three timeouts. */
 const maxLuckyProlongation = 64;
@@ -40,39 +48,44 @@ export const estimateStates = ({ run: { runner, down } }: Suspect): number =>
 export const searchSuspect = ({ run, goal }: Suspect) =>
   searchWayOut(run.runner.start.setup, run.listMembers(), goal);
 
+/** What it has taken to reach a goal. "stopped" means that a limit of the check has ended the attempts. */
+type WayOut = "time" | "luck" | "none" | "stopped";
+
 /**
- * Returns null if more time or more luck shows a way out, and otherwise why a trap is still suspected.
+ * Gives a suspect more time, and then lets each member in turn have all the luck.
  *
  * Any way out refutes a trap, however unlikely it is. For example, without PreVote a member must overtake the
  * term of a voter that campaigns on its own. With fair timeouts, that race can last for any length of time.
  */
-export async function prolongAttempt(
+export function prolongAttempt(
   { run, goal }: Suspect,
   steps: VariantSteps,
   limits: Limits,
-): Promise<Reason | null> {
+): WayOut {
   const runner = new ScheduleRunner(run.runner.start, steps.unchecked, []);
-  const attempts = [
-    { luckyMember: undefined, maxTimeouts: maxProlongation },
-    ...run.listRunning().map(({ id }) => ({ luckyMember: id, maxTimeouts: maxLuckyProlongation })),
-  ];
-
-  let longest = 0;
-  for (const { luckyMember, maxTimeouts } of attempts) {
+  for (const luckyMember of [undefined, ...run.listRunning().map(({ id }) => id)]) {
     const longer = new RandomRun(runner, run.dice, run.execution, run.down);
     longer.luckyMember = luckyMember;
-    let timeouts = 0;
-    do {
+    const maxTimeouts = luckyMember === undefined ? maxProlongation : maxLuckyProlongation;
+    for (let timeouts = 0; timeouts < maxTimeouts; timeouts += timeoutsPerAttempt) {
+      if (limits.isReached()) return "stopped";
       longer.execution = abandonReads(longer.execution);
-      if (attemptRecovery(longer, [goal]) === null) return null;
-      timeouts += timeoutsPerAttempt;
-    } while (timeouts < maxTimeouts && (await limits.poll()) === null);
-    longest = Math.max(longest, timeouts);
+      if (attemptRecovery(longer, [goal]) === null)
+        return luckyMember === undefined ? "time" : "luck";
+    }
   }
-  const members = runner.rules.members.length;
-  const blame = run.isBeforeUpgrade && { needsNoUpgrade: true };
-  return { kind: "undecidedTrap", members, task: goal.task, timeouts: longest, ...blame };
+  return "none";
 }
+
+/** Returns the reason for doubt about a suspect that more time has not helped. */
+export const suspectTrap = ({ run, goal }: Suspect) =>
+  ({
+    kind: "undecidedTrap",
+    members: run.runner.rules.members.length,
+    task: goal.task,
+    timeouts: maxProlongation,
+    ...(run.isBeforeUpgrade && { needsNoUpgrade: true }),
+  }) as const;
 
 /**
  * Lets clients give up on their pending reads, as they do when faults stop, since older servers never
@@ -113,6 +126,35 @@ export async function shrinkAndRecord(
     }
   }
   return null;
+}
+
+/**
+ * Shortens the way into a suspect from which neither time nor luck has found a way out. The result is such
+ * a suspect too. No search has shown it to be a trap, so its trace claims nothing.
+ */
+export async function recordSuspicion(
+  { run, goal }: Suspect,
+  options: SamplingOptions,
+  variantSteps: VariantSteps,
+  limits: Limits,
+): Promise<Finding> {
+  const toSuspect = ({ runner, execution, down }: Failure): Suspect => ({
+    run: new RandomRun(runner, run.dice, execution, down),
+    goal,
+  });
+  const staysStuck = (failure: Failure): boolean =>
+    failsAgain(failure, goal, run.dice) &&
+    prolongAttempt(toSuspect(failure), variantSteps, limits) === "none";
+  const runner = new ScheduleRunner(run.runner.start, variantSteps.unchecked, []);
+  const original = { runner, execution: run.execution, down: run.down };
+  const shrunk = await shrinkFailure(original, options, staysStuck, limits);
+
+  const doubt = suspectTrap(toSuspect(shrunk));
+  const { setup, machine, path, steps } = followSchedule(shrunk, variantSteps.checked);
+  const claim = { kind: "walk", property: eventuallyRecovers.name } as const;
+  const header = { ...setup, claim, reason: describeReason(doubt) };
+  const trace = markDifferences(recordTrace(header, machine, path.steps), steps, variantSteps);
+  return { ...leaveUndecided(eventuallyRecovers, doubt), trace };
 }
 
 /** Tests whether a new attempt from the end of an execution misses the same goal. */

@@ -21,6 +21,8 @@ const listSettings = ({ scenario, searchConfig: { network, bounds } }: ModelSetu
 export function noteAskedSettings(finding: Finding, setup: ModelSetup): Finding {
   const asked = listSettings(setup);
   function note(trace: Trace): Trace {
+    // A walk claims nothing, so there is no question that could be put to another variant.
+    if (trace.claim.kind === "walk") return trace;
     if (isJsonEqual(asked, listSettings(readSetup(trace)))) return trace;
     const { members, initial, steps, ...header } = trace;
     return { ...header, asked, members, initial, steps };

@@ -1,0 +1,31 @@
+/** Tests what a user gets to see of a state from which random runs do not recover, but which is no proven trap. */
+
+import { expect } from "vitest";
+
+import { selectTrace } from "#checker/check/report/files.ts";
+import { verifyTrace } from "#checker/library/replay/verify.ts";
+import { checkPart, formatScreen } from "#test/checker/variants/designs.support.ts";
+import { findCase } from "#test/support/corpus.ts";
+import { extendedTest } from "#test/support/suite.ts";
+
+const part = { row: "after-faults", property: "EventuallyRecovers" };
+
+extendedTest("a suspicion shows a short execution that claims nothing", async () => {
+  const outcome = await checkPart(findCase("hashicorp-526-fix"), part);
+  expect(outcome.culprit).toMatchObject({ verdict: "unknown", cause: "suspicion" });
+
+  const trace = selectTrace([outcome])!;
+  expect(trace.claim).toEqual({ kind: "walk", property: "EventuallyRecovers" });
+  expect(trace.steps.length).toBeLessThan(100);
+  expect(verifyTrace(trace)).toMatchObject({ ok: true, isViolation: false });
+
+  const screen = formatScreen(outcome);
+  expect(screen).toMatch(/^UNKNOWN .* may violate EventuallyRecovers.* 0 start .* campaigns/);
+  expect(screen.match(/may be bad luck/g)).toHaveLength(1);
+  expect(screen).not.toContain("Next");
+});
+
+extendedTest("a way out that needs great luck is mentioned", async () => {
+  const outcome = await checkPart(findCase("needs-luck"), part);
+  expect(formatScreen(outcome)).toMatch(/in 256 election timeouts\. Only lucky timeouts found/);
+});
