@@ -74,6 +74,12 @@ test("every file that begins a row of a table exists", () => {
   }
 });
 
+test("every folder and test that the limits name exists", () => {
+  const names = findAll(readDocument("checker/docs/limits.md"), /`(test\/[^`]+|[\w./-]+\/)`/g);
+  expect(names.length).toBeGreaterThan(20);
+  expect(names.filter((name) => !exists(name) && !exists(join("checker", name)))).toEqual([]);
+});
+
 test("every npm script that a document names exists", () => {
   const { scripts } = JSON.parse(readDocument("package.json")) as { scripts: object };
   for (const path of documentPaths) {
