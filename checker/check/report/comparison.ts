@@ -1,7 +1,7 @@
 /**
  * Words the comparison of a change with its base:
  *
- *     Beside etcd-3.6  worse  if the leader crashes, a write takes 3.3 s instead of 2.1 s (simulated
+ *     Beside its base  worse  if the leader crashes, a write takes 3.3 s instead of 2.1 s (simulated
  *                             means, a latency of 100 ms, 3 members). Better: if …
  */
 
@@ -15,16 +15,17 @@ import { formatWithThousandsSeparators as formatCount } from "#traces/util/forma
 export const findComparison = ({ results, besideBase }: Row): Result | undefined =>
   [...results, ...besideBase].find(({ comparison }) => comparison !== undefined);
 
-/** Gives the largest loss and the largest gain. */
-export function describeComparison({ comparison, bounds }: Result): {
-  status: string;
-  text: string;
-} {
+/** Gives the largest loss and the largest gain. If the user has not asked for the comparison, one is enough. */
+export function describeComparison({ comparison, bounds }: Result, isAsked = true) {
   const { differences, stories } = comparison!;
   const [loss, gain] = ["worse", "better"].map((wanted) =>
     differences.find(({ direction }) => direction === wanted),
   );
   const gaps = describeGaps(comparison!);
+  const largest = loss ?? gain;
+  if (!isAsked && largest !== undefined)
+    return { status: largest.direction, text: describeDifference(largest, "simulated, ") };
+
   const describeMeans = (difference: Difference) =>
     describeDifference(difference, `simulated means, a latency of ${bounds!.latencyMs} ms, `);
   if (loss !== undefined) {

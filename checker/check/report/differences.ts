@@ -20,13 +20,16 @@ export function describeDifferences(rows: readonly Row[], verbose = false): stri
   if (variants.length === 1) return [];
 
   const [builtIn, changes] = partition(variants, ({ base }) => base === undefined);
+  const pairs = windowed(builtIn, 2).filter(([a, b]) => verbose || !isToldByNames(a!, b!));
   return [
-    ...windowed(builtIn, 2).map(([previous, variant]) =>
-      describeDifference(variant!, previous!, verbose),
-    ),
+    ...pairs.map(([previous, variant]) => describeDifference(variant!, previous!, verbose)),
     ...changes.map((variant) => describeDifference(variant, variant.base!, verbose)),
   ];
 }
+
+/** Two forms of one release differ just as their suffixes say. PreVote is still named, as the main remedy. */
+const isToldByNames = (a: RaftVariant, b: RaftVariant): boolean =>
+  a.name.split("+")[0] === b.name.split("+")[0] && a.rules.preVote === b.rules.preVote;
 
 /** More rules than this are only counted. */
 const maxNamedRules = 2;

@@ -67,7 +67,8 @@ export function findCounterexample(row: Row): Trace | undefined {
 /** Returns the execution behind an answer: the counterexample, or the way into a suspected state. */
 export function findShownTrace(row: Row): Trace | undefined {
   const culprit = findCulprit(row);
-  return culprit?.trace?.claim.kind === "walk" ? culprit.trace : findCounterexample(row);
+  const isWalk = culprit?.cause === "suspicion" && culprit.trace?.claim.kind === "walk";
+  return isWalk ? culprit.trace : findCounterexample(row);
 }
 
 export const serializeTrace = (trace: Trace, directory?: string): string =>

@@ -29,7 +29,7 @@ const shortfalls: Row[] = [
   [{ kind: "capacity", hits: 1 }, "full once; raise its size with --set capacity=N"],
   [{ kind: "campaigns", hits: 2 }, "2 times; raise it with --set maxCampaigns=N"],
   [{ kind: "ownEntries" }, "entries of its own"],
-  [{ kind: "largeGap", hits: 3 }, "depended on it 3 times"],
+  [{ kind: "largeGap", hits: 3 }, "so far apart"],
   [{ kind: "timerBudgets", expiries: 1, heartbeats: 2 }, "expiries=1 and heartbeats=2"],
   [{ kind: "renumbered" }, "renumbered states"],
   [{ kind: "moreCampaigns", searched: 3 }, /within 3 campaigns.*maxCampaigns=3$/],

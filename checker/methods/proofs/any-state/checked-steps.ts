@@ -25,7 +25,8 @@ export interface Protocol {
 
 /** Gives up on the proof unless a statement is true. Its text completes the sentence "it cannot show that …". */
 export function assertProved(isTrue: boolean, statement: string): void {
-  if (!isTrue) throw new ProofFailure(`it cannot show that ${statement}`);
+  const argument = "checker/methods/proofs/any-state/README.md in quorate's repository";
+  if (!isTrue) throw new ProofFailure(`it cannot show that ${statement}; see ${argument}`);
 }
 
 export function runInput(

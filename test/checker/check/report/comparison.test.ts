@@ -70,8 +70,17 @@ test.for([
     compared([], 7),
   ],
 ] as const)("the line says %s", ([expected, result]) => {
-  const [line] = listSearchLines({ ...buildRow(mine, []), besideBase: [result] });
+  const [line] = listSearchLines(buildRow(mine, [result]));
   expect(`${line!.status} | ${line!.text}`).toBe(expected);
+});
+
+test.for([
+  [/^if story of write, [^;]*members\)$/, compared([gain, loss], 7)],
+  [/^if story of read, .*\(simulated, 3 members\)$/, compared([gain])],
+] as const)("the line of a comparison that was not asked for matches %s", ([expected, result]) => {
+  const [line] = listSearchLines({ ...buildRow(mine, []), besideBase: [result] });
+  expect(line!.text).toMatch(expected);
+  expect(line!.text).not.toContain("Better");
 });
 
 test("a comparison alone has a finding, and no verdict", () => {

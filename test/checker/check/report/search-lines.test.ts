@@ -35,7 +35,7 @@ const gaveUp = {
 
 test.for<[string, Result[]]>([
   [
-    "Small scenarios | hold* | in every interleaving of 2 scenarios with 3 members",
+    "Small scenarios | hold* | in every interleaving, with 3 members",
     everyday(stable, { ...stable, assumes: ["it is pure"] }),
   ],
   [
@@ -43,7 +43,7 @@ test.for<[string, Result[]]>([
     everyday(stable, searched("StepDowns", "none found")),
   ],
   [
-    "Small scenarios | hold | in every interleaving of 1 scenario with 3 members; 1 left out, because it needs all members",
+    "Small scenarios | hold | in every interleaving, with 3 members; 1 left out, because it needs all members",
     everyday(
       stable,
       notRun("StepDowns", { verdict: "not checked", reason: "it needs all members" }),
@@ -54,7 +54,7 @@ test.for<[string, Result[]]>([
     everyday(searched("NoTransferTimeoutOrStaleTarget", "not checked", { reason: "it refuses" })),
   ],
   [
-    "Small scenarios | hold | in every interleaving of 1 scenario with 3 members; the change never ran there",
+    "Small scenarios | hold | in every interleaving, with 3 members; the change never ran there",
     everyday({
       ...stable,
       coverage: { differs: false, isExact: true, triesEveryStep: false, unreached: [] },
@@ -70,13 +70,21 @@ test.for<[string, Result[]]>([
     [moveTo("otherScenario", safe, "reads")],
   ],
   [
-    "Random faults | none found | in 100,000 steps with 3 to 5 members, leaving out steps that would trigger a known bug of etcd itself",
+    "Random searches | none found | in 100,000 steps that avoid etcd's known bugs",
     [sampled, { ...sampled, property: "NoPanic" }, moveTo("randomFaults", sampled, "second")],
+  ],
+  [
+    "Random searches | none found | in 1.4 million steps that avoid etcd's known bugs",
+    [{ ...sampled, states: 1_380_000 }, moveTo("randomStarts", sampled, "starts")],
+  ],
+  [
+    "Random searches | none found | in 50,000 steps that avoid etcd's known bugs,Random starts | unknown | it is too large",
+    [sampled, moveTo("randomStarts", undecided("NoPanic"))],
   ],
   ["Safety proof | holds | on any network, for 3 members and logs of up to 2 entries", [proof]],
   ["Safety proof | not proved | it gave up", [proof, gaveUp]],
   [
-    "Safety proof | holds* | on any network, for 3 members and logs of up to 2 entries",
+    "Safety proof | holds* | for 3 members and logs of up to 2 entries",
     [missingChange(proof), { ...proof, property: "NoPanic", assumes: ["it is pure"] }],
   ],
   ["", [moveTo("anyNetwork", notChecked("NoPanic", "it reads clocks"))]],
@@ -90,17 +98,17 @@ test.for<[string, Result[]]>([
     "Liveness proof | not proved | it is incomplete",
     [moveTo("anyState", searched("EventuallyStableLeader", "none found"))],
   ],
-  ["Random faults | violated | mn-1 panics", [sampled, moveTo("randomFaults", panic)]],
+  ["Random searches | violated | mn-1 panics", [sampled, moveTo("randomFaults", panic)]],
   [
-    "Random faults | suspected | it is too large",
+    "Random searches | suspected | it is too large",
     [moveTo("randomFaults", undecided("NoPanic", { cause: "suspicion" }))],
   ],
   [
-    "Random faults | none found | in 50,000 steps with 3 to 5 members, leaving out steps that would trigger a known bug of etcd itself; the change never ran there",
+    "Random searches | none found | in 50,000 steps that avoid etcd's known bugs; the change never ran there",
     [missingChange(sampled), moveTo("randomFaults", notChecked("NoPanic", "no start"), "second")],
   ],
   [
-    "Random starts | none found | in 50,007 states with 2 to 5 members",
+    "Random starts | none found | in 50,007 states",
     [
       moveTo("randomStarts", missingChange(sampled)),
       moveTo("randomStarts", { ...sampled, states: 7, bounds: { members: [2] } }, "second"),
@@ -111,11 +119,11 @@ test.for<[string, Result[]]>([
     everyday(searched("StepDowns", "vacuous", { reason: "nobody leads" })),
   ],
   [
-    "Small scenarios | hold | in every interleaving of 2 scenarios with 3 members",
+    "Small scenarios | hold | in every interleaving, with 3 members",
     everyday(missingChange(stable), searched("StepDowns", "vacuous")),
   ],
   [
-    "Small scenarios | hold | in every interleaving of 1 scenario with 3 members",
+    "Small scenarios | hold | in every interleaving, with 3 members",
     [stable, notChecked("StepDowns", "nobody leads")].map((each) => moveTo("everydayFault", each)),
   ],
   [
@@ -123,11 +131,11 @@ test.for<[string, Result[]]>([
     [stable, sampled].map((each) => moveTo("everydayFault", each)),
   ],
   [
-    "Small scenarios | hold | in every interleaving of 1 scenario with 3 members; 1 left out, because it is too large",
+    "Small scenarios | hold | in every interleaving, with 3 members; 1 left out, because it is too large",
     everyday(stable, searched("StepDowns", "not checked", { reason: "it is too large" })),
   ],
   [
-    "Small scenarios | hold | in every interleaving of 1 scenario with 3 members; 3 left out, because A, or B; the change never ran there",
+    "Small scenarios | hold | in every interleaving, with 3 members; 3 left out, because A, or B; the change never ran there",
     everyday(
       missingChange(stable),
       ...["A", "B", "A"].map((reason) => notChecked("StepDowns", reason)),

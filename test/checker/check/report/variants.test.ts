@@ -23,6 +23,7 @@ test.for([
   ["etcd-3.1.4", "etcd-3.4", "etcd-3.4 changes 12 rules of etcd-3.1.4."],
   ["etcd-3.5", "etcd-3.5.30", "etcd-3.5.30 has the same rules as etcd-3.5."],
   ["etcd-3.5", "etcd-3.5", ""],
+  ["etcd-3.4+prevote+no-check-quorum", "etcd-3.4+prevote", ""],
 ] as const)("the difference between %s and %s", ([first, second, expected]) => {
   expect(describeDifferences([buildRow(first, []), buildRow(second, [])]).join()).toBe(expected);
 });

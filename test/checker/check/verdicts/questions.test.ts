@@ -344,7 +344,7 @@ slowDescribe("a true answer is not withheld", () => {
   slowTest("a field that was taken for a log index leaves the answer unknown", async () => {
     const options = { scenario: "leader-down", electionTick: 5 };
     expect((await ask(findCase("round-robin"), stable, options)).line).toMatch(
-      /^UNKNOWN .*does not keep the exact distance/,
+      /^UNKNOWN .*get so far apart/,
     );
   });
 });

@@ -13,7 +13,7 @@ import { assessKnownBugs, decideAnswer } from "#checker/check/decide-answer.ts";
 import { planCheck, type Plan } from "#checker/check/plan.ts";
 import { createQuestion, listQuestions } from "#checker/check/question.ts";
 import { stateAnswer } from "#checker/check/report/answer.ts";
-import { listSearchLines } from "#checker/check/report/search-lines.ts";
+import { listDetails } from "#checker/check/report/remarks.ts";
 import { toVariant } from "#checker/library/arguments.ts";
 import { isStartAllowed } from "#checker/variants/design.ts";
 import { buildRow, passing, searched, skipped } from "#test/checker/check/report/rows.ts";
@@ -182,7 +182,7 @@ slowTest("a sample states the sizes that it has run", async () => {
   const plan = planFor(defineModule({ allowsStart: ({ length }) => length !== 4 }));
   const outcome = await searchPart(plan, "random-faults/3", 0.1);
   expect(uniq(outcome.results.flatMap(({ bounds }) => bounds?.members ?? []))).toEqual([3, 5]);
-  expect(listSearchLines(outcome)[0]!.text).toContain("with 3 or 5 members");
+  expect(listDetails(outcome)[0]!.items[0]).toContain("3 or 5 members");
 });
 
 slowTest("generated starts are searched even if all of them are large", async () => {

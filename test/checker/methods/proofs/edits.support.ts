@@ -66,6 +66,7 @@ export async function describeAttempt(attempt: () => unknown): Promise<string> {
     return "accepted";
   } catch (error) {
     if (!(error instanceof ProofFailure)) throw error;
-    return error.message.replace(/^it (cannot (show|rule out)|does not cover) (that )?/, "");
+    const [claim] = error.message.split("; see ");
+    return claim!.replace(/^it (cannot (show|rule out)|does not cover) (that )?/, "");
   }
 }
