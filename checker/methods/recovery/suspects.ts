@@ -40,6 +40,8 @@ export interface Suspect {
 const maxProlongation = 256;
 /** The same for each attempt in which one member has all the luck. It gains a term in about three timeouts. */
 const maxLuckyProlongation = 64;
+/** With seven members, a prolongation for every candidate of shrinking would take minutes. */
+const maxShrinkingProlongations = 100;
 
 /** The size of a search grows with the combinations of the running members' timers. */
 export const estimateStates = ({ run: { runner, down } }: Suspect): number =>
@@ -142,12 +144,18 @@ export async function recordSuspicion(
     run: new RandomRun(runner, run.dice, execution, down),
     goal,
   });
-  const staysStuck = (failure: Failure): boolean =>
-    failsAgain(failure, goal, run.dice) &&
-    prolongAttempt(toSuspect(failure), variantSteps, limits) === "none";
+  let prolongations = 0;
+  const seemsStuck = (failure: Failure): boolean => failsAgain(failure, goal, run.dice);
+  function staysStuck(failure: Failure): boolean {
+    if (prolongations === maxShrinkingProlongations || !seemsStuck(failure)) return false;
+    prolongations += 1;
+    return prolongAttempt(toSuspect(failure), variantSteps, limits) === "none";
+  }
   const runner = new ScheduleRunner(run.runner.start, variantSteps.unchecked, []);
   const original = { runner, execution: run.execution, down: run.down };
-  const shrunk = await shrinkFailure(original, options, staysStuck, limits);
+  // As for a trap, a short attempt first stands in for the long ones.
+  let shrunk = await shrinkFailure(original, options, seemsStuck, limits);
+  if (!staysStuck(shrunk)) shrunk = await shrinkFailure(original, options, staysStuck, limits);
 
   const doubt = suspectTrap(toSuspect(shrunk));
   const { setup, machine, path, steps } = followSchedule(shrunk, variantSteps.checked);
