@@ -31,6 +31,8 @@ export function withLostQuorum(
   const { steps, state } = execution.path;
   const repeated = cycle === undefined ? [] : steps.slice(cycle.firstStep - 1);
   const lasting = [state, ...repeated.map(({ before }) => before)].map((each) => each.localStates);
+  // A member that has panicked is down because of the variant, and a count of voters would hide that.
+  if (state.localStates.some(({ panic }) => panic !== null)) return ruling;
 
   // Without CheckQuorum, a leader stays in office.
   const hasLeader = lasting.flat().some(({ up, node }) => up && node.role === "leader");
