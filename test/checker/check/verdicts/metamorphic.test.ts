@@ -337,10 +337,15 @@ type Limit = "soloCampaigns" | "readRetries" | "expiries" | "heartbeats";
 
 relationForEach(
   "every fault with a budget occurs in some execution",
-  fc.tuple(
-    fc.constantFrom("etcd-3.1.4", "etcd-3.5", "raft-basic"),
-    fc.constantFrom(...generalScenarioNames),
-  ),
+  fc
+    .tuple(
+      fc.constantFrom("etcd-3.1.4", "etcd-3.5", "raft-basic"),
+      fc.constantFrom(...generalScenarioNames),
+    )
+    // The model has no membership changes before etcd 3.4, and refuses such a pair.
+    .filter(
+      ([variant, scenario]) => variant !== "etcd-3.1.4" || !/^replace-|changes$/.test(scenario),
+    ),
   Object.keys(faults) as (keyof typeof faults)[],
   async ([variant, scenario], fault) => {
     const [action, options] = faults[fault];
