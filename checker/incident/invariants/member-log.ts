@@ -76,7 +76,7 @@ export function readNewTerm({ parsed: { kind, fields } }: RaftLogLine): number |
 }
 
 /** Like `readNewTerm`, but also reads the lines that mention the term without changing it. */
-function readCurrentTerm(line: RaftLogLine): number | null {
+export function readCurrentTerm(line: RaftLogLine): number | null {
   const { parsed } = line;
   switch (parsed.kind) {
     case "startingElection":

@@ -18,6 +18,8 @@ const startupLines = (term: number): readonly string[] => [
   `${sampleMemberId} became follower at term ${term}`,
   newRaft(term),
 ];
+/** From etcd 3.4 on, a start begins with this line, which has no term. */
+const switched = `${sampleMemberId} switched to configuration voters=()`;
 const voteFor = (peer: string): string =>
   `${sampleMemberId} [logterm: 2, index: 8, vote: 0] cast MsgVote for ${peer} [logterm: 2, index: 8] at term 3`;
 
@@ -40,10 +42,11 @@ const findViolations = async (...logs: Parameters<typeof readHistory>) =>
   findInvariantViolationsInLogs(await readHistory(...logs)).violations.map(({ check }) => check);
 
 /**
- * Returns the process ID for line `i`. A new process starts one line before each `newRaft` line.
+ * Returns the process ID for line `i`. A new process starts one line before each `newRaft` line, or two.
  */
 const pidOf = (lines: readonly string[], i: number): number =>
-  lines.slice(0, i + 2).filter((text) => text.startsWith("newRaft")).length + 10;
+  lines.slice(0, i + (lines[i] === switched ? 3 : 2)).filter((text) => text.startsWith("newRaft"))
+    .length + 10;
 
 test("accepts a restart at the previous term if the member crashed right after becoming a candidate", async () => {
   expect(await findViolations([...startupLines(2), candidate, ...startupLines(2)])).toStrictEqual(
@@ -159,6 +162,23 @@ test.for<[string, string[], string[], string[]]>([
   expect(await findViolations([...startupLines(2), ...ownLines], peerLines)).toEqual(expected);
 });
 
+test("a start that begins without a term still shows which steps are on disk", async () => {
+  const lead = (id: string) => `${id} became leader at term 3`;
+  const ownLines = [
+    ...startupLines(2),
+    candidate,
+    lead(sampleMemberId),
+    switched,
+    ...startupLines(3),
+  ];
+  expect(await findViolations(ownLines, [lead(peerId)])).toEqual(["ElectionSafety"]);
+});
+
+test("a log that begins within a campaign does not show that its term was persisted", async () => {
+  const request = `${sampleMemberId} [logterm: 2, index: 8] sent MsgVote request to ${peerId} at term 3`;
+  expect(await findViolations([request, ...startupLines(2)])).toEqual([]);
+});
+
 const voteForOther = [...hear(3), voteFor(otherId)];
 const lostTerm = [candidate, ...startupLines(2)];
 const hearReply = hearFromMember("MsgAppResp");
@@ -166,6 +186,7 @@ const hearReply = hearFromMember("MsgAppResp");
 // The member logs one line in each second, and its first start takes the seconds 0 and 1.
 test.for<[string, string[], string, string, string]>([
   ["another vote, while it runs", voteForOther, countVote, "03", "violated"],
+  ["another vote, in the last second of its log", voteForOther, countVote, "04", "unknown"],
   ["another vote, just after its log ends", voteForOther, countVote, "05", "unknown"],
   ["another vote, long after that", voteForOther, countVote, "30", "unknown"],
   ["a lost term, before the restart", lostTerm, hearReply, "03", "violated"],
@@ -176,6 +197,13 @@ test.for<[string, string[], string, string, string]>([
     countVote,
     "59",
     "violated",
+  ],
+  [
+    "a vote in the term of its campaign, between two processes",
+    [candidate, "", "", "", ...startupLines(4)],
+    countVote,
+    "04",
+    "unknown",
   ],
   [
     "a vote in a term that it skipped, between two processes",
