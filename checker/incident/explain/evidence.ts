@@ -32,8 +32,8 @@ const maxStepDownMs = 5000;
 export function findEvidence(cause: Cause, outage: Outage, logs: Logs): Evidence {
   const { first, trigger, formerLeader: leader, timeoutMs } = outage;
   const stalls = listStalls(first.timeMs - timeoutMs, trigger.timeMs, logs);
-  const ownStall = compact([selectWorstStall(stalls.filter(({ member }) => member === leader))]);
-  if (cause.kind === "higherTerm") return ownStall;
+  const ownStalls = stalls.filter(({ member }) => member === leader);
+  if (cause.kind === "higherTerm") return compact([selectWorstStall(ownStalls)]);
   if (cause.kind === "leaderHeardNoQuorum") return compact([selectWorstStall(stalls)]);
   if (!isSilenceOf(leader, cause)) return [];
 
@@ -54,7 +54,9 @@ export function findEvidence(cause: Cause, outage: Outage, logs: Logs): Evidence
     sliceByTime(logs.listFactsOf(leader!), first.timeMs, trigger.timeMs + maxStepDownMs),
     "lostQuorum",
   ).slice(0, 1);
-  return [closed, ownStall, stepDown].find((facts) => facts.length > 0) ?? [];
+  // After a stall that ended before the timeout, the leader would have been heard again.
+  const stall = selectWorstStall(ownStalls.filter(({ timeMs }) => timeMs >= first.timeMs));
+  return [compact([stall]), closed, stepDown].find((facts) => facts.length > 0) ?? [];
 }
 
 /** Tests whether others timed out on a known leader. */

@@ -11,7 +11,7 @@
 import { compact, uniqBy } from "es-toolkit";
 
 import type { Logs } from "#checker/incident/explain/logs.ts";
-import { findInvariantViolationsInLogs } from "#checker/incident/invariants/log-invariants.ts";
+import type { LogViolation } from "#checker/incident/invariants/violations.ts";
 import type { Statement } from "#checker/incident/schema.ts";
 import type { LogHistory, LogLine, MemberHistory } from "#traces/logs/history/history.ts";
 import { describeReset } from "#traces/logs/parse/reset.ts";
@@ -23,11 +23,11 @@ export const referral = {
   url: "https://etcd.io/docs/v3.6/op-guide/recovery/",
 };
 
-export const listUnexplained = (logs: Logs): Statement[] => [
+export const listUnexplained = (logs: Logs, violations: readonly LogViolation[]): Statement[] => [
   ...quoteReset(logs.history),
   ...quoteProblems(logs.history),
   ...quoteRemovals(logs),
-  ...quoteConflict(logs.history),
+  ...quoteConflict(violations),
 ];
 
 function quoteReset({ reset }: LogHistory): Statement[] {
@@ -75,13 +75,8 @@ function isReplayed(line: LogLine, { raft }: MemberHistory): boolean {
 }
 
 /** One event usually causes many conflicts, so only the first is quoted. */
-function quoteConflict(history: LogHistory): Statement[] {
-  const {
-    violations: [violation],
-    doubt,
-  } = findInvariantViolationsInLogs(history);
-  if (violation === undefined) return doubt === null ? [] : [citeLines(`${doubt}.`, [])];
-
+function quoteConflict([violation]: readonly LogViolation[]): Statement[] {
+  if (violation === undefined) return [];
   const lines = violation.lines.map(({ line }) => line);
   return [citeLines(`These lines conflict with Raft: ${violation.message}`, lines)];
 }

@@ -105,7 +105,12 @@ test.for<[string, string, string | undefined]>([
     `${timeOut}; 8000 b disconnected a; 9000 a stalled 6000`,
     "The leader, a, sent no heartbeat for 6.0 s.",
   ],
-  ["a stall that was over", `3000 a stalled 900; ${timeOut}`, undefined],
+  [
+    "a stall rather than a closed connection",
+    `4000 b disconnected a closed; ${timeOut}; 7000 a stalled 4000 disk`,
+    "The leader, a, waited for its disk for 4.0 s.",
+  ],
+  ["a stall that was over", `4500 a stalled 900; ${timeOut}`, undefined],
   ["a stall that began later", `${timeOut}; 7000 a stalled 1500 disk`, undefined],
   ["a follower's stall", `4500 c stalled 1500 disk; ${timeOut}`, undefined],
   [

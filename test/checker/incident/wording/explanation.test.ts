@@ -430,19 +430,20 @@ test.for<[string, object, RegExp]>([
     violations: [],
     doubt: null,
   });
-  expect(listUnexplained(analyze(calm, history).logs).map(showWithLines).join(" ")).toMatch(
+  expect(listUnexplained(analyze(calm, history).logs, []).map(showWithLines).join(" ")).toMatch(
     expected,
   );
 });
 
-test.for<[string, string[], string]>([
+test.for<[string, string[], string[], string[]]>([
   [
-    "only the first violation",
+    "only the first violation is quoted",
     ["Two leaders.", "Two votes."],
-    "These lines conflict with Raft: Two leaders. [proof]",
+    ["These lines conflict with Raft: Two leaders. [proof]"],
+    [],
   ],
-  ["a doubt, if there is none", [], "It is undecided. []"],
-])("conflicts: %s", ([, messages, expected]) => {
+  ["a doubt asks for lines, and does not refer to a repair", [], [], ["It is undecided. []"]],
+])("conflicts: %s", ([, messages, unexplained, gaps]) => {
   const violations = messages.map((message) => ({
     message,
     lines: [{ line: createLine("proof") }],
@@ -451,5 +452,7 @@ test.for<[string, string[], string]>([
     violations,
     doubt: "It is undecided",
   } as never);
-  expect(listUnexplained(analyze(calm).logs).map(showWithLines)).toEqual([expected]);
+  const report = describeAnalysis(analyze(calm), null);
+  expect(report.unexplained.map(showWithLines)).toEqual(unexplained);
+  expect(report.gaps.map(showWithLines)).toEqual(gaps);
 });

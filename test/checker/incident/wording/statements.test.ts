@@ -43,12 +43,12 @@ test.for<[string, string, string]>([
   ["an exit says most", "10 c exited; 20 b disconnected c; 30 a lostQuorum 2", "c had exited."],
   [
     "the longest stall",
-    `3000 a stalled 600; 4000 a stalled 900; ${timeOut}`,
+    `${timeOut}; 5100 a stalled 600; 5200 a stalled 900`,
     "The leader, a, sent no heartbeat for 0.9 s.",
   ],
   [
     "a disk's stall says more",
-    `4000 a stalled 600 disk; 4000 a stalled 900; ${timeOut}`,
+    `${timeOut}; 5100 a stalled 600 disk; 5100 a stalled 900`,
     "The leader, a, waited for its disk for 0.6 s.",
   ],
   [
