@@ -30,11 +30,10 @@ import { loadUserFile, UsageError } from "#traces/util/usage-error.ts";
 
 /**
  * Loads the properties to check. Each element of `given` is the name of a built-in property or
- * group, the path of a module, or a property object. `maxRounds` adds `ElectionRounds:n`.
+ * group, the path of a module, or a property object.
  */
-export function loadProperties(given: readonly (string | UserProperty)[], maxRounds?: number) {
+export function loadProperties(given: readonly (string | UserProperty)[]) {
   const names = given.filter(isString).filter((name) => !isModulePath(name));
-  if (maxRounds !== undefined) names.push(`ElectionRounds:${maxRounds}`);
   const userProperties = given.flatMap((entry, i) => {
     if (!isString(entry)) return parseUserProperty(entry, `properties[${i}]`);
     if (!isModulePath(entry)) return [];

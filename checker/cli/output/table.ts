@@ -22,10 +22,8 @@ export interface TextTable {
 
 const columnGap = "  ";
 
-/** A row with one cell is a heading, which may be wider than its column. */
 function measureColumns({ head, rows }: TextTable): number[] {
-  const measured = [head, ...rows.filter(({ length }) => length > 1)];
-  return head.map((_, i) => Math.max(...measured.map((row) => textOf(row[i] ?? "").length)));
+  return head.map((_, i) => Math.max(...[head, ...rows].map((row) => textOf(row[i] ?? "").length)));
 }
 
 /** Formats a table with aligned columns, coloring the verdicts if the output is a terminal. */

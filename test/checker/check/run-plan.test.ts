@@ -196,7 +196,8 @@ test.for([
 
 test("progress is reported after each task", async () => {
   const reports: unknown[] = [];
-  await runCheck(toPlan([define("holds"), define("none found")]), answer, ({ results }, pending) =>
+  const plan = toPlan([define("holds"), define("none found")]);
+  await runChecks([plan], answer, ({ results }, pending) =>
     reports.push([format(results), pending.length]),
   );
   expect(reports).toEqual([

@@ -89,12 +89,12 @@ test.for([
   expect(lines).toEqual(["bold(one)  bold(two)", `${colored}    b`]);
 });
 
-test("a short row widens its columns, unless it is a heading", () => {
+test("a short row widens its columns", () => {
   const lines = formatTerminalTable({
     head: ["a", "b", "c"],
-    rows: [["A heading"], ["one", "two"]],
+    rows: [["one", "two"]],
   });
-  expect(lines).toEqual(["a    b    c", "A heading", "one  two"]);
+  expect(lines).toEqual(["a    b    c", "one  two"]);
 });
 
 test.for<[number[], number, number[]]>([
