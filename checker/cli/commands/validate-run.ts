@@ -29,14 +29,6 @@ export interface ValidateLogsCommandOptions {
   readonly format: "text" | "json";
 }
 
-interface ValidationRequest {
-  readonly paths: readonly string[];
-  readonly options: ValidateLogsCommandOptions;
-  /** The options that the user typed, such as "--out". Each must have an effect. */
-  readonly givenFlags: readonly string[];
-  readonly out: (text: string) => void;
-}
-
 interface SortedFiles {
   /** What was read from the files that are no histories. It is an error if none is a log. */
   readonly logs: LogHistory | NoLogError;
@@ -52,16 +44,26 @@ const exitCodeOf = {
   unknown: exitCodes.unknown,
 } as const;
 
-/** Returns the exit code. */
-export async function validateFiles(request: ValidationRequest): Promise<number> {
-  const { options, out } = request;
-  const files = await classifyFiles(request.paths, startTimeout(options.maxSeconds));
-  if (isRequestToReplay(files, request))
+/**
+ * Checks all logs and histories among the files, and prints the reports.
+ *
+ * @param givenFlags - The options that the user typed, such as "--out". Each must have an effect.
+ * @returns The exit code: 1 if any check fails, or else 3 if one is undecided.
+ * @throws UsageError if nothing can be checked, or an option applies to none of the files.
+ */
+export async function validateFiles(
+  paths: readonly string[],
+  options: ValidateLogsCommandOptions,
+  out: (text: string) => void,
+  givenFlags: readonly string[] = [],
+): Promise<number> {
+  const files = await classifyFiles(paths, startTimeout(options.maxSeconds));
+  if (isRequestToReplay(files, givenFlags))
     return selectWorstCode(files.map(({ name }) => runReplayCommand(name, out)));
 
   const sorted = await sortFiles(files, options);
   rejectUnsupportedFiles(sorted);
-  rejectIdleOptions(request.givenFlags, sorted);
+  rejectIdleOptions(givenFlags, sorted);
   const { nonLogs, hasLogs, hasHistories } = sorted;
   if (hasHistories && !hasLogs) return validateClientHistories(nonLogs, options, out);
 
@@ -83,12 +85,9 @@ export async function validateFiles(request: ValidationRequest): Promise<number>
 const flagsOfReplay = ["--quiet", "--max-seconds", "--max-memory"];
 
 /** Someone who asks to validate traces means `replay`, unless an option is one that only `validate` has. */
-function isRequestToReplay(
-  files: readonly ClassifiedFile[],
-  { givenFlags }: ValidationRequest,
-): boolean {
+function isRequestToReplay(files: readonly ClassifiedFile[], flags: readonly string[]): boolean {
   const areTraces = files.length > 0 && files.every(({ isTrace }) => isTrace);
-  return areTraces && givenFlags.every((flag) => flagsOfReplay.includes(flag));
+  return areTraces && flags.every((flag) => flagsOfReplay.includes(flag));
 }
 
 /** A history shows in a file's first lines, but only reading the rest shows which of the others are logs. */

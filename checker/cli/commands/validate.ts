@@ -44,7 +44,9 @@ export function addValidateLogsCommand(
     .action(async (paths: string[], options: ValidateLogsCommandOptions, command: Command) => {
       if (command.getOptionValue("out") === "-")
         throw new UsageError("--out -: expected a directory.");
-      setExitCode(await runValidateLogsCommand(paths, options, out, listGivenFlags(command)));
+      // Other commands need no parser of logs or histories, so those are loaded on demand.
+      const { validateFiles } = await import("./validate-run.ts");
+      setExitCode(await validateFiles(paths, options, out, listGivenFlags(command)));
     });
 }
 
@@ -57,21 +59,4 @@ function listGivenFlags(command: Command): string[] {
       (option) => option.negate === (command.getOptionValue(option.attributeName()) === false),
     )
     .map((option) => option.long!);
-}
-
-/**
- * Checks all logs and histories among the files, and prints the reports.
- *
- * @returns The exit code: 1 if any check fails, or else 3 if one is undecided.
- * @throws UsageError if nothing can be checked, or an option applies to none of the files.
- */
-export async function runValidateLogsCommand(
-  paths: readonly string[],
-  options: ValidateLogsCommandOptions,
-  out: (text: string) => void,
-  givenFlags: readonly string[] = [],
-): Promise<number> {
-  // Other commands need no parser of logs or histories, so those are loaded on demand.
-  const { validateFiles } = await import("./validate-run.ts");
-  return validateFiles({ paths, options, givenFlags, out });
 }

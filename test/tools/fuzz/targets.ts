@@ -15,7 +15,7 @@ import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
 import { traceExporters, verifyAndExportTrace } from "#checker/library/export-trace.ts";
 import { runReplayCommand } from "#checker/cli/commands/replay.ts";
 import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
-import { runValidateLogsCommand } from "#checker/cli/commands/validate.ts";
+import { validateFiles } from "#checker/cli/commands/validate-run.ts";
 import { escapeControlCharacters } from "#checker/cli/output/terminal.ts";
 import { readScenarioFile } from "#checker/options/scenario-files.ts";
 import { readVariantFile } from "#checker/options/variant-files.ts";
@@ -176,9 +176,7 @@ async function fuzzValidate(path: string, random: SeededRandom): Promise<string 
     quiet: true,
     maxSeconds: 0.05,
   };
-  const outcome = await captureCommandOutcome((out) =>
-    runValidateLogsCommand([path], options, out),
-  );
+  const outcome = await captureCommandOutcome((out) => validateFiles([path], options, out));
   return findCliOutcomeProblem(outcome, [0, 1, 3], format === "text" ? "terminal" : "json");
 }
 

@@ -8,8 +8,10 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
 import { UsageError } from "#traces/util/usage-error.ts";
-import { runValidateLogsCommand } from "#checker/cli/commands/validate.ts";
-import type { ValidateLogsCommandOptions } from "#checker/cli/commands/validate-run.ts";
+import {
+  validateFiles,
+  type ValidateLogsCommandOptions,
+} from "#checker/cli/commands/validate-run.ts";
 import { parseDocument } from "#traces/format/read.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { findRecording } from "#test/checker/incident/helpers.ts";
@@ -27,9 +29,7 @@ async function run(
   overrides: Partial<ValidateLogsCommandOptions>,
 ): Promise<{ readonly code: number; readonly out: string }> {
   const lines: string[] = [];
-  const code = await runValidateLogsCommand(paths, { ...options, ...overrides }, (text) =>
-    lines.push(text),
-  );
+  const code = await validateFiles(paths, { ...options, ...overrides }, (text) => lines.push(text));
   return { code, out: lines.join("\n") };
 }
 
