@@ -58,12 +58,10 @@ export const createFormatOption = (...names: readonly [string, ...string[]]): Op
 export const createQueueOption = (description: string): Option =>
   new Option("--queue <url>", description).env("QUORATE_QUEUE");
 
-export const addQuietOption = (command: Command): Command =>
-  command.option("--quiet", "do not report progress on standard error");
-
-/** Adds the options that supply what logs may not state. */
+/** Adds the options of the commands that read logs. */
 export const addLogOptions = (command: Command): Command =>
   command
+    .option("--quiet", "do not report progress on standard error")
     .option(
       "--member <name=id>",
       "name of a member that the logs identify only by ID; may be repeated",

@@ -13,7 +13,6 @@ import {
   createFormatOption,
   parseDurationSeconds,
   createIntegerParser,
-  addQuietOption,
   type CommandContext,
 } from "./options.ts";
 import type { ValidateLogsCommandOptions } from "./validate-run.ts";
@@ -22,7 +21,7 @@ export function addValidateLogsCommand(
   program: Command,
   { out, setExitCode }: CommandContext,
 ): void {
-  addLogOptions(addQuietOption(program.command("validate")))
+  addLogOptions(program.command("validate"))
     .description("check invariants in etcd's logs, or a Jepsen history")
     .argument("<file...>", 'logs, histories or directories, or "-" for standard input')
     .addOption(

@@ -9,6 +9,7 @@
  *     Report   traces-out/etcd-3.1.4/index.html
  */
 
+import type { Answer } from "#checker/check/decide-answer.ts";
 import { endSentence, wrapText } from "#traces/util/format.ts";
 import { highlightAnswer, terminalColors } from "./terminal.ts";
 
@@ -20,11 +21,7 @@ export const joinParagraphs = (paragraphs: readonly (readonly string[])[]): stri
   paragraphs.flatMap((each) => (each.length > 0 ? ["", ...each] : [])).slice(1);
 
 /** Puts PASS, FAIL or UNKNOWN before a text. Each line of the text begins a line of the screen. */
-export function formatVerdict(
-  { verdict }: { readonly verdict: keyof typeof highlightAnswer },
-  text: string,
-  margin = "",
-): string[] {
+export function formatVerdict(verdict: Answer, text: string, margin = ""): string[] {
   const word = verdict.toUpperCase();
   const indent = " ".repeat(`${margin}${word}  `.length);
   const lines = text.split("\n").flatMap((line) => wrapText(line, indent, indent));

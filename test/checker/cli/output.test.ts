@@ -56,10 +56,7 @@ test.for([
 
 test("each line of an answer is indented by its margin and its word, without the colors", () => {
   vi.spyOn(highlightAnswer, "fail").mockImplementation((word) => `<${word}>`);
-  expect(formatVerdict({ verdict: "fail" }, "one\ntwo", "  ")).toEqual([
-    "  <FAIL>  one",
-    "        two",
-  ]);
+  expect(formatVerdict("fail", "one\ntwo", "  ")).toEqual(["  <FAIL>  one", "        two"]);
 });
 
 function showColors(): void {
