@@ -60,6 +60,30 @@ export const checkOptionSchemas: Record<keyof CheckOptions, object> = {
   maxEntries: createIntegerSchema("a positive integer", 1),
 };
 
+/** The flags of the command, apart from `--property` and those about its output and its threads. */
+export const flagNames = [
+  "maxRounds",
+  "skip",
+  "quick",
+  "effort",
+  "seed",
+  "members",
+  "heartbeatInterval",
+  "electionTimeout",
+  "electionTick",
+  "latency",
+  "scenario",
+  "set",
+  "delay",
+  "crashes",
+  "restarts",
+  "proposals",
+  "loss",
+  "maxEntries",
+  "maxStates",
+  "maxSeconds",
+] as const;
+
 export const validateCheckOptions = createOptionsValidator(
   "options",
   checkOptionSchemas,

@@ -7,6 +7,7 @@ import { computeDeadlineMs } from "#checker/check/executors/default-limits.ts";
 import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
 import {
   checkOptionSchemas,
+  flagNames,
   type CheckOptions as QuestionOptions,
 } from "#checker/check/check-options.ts";
 import { createOptionsValidator } from "#checker/options/options-validator.ts";
@@ -27,30 +28,6 @@ import type { TraceWithEvents } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { parseTexts, toVariant, type ModelConfig, type WithText } from "./arguments.ts";
-
-/** The flags of the command, apart from `--property` and those about its output and its threads. */
-export const flagNames = [
-  "maxRounds",
-  "skip",
-  "quick",
-  "effort",
-  "seed",
-  "members",
-  "heartbeatInterval",
-  "electionTimeout",
-  "electionTick",
-  "latency",
-  "scenario",
-  "set",
-  "delay",
-  "crashes",
-  "restarts",
-  "proposals",
-  "loss",
-  "maxEntries",
-  "maxStates",
-  "maxSeconds",
-] as const;
 
 /** The options of {@link check}. Each has the name of the command's flag, in camelCase. */
 export interface CheckOptions extends WithText<Pick<QuestionOptions, (typeof flagNames)[number]>> {
