@@ -21,16 +21,16 @@ const settingFields = Object.keys({
   oneEntryPerAppend: true,
 } satisfies Record<keyof ClusterSettings, true>);
 
-const definitions = new Map<string, RaftRuleDefinition>(
+export const ruleDefinitions = new Map<string, RaftRuleDefinition>(
   Object.entries({ ...requiredRuleDefinitions, ...optionalRuleDefinitions }),
 );
-export const rulesFields = [...definitions.keys(), ...settingFields, "module", "quorum"];
+export const rulesFields = [...ruleDefinitions.keys(), ...settingFields, "module", "quorum"];
 
 /** @throws HelperCallError if a field does not exist, or a rule has an impossible value. */
 export function assertKnownRules(rules: object): void {
   for (const name in rules) {
     const value = (rules as Record<string, string | boolean | undefined>)[name];
-    const allowed = definitions.get(name)?.values;
+    const allowed = ruleDefinitions.get(name)?.values;
     if (allowed === undefined && !rulesFields.includes(name)) {
       const [similar] = suggestSimilarNames(name, rulesFields);
       const hint = similar ? `did you mean "${similar}"?` : '"quorate list rules" shows them';

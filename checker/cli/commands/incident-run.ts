@@ -7,6 +7,7 @@ import { attempt } from "es-toolkit";
 
 import { defaultMaxSeconds, startLimits } from "#checker/check/executors/default-limits.ts";
 import { ThreadPool } from "#checker/check/executors/threads.ts";
+import { serializeTrace } from "#checker/check/report/files.ts";
 import { formatExplanation, formatModelResults } from "#checker/cli/output/incident-screen.ts";
 import { formatPath } from "#checker/cli/output/layout.ts";
 import { createProgressReporter } from "#checker/cli/output/status-line.ts";
@@ -27,7 +28,6 @@ import type { LogHistory } from "#traces/logs/history/history.ts";
 import type { LogSource } from "#traces/logs/files/sources.ts";
 import { parseMemberAlias } from "#traces/logs/parse/member-names.ts";
 import { readLogs } from "#traces/logs/parse/read-logs.ts";
-import { withEvents } from "#traces/render/counterexample.ts";
 import { formatList } from "#traces/util/format.ts";
 import { resolvePackageFile } from "#traces/util/package-files.ts";
 import { unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
@@ -126,10 +126,7 @@ function readExample(): LogSource {
 function saveTrace(incident: Incident, directory: string | false): void {
   const trace = listTraces(incident).get(traceNames.match);
   if (trace === undefined || directory === false) return;
-  saveReportFiles(
-    directory,
-    new Map([[fileNames.trace, serializeQuorateDocument(withEvents(trace), directory)]]),
-  );
+  saveReportFiles(directory, new Map([[fileNames.trace, serializeTrace(trace, directory)]]));
 }
 
 /** Nothing is deleted, so this returns the files that could be mistaken for a part of the new report. */

@@ -6,11 +6,10 @@ import type { Command } from "commander";
 
 import { saveReportFiles } from "#traces/format/write.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { loadWithTimeout } from "#checker/check/executors/endless-calls.ts";
-import { resolveVariant } from "#checker/options/setup.ts";
 import { findModuleScript } from "#checker/variants/load.ts";
 import { saveExport } from "./export.ts";
 import { createIntegerParser, type CommandContext } from "./options.ts";
+import { loadNamedVariant } from "./trace-input.ts";
 
 type PlayFlags = { members?: number; scenario?: string; out?: string };
 
@@ -32,12 +31,7 @@ export function addPlayCommand(program: Command, { out }: CommandContext): void 
 
       const { out: file = join("traces-out", "play", "index.html"), ...model } = flags;
       const starts =
-        name === undefined
-          ? listIncidentStarts(model)
-          : listStarts(
-              loadWithTimeout(() => resolveVariant(name)),
-              model,
-            );
+        name === undefined ? listIncidentStarts(model) : listStarts(loadNamedVariant(name), model);
       const { trace } = starts[0]!;
       const script = findModuleScript(trace.rules.module);
       const page = await renderTracePage(trace, { starts }, script);

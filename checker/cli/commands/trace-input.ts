@@ -85,7 +85,7 @@ export function readTraceFile(path: string, variant: TraceOptions["variant"] = [
   return trace;
 }
 
-const loadNamedVariant = (name: string) => loadWithTimeout(() => resolveVariant(name));
+export const loadNamedVariant = (name: string) => loadWithTimeout(() => resolveVariant(name));
 
 /** Loads the property that a trace claims to violate from a user's file. */
 export function loadClaimedProperty({ claim: { property: name } }: Trace, file: string) {
