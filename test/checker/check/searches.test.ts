@@ -47,7 +47,7 @@ test.for<[string, ...Case]>([
   ],
   ["scenario: in the scenario bootstrap", searches.scenarioForProgress, { scenario: "bootstrap" }],
   ["simulation: in a simulation of rejoin", searches.simulation(1)],
-  ["base: in the scenario rejoin", searches.ofBase(searches.scenario())],
+  ["base: in the scenario rejoin", searches.ofBase(searches.scenario)],
   ["otherScenario: in the scenario reads", searches.scenarioWithinTiming("reads")],
   ["otherScenario: in the scenario partition", searches.builtIn("partition")],
   ["scenario: in the scenario rejoin-2-behind", searches.shortRejoin],
@@ -317,7 +317,7 @@ test("an error of allowsStart is not excused with three members", () => {
 const claim = { name: "Claim", description: "", checkState: () => null };
 const [stable, time] = ["EventuallyStableLeader", "RecoveryTime"];
 const noFsync = toVariant("etcd-3.6+no-fsync");
-const losingPower: Case = [searches.scenario(), { powerLosses: 1, restarts: 1, reads: 1 }, noFsync];
+const losingPower: Case = [searches.scenario, { powerLosses: 1, restarts: 1, reads: 1 }, noFsync];
 
 specify(
   "the obstacle to a property",
@@ -357,7 +357,7 @@ specify(
       "the quorum needs the victim": [stable, faults.followerReturns, { members: 2 }],
     },
     evaded: {
-      "a module excludes a scenario's start": [stable, searches.scenario(), {}, withoutStarts],
+      "a module excludes a scenario's start": [stable, searches.scenario, {}, withoutStarts],
     },
     undecidable: {
       "a limit meets power losses": ["ElectionRounds:1", ...losingPower],
