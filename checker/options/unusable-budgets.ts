@@ -41,7 +41,7 @@ export function findUnusableBudgets(setup: ModelSetup): Map<BudgetName, string> 
     memberRules: resolveMemberRules(resolveSetupRules(setup), scenario),
   };
 
-  const noLeader = canAnyMemberKnowLeader(setup, members)
+  const noLeader = canAnyMemberKnowLeader(cluster)
     ? null
     : "no member knows who the leader is, and no member can reach a quorum to be elected";
   // Otherwise, clocks drive the timers, and nothing counts how often they fire.
@@ -163,16 +163,13 @@ function explainUnusableInputs({ variant }: ModelSetup): string | null {
  * member may be able to win an election. The test is conservative: it returns false only if
  * permanent faults separate every member from a quorum.
  */
-function canAnyMemberKnowLeader(
-  { variant, scenario }: ModelSetup,
-  members: readonly Member[],
-): boolean {
+function canAnyMemberKnowLeader(cluster: InitialCluster): boolean {
+  const { scenario, members, memberRules } = cluster;
   const { targets, budgets, flappingLinks = [], unlimitedFaults = false } = scenario;
-  const rules = resolveSetupRules({ variant, scenario });
   if (members.some(({ up, node }) => up && knowsLeader(node))) return true;
   // A membership change may redefine the quorum, and a flapping link may heal.
   if (
-    !guaranteesOf(rules).needsMajority ||
+    !guaranteesOf(resolveSetupRules(cluster)).needsMajority ||
     scenarioHasMembershipChanges(scenario) ||
     flappingLinks.length > 0
   )
@@ -185,7 +182,6 @@ function canAnyMemberKnowLeader(
     );
   const canSend = (from: Member, to: Member): boolean =>
     [from, to].every((end) => isLinkUp(end, from.node.id, to.node.id));
-  const memberRules = resolveMemberRules(rules, scenario);
   return running.some((candidate) => {
     const voters = running.filter(
       (peer) => peer === candidate || (canSend(candidate, peer) && canSend(peer, candidate)),

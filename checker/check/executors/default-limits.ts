@@ -40,8 +40,7 @@ export function startLimits(asked: SearchLimitOptions): Limits {
   // `computeDeadlineMs` sets deadlines by this clock, so they must be tested by it too.
   const nowMs = () => Date.now();
   const limits = new Limits({ maxStates: asked.maxStates ?? Infinity, findFullMemory, nowMs });
-  const deadlineMs = limits.options.nowMs() + 1000 * (asked.maxSeconds ?? defaultMaxSeconds);
-  return limits.with({ deadlineMs });
+  return limits.within(1000 * (asked.maxSeconds ?? defaultMaxSeconds));
 }
 
 /** The part of the heap limit that is reserved for the young generation. */
