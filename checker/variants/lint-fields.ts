@@ -3,29 +3,9 @@
 import type { AnyNode, Function as FunctionNode, ObjectExpression } from "acorn";
 import { simple } from "acorn-walk";
 
-import type { NodeInput } from "#model/raft/inputs.ts";
 import { rulesFields } from "./known-rules.ts";
-import { createResultSchemas } from "./result-schema.ts";
+import { createResultSchemas, inputFields } from "./result-schema.ts";
 import type { Mistake, ParsedCode } from "./syntax.ts";
-
-type FieldOfAny<Union> = Union extends unknown ? keyof Union : never;
-
-/**
- * It is written as a record, so that to omit a field is a compile error. A step never sees `name`, because the
- * name of a module's own input becomes its `kind`. Nor does it see `upgrades`.
- */
-const inputFields = Object.keys({
-  kind: true,
-  draws: true,
-  fires: true,
-  message: true,
-  change: true,
-  to: true,
-  context: true,
-  advance: true,
-  peer: true,
-  value: true,
-} satisfies Record<Exclude<FieldOfAny<NodeInput>, "name" | "upgrades">, true>);
 
 export function listUnknownFields(code: ParsedCode): Mistake[] {
   const mistakes: Mistake[] = [];
