@@ -47,8 +47,8 @@ interface HistoryOptions extends HistoryReadingOptions, SearchLimitOptions {
 /**
  * Checks each history within its own limits, and with `--out` draws its timeline.
  *
- * @param logs - The report on any logs that were given with the histories.
- * @returns The exit code: 1 if a history or `logs` fails its check, or else 3 if one is undecided.
+ * @param logs - The report on any logs that were given with the histories. The JSON includes it.
+ * @returns The exit code: 1 if a history fails its check, or else 3 if one is undecided.
  * @throws UsageError if a history is malformed or a timeline cannot be saved, but only after the
  *   other results have been printed.
  */
@@ -61,8 +61,7 @@ export async function validateClientHistories(
   const run: HistoryRun = { files, logs, startMs: Date.now(), results: [], errors: [] };
   const isText = options.format === "text";
   for (const file of files.filter((own) => !isSkippedFile(own))) {
-    const { checked, error } = await checkFile(file, options);
-    if (error !== null) run.errors.push(error);
+    const checked = await checkFile(file, options, run.errors);
     if (checked === null) continue;
     run.results.push(checked.result);
     if (isText) out(formatResult(checked.history, checked.result));
@@ -71,9 +70,8 @@ export async function validateClientHistories(
   const ending = isText ? formatTextEnding(run) : compact([formatJson(run)]);
   for (const text of ending) out(text);
   if (run.errors.length > 0) throw combineErrors(run.errors);
-  if (hasFailed(run)) return exitCodes.fail;
-  const isUndecided = countResults("unknown", run) > 0 || logs?.verdict === "unknown";
-  return isUndecided ? exitCodes.unknown : exitCodes.pass;
+  if (countResults("not-linearizable", run) > 0) return exitCodes.fail;
+  return countResults("unknown", run) > 0 ? exitCodes.unknown : exitCodes.pass;
 }
 
 /** The files of a command, and what is known about them so far. */
@@ -85,27 +83,24 @@ interface HistoryRun {
   readonly errors: UsageError[];
 }
 
-/** A file has both a result and an error if it was checked, but its timeline could not be saved. */
-interface FileOutcome {
-  readonly checked: { history: ClientHistory; result: LinearizabilityResult } | null;
-  readonly error: UsageError | null;
-}
-
-async function checkFile(file: ClassifiedFile, options: HistoryOptions): Promise<FileOutcome> {
+/** Adds to `errors` if the history is malformed, and then returns null, or if its timeline cannot be saved. */
+async function checkFile(file: ClassifiedFile, options: HistoryOptions, errors: UsageError[]) {
   // The user's time limit includes the reading. The default one does not, since histories can be large.
   const userLimits = options.maxSeconds === undefined ? null : startLimits(options);
   const history = await readClientHistory(file, options).catch(returnUsageError);
   if (history instanceof UsageError) {
     // The command line then shows an example of a valid history.
     history.fileKind = "history";
-    return { checked: null, error: history };
+    errors.push(history);
+    return null;
   }
 
   const result = checkLinearizability(history, userLimits ?? startLimits(options));
-  if (options.out === undefined) return { checked: { history, result }, error: null };
+  if (options.out === undefined) return { history, result };
   const html = await saveTimeline(history, result, options.out).catch(returnUsageError);
-  if (html instanceof UsageError) return { checked: { history, result }, error: html };
-  return { checked: { history, result: { ...result, html } }, error: null };
+  if (typeof html === "string") return { history, result: { ...result, html } };
+  errors.push(html);
+  return { history, result };
 }
 
 /** One bad file must not keep the others from being checked. Any other error is a bug. */
@@ -124,9 +119,6 @@ function combineErrors(errors: readonly UsageError[]): UsageError {
 
 const countResults = (verdict: LinearizabilityResult["verdict"], { results }: HistoryRun): number =>
   results.filter((result) => result.verdict === verdict).length;
-
-const hasFailed = (run: HistoryRun): boolean =>
-  countResults("not-linearizable", run) > 0 || run.logs?.verdict === "violated";
 
 /** Returns the report, or "" while no history has been checked. */
 function formatJson({ files, logs, startMs, results }: HistoryRun): string {

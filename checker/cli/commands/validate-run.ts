@@ -79,7 +79,8 @@ export async function validateFiles(
   }
   // As JSON, the report on the logs becomes a part of that on the histories.
   if (options.format === "text") out(`${formatValidationReport(shareable)}\n`);
-  return validateClientHistories(nonLogs, options, out, shareable);
+  const ofHistories = await validateClientHistories(nonLogs, options, out, shareable);
+  return selectWorstCode([exitCodeOf[report.verdict], ofHistories]);
 }
 
 const flagsOfReplay = ["--quiet", "--max-seconds", "--max-memory"];
