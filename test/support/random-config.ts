@@ -7,7 +7,7 @@ import fc from "fast-check";
 import type { TestContext } from "vitest";
 
 import { resolveModelOptions } from "#checker/options/setup.ts";
-import type { ModelConfig } from "#checker/library/arguments.ts";
+import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ScenarioFile, VariantFile } from "#traces/format/input-files.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
@@ -182,7 +182,7 @@ const scenario = fc
 /** Resolves a configuration into a model setup, or returns null if the configuration is invalid. */
 export function tryResolveModel({ variant, ...options }: RandomModelConfig): ModelSetup | null {
   try {
-    return resolveModelOptions(variant, options);
+    return resolveModelOptions(toVariant(variant), options);
   } catch (error) {
     if (error instanceof UsageError) return null;
     throw error;
@@ -259,7 +259,7 @@ export const arbitraryModelSetup: fc.Arbitrary<ModelSetup> = fc
     rarely(fc.constantFrom("parallel", "never"), 9),
   )
   .map(([{ variant, ...options }, network, bounds, fsync]) => {
-    const setup = withSearchOverrides(resolveModelOptions(variant, options), {
+    const setup = withSearchOverrides(resolveModelOptions(toVariant(variant), options), {
       ...network,
       ...bounds,
     });

@@ -2,7 +2,7 @@
 
 import type { VariantFile, VariantModule } from "#checker/api.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
-import { buildModel } from "#checker/options/setup.ts";
+import { parseVariantDocument } from "#checker/options/variant-files.ts";
 import type { Plan } from "#checker/check/plan.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import { stateAnswer } from "#checker/check/report/answer.ts";
@@ -55,6 +55,6 @@ export const defineModule = (fields: Partial<VariantModule> = {}): VariantModule
 
 /** Returns a row about a change to etcd 3.6, for which the user has named these properties. */
 export function buildRow(results: readonly Result[], ...named: string[]): Row {
-  const question = createQuestion(buildModel(defineChange()).variant);
+  const question = createQuestion(parseVariantDocument(defineChange()));
   return { question: { ...question, named }, results, besideBase: [] };
 }

@@ -11,6 +11,7 @@ import { formatBounds } from "#checker/check/bounds.ts";
 import { checkModel } from "#checker/core/check-model.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { buildModel, resolveModelOptions, resolveVariant } from "#checker/options/setup.ts";
+import { parseVariantDocument } from "#checker/options/variant-files.ts";
 import { reductionRegistry } from "#model/reductions/registry.ts";
 import { searchPart } from "#test/checker/check/support.ts";
 import { check } from "#test/support/api.ts";
@@ -158,8 +159,8 @@ test("a variant may extend a release, but unknown releases and reused names are 
     extends: "etcd-3.4.41",
     rules: {},
   } as const;
-  expect(resolveModelOptions(file, {}).variant.rules.repeatedRead).toBe("sameId");
-  expect(() => resolveModelOptions({ ...file, name: "etcd-3.4.42" }, {})).toThrow(UsageError);
+  expect(parseVariantDocument(file).rules.repeatedRead).toBe("sameId");
+  expect(() => parseVariantDocument({ ...file, name: "etcd-3.4.42" })).toThrow(UsageError);
   expect(() => resolveVariant("etcd-3.5.999")).toThrow(/latest known release/);
   expect(resolveVariant("etcd-3.3.2").rules.restartTicks).toBe("electionTickLess1AtOnce");
   expect(resolveVariant("etcd-3.3.3").rules.restartTicks).toBe("electionTickLess2OncePeersConnect");
