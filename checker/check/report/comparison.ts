@@ -22,7 +22,8 @@ export function describeComparison({ comparison, bounds }: Result, isAsked = tru
     differences.find(({ direction }) => direction === wanted),
   );
   const gaps = describeGaps(comparison!);
-  const largest = loss ?? gain;
+  // An undecided story may hide a loss, so "better" must mention it.
+  const largest = loss ?? (gaps.length === 0 ? gain : undefined);
   if (!isAsked && largest !== undefined)
     return { status: largest.direction, text: describeDifference(largest, "simulated, ") };
 

@@ -12,6 +12,7 @@ import { compact, difference, partition, sumBy, union, uniq, uniqBy } from "es-t
 
 import { formatBounds } from "#checker/check/bounds.ts";
 import { isAboutSafety, type Result, type Row } from "#checker/check/result.ts";
+import { eventuallyCommitted } from "#checker/core/properties/progress-properties.ts";
 import { findProperty, safetyProperties } from "#checker/core/properties/properties.ts";
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import { sharedRules } from "#checker/options/build-rollout.ts";
@@ -181,8 +182,12 @@ const formatSizes = (results: Results): string =>
   formatBounds({ members: results.flatMap(({ bounds }) => bounds?.members ?? []) });
 
 /** A star refers to what the searches have assumed about a module. */
-const describeExtent = (results: Results): string =>
-  `every interleaving${results.some(({ assumes }) => assumes) ? "*" : ""} with ${formatSizes(results)}, instant messages and no client writes`;
+function describeExtent(results: Results): string {
+  const star = results.some(({ assumes }) => assumes) ? "*" : "";
+  const hasWrite = results.some(({ property }) => property === eventuallyCommitted.name);
+  const writes = hasWrite ? "no client writes but that of EventuallyCommitted" : "no client writes";
+  return `every interleaving${star} with ${formatSizes(results)}, instant messages and ${writes}`;
+}
 
 /** Returns clauses for what neither the first line nor the lines above say. */
 export function listRolloutNotes({ question: { variant } }: Row): string[] {

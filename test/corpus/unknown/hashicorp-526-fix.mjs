@@ -1,4 +1,6 @@
 // Source: hashicorp/raft PR 526, the fix: the term of a learner that asks for a vote is adopted.
+// This port is probably broken: a voter with an uncommitted removal ignores the only member that could win.
+// The terms then diverge, so no search can confirm it.
 import { appliedMembership, ignore, isMessage, send, stepDown } from "quorate";
 
 export const variant = {

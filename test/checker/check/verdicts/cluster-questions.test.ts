@@ -125,6 +125,9 @@ slowTest("a worst time says how it counts a stall, whose length is stated once",
 test("a simulation with a delay is pointed to --latency", () => {
   const options = { scenario: "leader-down", delay: "75ms", properties: ["RecoveryTime"] } as const;
   expect(() => planFor("etcd-3.6", options)).toThrow(/; use --latency instead of --delay/);
+  // That would not help if the scenario has a fault.
+  const withCrash = { ...options, scenario: "leader-crash" };
+  expect(() => planFor("etcd-3.6", withCrash)).toThrow(/as --scenario leader-down does/);
 });
 
 test("runs that do not recover are not blamed on the latency", () => {
