@@ -265,14 +265,13 @@ function inventId(index: number, cursors: readonly MemberCursor[]): string {
 const maxClockErrorMs = 1000;
 
 function estimateClockOffset(
-  { id, log }: MemberCursor,
+  { log }: MemberCursor,
   { order }: OrderedLogs,
 ): EpisodeMember["clockOffset"] {
-  const clock = order.clocks.offsets.find(({ member }) => member === id);
-  if (clock === undefined) {
-    const isReferenceClock = log !== undefined;
-    return { estimateMs: 0, errorMs: isReferenceClock ? 0 : maxClockErrorMs };
-  }
+  if (log === undefined) return { estimateMs: 0, errorMs: maxClockErrorMs };
+  const clock = order.clocks.offsets.get(log.id);
+  // This is the reference clock.
+  if (clock === undefined) return { estimateMs: 0, errorMs: 0 };
   // Nothing relates this clock to the reference.
   if (clock.offsetMs === null) return { estimateMs: 0, errorMs: Infinity };
 

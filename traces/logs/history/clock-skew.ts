@@ -21,8 +21,6 @@ import type { SendReceiveEdge } from "./message-edges.ts";
 
 /** The offset of a member's clock from that of the reference member. */
 export interface ClockOffset {
-  readonly member: string;
-  readonly reference: string;
   /**
    * The milliseconds to add to the member's timestamps. Null if the offset is unknown and the two
    * members use different timestamp formats.
@@ -30,17 +28,11 @@ export interface ClockOffset {
   readonly offsetMs: number | null;
   /** Half the width of the range of possible offsets, or null if that range is unbounded. */
   readonly uncertaintyMs: number | null;
-  /**
-   * Whether the messages contradict every constant offset, which can happen after a clock
-   * adjustment.
-   */
-  readonly isContradictory: boolean;
-  /** Whether the logs rule out an offset of 0. */
-  readonly isSkewed: boolean;
 }
 
 export interface ClockSkewEstimate {
-  readonly offsets: readonly ClockOffset[];
+  /** By member ID. The reference member has none. */
+  readonly offsets: ReadonlyMap<string, ClockOffset>;
   /** Converts a timestamp to the reference clock, or returns null if it cannot be compared. */
   readonly toReferenceMs: (member: string, timestamp: LogTimestamp | null) => number | null;
 }
@@ -62,25 +54,23 @@ export function estimateClockSkew(
   const maxAheadMs = boundOffsets(reference, reversed);
   const aligned = estimateOffsetsFromAlignmentEvents(members);
 
-  const clockOffsets = members
-    .filter(({ id }) => id !== reference)
-    .map(({ id: member }): ClockOffset => {
-      const basis = bases.get(member) ?? null;
-      const offset = chooseOffset({
-        minMs: -(maxAheadMs.get(member) ?? Infinity),
-        maxMs: maxBehindMs.get(member) ?? Infinity,
-        alignedMs: (aligned.get(member) ?? 0) - (aligned.get(reference) ?? 0),
-        isSameBasis: basis !== null && basis === bases.get(reference),
-      });
-      return { member, reference, ...offset };
+  const offsets = new Map<string, ClockOffset>();
+  for (const [member, basis] of bases) {
+    if (member === reference) continue;
+    const offset = chooseOffset({
+      minMs: -(maxAheadMs.get(member) ?? Infinity),
+      maxMs: maxBehindMs.get(member) ?? Infinity,
+      alignedMs: (aligned.get(member) ?? 0) - (aligned.get(reference) ?? 0),
+      isSameBasis: basis !== null && basis === bases.get(reference),
     });
+    offsets.set(member, offset);
+  }
 
-  const offsets = new Map(clockOffsets.map(({ member, offsetMs }) => [member, offsetMs]));
   return {
-    offsets: clockOffsets,
+    offsets,
     toReferenceMs: (member, timestamp) => {
       if (timestamp === null || timestamp.basis !== bases.get(member)) return null;
-      const offsetMs = member === reference ? 0 : (offsets.get(member) ?? null);
+      const offsetMs = member === reference ? 0 : (offsets.get(member)?.offsetMs ?? null);
       return offsetMs === null ? null : timestamp.ms + timestamp.resolutionMs / 2 + offsetMs;
     },
   };
@@ -146,10 +136,8 @@ interface OffsetEvidence {
   readonly isSameBasis: boolean;
 }
 
-type ChosenOffset = Omit<ClockOffset, "member" | "reference">;
-
 /** Bounds are proof, so the estimate counts only if it agrees with them and is more precise. */
-function chooseOffset(evidence: OffsetEvidence): ChosenOffset {
+function chooseOffset(evidence: OffsetEvidence): ClockOffset {
   const { minMs, maxMs, alignedMs, isSameBasis } = evidence;
   const fromBounds = chooseOffsetFromBounds(evidence);
   if (!isSameBasis || alignedMs === 0) return fromBounds;
@@ -159,18 +147,16 @@ function chooseOffset(evidence: OffsetEvidence): ChosenOffset {
   const isMorePrecise = 2 * uncertaintyMs < maxMs - minMs;
   if (!agreesWithBounds || !isMorePrecise) return fromBounds;
 
-  return { ...fromBounds, offsetMs: clamp(alignedMs, minMs, maxMs), uncertaintyMs, isSkewed: true };
+  return { offsetMs: clamp(alignedMs, minMs, maxMs), uncertaintyMs };
 }
 
 /** Assumes that the clocks agree if that is possible, and otherwise takes the middle of the bounds. */
-function chooseOffsetFromBounds({ minMs, maxMs, isSameBasis }: OffsetEvidence): ChosenOffset {
+function chooseOffsetFromBounds({ minMs, maxMs, isSameBasis }: OffsetEvidence): ClockOffset {
   const bounds = [minMs, maxMs].filter(Number.isFinite);
-  const range = {
-    uncertaintyMs: bounds.length === 2 ? Math.abs(maxMs - minMs) / 2 : null,
-    isContradictory: minMs > maxMs,
-    isSkewed: minMs >= 0 || maxMs <= 0,
-  };
-  if (bounds.length === 0) return { ...range, offsetMs: isSameBasis ? 0 : null };
+  const uncertaintyMs = bounds.length === 2 ? Math.abs(maxMs - minMs) / 2 : null;
+  if (bounds.length === 0) return { offsetMs: isSameBasis ? 0 : null, uncertaintyMs };
+
+  const mayAgree = isSameBasis && minMs < 0 && maxMs > 0;
   const middleMs = (bounds[0]! + bounds.at(-1)!) / 2;
-  return { ...range, offsetMs: isSameBasis && !range.isSkewed ? 0 : middleMs };
+  return { offsetMs: mayAgree ? 0 : middleMs, uncertaintyMs };
 }
