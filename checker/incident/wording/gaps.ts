@@ -13,9 +13,9 @@ import { maxLinesInStep, readFormerLeader } from "#checker/incident/explain/read
 import type { Statement } from "#checker/incident/schema.ts";
 import type { LogHistory, MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
 import {
-  detectFilter,
-  findTermJumps,
-  findUnloggedMessages,
+  findUnloggedMessage,
+  listFilteredMembers,
+  listTermJumps,
 } from "#traces/logs/history/missing-lines.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 import { citeFacts, citeLines, formatMembers } from "./statement.ts";
@@ -46,14 +46,14 @@ export function listMissingLines(history: LogHistory): Statement[] {
   if (reset === null && !showsInfoLevel(history))
     gaps.push(citeLines('No line has the level "info", at which etcd logs its elections.', []));
 
-  const filtered = detectFilter(members).filtered.map(({ name }) => name);
+  const filtered = listFilteredMembers(members).map(({ name }) => name);
   if (filtered.length > 0)
     gaps.push(citeLines(`A filter has removed lines of ${formatList(filtered)}.`, []));
 
   for (const { file, cutLines } of sources.filter((source) => source.cutLines > 0))
     gaps.push(citeLines(`${file}: a pager has cut ${formatCountWithNoun(cutLines, "line")}.`, []));
 
-  const [jump] = members.flatMap((member) => [...findTermJumps(member)]);
+  const [jump] = members.flatMap(listTermJumps);
   if (jump !== undefined)
     gaps.push(citeLines("A term jumps, so lines are missing before this one.", [jump]));
 
@@ -63,7 +63,7 @@ export function listMissingLines(history: LogHistory): Statement[] {
       citeLines("A leader steps down, but the line with the reason is missing.", [stepDown]),
     );
 
-  const [unsent] = findUnloggedMessages(members).keys();
+  const unsent = findUnloggedMessage(members);
   if (unsent !== undefined)
     gaps.push(citeLines("The log of this message's sender ends too early.", [unsent]));
   return gaps;
