@@ -60,11 +60,9 @@ async function match({
     return Promise.resolve({
       trace: searches.length > failedSearches ? trace : null,
       match: {
-        firstLine: location,
         lines: 3,
         matchedLines: searches.length,
         blockingLine: location,
-        stopReason: null,
       },
     });
   });
