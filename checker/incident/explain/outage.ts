@@ -5,7 +5,6 @@
  * real outage may have begun earlier, and most lengths are lower bounds.
  */
 
-import { isRaftHistoryEvent } from "#traces/logs/history/causal-order.ts";
 import { processOf } from "#traces/logs/history/settings.ts";
 import {
   isKind,
@@ -57,10 +56,8 @@ export const listFactsIn = ({ first, last }: Span, logs: Logs): Fact[] =>
 
 /** If the logs begin after an election, the first member to lose its winner names it. */
 export function findInitialLeader({ order, nameOf }: Logs): string | null {
-  const first = order.all
-    .filter(isRaftHistoryEvent)
-    .find(({ line }) => line.parsed.source === "node");
-  const id = readFormerLeader(first?.line.parsed);
+  const lines = order.all.map(({ line }) => line).filter((line) => line.source === "raft");
+  const id = readFormerLeader(lines.find(({ parsed }) => parsed.source === "node")?.parsed);
   return id === null ? null : nameOf(id);
 }
 

@@ -7,6 +7,7 @@ import { remove } from "es-toolkit";
 
 import { isLeaderMessageType } from "#traces/format/election-events.ts";
 import type { MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
+import { noMemberId } from "#traces/logs/history/identifiers.ts";
 import { processOf } from "#traces/logs/history/settings.ts";
 import { toComparableVersion } from "#traces/logs/history/versions.ts";
 
@@ -53,9 +54,6 @@ export const isFirstHand = ({ member, subject }: TermFact): boolean => member.id
 
 /** Returns a key that the facts about one member in one term share. */
 export const subjectAndTermOf = ({ subject, term }: TermFact): string => `${subject} ${term}`;
-
-/** Raft logs this ID for a member that has not voted in its term. */
-const noVote = "0";
 
 /** @param unpersisted - The lines that prove nothing about their own writer, which may have forgotten them. */
 export function collectLoggedFacts(
@@ -114,7 +112,7 @@ function addFacts(facts: LoggedFacts, source: LoggedLine): void {
     case "leaseNotExpired": {
       const { type, node, from, term, vote, logTerm, index } = parsed.fields;
       facts.logEnds.push({ ...source, subject: node, term, logTerm, index });
-      if (vote !== noVote) addVote(node, vote, term);
+      if (vote !== noMemberId) addVote(node, vote, term);
       // The other lines do not show the term of the request.
       if (type !== "MsgVote" || parsed.kind === "leaseNotExpired") return;
       const { messageLogTerm, messageIndex } = parsed.fields;

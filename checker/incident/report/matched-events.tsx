@@ -8,6 +8,7 @@ import { listEvents } from "#traces/render/counterexample.ts";
 import { getTraceTimeline } from "#traces/render/html/page-data.ts";
 import { formatStepUrlHash, Prose, renderLink } from "#traces/render/html/page-helpers.tsx";
 import { abridgeLine } from "#traces/render/html/step-list.tsx";
+import type { NumberedEvent } from "#traces/render/table/rows.ts";
 import type { ExecutionTimeline, TimelineStep } from "#traces/render/timeline.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { groupToMap } from "#traces/util/group.ts";
@@ -30,13 +31,7 @@ export function MatchedEvents({ trace, files }: { trace: Trace; files: readonly 
         <TableHead titles={["No.", "Time", "Event", "What each member logged"]} />
         <tbody>
           {events.map((event) => (
-            <EventRow
-              key={event.last.index}
-              event={event}
-              number={event.number}
-              timeline={timeline}
-              files={files}
-            />
+            <EventRow key={event.last.index} event={event} timeline={timeline} files={files} />
           ))}
         </tbody>
       </table>
@@ -45,17 +40,12 @@ export function MatchedEvents({ trace, files }: { trace: Trace; files: readonly 
 }
 
 interface EventRowProps {
-  readonly event: {
-    readonly first: TimelineStep;
-    readonly last: TimelineStep;
-    readonly text: string;
-  };
-  readonly number: number;
+  readonly event: NumberedEvent;
   readonly timeline: ExecutionTimeline;
   readonly files: readonly string[];
 }
 
-function EventRow({ event: { first, last, text }, number, timeline, files }: EventRowProps) {
+function EventRow({ event: { number, first, last, text }, timeline, files }: EventRowProps) {
   const evidence = timeline.steps.slice(first.index, last.index + 1).flatMap(listMatchedLines);
   const href = `${traceNames.match}.html${formatStepUrlHash(last.index)}`;
   return (

@@ -33,13 +33,6 @@ export interface HistoryEvent {
 /** The minimum difference between the `timeMs` of two events. */
 const causalOrderTimeIncrementMs = 0.001;
 
-export interface RaftHistoryEvent extends HistoryEvent {
-  readonly line: RaftLogLine;
-}
-
-export const isRaftHistoryEvent = (event: HistoryEvent): event is RaftHistoryEvent =>
-  event.line.source === "raft";
-
 export interface CausallyOrderedEvents {
   readonly all: readonly HistoryEvent[];
   /** The lines of each member, in the same order as in `all`. */
