@@ -3,7 +3,8 @@
 import { isFunction, mapValues } from "es-toolkit";
 
 import { parseDurationMs } from "#traces/util/duration.ts";
-import { hasFields, readFields } from "#traces/util/plain-data.ts";
+import { hasFields } from "#traces/util/json-diff.ts";
+import { readFields } from "#traces/util/plain-data.ts";
 import type { VariantFile } from "#traces/format/input-files.ts";
 import {
   modelOptionSchemas,

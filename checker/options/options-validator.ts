@@ -3,7 +3,8 @@
 import { isUndefined, omitBy } from "es-toolkit";
 
 import { findSchemaError } from "#traces/format/schema-errors.ts";
-import { hasFields, readFields } from "#traces/util/plain-data.ts";
+import { hasFields } from "#traces/util/json-diff.ts";
+import { readFields } from "#traces/util/plain-data.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 /**

@@ -19,7 +19,7 @@ export function isJsonEqual(left: unknown, right: unknown): boolean {
   if (left === right) return true;
   if (Array.isArray(left) && Array.isArray(right))
     return left.length === right.length && left.every((item, i) => isJsonEqual(item, right[i]));
-  if (!isObject(left) || !isObject(right)) return false;
+  if (!hasFields(left) || !hasFields(right)) return false;
   let unmatched = 0;
   for (const key in left) {
     const value = left[key];
@@ -37,7 +37,7 @@ export function isJsonEqual(left: unknown, right: unknown): boolean {
 export function findJsonDifference(left: unknown, right: unknown): JsonDifference | null {
   if (isJsonEqual(left, right)) return null;
   const areArrays = Array.isArray(left) && Array.isArray(right);
-  if (areArrays || (isObject(left) && isObject(right))) {
+  if (areArrays || (hasFields(left) && hasFields(right))) {
     const [a, b] = [left, right] as [Fields, Fields];
     for (const key of Object.keys({ ...b, ...a })) {
       const difference = findJsonDifference(ownField(a, key), ownField(b, key));
@@ -57,5 +57,5 @@ const ownField = (fields: Fields, key: string): unknown =>
 export const formatJsonPathSegment = (key: string): string =>
   /^[A-Za-z_]\w*$/.test(key) ? `.${key}` : `[${JSON.stringify(key)}]`;
 
-const isObject = (value: unknown): value is Fields =>
+export const hasFields = (value: unknown): value is Fields =>
   typeof value === "object" && value !== null && !Array.isArray(value);

@@ -10,7 +10,7 @@
 
 import { isFunction, mapValues, omit } from "es-toolkit";
 
-import { formatJsonPathSegment } from "./json-diff.ts";
+import { formatJsonPathSegment, hasFields } from "./json-diff.ts";
 import { UsageError } from "./usage-error.ts";
 
 /**
@@ -42,9 +42,6 @@ export function toPlainData<T>(value: T, where: string, parents: readonly unknow
 const bindKeepingSource = (method: () => unknown, owner: object) =>
   Object.defineProperty(method.bind(owner), "toString", { value: () => String(method) });
 
-export const hasFields = (value: unknown): boolean =>
-  typeof value === "object" && value !== null && !Array.isArray(value);
-
 /**
  * Returns the fields of an object, including those that are inherited, not enumerable, or getters.
  *
@@ -71,11 +68,9 @@ export function readFields(object: object, where: string): Record<string, unknow
 export function omitHelpers<T>(copy: T, object: unknown, known: readonly string[]): T {
   if (!hasFields(object)) return copy;
   const fields = copy as Record<string, unknown>;
-  const source = [(object as object).constructor, ...Object.values(fields)]
-    .filter(isFunction)
-    .map(String);
+  const source = [object.constructor, ...Object.values(fields)].filter(isFunction).map(String);
   const helpers = (source.join().match(/(?<=\bthis\.)[\w$]+/g) ?? []).filter(
-    (name) => !known.includes(name) && !Object.hasOwn(object as object, name),
+    (name) => !known.includes(name) && !Object.hasOwn(object, name),
   );
   return omit(fields, helpers) as T;
 }
