@@ -68,7 +68,7 @@ export interface MemberHistory {
   /**
    * The exact etcd version, such as "3.1.4", if the log states it. Otherwise, a range such as
    * "3.1-3.2", or null if the version is unknown. Like `settings`, it is the latest that the
-   * lines show: `selectProcess` gives those of another time.
+   * lines show: `processOf` gives those of another time.
    */
   readonly version: string | null;
   /** The source of `version`: a log line that states it, or the wording of the log lines. */
@@ -220,19 +220,14 @@ export interface MemberAlias {
   readonly name: string;
 }
 
-/**
- * Parsing statistics for one input file, including the number of lines of each kind.
- */
+/** What the reading of one input file has shown. */
 export interface FileParseReport {
   readonly file: string;
   readonly lines: number;
   readonly raft: number;
-  readonly server: number;
-  /** The number of irrelevant lines, including blank ones and those of other programs. */
-  readonly noise: number;
-  /** The first few Raft lines that match no template. `unknownCount` is their total number. */
-  readonly unknown: readonly UnparsedLine[];
+  /** The number of Raft lines that match no template, and the line number of the first. */
   readonly unknownCount: number;
+  readonly firstUnknownLine: number | null;
   /** The number of lines whose end is missing, as after a pager. */
   readonly cutLines: number;
   /** Whether any line has the level "info", at which Raft logs its elections. */
@@ -246,8 +241,4 @@ export interface FileParseReport {
 /** An error that ended a process, or a warning of a threat to the data or the service. */
 export interface LoggedProblem extends Pick<CommonLogLineFields, "location" | "text"> {
   readonly kind: "exit" | "warning";
-}
-
-export interface UnparsedLine extends SourceLocation {
-  readonly text: string;
 }

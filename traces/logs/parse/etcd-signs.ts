@@ -55,6 +55,3 @@ export const hasEtcdSource = (line: string): boolean => etcdSource.test(line);
 /** Tests whether the journal gives a program that runs etcd as the writer, as in ` k3s[77]: `. */
 export const hasEtcdUnit = (line: string): boolean =>
   /\s(?:etcd|k3s|rke2)[\w-]*\[\d+\]: /.test(line);
-
-/** Tests for the usage that etcd prints after the line in which it rejects a flag. */
-export const isEtcdUsage = (line: string): boolean => line.includes("etcd [flags]");

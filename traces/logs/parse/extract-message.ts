@@ -34,7 +34,6 @@ export interface RaftMessage {
 /** A message that begins like one of Raft's but matches no template, usually because it was cut. */
 interface UnknownRaftMessage {
   readonly kind: "unknownRaft";
-  readonly text: string;
 }
 
 export interface ServerMessage {
@@ -167,7 +166,7 @@ function findRaftMessage(
   const end = rest.search(suffixStart);
   const text = end === -1 ? rest : rest.slice(0, end);
   const parsed = parseRaftLine(text);
-  if (parsed === null) return { kind: "unknownRaft", text };
+  if (parsed === null) return { kind: "unknownRaft" };
   return { kind: "raft", wrappers, text, parsed, suffix: rest.slice(text.length) };
 }
 

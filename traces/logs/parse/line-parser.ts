@@ -10,9 +10,9 @@
  */
 
 import { loggingMemberIdOf } from "#traces/format/raft-lines.ts";
-import type { LoggedProblem, SourceLocation, UnparsedLine } from "#traces/logs/history/history.ts";
+import type { LoggedProblem, SourceLocation } from "#traces/logs/history/history.ts";
 import type { FilePath } from "#traces/logs/history/identifiers.ts";
-import { hasEtcdSource, hasEtcdUnit, isEtcdMessage, isEtcdUsage } from "./etcd-signs.ts";
+import { hasEtcdSource, hasEtcdUnit, isEtcdMessage } from "./etcd-signs.ts";
 import {
   extractLogMessages,
   findInnermostFields,
@@ -26,9 +26,6 @@ import { startupStages, type RaftRecord, type ServerRecord, type StartupStage } 
 import { parseLocalMemberId, rejectedOptions } from "./server-lines.ts";
 import { shortenMessage } from "./server-warnings.ts";
 
-/** A file's report quotes at most this many unknown Raft lines, and this much of each. */
-const maxUnknownExamples = 20;
-const maxExampleLength = 200;
 const maxProblems = 20;
 
 /** Matches the message of an indented JSON entry, whose time and other fields are on other lines. */
@@ -38,8 +35,8 @@ export class LineParser {
   readonly file: FilePath;
   readonly #records: RecordBuffer;
   readonly #problems = new Map<string, LoggedProblem>();
-  readonly #counts = { raft: 0, server: 0, noise: 0, unknownCount: 0 };
-  readonly #unknown: UnparsedLine[] = [];
+  readonly #counts = { raft: 0, unknownCount: 0 };
+  #firstUnknownLine: number | null = null;
   /** The member that the latest heading names, such as `==> etcd-1.log <==`. */
   #heading: string | null = null;
   #showsEtcd = false;
@@ -62,17 +59,16 @@ export class LineParser {
         const { threat, text: quote } = message.warning;
         if (threat !== null) this.#addProblem(threat, { kind: "warning", location, text: quote });
       } else if (message.kind === "unknownRaft") {
-        this.#addUnknown(message.text, location);
+        this.#counts.unknownCount += 1;
+        this.#firstUnknownLine ??= line;
       } else {
         this.#addRecords(message, { location, heading: this.#heading });
         this.#addExit(message, location);
       }
     }
 
-    if (messages.every(({ kind }) => kind === "warning")) {
-      this.#counts.noise += 1;
+    if (messages.every(({ kind }) => kind === "warning"))
       this.#heading = parseHeading(text) ?? this.#heading;
-    }
   }
 
   finish() {
@@ -85,15 +81,18 @@ export class LineParser {
         ...this.#counts,
         hasInfoLevel: this.#hasInfoLevel,
         problems: [...this.#problems.values()],
-        unknown: this.#unknown,
+        firstUnknownLine: this.#firstUnknownLine,
       },
     };
   }
 
   #addRecords(message: RaftMessage | ServerMessage, context: LineContext): void {
-    this.#counts[message.kind] += 1;
-    if (message.kind === "raft") this.#records.add(createRaftRecord(message, context));
-    else for (const record of createServerRecords(message, context)) this.#records.add(record);
+    if (message.kind === "raft") {
+      this.#counts.raft += 1;
+      this.#records.add(createRaftRecord(message, context));
+    } else {
+      for (const record of createServerRecords(message, context)) this.#records.add(record);
+    }
   }
 
   #addExit(message: RaftMessage | ServerMessage, location: SourceLocation): void {
@@ -109,12 +108,6 @@ export class LineParser {
     const isKnown = [...this.#problems.keys()].some((known) => known.startsWith(key));
     if (!isKnown && this.#problems.size < maxProblems) this.#problems.set(key, problem);
   }
-
-  #addUnknown(text: string, { file, line }: SourceLocation): void {
-    this.#counts.unknownCount += 1;
-    if (this.#unknown.length < maxUnknownExamples)
-      this.#unknown.push({ file, line, text: text.slice(0, maxExampleLength) });
-  }
 }
 
 /**
@@ -124,14 +117,12 @@ export class LineParser {
 function extractUsableMessages(line: string): readonly ExtractedLogMessage[] {
   const messages = extractLogMessages(line);
   if (!loneMessageField.test(line)) return messages;
-  return messages
-    .filter((message) => message.kind === "raft")
-    .map(({ text }) => ({ kind: "unknownRaft", text }));
+  return messages.filter((message) => message.kind === "raft").map(() => ({ kind: "unknownRaft" }));
 }
 
 /** Tests for a sign that etcd wrote a line, and not another program that logs in the same format. */
 function showsEtcd(line: string, messages: readonly ExtractedLogMessage[]): boolean {
-  if (messages.some(isEtcdMessage) || hasEtcdSource(line) || isEtcdUsage(line)) return true;
+  if (messages.some(isEtcdMessage) || hasEtcdSource(line)) return true;
   if (messages.length > 0 && hasEtcdUnit(line)) return true;
   return messages.some(
     (message) => message.kind === "warning" && message.warning.memberId !== null,

@@ -41,10 +41,10 @@ function describeSkippedFile({ report: { file, lines }, readFailure }: ParsedLog
 const maxCutLines = 2;
 
 function rejectGarbledLines({ report }: ParsedLogFile): void {
-  const { file, raft, unknown, unknownCount } = report;
+  const { file, raft, unknownCount, firstUnknownLine } = report;
   if (unknownCount <= Math.max(raft, maxCutLines)) return;
   throw new UnreadableLogsError(
-    `${file}:${unknown[0]!.line}: ${formatCountWithNoun(unknownCount, "Raft line")} are cut, spread over several lines, or in an unknown wording`,
+    `${file}:${firstUnknownLine}: ${formatCountWithNoun(unknownCount, "Raft line")} are cut, spread over several lines, or in an unknown wording`,
   );
 }
 

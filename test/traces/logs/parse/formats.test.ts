@@ -208,7 +208,8 @@ test("parses the same Raft lines in every format", async () => {
       expect(first?.timestamp?.resolutionMs, format).toBe(resolutionMs);
     expect(member?.processes[0]?.pid, format).toBe(pid ?? null);
     if (version !== undefined) expect(member?.version, format).toBe(version);
-    expect(sources[0]?.noise, format).toBe(0);
+    const recognized = [...member!.raft, ...member!.server].map(({ location }) => location.line);
+    expect(new Set(recognized).size, format).toBe(sources[0]?.lines);
   }
 });
 
