@@ -174,14 +174,9 @@ export function detectSettings({
   return { version, versionFrom: version === null ? null : "wording", settings };
 }
 
-/** Returns a member with the lines of one process up to `lastOrder`, and the settings that they show. */
-function selectProcess(
-  member: MemberHistory,
-  process: number,
-  lastOrder = Infinity,
-): MemberHistory {
-  const isKept = (line: Pick<RaftLogLine, "process" | "order">) =>
-    line.process === process && line.order <= lastOrder;
+/** Returns a member with the lines of one process, and the settings that they show. */
+function selectProcess(member: MemberHistory, process: number): MemberHistory {
+  const isKept = (line: Pick<RaftLogLine, "process">) => line.process === process;
   const log = { ...member, raft: member.raft.filter(isKept), server: member.server.filter(isKept) };
   return { ...log, ...detectSettings(log) };
 }

@@ -10,11 +10,15 @@
 import type { LogLine, MemberHistory, RaftLogLine, Reset } from "#traces/logs/history/history.ts";
 import { readOwnTerm } from "#traces/logs/history/missing-lines.ts";
 
+export interface ResettingStart extends Pick<Reset, "kind" | "line" | "earlier"> {
+  readonly member: MemberHistory;
+}
+
 /** Returns a member's first start without data that follows a sign that it had some. */
 export function findEmptyRestart(
   member: MemberHistory,
   all: readonly MemberHistory[],
-): Pick<Reset, "kind" | "line" | "earlier"> | null {
+): ResettingStart | null {
   const emptyStarts = member.raft.filter(isEmptyStart);
   const [first] = emptyStarts;
   if (first === undefined) return null;
@@ -22,11 +26,11 @@ export function findEmptyRestart(
   // A new cluster begins in term 1.
   const own = member.raft.find(({ parsed }) => (readOwnTerm(parsed) ?? 0) > 1);
   const restart = own && emptyStarts.find((start) => followsInOneLog(own, start));
-  if (restart !== undefined) return { kind: "emptied", line: restart };
+  if (restart !== undefined) return { kind: "emptied", member, line: restart };
 
   for (const peer of all.filter((each) => each !== member)) {
     const earlier = findEarlierPart(first, member, peer) ?? findOlderCluster(first, member, peer);
-    if (earlier !== undefined) return { kind: "seemsEmptied", line: first, earlier };
+    if (earlier !== undefined) return { kind: "seemsEmptied", member, line: first, earlier };
   }
   return null;
 }

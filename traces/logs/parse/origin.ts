@@ -14,20 +14,14 @@ import type { LogTimestamp } from "#traces/logs/history/history.ts";
 import { extractTimestamps, parseTimestampField } from "#traces/logs/history/timestamps.ts";
 import type { LogMessageWrappers } from "./extract-message.ts";
 import { isGenericWord } from "./generic-words.ts";
+import type { RaftRecord } from "./record.ts";
 import { logFieldAsText, type StructuredLogFields } from "./structured-fields.ts";
 
 /** A field is null if the wrappers do not show it. */
-interface LogLineMetadata {
-  /** The innermost timestamp, which is closest to the time at which the line was logged. */
-  readonly timestamp: LogTimestamp | null;
-  /** The next one, which the journal or a log shipper added. */
-  readonly outerTimestamp: LogTimestamp | null;
-  /** The process ID of etcd itself, not of a container runtime. */
-  readonly pid: number | null;
-  readonly origin: string | null;
-  /** The release of etcd that the caller field implies, such as "3.5". */
-  readonly callerRelease: string | null;
-}
+type LogLineMetadata = Pick<
+  RaftRecord,
+  "timestamp" | "outerTimestamp" | "pid" | "origin" | "callerRelease"
+>;
 
 /** If wrappers disagree, the outermost gives the origin, and the innermost gives everything else. */
 export function parseLogLineMetadata(wrappers: LogMessageWrappers): LogLineMetadata {

@@ -16,21 +16,20 @@ import type {
 import type { FilePath, MemberId, MemberKey } from "#traces/logs/history/identifiers.ts";
 
 /** What any line may tell about who wrote it, and when. A field is null if the line does not say. */
-export interface LineSource {
+interface CommonRecordFields {
   readonly location: SourceLocation;
+  /** The innermost timestamp, which is closest to the time at which the line was logged. */
   readonly timestamp: LogTimestamp | null;
+  /** The next one, which the journal or a log shipper added. */
+  readonly outerTimestamp: LogTimestamp | null;
   /** The pod, container or host that the line, or the heading above it, is marked with. */
   readonly origin: string | null;
+  /** The process ID of etcd itself, not of a container runtime. */
   readonly pid: number | null;
   /** The ID that the line gives for its own writer. */
   readonly statedId: MemberId | null;
-}
-
-interface CommonRecordFields extends LineSource {
   /** The message, without the logger's prefix. */
   readonly text: string;
-  /** A second timestamp, which the journal or a log shipper added. */
-  readonly outerTimestamp: LogTimestamp | null;
   /** One of {@link startupStages}, or null for any other line. */
   readonly startupStage: StartupStage | null;
 }
