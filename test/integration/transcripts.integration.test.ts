@@ -1,7 +1,5 @@
 /** Runs the documents' commands that need jq. */
 
-import { test } from "vitest";
-
 import { assertCommandsMatch, listDocumentCommands } from "#test/documents/run-transcripts.ts";
 import { requireProgram } from "#test/support/programs.ts";
 import { extendedTest } from "#test/support/suite.ts";
@@ -9,8 +7,7 @@ import { extendedTest } from "#test/support/suite.ts";
 requireProgram("jq", "jq");
 
 for (const document of listDocumentCommands("integration")) {
-  const defineTest = document.path === "README.md" ? test : extendedTest;
-  defineTest(`the commands in ${document.path} do what it shows`, (context) => {
+  extendedTest(`the commands in ${document.path} do what it shows`, (context) => {
     assertCommandsMatch(context, document);
   });
 }

@@ -13,7 +13,7 @@ import type { VariantFile } from "#traces/format/input-files.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
 import { planFor } from "#test/support/plan.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 
 const small = "--election-tick 3 --property ElectionRounds:9 --quiet";
 
@@ -94,7 +94,7 @@ slowTest.for(["--set pauseTicks=2", "--set readRetries=1", "--restarts 1"])(
   },
 );
 
-slowTest.for([
+extendedTest.for([
   ["a.json", "{}", `check FILE ${small}`],
   ["a.json", "{", `check etcd-3.6 --scenario FILE ${small}`],
   [

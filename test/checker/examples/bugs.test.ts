@@ -3,6 +3,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 
+import { uniqBy } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import type { CheckReport } from "#checker/check/report/schema.ts";
@@ -21,9 +22,13 @@ async function check(variant: string, options: readonly string[]) {
   return { ...row, violated: names.filter((name) => row.properties[name]!.verdict === "violated") };
 }
 
-for (const { title, variant, options, violates, fixedVariant } of knownBugs) {
-  // This row takes twice as long as all the others together.
-  const defineTest = title.includes("retried ReadIndex") ? extendedTest : slowTest;
+// The row that is left out takes twice as long as all the others together.
+const cheapBugs = knownBugs.filter(({ title }) => !title.includes("retried ReadIndex"));
+const onePerProperty = uniqBy(cheapBugs, ({ violates }) => violates[0]);
+
+for (const bug of knownBugs) {
+  const { title, variant, options, violates, fixedVariant } = bug;
+  const defineTest = onePerProperty.includes(bug) ? slowTest : extendedTest;
   defineTest(`known bug: ${title}`, async () => {
     const asked = options[options.indexOf("--property") + 1]!;
     expect(violates[0]).toBe(asked);

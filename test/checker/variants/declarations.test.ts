@@ -16,7 +16,7 @@ import { declaresNotices, listOwnInputs } from "#model/cluster/own-inputs.ts";
 import { resolveSetupRules } from "#model/cluster/setup.ts";
 import { check } from "#test/support/api.ts";
 import { planFor } from "#test/support/plan.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 import { writeFile } from "./modules.support.ts";
 
@@ -127,7 +127,7 @@ async function decide(variant: Module, options: ModelOptions, property = "Eventu
 
 const leaderDown = { scenario: createCluster({ condition: "down" }) };
 
-slowTest.for<[string, ModelOptions]>([
+extendedTest.for<[string, ModelOptions]>([
   ["is down", leaderDown],
   ["starts cut off", { scenario: createCluster({ role: "leader", condition: "isolated" }) }],
   ["is cut off", { scenario: createCluster({ role: "leader" }), partitions: 1, targets: ["a"] }],

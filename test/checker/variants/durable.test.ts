@@ -5,7 +5,7 @@ import { expect } from "vitest";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { check } from "#test/support/api.ts";
 import { planFor, runPlan, selectTasks } from "#test/support/plan.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { writeFile } from "./modules.support.ts";
 
 /** Every step sets both fields, so a restart does not depend on what was on disk. */
@@ -35,7 +35,7 @@ slowTest.for<[string, CheckOptions]>([
   expect(await decide("KeepsDurable")).not.toBe("violated");
 });
 
-slowTest.for([
+extendedTest.for([
   ["KeepsAll", ["Forgets"], "violated"],
   ["Forgets", ["KeepsAll"], "violated"],
   ["KeepsDurable", ["KeepsAll", "Forgets"], "none found"],

@@ -15,7 +15,7 @@ import { asLogIndex, asNodeId } from "#model/raft/ids.ts";
 import { createScenario } from "#test/support/builders.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { checkPart } from "./designs.support.ts";
 import { writeModule } from "./modules.support.ts";
 
@@ -77,7 +77,7 @@ test.for([
   expect((await checkPart(findCase(name!), part)).verdict).toBe("fail");
 });
 
-slowTest.for(["held-read", "two-answers", "second-read"])(
+extendedTest.for(["held-read", "two-answers", "second-read"])(
   "a random search finds the stale read of %s",
   async (name) => {
     const { results } = await checkPart(findCase(name), { row: "random-faults" });

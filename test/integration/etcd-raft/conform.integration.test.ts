@@ -45,7 +45,7 @@ test("the library repeats the livelock of the model without PreVote", async () =
   expect(text).toContain("Whether it can draw them was not compared.");
 });
 
-test("the command shows both states, and takes a difference for no cure", () => {
+extendedTest("the command shows both states, and takes a difference for no cure", () => {
   const args = ["run", "-s", "conform", "--", oldLivelock, "--library", library];
   const { status, stdout } = spawnSync("npm", args, { cwd: repositoryRoot, encoding: "utf8" });
   expect(stdout).toMatch(/^NOT REPRODUCED .* does not show that the bug is gone/);
@@ -87,7 +87,7 @@ test("a module is told in how many steps it departs from its base", async () => 
   );
 });
 
-test("what a library cannot be given is declined", async () => {
+extendedTest("what a library cannot be given is declined", async () => {
   const conformOne = (variant: string) => () =>
     conformRandom(resolveVariant(variant), { count: 10, seed: 1 }, driver);
   expect(conformOne(`${newest}+no-fsync`)).toThrow(/power loss/);

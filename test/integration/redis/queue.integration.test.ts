@@ -96,7 +96,7 @@ test("a check prints and saves what it does on threads, and a second one reuses 
   expect(first.err() + worker.err()).not.toContain("sesame");
 });
 
-test("a module's task waits for a worker that was started with it", async (context) => {
+extendedTest("a module's task waits for a worker that was started with it", async (context) => {
   const { connect, startWorker } = await startFleet(context);
   const module = writeModule("");
   const [without, command] = [startWorker(), await connect()];
@@ -107,56 +107,65 @@ test("a module's task waits for a worker that was started with it", async (conte
   expect(without.err()).not.toContain("started");
 });
 
-test("a violation cancels a running task, which stops once no command waits for it", async (context) => {
-  const { connect, startWorker, redis, findKey } = await startFleet(context);
-  const [worker, patient, failing] = [startWorker(), await connect(), await connect()];
-  const answer = patient.ask(endless);
-  await awaitText(worker.err, "started");
+extendedTest(
+  "a violation cancels a running task, which stops once no command waits for it",
+  async (context) => {
+    const { connect, startWorker, redis, findKey } = await startFleet(context);
+    const [worker, patient, failing] = [startWorker(), await connect(), await connect()];
+    const answer = patient.ask(endless);
+    await awaitText(worker.err, "started");
 
-  const plan = { ...planFor("etcd-3.4", options), tasks: [planTask("etcd-3.4"), endless] };
-  expect(decideAnswer(await runCheck(plan, failing.queue.execute))).toBe("fail");
-  const waiting = await findKey(`waiting:${nameJob(endless)}`);
-  await pollUntil("one command to wait", 600, async () => (await redis.scard(waiting)) === 1);
-  expect(worker.err().match(/\w+(?=: etcd-3\.6)/g)).toEqual(["started"]);
+    const plan = { ...planFor("etcd-3.4", options), tasks: [planTask("etcd-3.4"), endless] };
+    expect(decideAnswer(await runCheck(plan, failing.queue.execute))).toBe("fail");
+    const waiting = await findKey(`waiting:${nameJob(endless)}`);
+    await pollUntil("one command to wait", 600, async () => (await redis.scard(waiting)) === 1);
+    expect(worker.err().match(/\w+(?=: etcd-3\.6)/g)).toEqual(["started"]);
 
-  patient.interruption.abort();
-  expect((await answer)[0]).toMatchObject({ verdict: "unknown", cause: "interrupted" });
-  await awaitText(worker.err, "stopped: etcd-3.6");
+    patient.interruption.abort();
+    expect((await answer)[0]).toMatchObject({ verdict: "unknown", cause: "interrupted" });
+    await awaitText(worker.err, "stopped: etcd-3.6");
 
-  void failing.ask(endless);
-  await awaitText(() => worker.err().split("stopped")[1]!, "started: etcd-3.6");
-});
+    void failing.ask(endless);
+    await awaitText(() => worker.err().split("stopped")[1]!, "started: etcd-3.6");
+  },
+);
 
-test("a task runs again if it ran out of time, or if its result is invalid", async (context) => {
-  const { connect, startWorker, redis, findKey } = await startFleet(context);
-  const [worker, { ask }] = [startWorker(), await connect()];
-  const late = { ...endless, properties: ["ElectionSafety"], maxSeconds: 0.001 };
-  expect([await ask(late), await ask(late)]).toMatchObject([
-    [{ cause: "time" }],
-    [{ cause: "time" }],
-  ]);
-
-  const task = planTask("etcd-3.6");
-  const real = await ask(task);
-  await redis.hset(await findKey(`built-in:${nameJob(task)}`), "returnvalue", "[]");
-  expect(await ask(task)).toEqual(real);
-  await pollUntil("four runs", 600, () => worker.err().match(/finished/g)?.length === 4);
-});
-
-test("a malformed task fails, loads no code, and leaves the worker running", async (context) => {
-  const { connect, startWorker, directory } = await startFleet(context);
-  const [worker, { ask }] = [startWorker(), await connect()];
-  const task = planTask("etcd-3.6");
-  const path = join(directory, "property.mjs");
-  writeFileSync(path, 'console.log("loaded");');
-
-  for (const change of [{ properties: [path] }, { scope: null as never }])
-    expect(await ask({ ...task, ...change })).toMatchObject([
-      { verdict: "unknown", cause: "error" },
+extendedTest(
+  "a task runs again if it ran out of time, or if its result is invalid",
+  async (context) => {
+    const { connect, startWorker, redis, findKey } = await startFleet(context);
+    const [worker, { ask }] = [startWorker(), await connect()];
+    const late = { ...endless, properties: ["ElectionSafety"], maxSeconds: 0.001 };
+    expect([await ask(late), await ask(late)]).toMatchObject([
+      [{ cause: "time" }],
+      [{ cause: "time" }],
     ]);
-  expect(await ask(task)).toMatchObject([{ verdict: "holds" }]);
-  expect(worker.err()).not.toContain("loaded");
-});
+
+    const task = planTask("etcd-3.6");
+    const real = await ask(task);
+    await redis.hset(await findKey(`built-in:${nameJob(task)}`), "returnvalue", "[]");
+    expect(await ask(task)).toEqual(real);
+    await pollUntil("four runs", 600, () => worker.err().match(/finished/g)?.length === 4);
+  },
+);
+
+extendedTest(
+  "a malformed task fails, loads no code, and leaves the worker running",
+  async (context) => {
+    const { connect, startWorker, directory } = await startFleet(context);
+    const [worker, { ask }] = [startWorker(), await connect()];
+    const task = planTask("etcd-3.6");
+    const path = join(directory, "property.mjs");
+    writeFileSync(path, 'console.log("loaded");');
+
+    for (const change of [{ properties: [path] }, { scope: null as never }])
+      expect(await ask({ ...task, ...change })).toMatchObject([
+        { verdict: "unknown", cause: "error" },
+      ]);
+    expect(await ask(task)).toMatchObject([{ verdict: "holds" }]);
+    expect(worker.err()).not.toContain("loaded");
+  },
+);
 
 extendedTest.for(["SIGKILL", "SIGTERM"] as const)(
   "after %s, another worker repeats the task",

@@ -407,7 +407,7 @@ describe("a teacher's lessons", () => {
     });
   });
 
-  test("the keys split off a minority, whose leader cannot commit", async () => {
+  extendedTest("the keys split off a minority, whose leader cannot commit", async () => {
     await withPage(await writePage("raft-basic --members 5"), {}, async ({ page }) => {
       await pressKeys(page, "1m 2m p 1r 3t d");
       expect(await readLogs(page)).toStrictEqual(["1* 1", "1* 1", "1* 2*", "1* 2*", "1* 2*"]);

@@ -57,7 +57,7 @@ extendedTest(
   },
 );
 
-test("an entry that was committed and then forgotten has a row of its own", async () => {
+extendedTest("an entry that was committed and then forgotten has a row of its own", async () => {
   const trace = await findViolation("amnesia.mjs restarted-pair.json", "StateMachineSafety");
   await withFirstScreen(trace, async (page) => {
     expect(await readVisible(page, "tr:has(.conflict) th")).toStrictEqual(["a", "b, earlier"]);
@@ -66,7 +66,7 @@ test("an entry that was committed and then forgotten has a row of its own", asyn
   });
 });
 
-test("a branch with five members shows two leaders, and who voted for both", async () => {
+extendedTest("a branch with five members shows two leaders, and who voted for both", async () => {
   const trace = await findViolation("mutant:two-votes-in-one-term bootstrap", "ElectionRounds:0", {
     members: 5,
   });

@@ -12,7 +12,7 @@ import {
 import { stateAnswer } from "#checker/check/report/answer.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { planFor, runPlan, selectTasks } from "#test/support/plan.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
@@ -46,7 +46,7 @@ slowTest("the request in a trap waits until a transfer has timed out", async () 
   );
 });
 
-slowTest("a wrong commit is not blamed on a healthy leader", async () => {
+extendedTest("a wrong commit is not blamed on a healthy leader", async () => {
   const { culprit, byProperty } = await runSearch(findCase("logcabin-160"), "random-faults");
   expect(byProperty["LeaderCompleteness"]!.verdict).toBe("violated");
   expect(culprit!.property).toBe("StateMachineSafety");

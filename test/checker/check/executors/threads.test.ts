@@ -18,8 +18,7 @@ const small = { scenario: "rejoin", members: 2, electionTick: 3, properties: ["E
 
 slowTest.for([
   ["etcd-3.4", "fail"],
-  ["etcd-3.6", "pass"],
-  ...ifExtended(["mutant:minority-quorum", "fail"]),
+  ...ifExtended(["etcd-3.6", "pass"], ["mutant:minority-quorum", "fail"]),
 ] as const)(
   "the report about %s is the same on one thread and on three",
   async ([name, verdict], context) => {

@@ -62,7 +62,7 @@ extendedTest.for<[string, string, string, string, ModelOptions?]>([
   });
 });
 
-slowTest("an arbitrary request for autoLeave is followed too", async () => {
+extendedTest("an arbitrary request for autoLeave is followed too", async () => {
   const { changes, ...scenario } = readCase("auto-leave");
   const [result] = await checkCase("no-auto-leave", "", committed, {
     scenario,

@@ -37,7 +37,7 @@ const overrideRules = (base: string, changed: Partial<VersionRules>) =>
     step: (node, input, rules, step) => step(node, input, { ...rules, ...changed }),
   });
 
-slowTest.for(["follower-lease", ...ifExtended("ack-old-heartbeat")])(
+extendedTest.for(["follower-lease", ...ifExtended("ack-old-heartbeat")])(
   "the stale read of %s counts, although its base has another",
   async (name, context) => {
     const { traces } = await search(

@@ -28,7 +28,7 @@ import { listMethods, planFor, toProblem } from "#test/support/plan.ts";
 import { tryProof } from "#test/support/proofs.ts";
 import { buildTask } from "#test/support/results.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
-import { selectBySuite, slowTest } from "#test/support/suite.ts";
+import { ifExtended, selectBySuite, slowTest } from "#test/support/suite.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import {
   anyReachedState,
@@ -176,7 +176,9 @@ stateLaw(
 stateLaw(
   "law 2: a quick check does not pass a trap that is too large to search",
   {
-    known: { "seven members": { members: 7, electionTick: 10, seed: 1 } },
+    known: Object.fromEntries(
+      ifExtended(["seven members", { members: 7, electionTick: 10, seed: 1 }]),
+    ),
     generated: fc.record({
       members: fc.integer({ min: 3, max: 7 }),
       electionTick: fc.integer({ min: 3, max: 10 }),

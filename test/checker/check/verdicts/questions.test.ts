@@ -74,7 +74,7 @@ slowDescribe("a module begins as it declares", () => {
     ).toBe("fail");
   });
 
-  slowTest.for([
+  extendedTest.for([
     ["countdown", healthy, "StepDowns:0"],
     ["reluctant", healthy, "StepDowns:0"],
     ["vote-lease", findCase("stale-leader.json"), "safety"],
@@ -163,7 +163,7 @@ slowDescribe("a module begins as it declares", () => {
 slowDescribe("a restart loses all that is not durable", () => {
   const names = ["pass/designs", "fail/designs", "unknown"].flatMap(listCases);
 
-  slowTest("no design's restart depends on its volatile state", (context) => {
+  extendedTest("no design's restart depends on its volatile state", (context) => {
     const dice = new Dice(getTestSeed(context));
     let compared = 0;
     for (const name of names) {
@@ -242,7 +242,7 @@ slowDescribe("asking differently never turns FAIL into PASS", () => {
     },
   );
 
-  slowTest.for<CheckOptions>([
+  extendedTest.for<CheckOptions>([
     { skip: ["RecoveryTime"] },
     { proposals: 1, properties: ["safety"] },
     { proposals: 1, properties: ["NoPanic"] },
@@ -256,7 +256,7 @@ slowDescribe("asking differently never turns FAIL into PASS", () => {
 
   const firstDown = { scenario: findCase("first-down.json"), electionTick: 4 };
 
-  slowTest.for([
+  extendedTest.for([
     ["write-vote", "VoteOncePerTerm", firstDown],
     ["write-vote", "VoteOncePerTerm", { ...firstDown, delay: 0 }],
     ["write-bug34", "StateMachineSafety", { scenario: "rejoin", electionTick: 3 }],
@@ -327,7 +327,7 @@ slowDescribe("a true answer is not withheld", () => {
     expect(line).toMatch(/^UNKNOWN tikv-10476-fix .*behaved exactly as etcd-3\.6 /);
   });
 
-  slowTest("a limit on rounds is exceeded if split votes can repeat", async () => {
+  extendedTest("a limit on rounds is exceeded if split votes can repeat", async () => {
     const { line, culprit } = await ask("etcd-3.6", "ElectionRounds:4", {
       delay: 1,
       maxStates: 100_000,

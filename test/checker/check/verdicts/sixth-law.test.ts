@@ -185,7 +185,7 @@ slowTest("a sample states the sizes that it has run", async () => {
   expect(listDetails(outcome)[0]!.items[0]).toContain("3 or 5 members");
 });
 
-slowTest("generated starts are searched even if all of them are large", async () => {
+extendedTest("generated starts are searched even if all of them are large", async () => {
   const plan = planFor("etcd-3.3+prevote", { members: 5 });
   const { results } = await searchPart(plan, "generated-starts/first", 0.05);
   expect(results[0]!.states).toBeGreaterThan(0);
@@ -202,7 +202,7 @@ slowTest("a panic counts in a sample that does not ask about it", async () => {
   expect(line).toMatch(/^UNKNOWN .* may violate NoPanic .*"no transfers"/);
 });
 
-slowTest("a panic in the trace of a worst case counts unless it is skipped", async () => {
+extendedTest("a panic in the trace of a worst case counts unless it is skipped", async () => {
   const panicsOnCampaign = defineModule({
     step(node, input, rules, base) {
       const result = base(node, input, rules);

@@ -8,7 +8,7 @@ import { analyzeLogs } from "#checker/incident/explain/analysis.ts";
 import type { Fact } from "#checker/incident/explain/facts.ts";
 import { createSeededRandom } from "#test/support/random-walks.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
-import { selectBySuite, slowTest } from "#test/support/suite.ts";
+import { extendedTest, selectBySuite } from "#test/support/suite.ts";
 import { readLogs } from "#traces/logs/parse/read-logs.ts";
 
 const timers = { heartbeatInterval: 100, electionTick: 5 };
@@ -52,7 +52,7 @@ const hasLeaderWithQuorum = ({ members }: StateView): boolean =>
       members.filter((each) => each.lead === name && each.term === term).length >= 2,
   );
 
-slowTest.for(["etcd-3.1.4", "etcd-3.4", "etcd-3.6"])(
+extendedTest.for(["etcd-3.1.4", "etcd-3.4", "etcd-3.6"])(
   "the outages of %s are real, and cover every election",
   async (variant, context) => {
     const seed = getTestSeed(context);

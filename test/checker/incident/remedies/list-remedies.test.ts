@@ -8,7 +8,7 @@ import { Limits } from "#checker/core/explore/limits.ts";
 import { explainIncident } from "#checker/incident/incident.ts";
 import { listRemedies } from "#checker/incident/remedies/list-remedies.ts";
 import { findSituation } from "#test/checker/incident/helpers.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
 import type { LogSource } from "#traces/logs/files/sources.ts";
 import { readLogs } from "#traces/logs/parse/read-logs.ts";
@@ -59,7 +59,7 @@ slowTest("PreVote gets no credit for equal timers", async () => {
     expect(toScenarioFile(scenario).memberOverrides).toMatchObject({ kv2: { electionTick: 10 } });
 });
 
-slowTest("shorter timers are no remedy for a disk that stalls", async () => {
+extendedTest("shorter timers are no remedy for a disk that stalls", async () => {
   const logs = findSituation("stalled-leader");
   expect((await listFor(logs)).remedies).toEqual([]);
 

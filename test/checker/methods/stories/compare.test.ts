@@ -258,7 +258,7 @@ extendedTest.for([
   },
 );
 
-slowTest.for([
+extendedTest.for([
   ["resigns", false, []],
   ["refuses writes from then on", true, ["worse laterWrite: the leader gets the input order (3)"]],
 ] as const)("a leader that %s on an input of its own", async ([, refuses, expected], context) => {
