@@ -33,17 +33,11 @@ interface AlwaysEventuallyOptions {
   readonly isPreferred?: LassoSearchOptions["isPreferred"];
 }
 
-/** The size of a set of states, and the shortest path to one of them. */
-interface StateSet {
-  readonly states: number;
-  readonly path: GraphPath;
-}
-
 /** The result of {@link checkAlwaysEventually}, with a counterexample unless the property holds. */
 export type AlwaysEventuallyResult =
   | { readonly kind: "holds" }
   | { readonly kind: "violated"; readonly lasso: Lasso }
-  | ({ readonly kind: "stuck" } & StateSet);
+  | { readonly kind: "stuck"; readonly path: GraphPath };
 
 /**
  * Checks that every execution from every reachable state reaches a good state (AG AF good). It
@@ -151,16 +145,16 @@ function checkNeverStuck(
   const excludedLabels = faults & ~repairs;
   const result = checkAlwaysReachable(graph, good, { excludedLabels, goodLabels: time });
   if (result.kind === "holds") return result;
-  return { kind: "stuck", states: result.states, path: result.path };
+  return { kind: "stuck", path: result.path };
 }
 
 /**
  * The result of {@link checkAlwaysReachable}. In a violation, `canReach` is 0 for the states from
- * which no good state is reachable.
+ * which no good state is reachable, and `path` is the shortest path to one of them.
  */
 type AlwaysReachableResult =
   | { readonly kind: "holds" }
-  | ({ readonly kind: "violated"; readonly canReach: Uint8Array } & StateSet);
+  | { readonly kind: "violated"; readonly canReach: Uint8Array; readonly path: GraphPath };
 
 /**
  * Checks that a good state is reachable from every reachable state (AG EF good), ignoring edges
@@ -181,11 +175,9 @@ export function checkAlwaysReachable(
   );
   for (let state = 0; state < graph.states; state += 1) if (good[state] !== 0) flags[state] = 1;
   propagateFlagsToPredecessors(graph, excludedLabels, flags);
-  let states = 0;
-  for (const flag of flags) if (flag === 0) states += 1;
-  if (states === 0) return { kind: "holds" };
+  if (!flags.includes(0)) return { kind: "holds" };
   const path = assertReachable(findShortestPath(graph, (state) => flags[state] === 0));
-  return { kind: "violated", canReach: flags, states, path };
+  return { kind: "violated", canReach: flags, path };
 }
 
 interface StableStateOptions {
