@@ -13,7 +13,7 @@ import { buildResult, buildTask } from "#test/support/results.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 const buildError = (fields: object) => Object.assign(new TypeError("oh"), fields);
-const unsupported = new UnsupportedModuleError("cannotHost");
+const unsupported = new UnsupportedModuleError();
 const crash = { cause: "crash", reason: "a search failed with TypeError: oh" };
 
 test.for<[string, unknown, object]>([

@@ -158,7 +158,7 @@ specify("the results of a task", async (given: Case) => format(await run(given))
     "a module excludes every start": { ...policies.extra, exact: throws(new NoStartError()) },
     "it is not supported": {
       ...policies.extra,
-      exact: throws(new UnsupportedModuleError("cannotHost")),
+      exact: throws(new UnsupportedModuleError()),
     },
   },
 });
