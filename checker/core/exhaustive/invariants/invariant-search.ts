@@ -23,14 +23,8 @@ import {
 } from "#checker/core/exhaustive/reductions.ts";
 import { withoutAbstraction } from "#checker/core/exhaustive/traces/progress-path.ts";
 import { exploreStateSpace } from "#checker/core/explore/explore.ts";
-import type { Limits } from "#checker/core/explore/limits.ts";
 import { addReasons } from "#checker/core/findings/finding.ts";
-import {
-  ofKind,
-  type Announce,
-  type Method,
-  type MethodOutcome,
-} from "#checker/core/findings/method.ts";
+import { ofKind, type Method, type MethodOutcome } from "#checker/core/findings/method.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import { isUserProperty } from "#checker/core/properties/user-property.ts";
 import { createAnnouncer, recordFindings, shortenViolations } from "./counterexamples.ts";
@@ -53,8 +47,9 @@ export const invariantSearch: Method<ClusterInvariant> = {
     const needsBound = isUserProperty(ofThisKind) && !boundsCampaigns(setup);
 
     return searchWithModuleSafeguards({ ...setup, searchConfig }, (model) => {
-      if (!needsBound) return searchInvariants(model, properties, limits, announce);
-      return searchWithGrowingBound({ setup: model, properties, limits, announce }, searchExactly);
+      const request = { setup: model, properties, limits, announce };
+      if (!needsBound) return searchInvariants(request);
+      return searchWithGrowingBound(request, searchExactly);
     });
   },
 };
@@ -63,13 +58,8 @@ const boundsCampaigns = ({ searchConfig }: ModelSetup): boolean =>
   searchConfig.bounds.maxCampaigns !== null;
 
 /** Checks invariants with the reductions that `setup` enables, and with fewer if those mislead. */
-export async function searchInvariants(
-  setup: ModelSetup,
-  properties: readonly ClusterInvariant[],
-  limits: Limits,
-  announce?: Announce,
-): Promise<MethodOutcome> {
-  const request = { setup, properties, limits, announce };
+export async function searchInvariants(request: InvariantRequest): Promise<MethodOutcome> {
+  const { setup } = request;
   const outcome = await searchStatesAndHistories(request);
   if (outcome !== "spurious") return outcome;
 
@@ -155,7 +145,12 @@ export const reducedInvariantSearch: Method<ClusterInvariant> = {
 
   async run({ setup, properties }, limits, announce) {
     const { findings, searches } = await searchWithModuleSafeguards(setup, (model) =>
-      searchInvariants(model, properties, limits.withinStates(maxReducedStates), announce),
+      searchInvariants({
+        setup: model,
+        properties,
+        limits: limits.withinStates(maxReducedStates),
+        announce,
+      }),
     );
     return {
       findings: findings.map((each) => addReasons(each, [{ kind: "renumbered" }])),

@@ -13,7 +13,7 @@ export interface InvariantRequest {
   readonly setup: ModelSetup;
   readonly properties: readonly ClusterInvariant[];
   readonly limits: Limits;
-  readonly announce: Announce | undefined;
+  readonly announce?: Announce | undefined;
 }
 
 export interface InvariantModel extends InvariantRequest {

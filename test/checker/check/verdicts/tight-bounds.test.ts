@@ -38,7 +38,7 @@ for (const mutant of mutantVariants) {
           maxStates,
         });
         const { findings, searches } = await searchWithModuleSafeguards(setup, (model) =>
-          searchInvariants(model, [property], run),
+          searchInvariants({ setup: model, properties: [property], limits: run }),
         );
         const label = `${JSON.stringify(searchConfig)}: ${searches[0]!.states} states`;
         expect(findings[0]!.verdict, label).not.toBe("holds");
