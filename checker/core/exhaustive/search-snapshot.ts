@@ -1,13 +1,11 @@
 /** Describes a search of a scenario as far as it has got, for invariants and for progress properties. */
 
-import { clusterStateKey } from "#model/cluster/cluster.ts";
 import type { ClusterTransitionSystem, ClusterState } from "#model/cluster/system.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { selectReductions } from "#model/reductions/registry.ts";
 import type { ClusterSearchResult } from "./incompleteness.ts";
 import { exploreStateSpace } from "#checker/core/explore/explore.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
-import { listCanonicalForms } from "#model/system/successors.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 
 /** The outcome of a search, together with the model that was explored. */
@@ -22,10 +20,6 @@ export interface SearchSnapshot {
   readonly prefix?: readonly ClusterStep[];
 }
 
-/** Names a search in progress messages. */
-export const labelSearch = ({ variant, scenario }: ModelSetup): string =>
-  `${variant.name}, ${scenario.name}`;
-
 /** Explores all states of a model within the limits, and records the graph. It needs a state to start from. */
 export function exploreStateGraph(
   cluster: Omit<ClusterTransitionSystem, "initial"> & {
@@ -35,18 +29,6 @@ export function exploreStateGraph(
   isDecided?: (soFar: ClusterSearchResult) => boolean,
 ): Promise<ClusterSearchResult> {
   return exploreStateSpace(cluster, { properties: [], keepsGraph: true, limits, isDecided });
-}
-
-/** Returns the position in `initial` of a state whose canonical form is `canonical`. */
-export function findInitialStateIndex(
-  cluster: ClusterTransitionSystem,
-  initial: readonly ClusterState[],
-  canonical: ClusterState,
-): number {
-  const key = clusterStateKey(canonical);
-  return initial.findIndex((start) =>
-    listCanonicalForms(cluster, start).some((form) => clusterStateKey(form) === key),
-  );
 }
 
 /** Returns the statistics of a search, as a method reports them. */
