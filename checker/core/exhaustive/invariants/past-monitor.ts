@@ -9,7 +9,7 @@
 
 import type { Member } from "#model/cluster/member.ts";
 import type { Scenario } from "#model/cluster/scenarios.ts";
-import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import type { ClusterTransitionSystem, EnabledMemberTransitions } from "#model/cluster/system.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
@@ -51,7 +51,7 @@ export class PastMonitor {
     return followsFromOrder ? null : doubt;
   }
 
-  #watch(member: Member, enabled: EnabledTransitions): EnabledTransitions {
+  #watch(member: Member, enabled: EnabledMemberTransitions): EnabledMemberTransitions {
     // For a module's restart, a crashed node may keep the role that it has lost.
     const before: NodeState = member.up ? member.node : { ...member.node, role: "follower" };
     for (const { action, localState, sent } of enabled.transitions) {
@@ -64,5 +64,3 @@ export class PastMonitor {
     return enabled;
   }
 }
-
-type EnabledTransitions = ReturnType<ClusterTransitionSystem["transitions"]>;

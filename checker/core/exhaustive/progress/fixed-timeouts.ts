@@ -11,6 +11,7 @@ import type { ClusterAction } from "#model/cluster/actions.ts";
 import type { ClusterEnvironment, SharedEffect } from "#model/cluster/environment.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import type { Member } from "#model/cluster/member.ts";
+import type { ModelMemberTransition } from "#model/cluster/member-transition.ts";
 import { computeMaxElectionTimeout } from "#model/raft/election.ts";
 import { lastIndex } from "#model/raft/log.ts";
 
@@ -99,12 +100,10 @@ const faultFreeKinds: readonly ClusterAction["kind"][] = [
   "notice",
 ];
 
-type Transitions = ReturnType<ClusterTransitionSystem["transitions"]>["transitions"];
-
 /** Says which versions of a member's next tick agree with its fixed timeout. */
 function selectTicks(
   { node }: Member,
-  enabled: Transitions,
+  enabled: readonly ModelMemberTransition[],
   timeout: number,
 ): { mayFire: boolean; mayWait: boolean } {
   const canFire = enabled.some(({ action }) => "fires" in action && action.fires);

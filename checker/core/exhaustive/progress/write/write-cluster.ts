@@ -20,6 +20,7 @@ import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
 import { memoizeByObject } from "#model/memoize.ts";
+import type { Message } from "#model/raft/message.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import { withWriteRenumbered } from "#model/reductions/canonical.ts";
 import {
@@ -115,7 +116,7 @@ function restrictToSubmissions(cluster: ClusterTransitionSystem): ClusterTransit
     const transitions = enabled.transitions.filter(({ kind }) => kind === "propose");
     return { ...enabled, transitions };
   });
-  const receive = memoizeByTwoObjects((member: Member, message: InFlight) =>
+  const receive = memoizeByTwoObjects((member: Member, message: Message) =>
     cluster.receive(member.node.id - 1, member, message),
   );
   return {
@@ -125,8 +126,6 @@ function restrictToSubmissions(cluster: ClusterTransitionSystem): ClusterTransit
     guard: memoizeByTwoObjects((shared, effect) => cluster.guard(shared, effect)),
   };
 }
-
-type InFlight = Parameters<ClusterTransitionSystem["receive"]>[2];
 
 function memoizeByTwoObjects<First extends object, Second extends object, Value>(
   compute: (first: First, second: Second) => Value,
