@@ -33,12 +33,8 @@ const watchedPeriods = [4, 12, 12, 12, 12];
 /** The number of suspicious clusters that are searched. The later ones seldom differ. */
 const maxSearchedClusters = 4;
 
-type Watched =
-  | { readonly kind: "notWatched" | "keepsLeader" | "keepsLosingLeader" }
-  | { readonly kind: "violatesInvariant"; readonly run: RandomRun };
-
 export class LeaderWatch {
-  /** What `searchForLivelock` has found: a livelock or, until there is one, the first suspicion. */
+  /** What the searches have found: a livelock or, until there is one, the first suspicion. */
   finding: Finding | null = null;
   /** The number of watched steps in which the variant differed from its base. */
   differingSteps = 0;
@@ -57,9 +53,13 @@ export class LeaderWatch {
     private readonly members?: number,
   ) {}
 
-  /** Runs on from the end of a run, without changing that run or using its dice. */
-  watch(recovered: RandomRun): Watched {
-    if (!this.#isWorthWatching(recovered)) return { kind: "notWatched" };
+  /**
+   * Runs on from the end of a run, without changing that run or using its dice.
+   *
+   * @returns The continuation if it violates an invariant.
+   */
+  async watch(recovered: RandomRun): Promise<RandomRun | null> {
+    if (!this.#isWorthWatching(recovered)) return null;
     const { runner, execution, down } = recovered;
     this.#watchedClusters += 1;
 
@@ -68,12 +68,13 @@ export class LeaderWatch {
     const run = new RandomRun(countingRunner, new Dice(this.#watchedClusters), execution, down);
     const isRestless = watchedPeriods.every((timeouts) => run.countLostLeaders(timeouts) > 0);
 
-    if (run.execution.violated !== null) return { kind: "violatesInvariant", run };
-    return { kind: isRestless ? "keepsLosingLeader" : "keepsLeader" };
+    if (run.execution.violated !== null) return run;
+    if (isRestless) await this.#searchForLivelock(recovered);
+    return null;
   }
 
   /** Searches around a cluster that keeps losing its leader, and updates `finding`. */
-  async searchForLivelock(recovered: RandomRun): Promise<void> {
+  async #searchForLivelock(recovered: RandomRun): Promise<void> {
     const { rules, start: origin } = recovered.runner;
     const start = toSmallStart(recovered, this.members);
     const key = JSON.stringify([start, rules.electionTick]);

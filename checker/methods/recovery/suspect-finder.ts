@@ -92,7 +92,7 @@ export class SuspectFinder {
     if (this.failures.hasViolation) return;
     collideTimeouts(run);
     let missedGoal = attemptRecovery(run);
-    const violatingRun = await this.#watchLeader(run);
+    const violatingRun = await this.leaderWatch?.watch(run);
 
     if (missedGoal === null && this.#dice.happens(rarely)) {
       endOutage(run);
@@ -107,14 +107,6 @@ export class SuspectFinder {
 
     this.#collectViolation(violatingRun ?? run);
     if (missedGoal !== null) this.#suspects.push({ run, goal: missedGoal });
-  }
-
-  /** Watches whether the leader lasts, on a copy of the run. Returns the copy if it violates an invariant. */
-  async #watchLeader(run: RandomRun): Promise<RandomRun | null> {
-    if (this.leaderWatch === null) return null;
-    const watched = this.leaderWatch.watch(run);
-    if (watched.kind === "keepsLosingLeader") await this.leaderWatch.searchForLivelock(run);
-    return watched.kind === "violatesInvariant" ? watched.run : null;
   }
 
   /** Lets a follower compact what its leader will resend. `RarityFilter` cannot see this rare case. */
