@@ -5,7 +5,6 @@
  */
 
 import type { Trace } from "#traces/format/documents.ts";
-import { recordTrace } from "#traces/format/record.ts";
 import { searchWayOut } from "#checker/core/exhaustive/progress/trap.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import { leaveUndecided, type Finding } from "#checker/core/findings/finding.ts";
@@ -16,7 +15,6 @@ import {
   transferGoal,
   type RecoveryGoal,
 } from "#checker/core/properties/recovery.ts";
-import { markDifferences } from "#checker/core/variant-steps/differences.ts";
 import type { VariantSteps } from "#checker/core/variant-steps/step-call.ts";
 import type { Dice } from "#checker/methods/dice.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
@@ -24,7 +22,7 @@ import { ScheduleState } from "#checker/methods/sampling/schedule.ts";
 import type { Failure } from "#checker/methods/sampling/shrinking/candidate.ts";
 import { shrinkFailure } from "#checker/methods/sampling/shrinking/shrink.ts";
 import type { SamplingOptions } from "#checker/methods/sampling/starts.ts";
-import { followSchedule } from "#checker/methods/sampling/trace.ts";
+import { followSchedule, recordFollowed } from "#checker/methods/sampling/trace.ts";
 import { attemptRecovery, timeoutsPerAttempt } from "./attempt.ts";
 import { minStableElectionTick } from "./livelocks.ts";
 import { listMembers, RandomRun } from "./random-run.ts";
@@ -158,10 +156,9 @@ export async function recordSuspicion(
   if (!staysStuck(shrunk)) shrunk = await shrinkFailure(original, options, staysStuck, limits);
 
   const doubt = suspectTrap(toSuspect(shrunk));
-  const { setup, machine, path, steps } = followSchedule(shrunk, variantSteps.checked);
+  const followed = followSchedule(shrunk, variantSteps.checked);
   const claim = { kind: "walk", property: eventuallyRecovers.name } as const;
-  const header = { ...setup, claim, reason: describeReason(doubt) };
-  const trace = markDifferences(recordTrace(header, machine, path.steps), steps, variantSteps);
+  const trace = recordFollowed(followed, { claim, reason: describeReason(doubt) }, variantSteps);
   return { ...leaveUndecided(eventuallyRecovers, doubt), trace };
 }
 

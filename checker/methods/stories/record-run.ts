@@ -5,12 +5,14 @@ import { attempt } from "es-toolkit";
 import { findViolations } from "#checker/core/judge/invariants.ts";
 import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
 import { baseComparison } from "#checker/core/properties/properties.ts";
-import { markDifferences } from "#checker/core/variant-steps/differences.ts";
 import { getVariantSteps } from "#checker/core/variant-steps/loaded-module.ts";
-import { followSteps, type FollowedSchedule } from "#checker/methods/sampling/trace.ts";
+import {
+  followSteps,
+  recordFollowed,
+  type FollowedSchedule,
+} from "#checker/methods/sampling/trace.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import { recordTrace } from "#traces/format/record.ts";
 import type { Measure } from "./figures.ts";
 import type { Story } from "./stories.ts";
 import type { Teller } from "./teller.ts";
@@ -64,11 +66,5 @@ function follow(setup: ModelSetup, { recorded }: TimedCluster): FollowedSchedule
   return followSteps({ ...setup, scenario }, recorded!);
 }
 
-function toTrace(
-  { setup, machine, path, steps }: FollowedSchedule,
-  { claim, reason }: Pick<Trace, "claim" | "reason">,
-): Trace {
-  const variantSteps = getVariantSteps(setup.variant);
-  const trace = recordTrace({ ...setup, claim, reason }, machine, path.steps);
-  return markDifferences(trace, steps, variantSteps);
-}
+const toTrace = (followed: FollowedSchedule, header: Pick<Trace, "claim" | "reason">): Trace =>
+  recordFollowed(followed, header, getVariantSteps(followed.setup.variant));
