@@ -156,8 +156,7 @@ export class SuspectFinder {
     if (missedGoal !== null) this.#suspects.push({ run, goal: missedGoal });
   }
 
-  #collectViolation({ runner, execution }: Pick<RandomRun, "runner" | "execution">): void {
-    if (execution.violated !== null)
-      this.failures.addViolation(runner, execution, execution.violated, this.source.watcher.steps);
+  #collectViolation(run: Pick<RandomRun, "runner" | "execution">): void {
+    this.failures.addIfViolated(run, this.source.watcher.steps);
   }
 }

@@ -18,7 +18,6 @@ import {
 } from "#checker/core/variant-steps/step-call.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { ScheduleRunner } from "./runner.ts";
-import type { ScheduleState } from "./schedule.ts";
 import type { Failure } from "./shrinking/candidate.ts";
 import { shrinkFailure } from "./shrinking/shrink.ts";
 import type { SamplingOptions } from "./starts.ts";
@@ -74,12 +73,11 @@ export class FailureCollector {
     return stepsSoFar < this.#stepLimit && this.#undecided.length > 0;
   }
 
-  addViolation(
-    runner: ScheduleRunner,
-    execution: ScheduleState,
-    invariant: ClusterInvariant,
-    stepsSoFar: number,
-  ): void {
+  /** Keeps an execution if it has violated an invariant. */
+  addIfViolated({ runner, execution }: Omit<Failure, "down">, stepsSoFar: number): void {
+    const invariant = execution.violated;
+    if (invariant === null) return;
+
     // A suite divides its search into short parts. The check ends with this one, so it may run over.
     const isPartOfSuite = this.request.sizes !== undefined;
     if (isPartOfSuite && !this.hasViolation) this.#stepLimit = Infinity;

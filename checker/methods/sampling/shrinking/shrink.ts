@@ -13,6 +13,7 @@ import { LimitReachedError, type Limits } from "#checker/core/explore/limits.ts"
 import { VariantModuleContractError } from "#checker/core/variant-steps/step-call.ts";
 import type { SamplingOptions } from "#checker/methods/sampling/starts.ts";
 import { isStartAllowed } from "#checker/variants/design.ts";
+import type { Scenario } from "#model/cluster/scenarios.ts";
 import {
   listSteps,
   runCandidate,
@@ -21,7 +22,7 @@ import {
   type Failure,
   type ExecutedAction,
 } from "./candidate.ts";
-import { listSimplifications, type Change, type Simplest } from "./simplifications.ts";
+import { listSimplifications, type Change } from "./simplifications.ts";
 
 /** A schedule with more actions is first cut in blocks, of which the smallest has `minCoarseBlock`. */
 const maxShortLength = 600;
@@ -42,16 +43,14 @@ const maxTimeoutsPerBlock = 8;
  */
 export async function shrinkFailure(
   original: Failure,
-  options: Pick<SamplingOptions, "setup"> & Partial<SamplingOptions>,
+  options: SamplingOptions,
   stillFails: (candidate: Failure) => boolean,
   limits: Limits,
 ): Promise<Failure> {
   const { scenario } = options.setup;
-  const { sizes = [scenario.members], electionTicks = [scenario.electionTick] } = options;
-  const simplest = {
-    scenario: { ...scenario, electionTick: Math.min(...electionTicks) },
-    members: Math.min(...sizes),
-  };
+  const { sizes = [scenario.members], electionTicks } = options;
+  const electionTick = Math.min(...electionTicks);
+  const simplest = { ...scenario, electionTick, members: Math.min(...sizes) };
 
   const shrinker = new Shrinker(original, simplest, stillFails, limits);
   try {
@@ -67,7 +66,7 @@ class Shrinker {
 
   constructor(
     original: Failure,
-    readonly simplest: Simplest,
+    readonly simplest: Scenario,
     readonly stillFails: (candidate: Failure) => boolean,
     readonly limits: Limits,
   ) {

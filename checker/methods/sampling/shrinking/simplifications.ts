@@ -20,18 +20,16 @@ import type { Candidate } from "./candidate.ts";
 /** The parts of a candidate that a proposal replaces. */
 export type Change = Partial<Candidate>;
 
-/** What shrinking aims for, and must not go below. */
-export interface Simplest {
-  /** It has the plain settings, and the shortest election timeout that the user allows. */
-  readonly scenario: Scenario;
-  readonly members: number;
-}
-
-/** Lists changes that each make a candidate strictly simpler, so that applying them comes to an end. */
-export const listSimplifications = (candidate: Candidate, simplest: Simplest): Change[] => [
+/**
+ * Lists changes that each make a candidate strictly simpler, so that applying them comes to an end.
+ *
+ * @param simplest - What shrinking aims for, and must not go below. It has the plain settings, and the
+ *   fewest members and the shortest election timeout that the user allows.
+ */
+export const listSimplifications = (candidate: Candidate, simplest: Scenario): Change[] => [
   ...listSmallerClusters(candidate, simplest.members),
-  ...listSimplerStarts(candidate, simplest.scenario),
-  ...listShorterTimeouts(candidate, simplest.scenario.electionTick),
+  ...listSimplerStarts(candidate, simplest),
+  ...listShorterTimeouts(candidate, simplest.electionTick),
   ...listSimplerRequests(candidate),
 ];
 

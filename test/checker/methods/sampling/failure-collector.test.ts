@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import { safetyProperties, visibleHarms } from "#checker/core/properties/properties.ts";
 import { FailureCollector } from "#checker/methods/sampling/failure-collector.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
+import { ScheduleState } from "#checker/methods/sampling/schedule.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
 import { resolveWholeSample } from "#test/support/plan.ts";
 
@@ -21,7 +22,9 @@ function collect(invariant: typeof harm): FailureCollector {
     maxSteps: 1000,
   });
   const runner = new ScheduleRunner({ setup, draw: 0 }, stepNodeUnfrozen, []);
-  collector.addViolation(runner, runner.initial, invariant, 900);
+  const { nodes, reads, history } = runner.initial;
+  const execution = new ScheduleState(nodes, reads, history, null, 0, invariant);
+  collector.addIfViolated({ runner, execution }, 900);
   return collector;
 }
 
