@@ -45,8 +45,8 @@ const maxShrinkingProlongations = 100;
 export const estimateStates = ({ run: { runner, down } }: Suspect): number =>
   (2 * runner.rules.electionTick) ** (runner.rules.members.length - down.length);
 
-export const searchSuspect = ({ run, goal }: Suspect) =>
-  searchWayOut(run.runner.start.setup, run.listMembers(), goal);
+export const searchFrom = ({ runner, execution, down }: Failure, goal: RecoveryGoal) =>
+  searchWayOut(runner.start.setup, listMembers(execution, down), goal);
 
 /** What it has taken to reach a goal. "stopped" means that a limit of the check has ended the attempts. */
 type WayOut = "time" | "luck" | "none" | "stopped";
@@ -111,7 +111,8 @@ export async function shrinkAndRecord(
   // A failed attempt first stands in for the search, which costs far more. If shrinking has lost the
   // trap that way, it starts again and searches every candidate.
   const seemsStuck = (failure: Failure): boolean => failsAgain(failure, goal, run.dice);
-  const isStuck = (failure: Failure): boolean => seemsStuck(failure) && isTrap(failure, goal);
+  const isStuck = (failure: Failure): boolean =>
+    seemsStuck(failure) && searchFrom(failure, goal).outcome === "trap";
   for (const stillFails of [seemsStuck, isStuck]) {
     const shrunk = await shrinkFailure(original, options, stillFails, limits);
     const timeouts = shrunk.execution.nodes.map(({ timeout }) => timeout);
@@ -173,9 +174,6 @@ function failsAgain(failure: Failure, goal: RecoveryGoal, dice: Dice): boolean {
   if (goal.request !== undefined && !isCaughtUp(run.listMembers(), runner.quorum)) return false;
   return attemptRecovery(run) === goal;
 }
-
-const isTrap = ({ runner, execution, down }: Failure, goal: RecoveryGoal): boolean =>
-  searchWayOut(runner.start.setup, listMembers(execution, down), goal).outcome === "trap";
 
 /** Tests whether a cluster is healthy, and owes a transfer of its leadership. */
 export function isReadyForTransfer({ runner, execution, down }: Failure): boolean {
