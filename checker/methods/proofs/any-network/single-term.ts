@@ -19,8 +19,7 @@ import type { LogAndCommitIndex } from "./term-model.ts";
 
 /** Each array has one element per member. */
 export interface AbstractStateInTerm {
-  /** Identifies the state: its `logs`, joined by commas. */
-  readonly key: string;
+  /** These identify the state. */
   readonly logs: readonly LogNumber[];
   readonly nodes: NodeSet[];
   readonly inboxes: MessageSet[];
@@ -116,7 +115,7 @@ class Worklist {
     const key = logs.join();
     const known = this.#states.get(key);
     if (known === undefined) {
-      const state = { key, logs, nodes, inboxes, closures: [], suspected: 0 };
+      const state = { logs, nodes, inboxes, closures: [], suspected: 0 };
       this.#states.set(key, state);
       this.pending.add(state);
       return;
