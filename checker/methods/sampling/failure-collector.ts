@@ -23,8 +23,9 @@ import { shrinkFailure } from "./shrinking/shrink.ts";
 import type { SamplingOptions } from "./starts.ts";
 import { recordCounterexamples } from "./trace.ts";
 
-interface Request extends SamplingOptions {
+export interface FailureRequest extends SamplingOptions {
   readonly properties: readonly ClusterInvariant[];
+  /** The size of the search if it finds nothing, in calls of the step function. */
   readonly maxSteps: number;
 }
 
@@ -55,7 +56,7 @@ export class FailureCollector {
   /** The number of steps at which the search ends. */
   #stepLimit: number;
 
-  constructor(readonly request: Request) {
+  constructor(readonly request: FailureRequest) {
     this.#undecided = [...request.properties];
     this.#stepLimit = request.maxSteps;
   }

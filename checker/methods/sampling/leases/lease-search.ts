@@ -12,12 +12,11 @@
 
 import { minBy } from "es-toolkit";
 
-import type { ConcreteTimeoutStepFunction } from "#checker/core/variant-steps/step-call.ts";
-import { rarely, type Dice } from "#checker/methods/dice.ts";
+import { rarely } from "#checker/methods/dice.ts";
+import type { ExecutionSource } from "#checker/methods/sampling/execution-source.ts";
 import { listSupporters } from "#checker/methods/sampling/nemesis/groups.ts";
 import { takeMove, takeMoves } from "#checker/methods/sampling/nemesis/moves.ts";
 import { Nemesis, type Observer } from "#checker/methods/sampling/nemesis/nemesis.ts";
-import type { RunnerPool } from "#checker/methods/sampling/runner-pool.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { membershipOf } from "#model/raft/membership.ts";
 import type { NodeState } from "#model/raft/node.ts";
@@ -51,37 +50,29 @@ export class LeaseSearch {
   #lastSituation: string | null = null;
   #executions = 0;
 
-  /**
-   * @param step - The step function for the trial reads. Their steps do not count as part of the search.
-   * @param afterAction - Is called after every action.
-   */
-  constructor(
-    readonly dice: Dice,
-    readonly runners: RunnerPool,
-    step: ConcreteTimeoutStepFunction,
-    readonly afterAction: Observer,
-  ) {
-    this.#detector = new LeaseDetector(step);
+  constructor(private readonly source: ExecutionSource) {
+    // The steps of the trial reads do not count as part of the search.
+    this.#detector = new LeaseDetector(source.request.steps.unchecked);
   }
 
   runExecution(): Nemesis {
     this.#executions += 1;
     if (this.#executions % executionsPerRound === 0) this.#saved.clear();
-    const beginsAnew = this.#saved.size === 0 || this.dice.happens(rarely);
+    const beginsAnew = this.#saved.size === 0 || this.source.dice.happens(rarely);
     return beginsAnew ? this.#beginAnew() : this.#resume();
   }
 
   /** A few of the usual moves supply the elections and memberships from which attacks begin. */
   #beginAnew(): Nemesis {
-    const nemesis = new Nemesis(this.runners.pick(), this.dice, this.#readOrSave);
+    const nemesis = new Nemesis(this.source.runners.pick(), this.source.dice, this.#readOrSave);
     nemesis.upgradeSome();
-    takeMoves(nemesis, 1 + this.dice.roll(4));
+    takeMoves(nemesis, 1 + this.source.dice.roll(4));
     return nemesis;
   }
 
   /** Continues a state of the less explored of two situations, usually with an attack. */
   #resume(): Nemesis {
-    const { dice } = this;
+    const { dice } = this.source;
     const all = [...this.#saved.values()];
     const situation = minBy([dice.pick(all), dice.pick(all)], ({ cost }) => cost);
     const start = dice.pick(situation.states);
@@ -99,7 +90,7 @@ export class LeaseSearch {
 
   /** After an action, reads if the answer would be stale, and otherwise saves a state that is new. */
   readonly #readOrSave: Observer = (nemesis) => {
-    this.afterAction(nemesis);
+    this.source.observe(nemesis);
     const { reads, violated } = nemesis.execution;
     const reader = this.#detector.findReader(nemesis);
     const previous = this.#lastSituation;
@@ -109,7 +100,7 @@ export class LeaseSearch {
     const lease = this.#detector.findLease(nemesis, reader.id);
     if (lease !== null && reads !== null && lease.index < reads.clients.committed) {
       // The actions of this read must not start another one.
-      nemesis.withObserver(this.afterAction, () => read(nemesis, lease.contact, reader.id));
+      nemesis.withObserver(this.source.observe, () => read(nemesis, lease.contact, reader.id));
       return;
     }
 
@@ -125,7 +116,7 @@ export class LeaseSearch {
     this.#saved.set(name, situation);
 
     const { states } = situation;
-    const slot = Math.min(states.length, this.dice.roll(statesPerSituation));
+    const slot = Math.min(states.length, this.source.dice.roll(statesPerSituation));
     const replaced = states[slot];
     if (replaced === undefined || length < replaced.execution.length + maxExtraActions)
       states[slot] = nemesis.fork();
