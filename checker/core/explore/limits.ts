@@ -160,7 +160,7 @@ export class Limits {
   }
 
   /** Like {@link poll}, but throws `LimitReachedError` if the search must stop. */
-  async pollOrThrow(states: number): Promise<void> {
+  async pollOrThrow(states?: number): Promise<void> {
     const stopReason = await this.poll(states);
     if (stopReason !== null) throw new LimitReachedError(stopReason);
   }

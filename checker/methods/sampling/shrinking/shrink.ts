@@ -120,7 +120,7 @@ class Shrinker {
       const isTimeout = (i: number): boolean => steps[i]?.action.kind === "timeout";
       if (!isTimeout(start)) continue;
 
-      await this.#stopAtLimit();
+      await this.limits.pollOrThrow();
       const ends = range(start + 1, steps.length).filter(isTimeout);
       for (const end of ends.slice(0, maxTimeoutsPerBlock))
         if (this.#attempt({ steps: steps.toSpliced(start, end - start) }, "fitting")) break;
@@ -130,7 +130,7 @@ class Shrinker {
   /** Works from the end, so that the part which has to be run again is already short. */
   async #removeBlocks(size: number, stride: number): Promise<void> {
     for (let start = this.best.steps.length - size; start >= 0; start -= stride) {
-      await this.#stopAtLimit();
+      await this.limits.pollOrThrow();
       // A removal can also drop later actions, which it has disabled.
       const { steps } = this.best;
       if (start + size <= steps.length) this.#attempt({ steps: steps.toSpliced(start, size) });
@@ -144,7 +144,7 @@ class Shrinker {
   async #removeLastNeedlessActions(): Promise<void> {
     let i = this.best.steps.length - 1;
     while (i >= 0) {
-      await this.#stopAtLimit();
+      await this.limits.pollOrThrow();
       const { steps } = this.best;
       const later = steps.slice(i + 1).map((step) => ({ ...step, source: undefined }));
       const isRemoved = this.#attempt({ steps: [...steps.slice(0, i), ...later] });
@@ -167,11 +167,6 @@ class Shrinker {
       if (error instanceof VariantModuleContractError) return false;
       throw error;
     }
-  }
-
-  async #stopAtLimit(): Promise<void> {
-    const stopReason = await this.limits.poll();
-    if (stopReason !== null) throw new LimitReachedError(stopReason);
   }
 }
 
