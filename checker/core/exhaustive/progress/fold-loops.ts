@@ -81,9 +81,9 @@ function shrinkLoop(
   return { arrows, through };
 }
 
-/** Two label bits that the model does not use. They mark the edges of arrows in a copy of the graph. */
+/** These label bits mark the edges of arrows in a copy of the graph. No livelock depends on a resignation. */
 const forbiddenArrow = 1 << 15;
-const requiredArrow = 1 << 14;
+const requiredArrow = edgeLabelFlags.resignation;
 
 /** The labels of the edges that may lead to a livelock, but cannot be part of it. */
 const outsideOfCycle = faultOrRepairLabels | forbiddenArrow;
@@ -94,7 +94,7 @@ function markArrows(
   allowed: readonly number[],
   required?: number,
 ): StateGraph {
-  const edgeLabels = graph.edgeLabels.slice();
+  const edgeLabels = graph.edgeLabels.map((labels) => labels & ~requiredArrow);
   for (let edge = 0; edge < edgeLabels.length; edge += 1) {
     const arrow = arrowOf[edge]!;
     if (arrow === noArrow) continue;
