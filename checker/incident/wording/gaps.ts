@@ -16,6 +16,7 @@ import {
   findUnloggedMessage,
   listFilteredMembers,
   listTermJumps,
+  midStepKinds,
 } from "#traces/logs/history/missing-lines.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 import { citeFacts, citeLines, formatMembers } from "./statement.ts";
@@ -104,15 +105,7 @@ export function findMissingRecovery(outages: readonly Outage[], logs: Logs): Sta
 }
 
 /** No whole log begins with one of these. */
-const midElectionKinds = [
-  "sentVoteRequest",
-  "receivedVote",
-  "tally",
-  "castVote",
-  "rejectedVote",
-  "becameLeader",
-  "electedLeader",
-];
+const midElectionKinds = [...midStepKinds, "becameLeader", "electedLeader"];
 
 /** For logs that show no outage, lists the signs that there was one all the same. */
 export const listSignsOfUnseenOutage = (logs: Logs): Statement[] =>

@@ -1,6 +1,6 @@
 /** Words the table "What would have helped", and what it rests on. */
 
-import { compact, sumBy, uniq } from "es-toolkit";
+import { compact, sumBy } from "es-toolkit";
 
 import { formatChance } from "#checker/check/report/estimate.ts";
 import { describeMean, formatSeconds } from "#checker/check/report/table.ts";
@@ -119,9 +119,7 @@ function describeLivelock({ stableLeader: { verdict } }: CheckedRemedy): string 
 function explainUnknownRows(remedies: readonly CheckedRemedy[]): string[] {
   const results = remedies.flatMap(({ stableLeader, safety }) => [stableLeader, ...safety]);
   const reasons = results.flatMap(({ verdict, reason }) => (verdict === "unknown" && reason) || []);
-  return uniq(reasons)
-    .slice(0, 1)
-    .map((reason) => `Some results are unknown: ${reason}.`);
+  return reasons.slice(0, 1).map((reason) => `Some results are unknown: ${reason}.`);
 }
 
 function describeChance({ recovery }: CheckedRemedy): string | null {
