@@ -103,8 +103,6 @@ export async function* decompress(chunks: FileChunks): AsyncGenerator<Uint8Array
 /** Reports a file that is of another kind, such as a picture, as opposed to a log in a wrong format. */
 export class NotALogError extends Error {}
 
-const notText = "not a text file";
-
 /** Throws if the first chunk of a file is an archive, compressed, or binary. */
 function assertPlainText(chunk: Buffer): void {
   const magic = chunk.toString("hex", 0, 4);
@@ -125,7 +123,7 @@ function assertPlainText(chunk: Buffer): void {
   const controls = head.filter(isUnusualControl);
   // Compressed data is random, so about 40% of its bytes are invalid in UTF-8.
   const invalid = head.toString().split("\uFFFD").length - 1;
-  if (3 * (controls.length + invalid) > head.length) throw new NotALogError(notText);
+  if (3 * (controls.length + invalid) > head.length) throw new NotALogError("not a text file");
 }
 
 const [tab, carriageReturn, escape] = [9, 13, 27];

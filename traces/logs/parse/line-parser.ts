@@ -72,7 +72,7 @@ export class LineParser {
   }
 
   finish() {
-    const { records, dropped } = this.#records.finish();
+    const { records, dropped } = this.#records;
     return {
       records,
       showsEtcd: this.#showsEtcd,
