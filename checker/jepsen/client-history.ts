@@ -13,15 +13,12 @@ import { err, type Result } from "#traces/util/result.ts";
 import { formatArgument } from "./arguments.ts";
 import { selectEventParser } from "./client-events.ts";
 import { ClientHistoryError, parseEdnValue } from "./edn.ts";
-import { inferLayout } from "./layout.ts";
+import { inferLayout, type Layout } from "./layout.ts";
 import { pairEvents, type NemesisEvent } from "./pairing.ts";
 import { validateEvent, type ClientEvent } from "./validate-event.ts";
 
 /** How to read a history. What is omitted is inferred, and the history's notes say so. */
-export interface HistoryReadingOptions {
-  readonly dataType?: DataTypeName;
-  /** Whether values are `[key value]` tuples, as jepsen.independent writes them. */
-  readonly independent?: boolean;
+export interface HistoryReadingOptions extends Partial<Layout> {
   /** The value of each key before the first write, in EDN. The default is `nil`, or `""` for kv. */
   readonly initialValue?: string;
 }

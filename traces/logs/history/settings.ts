@@ -12,6 +12,7 @@ import { memoize } from "es-toolkit";
 import { modeledReleases, newestRelease } from "#model/cluster/releases.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
+import type { HistoryEvent } from "./causal-order.ts";
 import type { LoggedServerSettings, MemberHistory, RaftLogLine } from "./history.ts";
 import { announcesTerm } from "./missing-lines.ts";
 import { namesResponder, toComparableVersion } from "./versions.ts";
@@ -36,19 +37,13 @@ interface RecentLines {
   readonly twoBefore: ParsedRaftLine | undefined;
 }
 
-/** Something that only a range of releases prints. */
-interface ReleaseSign {
-  readonly range: string;
-  readonly matches: (lines: RecentLines) => boolean;
-}
-
 const isOwnVote = (line?: ParsedRaftLine): boolean =>
   line?.kind === "receivedVote" && line.fields.from === line.fields.node;
 
 const since = (release: string): string => `${release}-${newestRelease}`;
 
-/** Source: raft.go and node.go of each release. */
-const releaseSigns: readonly ReleaseSign[] = [
+/** What only a range of releases prints. Source: raft.go and node.go of each release. */
+const releaseSigns: readonly { range: string; matches: (lines: RecentLines) => boolean }[] = [
   // Until 3.3, a tally has "[quorum:2]". `wordings` lists the releases whose template fits the line.
   {
     range: "3.1-3.3",
@@ -186,10 +181,5 @@ const getProcessCache = memoizeByObject((member: MemberHistory) =>
 );
 
 /** Returns the process that wrote a line, as {@link selectProcess} does. */
-export const processOf = ({
-  member,
-  line,
-}: {
-  readonly member: MemberHistory;
-  readonly line: { readonly process: number };
-}): MemberHistory => getProcessCache(member)(line.process);
+export const processOf = ({ member, line }: Pick<HistoryEvent, "member" | "line">): MemberHistory =>
+  getProcessCache(member)(line.process);

@@ -20,7 +20,7 @@ import type { MemberHistory, RaftLogLine } from "./history.ts";
 import type { HistoryEvent } from "./causal-order.ts";
 import { maxElectionMs } from "./settings.ts";
 
-type Members = readonly MemberHistory[];
+export type Members = readonly MemberHistory[];
 
 export interface Timers {
   /** The heartbeat interval, which is the length of a tick. */

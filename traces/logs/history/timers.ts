@@ -8,18 +8,16 @@
 
 import { sortBy } from "es-toolkit";
 
-import type { MemberHistory } from "./history.ts";
 import {
   estimateTimers,
   findMaxLeaseTicks,
   listFittingTimers,
   measureTimeouts,
   type LoggedCampaign,
+  type Members,
   type StatedTimers,
   type Timers,
 } from "./timer-estimates.ts";
-
-type Members = readonly MemberHistory[];
 
 /** etcd's defaults. */
 export const defaultTickMs = 100;
