@@ -54,8 +54,10 @@ export function findEvidence(cause: Cause, outage: Outage, logs: Logs): Evidence
     sliceByTime(logs.listFactsOf(leader!), first.timeMs, trigger.timeMs + maxStepDownMs),
     "lostQuorum",
   ).slice(0, 1);
-  // After a stall that ended before the timeout, the leader would have been heard again.
-  const stall = selectWorstStall(ownStalls.filter(({ timeMs }) => timeMs >= first.timeMs));
+  // After a short stall that ended before the timeout, the leader would have been heard again in time.
+  const stall = selectWorstStall(
+    ownStalls.filter(({ timeMs, durationMs }) => timeMs >= first.timeMs || durationMs >= timeoutMs),
+  );
   return [compact([stall]), closed, stepDown].find((facts) => facts.length > 0) ?? [];
 }
 

@@ -118,6 +118,12 @@ test.for<[string, string[], string[], string[]]>([
     [countVote],
     [],
   ],
+  [
+    "a term, with a vote that only its peer logged",
+    [...hear(3), ...startupLines(2)],
+    [countVote],
+    ["TermMonotonic"],
+  ],
   ["a term that a start had read", [...startupLines(3), ...startupLines(2)], [], ["TermMonotonic"]],
   ["a vote", [...hear(3), voteFor(peerId), ...startupLines(3), voteFor(otherId)], [], []],
   [
@@ -172,6 +178,14 @@ test("a start that begins without a term still shows which steps are on disk", a
     ...startupLines(3),
   ];
   expect(await findViolations(ownLines, [lead(peerId)])).toEqual(["ElectionSafety"]);
+});
+
+test("a leader that has counted a peer's vote conflicts with another, even in its log's last second", async () => {
+  const lead = (id: string) => `${id} became leader at term 3`;
+  const vote = `${sampleMemberId} received MsgVoteResp from ${otherId} at term 3`;
+  const ownLines = [...startupLines(2), candidate, vote, lead(sampleMemberId)];
+  const peerLines = [hearFromMember("MsgVote"), lead(peerId)];
+  expect(await findViolations(ownLines, peerLines, "04")).toContain("ElectionSafety");
 });
 
 test("a log that begins within a campaign does not show that its term was persisted", async () => {

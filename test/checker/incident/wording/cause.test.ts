@@ -110,6 +110,11 @@ test.for<[string, string, string | undefined]>([
     `4000 b disconnected a closed; ${timeOut}; 7000 a stalled 4000 disk`,
     "The leader, a, waited for its disk for 4.0 s.",
   ],
+  [
+    "a stall of more than a timeout that has just ended",
+    `4985 a stalled 1400 disk; ${timeOut}`,
+    "The leader, a, waited for its disk for 1.4 s.",
+  ],
   ["a stall that was over", `4500 a stalled 900; ${timeOut}`, undefined],
   ["a stall that began later", `${timeOut}; 7000 a stalled 1500 disk`, undefined],
   ["a follower's stall", `4500 c stalled 1500 disk; ${timeOut}`, undefined],
