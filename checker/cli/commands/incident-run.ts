@@ -108,6 +108,7 @@ async function explainAndCompare(
 
     // After Ctrl-C, the rows that are still open are unknown, and the report is written all the same.
     const incident = await runInterruptibly((signal) => {
+      if (signal.aborted) interruption.abort();
       signal.addEventListener("abort", () => interruption.abort());
       return compareRemedies(explained, pool.execute);
     });
