@@ -297,6 +297,17 @@ extendedTest.for([
   expect((await runPlan({ ...searches, assessesCoverage: false })).verdict).toBe("pass");
 });
 
+extendedTest("a livelock that needs one of two survivors to be new does not pass", async () => {
+  const starts = selectTasks(
+    plan("raft-rs-420-411", "etcd-3.6", { quick: true }),
+    "generated-starts",
+  );
+  const { culprit } = await runPlan({ ...starts, assessesCoverage: false });
+  // The search of that initial state is too large, so it remains a suspicion.
+  expect(culprit).toMatchObject({ cause: "suspicion", property: "EventuallyStableLeader" });
+  expect(culprit!.needsNoUpgrade).toBeUndefined();
+});
+
 extendedTest("a chain whose next restart never comes is unknown", async () => {
   const chain = selectTasks(plan("counts-from-one", "etcd-3.6", { quick: true }), "leader-last");
   expect((await runPlan(chain)).culprit).toMatchObject({
