@@ -148,6 +148,12 @@ test("a quick check claims nothing about other orders, and says where a module's
   expect(screen).toMatch(/Afterwards .* It begins from init/);
 });
 
+test("the careful operator's searches admit the write of a named EventuallyCommitted", async () => {
+  expect(await showScreen({ properties: ["EventuallyCommitted"] })).toContain(
+    "no client writes but that of EventuallyCommitted",
+  );
+});
+
 test("a search of any order that does not finish gives only a lower bound", async () => {
   const partial = { verdict: "none found", worstCase: { bound: "atLeast", value: 4 } } as const;
   const screen = await showScreen({}, ({ search }) => search.id.startsWith("any-order") && partial);
@@ -297,15 +303,15 @@ extendedTest.for([
   expect((await runPlan({ ...searches, assessesCoverage: false })).verdict).toBe("pass");
 });
 
-extendedTest("a livelock that needs one of two survivors to be new does not pass", async () => {
+extendedTest("a livelock that needs one of two survivors to be new is found", async () => {
   const starts = selectTasks(
     plan("raft-rs-420-411", "etcd-3.6", { quick: true }),
     "generated-starts",
   );
   const { culprit } = await runPlan({ ...starts, assessesCoverage: false });
-  // The search of that initial state is too large, so it remains a suspicion.
-  expect(culprit).toMatchObject({ cause: "suspicion", property: "EventuallyStableLeader" });
+  expect(culprit).toMatchObject({ verdict: "violated", property: stable });
   expect(culprit!.needsNoUpgrade).toBeUndefined();
+  expect(replay(culprit!.trace!).ok).toBe(true);
 });
 
 extendedTest("a chain whose next restart never comes is unknown", async () => {
