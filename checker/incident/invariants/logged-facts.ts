@@ -62,8 +62,9 @@ export function collectLoggedFacts(
 ): LoggedFacts {
   const facts: LoggedFacts = { leaders: [], votes: [], requests: [], logEnds: [], commits: [] };
   for (const member of members) for (const line of member.raft) addFacts(facts, { member, line });
-  for (const list of [facts.leaders, facts.votes, facts.requests, facts.logEnds])
-    remove(list, (fact) => isFirstHand(fact) && unpersisted.has(fact.line));
+  // A leader's term is on disk, since its peers have voted. A sole voter that wins at once counts too.
+  for (const list of [facts.votes, facts.requests, facts.logEnds])
+    remove<TermFact>(list, (fact) => isFirstHand(fact) && unpersisted.has(fact.line));
   return facts;
 }
 

@@ -188,6 +188,12 @@ test("a leader that has counted a peer's vote conflicts with another, even in it
   expect(await findViolations(ownLines, peerLines, "04")).toContain("ElectionSafety");
 });
 
+test("two leaders conflict after a restart, even if no line shows their votes", async () => {
+  const lead = (id: string) => `${id} became leader at term 3`;
+  const ownLines = [lead(sampleMemberId), ...startupLines(2)];
+  expect(await findViolations(ownLines, [lead(peerId)])).toContain("ElectionSafety");
+});
+
 test("a log that begins within a campaign does not show that its term was persisted", async () => {
   const request = `${sampleMemberId} [logterm: 2, index: 8] sent MsgVote request to ${peerId} at term 3`;
   expect(await findViolations([request, ...startupLines(2)])).toEqual([]);
