@@ -28,6 +28,8 @@ export type Evidence = readonly FactOf<"stalled" | "stopped" | "lostQuorum" | "d
 
 /** A leader that is cut off steps down within this time, which is often after the election. */
 const maxStepDownMs = 5000;
+/** A leader's first heartbeat after a stall arrives within this time, which is etcd's usual interval. */
+const maxResumeMs = 100;
 
 export function findEvidence(cause: Cause, outage: Outage, logs: Logs): Evidence {
   const { first, trigger, formerLeader: leader, timeoutMs } = outage;
@@ -54,10 +56,10 @@ export function findEvidence(cause: Cause, outage: Outage, logs: Logs): Evidence
     sliceByTime(logs.listFactsOf(leader!), first.timeMs, trigger.timeMs + maxStepDownMs),
     "lostQuorum",
   ).slice(0, 1);
-  // After a short stall that ended before the timeout, the leader would have been heard again in time.
-  const stall = selectWorstStall(
-    ownStalls.filter(({ timeMs, durationMs }) => timeMs >= first.timeMs || durationMs >= timeoutMs),
-  );
+  // Once a stall is over, the leader is heard again. After a whole timeout, that may be just too late.
+  const lasts = ({ timeMs, durationMs }: FactOf<"stalled">) =>
+    timeMs + (durationMs >= timeoutMs ? maxResumeMs : 0) >= first.timeMs;
+  const stall = selectWorstStall(ownStalls.filter(lasts));
   return [compact([stall]), closed, stepDown].find((facts) => facts.length > 0) ?? [];
 }
 

@@ -115,6 +115,7 @@ test.for<[string, string, string | undefined]>([
     `4985 a stalled 1400 disk; ${timeOut}`,
     "The leader, a, waited for its disk for 1.4 s.",
   ],
+  ["a long stall that was over", `4100 a stalled 1400 disk; ${timeOut}`, undefined],
   ["a stall that was over", `4500 a stalled 900; ${timeOut}`, undefined],
   ["a stall that began later", `${timeOut}; 7000 a stalled 1500 disk`, undefined],
   ["a follower's stall", `4500 c stalled 1500 disk; ${timeOut}`, undefined],
