@@ -101,9 +101,10 @@ export async function saveDirectory(
       pages.set(loss, `${name}.html`);
     }
 
-    const trace = findCounterexample(row);
+    const trace = findShownTrace(row);
     if (trace === undefined) continue;
     if (trace !== main) traces.set(trace, `${stem}.json`);
+    if (trace !== findCounterexample(row)) continue;
     const loops = row.results.flatMap(({ picture }) => picture?.loopTraces ?? []);
     for (const [j, loop] of loops.entries()) pages.set(loop, `${stem}-loop-${j + 1}.html`);
     pages.set(trace, rows.length === 1 ? "index.html" : `${stem}.html`);
