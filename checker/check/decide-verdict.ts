@@ -18,7 +18,7 @@ import {
 import type { MethodKind } from "#checker/core/findings/search-statistics.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import type { Policy } from "./policy.ts";
-import { formatLocations, type Decision, type Statement } from "./result.ts";
+import type { Decision, Statement } from "./result.ts";
 import type { Task } from "./task.ts";
 
 // What a task reports
@@ -73,7 +73,7 @@ export function rejectPartialProof(run: MeasuredRun): MethodOutcome {
 
 function describeCoverageGap({ isObject, unreached, missesChange }: MeasuredRun): string | null {
   if (isObject) return unmeasuredObject;
-  if (unreached.length > 0) return `it never ran the code at ${formatLocations(unreached)}`;
+  if (unreached.length > 0) return `it never ran the code at ${unreached[0]!.location}`;
   return missesChange ? "the module acted like its base in all of its steps" : null;
 }
 

@@ -78,7 +78,7 @@ export function prolongAttempt(
 }
 
 /** Returns the reason for doubt about a suspect that more time has not helped. */
-export const suspectTrap = ({ run, goal }: Suspect) =>
+const suspectTrap = ({ run, goal }: Suspect) =>
   ({
     kind: "undecidedTrap",
     members: run.runner.rules.members.length,

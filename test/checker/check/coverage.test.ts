@@ -74,9 +74,7 @@ test("a proof must itself run every statement, but keeps what it has found", asy
     ["proof", 0b001n, holds(), violated()],
   );
   expect(outcomes.map(({ findings }) => findings)).toEqual([[holds()], [holds()], [violated()]]);
-  expect(outcomes[2]!.searches[0]!.failure).toBe(
-    "it never ran the code at mine.ts:2 and mine.ts:3",
-  );
+  expect(outcomes[2]!.searches[0]!.failure).toBe("it never ran the code at mine.ts:2");
 });
 
 test("a module differs from its base if it does so in any run", async () => {

@@ -2,15 +2,16 @@
 
 import { expect } from "vitest";
 
-import { selectTrace } from "#checker/check/report/files.ts";
+import { saveDirectory, selectTrace } from "#checker/check/report/files.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { checkPart, formatScreen } from "#test/checker/variants/designs.support.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { extendedTest } from "#test/support/suite.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
 
 const part = { row: "after-faults", property: "EventuallyRecovers" };
 
-extendedTest("a suspicion shows a short execution that claims nothing", async () => {
+extendedTest("a suspicion shows a short execution that claims nothing", async (context) => {
   const outcome = await checkPart(findCase("hashicorp-526-fix"), part);
   expect(outcome.culprit).toMatchObject({ verdict: "unknown", cause: "suspicion" });
 
@@ -23,9 +24,16 @@ extendedTest("a suspicion shows a short execution that claims nothing", async ()
   expect(screen).toMatch(/^UNKNOWN .* may violate EventuallyRecovers.* 0 start .* campaigns/);
   expect(screen.match(/may be bad luck/g)).toHaveLength(1);
   expect(screen).not.toContain("Next");
+
+  const copy = structuredClone(trace);
+  const other = { ...outcome, results: [{ ...outcome.culprit!, trace: copy }] };
+  const saved = await saveDirectory([outcome, other], createTempDirectory(context), () =>
+    Promise.resolve(""),
+  );
+  expect([...saved.traces.values()]).toEqual(["trace.json", "row-2.json"]);
 });
 
 extendedTest("a way out that needs great luck is mentioned", async () => {
   const outcome = await checkPart(findCase("needs-luck"), part);
-  expect(formatScreen(outcome)).toMatch(/in 256 election timeouts\. Only lucky timeouts found/);
+  expect(formatScreen(outcome)).toContain("a cluster recovered only with lucky timeouts");
 });
