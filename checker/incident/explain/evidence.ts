@@ -57,8 +57,9 @@ export function findEvidence(cause: Cause, outage: Outage, logs: Logs): Evidence
     "lostQuorum",
   ).slice(0, 1);
   // Once a stall is over, the leader is heard again. After a whole timeout, that may be just too late.
+  const slackMs = maxResumeMs + (first.source.line.timestamp?.resolutionMs ?? 0) / 2;
   const lasts = ({ timeMs, durationMs }: FactOf<"stalled">) =>
-    timeMs + (durationMs >= timeoutMs ? maxResumeMs : 0) >= first.timeMs;
+    timeMs + (durationMs >= timeoutMs ? slackMs : 0) >= first.timeMs;
   const stall = selectWorstStall(ownStalls.filter(lasts));
   return [compact([stall]), closed, stepDown].find((facts) => facts.length > 0) ?? [];
 }

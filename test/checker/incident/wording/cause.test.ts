@@ -3,13 +3,19 @@
 import { expect, test } from "vitest";
 
 import type { Disruption } from "#checker/incident/explain/disruption.ts";
-import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
+import { findOutages, type ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import {
   describeCause,
   describeDifference,
   describeEvidence,
 } from "#checker/incident/wording/cause.ts";
-import { disrupt, findLastOutage, handOver, timeOut } from "#test/checker/incident/timeline.ts";
+import {
+  continueTerm2,
+  disrupt,
+  findLastOutage,
+  handOver,
+  timeOut,
+} from "#test/checker/incident/timeline.ts";
 import type { MemberHistory } from "#traces/logs/history/history.ts";
 import { createLine, showWithLines } from "./helpers.ts";
 
@@ -140,6 +146,13 @@ test.for<[string, string, string | undefined]>([
   ["a shutdown that hangs", `10 a stopped; ${timeOut}`, "The leader, a, was stopped."],
 ])("evidence: %s", ([, timeline, expected]) => {
   expect(describeEvidence(findLastOutage(timeline)[0])?.text).toBe(expected);
+});
+
+test("a long stall counts if it ended within the whole second in which the timeout was logged", () => {
+  const logs = continueTerm2(`4600 a stalled 1200; ${timeOut}`);
+  const timestamp = { ms: 4490, resolutionMs: 1000 };
+  Object.assign(logs.listFacts("campaign")[0]!.source.line, { timestamp });
+  expect(describeEvidence(findOutages(logs).at(-1)!)?.text).toContain("no heartbeat for 1.2 s");
 });
 
 const createProcess = (name: string, stated: object[], kinds: string[] = []) =>
