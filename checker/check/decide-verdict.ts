@@ -18,7 +18,7 @@ import {
 import type { MethodKind } from "#checker/core/findings/search-statistics.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import type { Policy } from "./policy.ts";
-import type { Decision, Statement } from "./result.ts";
+import { formatLocations, type Decision, type Statement } from "./result.ts";
 import type { Task } from "./task.ts";
 
 // What a task reports
@@ -68,12 +68,12 @@ export function rejectPartialProof(run: MeasuredRun): MethodOutcome {
   if (kind !== "proof" || failure === null || !outcome.findings.some(coversScope)) return outcome;
 
   const findings = outcome.findings.filter((finding) => !coversScope(finding));
-  return { findings, searches: [{ states: 0, stopReason: null, failure }] };
+  return { findings, searches: [{ states: 0, stopReason: null, failure, failureKind: "partial" }] };
 }
 
 function describeCoverageGap({ isObject, unreached, missesChange }: MeasuredRun): string | null {
   if (isObject) return unmeasuredObject;
-  if (unreached.length > 0) return `it never ran the code at ${unreached[0]!.location}`;
+  if (unreached.length > 0) return `it never ran the code at ${formatLocations(unreached)}`;
   return missesChange ? "the module acted like its base in all of its steps" : null;
 }
 

@@ -110,6 +110,7 @@ function summarizeFailedProof(finding: Finding, run: MethodRun, setup: ModelSetu
 
   const { failureKind } = run.searches[0]!;
   if (failureKind === "inapplicable") return { isInapplicable: true };
+  if (failureKind === "partial") return { shortReason: "it did not run all of the changed code" };
   const tooLarge = `too large for ${setup.scenario.members} members; try --property safety`;
   return { shortReason: failureKind === "tooLarge" ? tooLarge : reason.failure };
 }

@@ -35,7 +35,7 @@ export interface Suspect {
 }
 
 /** The further election timeouts that a suspect gets, unless a search shows that it is trapped. */
-const maxProlongation = 256;
+export const maxProlongation = 256;
 /** The same for each attempt in which one member has all the luck. It gains a term in about three timeouts. */
 const maxLuckyProlongation = 64;
 /** With seven members, a prolongation for every candidate of shrinking would take minutes. */

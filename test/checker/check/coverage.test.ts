@@ -74,7 +74,9 @@ test("a proof must itself run every statement, but keeps what it has found", asy
     ["proof", 0b001n, holds(), violated()],
   );
   expect(outcomes.map(({ findings }) => findings)).toEqual([[holds()], [holds()], [violated()]]);
-  expect(outcomes[2]!.searches[0]!.failure).toBe("it never ran the code at mine.ts:2");
+  expect(outcomes[2]!.searches[0]!.failure).toBe(
+    "it never ran the code at mine.ts:2 and mine.ts:3",
+  );
 });
 
 test("a module differs from its base if it does so in any run", async () => {
@@ -133,7 +135,14 @@ test("a supervised proof is rejected for a line that it has not run, which is na
   const proof = meter.supervise({ name: "untimed", kind: "proof", accepts: () => true, run });
   expect(await proof.run(...args)).toEqual({
     findings: [],
-    searches: [{ states: 0, stopReason: null, failure: "it never ran the code at mine.ts:7" }],
+    searches: [
+      {
+        states: 0,
+        stopReason: null,
+        failure: "it never ran the code at mine.ts:7",
+        failureKind: "partial",
+      },
+    ],
   });
   expect(run).toHaveBeenCalledWith(...args);
   expect(meter.read()).toMatchObject({ unreached: [{ id: 0 }, { id: 1 }], triesEveryStep: false });

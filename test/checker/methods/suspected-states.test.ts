@@ -35,5 +35,5 @@ extendedTest("a suspicion shows a short execution that claims nothing", async (c
 
 extendedTest("a way out that needs great luck is mentioned", async () => {
   const outcome = await checkPart(findCase("needs-luck"), part);
-  expect(formatScreen(outcome)).toContain("a cluster recovered only with lucky timeouts");
+  expect(formatScreen(outcome)).toContain("stuck for 256 timeouts, and only lucky ones freed it");
 });
