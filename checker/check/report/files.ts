@@ -104,6 +104,7 @@ export async function saveDirectory(
     const trace = findShownTrace(row);
     if (trace === undefined) continue;
     if (trace !== main) traces.set(trace, `${stem}.json`);
+    // A suspicion gets no page, so that index.html shows the results.
     if (trace !== findCounterexample(row)) continue;
     const loops = row.results.flatMap(({ picture }) => picture?.loopTraces ?? []);
     for (const [j, loop] of loops.entries()) pages.set(loop, `${stem}-loop-${j + 1}.html`);

@@ -56,7 +56,8 @@ export function findEvidence(cause: Cause, outage: Outage, logs: Logs): Evidence
     sliceByTime(logs.listFactsOf(leader!), first.timeMs, trigger.timeMs + maxStepDownMs),
     "lostQuorum",
   ).slice(0, 1);
-  // Once a stall is over, the leader is heard again. After a whole timeout, that may be just too late.
+  // A stall explains the timeout if it lasted until then. One that is longer than a timeout may end just before it,
+  // since the next heartbeat comes too late. A line's time is the middle of its timestamp, which may be a second.
   const slackMs = maxResumeMs + (first.source.line.timestamp?.resolutionMs ?? 0) / 2;
   const lasts = ({ timeMs, durationMs }: FactOf<"stalled">) =>
     timeMs + (durationMs >= timeoutMs ? slackMs : 0) >= first.timeMs;
