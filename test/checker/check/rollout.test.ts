@@ -303,7 +303,7 @@ extendedTest.for([
   expect((await runPlan({ ...searches, assessesCoverage: false })).verdict).toBe("pass");
 });
 
-extendedTest("a livelock that needs one of two survivors to be new is found", async () => {
+slowTest("a livelock that needs one of two survivors to be new is found", async () => {
   const starts = selectTasks(
     plan("raft-rs-420-411", "etcd-3.6", { quick: true }),
     "generated-starts",

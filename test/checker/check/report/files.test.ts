@@ -89,6 +89,21 @@ test("the trace of an undecided result comes before a worst case, but after a co
 const short = { ...oneRound.trace!, steps: oneRound.trace!.steps.slice(0, 1) };
 const failure = { ...panic, trace: short };
 
+test("the suspected execution of each row is saved, without a page", async (context) => {
+  const directory = createTempDirectory(context);
+  const claim = { kind: "walk", property: "EventuallyRecovers" } as const;
+  const suspect = () =>
+    buildRow(mine, [undecided(claim.property, { cause: "suspicion", trace: { ...short, claim } })]);
+  await saveDirectory(compare(suspect(), suspect()), directory, renderTrace);
+  expect(readdirSync(directory)).toEqual([
+    "index.html",
+    "junit.xml",
+    "report.json",
+    "row-2.json",
+    "trace.json",
+  ]);
+});
+
 test("each loop has a page, and a page names its JSON if that was saved", async (context) => {
   const directory = createTempDirectory(context);
   const row = buildRow(mine, [withPicture(failure, short, { ...short })]);
