@@ -46,9 +46,14 @@ export const hasFalseAcknowledgment = (nodes: readonly NodeState[]): boolean =>
 
 /** Tests whether a campaign may succeed in the latest term that has had a leader, or before it. */
 function mayElectAgain(cluster: Cluster, isQuorum: QuorumTest): boolean {
-  const term = Math.max(
+  const latest = Math.max(
     ...cluster.map((member) => (member.lead === noNode ? endOf(member).term : member.term)),
   );
+  return mayElectInTerm(latest, cluster, isQuorum);
+}
+
+/** Tests whether a member that has not reached a term may still win an election in it, or before it. */
+function mayElectInTerm(term: number, cluster: Cluster, isQuorum: QuorumTest): boolean {
   const isBehind = (member: MemberSpec): boolean => member.term < term;
   const mayGrant = (voter: MemberSpec): boolean =>
     isBehind(voter) ||

@@ -150,13 +150,19 @@ export function selectParallelFsync({ release }: RaftVariant): Pick<VersionRules
   return { fsync: isFixed ? "parallel" : "parallelWithCommit" };
 }
 
+/** Splits a name such as "etcd-3.4.41+prevote" or "3.5". `minor` is empty if it is no release. */
+function parseRelease(name: string) {
+  const [, minor = "", patch, options = ""] =
+    /^(?:etcd-|v)?(3\.\d+)(?:\.(\d+))?([+-].+)?$/.exec(name) ?? [];
+  return { minor, patch, options };
+}
+
 /**
  * Resolves a release such as "etcd-3.4.41", "3.5.9" or "etcd-3.6.2+no-tick-advance". Returns null
  * if the version is not modeled, or if the options are not modeled for that version.
  */
 export function findReleaseVariant(name: string): RaftVariant | null {
-  const [, minor = "", patch, options = ""] =
-    /^(?:etcd-|v)?(3\.\d+)(?:\.(\d+))?([+-].+)?$/.exec(name) ?? [];
+  const { minor, patch, options } = parseRelease(name);
   if (patch === undefined) return null;
   const version = releases[minor];
   const base = etcdVariants.find(

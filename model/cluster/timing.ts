@@ -13,14 +13,17 @@ import { findModule } from "./variant-modules.ts";
 
 export const findDeclaredTiming = (rules: VersionRules) => findModule(rules)?.timing;
 
+/** Tests whether a variant promises a property only within its `timing`. */
+const assumesTiming = (rules: VersionRules, property: string): boolean =>
+  findDeclaredTiming(rules)?.properties.includes(property) === true;
+
 /** Says how a model exceeds the bounds that a property assumes, or returns null if it does not. */
 export function findTimingConflict(
   { variant, scenario, searchConfig: { network } }: ModelSetup,
   property: string,
 ): string | null {
-  const timing = findDeclaredTiming(variant.rules);
-  if (!timing?.properties.includes(property)) return null;
-  const { skew, delay = Infinity } = timing;
+  if (!assumesTiming(variant.rules, property)) return null;
+  const { skew, delay = Infinity } = findDeclaredTiming(variant.rules)!;
   const start = `${variant.name} claims ${property} only with`;
   if (network.skew === "async" || network.skew > skew)
     return `${start} timing.skew ${skew}, but the skew is ${network.skew}`;

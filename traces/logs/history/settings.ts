@@ -37,13 +37,19 @@ interface RecentLines {
   readonly twoBefore: ParsedRaftLine | undefined;
 }
 
+/** Something that only a range of releases prints. */
+interface ReleaseSign {
+  readonly range: string;
+  readonly matches: (lines: RecentLines) => boolean;
+}
+
 const isOwnVote = (line?: ParsedRaftLine): boolean =>
   line?.kind === "receivedVote" && line.fields.from === line.fields.node;
 
 const since = (release: string): string => `${release}-${newestRelease}`;
 
-/** What only a range of releases prints. Source: raft.go and node.go of each release. */
-const releaseSigns: readonly { range: string; matches: (lines: RecentLines) => boolean }[] = [
+/** Source: raft.go and node.go of each release. */
+const releaseSigns: readonly ReleaseSign[] = [
   // Until 3.3, a tally has "[quorum:2]". `wordings` lists the releases whose template fits the line.
   {
     range: "3.1-3.3",

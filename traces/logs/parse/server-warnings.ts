@@ -59,8 +59,7 @@ export function parseServerWarning(
   fields: StructuredLogFields | null,
 ): ParsedWarning | null {
   const prefix = findPrefixByLevel(line, fields) ?? findPrefixByText(line, fields);
-  const isFromClientLibrary = logFieldAsText(fields, "logger").includes("client");
-  if (prefix === null || isFromClientLibrary) return null;
+  if (prefix === null || isFromClientLibrary(fields)) return null;
 
   return {
     // The path of zap's caller would be taken for the name of a host.
@@ -86,6 +85,11 @@ function findPrefixByText(line: string, fields: StructuredLogFields | null): str
   const offset = line.search(knownStart);
   if (offset === -1 || parseContent(line.slice(offset), fields).threat === null) return null;
   return line.slice(0, offset);
+}
+
+function isFromClientLibrary(fields: StructuredLogFields | null): boolean {
+  const logger = fields?.["logger"];
+  return typeof logger === "string" && logger.includes("client");
 }
 
 const maxLength = 300;

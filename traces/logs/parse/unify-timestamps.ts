@@ -30,11 +30,7 @@ export function rollOverNewYear(logs: readonly ParsedLogFile[]): readonly Parsed
   const monthOf = ({ ms }: LogTimestamp) => new Date(ms).getUTCMonth();
   const lacksYear = ({ basis }: LogTimestamp) => basis === "localWithoutYear";
 
-  const timestamps = logs
-    .flatMap(({ records }) => records)
-    .flatMap(({ timestamp, outerTimestamp }) => [timestamp, outerTimestamp])
-    .filter((timestamp) => timestamp !== null);
-  const months = new Set(timestamps.filter(lacksYear).map(monthOf));
+  const months = new Set(logs.flatMap(listTimestampsOfFile).filter(lacksYear).map(monthOf));
   if (!months.has(december) || !months.has(january)) return logs;
 
   const rollOver: Correction = (timestamp) =>
@@ -44,7 +40,14 @@ export function rollOverNewYear(logs: readonly ParsedLogFile[]): readonly Parsed
   return logs.map((log) => correctFile(log, rollOver));
 }
 
-/** Corrects both timestamps of each record. */
+function listTimestampsOfFile({ records }: ParsedLogFile): LogTimestamp[] {
+  return [
+    ...records.map(({ timestamp }) => timestamp),
+    ...records.map(({ outerTimestamp }) => outerTimestamp),
+  ].filter((timestamp) => timestamp !== null);
+}
+
+/** Corrects the timestamps that {@link listTimestampsOfFile} lists. */
 function correctFile(log: ParsedLogFile, correct: Correction): ParsedLogFile {
   const records = log.records.map((record) => ({
     ...record,
@@ -66,19 +69,24 @@ const minuteMs = 60_000;
  * The two differ by a year and a time zone, so their offset is a whole number of minutes.
  */
 export function alignJournalTimestamps(records: readonly LogRecord[]): readonly LogRecord[] {
+  const align = findJournalCorrection(records);
+  return align === null ? records : correctLines(records, align);
+}
+
+function findJournalCorrection(records: readonly LogRecord[]): Correction | null {
   const shifts = new Map<LogTimestamp["basis"], Pick<LogTimestamp, "basis" | "ms">>();
   for (const { timestamp: own, outerTimestamp: journal } of records) {
     if (own === null || journal === null || own.basis === journal.basis) continue;
     const ms = Math.round((own.ms - journal.ms) / minuteMs) * minuteMs;
     if (!shifts.has(journal.basis)) shifts.set(journal.basis, { basis: own.basis, ms });
   }
-  if (shifts.size === 0) return records;
+  if (shifts.size === 0) return null;
 
-  return correctLines(records, (timestamp) => {
+  return (timestamp) => {
     const shift = shifts.get(timestamp.basis);
     if (shift === undefined) return timestamp;
     return { ...timestamp, ms: timestamp.ms + shift.ms, basis: shift.basis };
-  });
+  };
 }
 
 /**
@@ -92,17 +100,22 @@ export function assignMissingTimeZones(
   members: readonly MemberHistory[],
 ): readonly MemberHistory[] {
   return members.map((member) => {
-    const ownFirst = [member, ...members];
-    const utcOffsetMs = ownFirst.map(findUtcOffsetMs).find((offsetMs) => offsetMs !== undefined);
-    if (utcOffsetMs === undefined) return member;
-
-    const addZone: Correction = (timestamp) =>
-      timestamp.basis === "local"
-        ? { ...timestamp, ms: timestamp.ms - utcOffsetMs, utcOffsetMs, basis: "instant" }
-        : timestamp;
+    const addZone = findZoneCorrection(member.id, members);
+    if (addZone === null) return member;
     const raft = correctLines(member.raft, addZone);
     return { ...member, raft, server: correctLines(member.server, addZone) };
   });
+}
+
+function findZoneCorrection(writer: string, members: readonly MemberHistory[]): Correction | null {
+  const ownFirst = [...members.filter(({ id }) => id === writer), ...members];
+  const utcOffsetMs = ownFirst.map(findUtcOffsetMs).find((offsetMs) => offsetMs !== undefined);
+  if (utcOffsetMs === undefined) return null;
+
+  return (timestamp) =>
+    timestamp.basis === "local"
+      ? { ...timestamp, ms: timestamp.ms - utcOffsetMs, utcOffsetMs, basis: "instant" }
+      : timestamp;
 }
 
 function findUtcOffsetMs({ raft, server }: MemberHistory): number | undefined {
