@@ -80,6 +80,8 @@ const remedies = strictObject({
   warning: orNull(text),
   /** Advice that follows from the rows, if none follows from the logs alone. */
   fix: orNull(text),
+  /** The way to that fix, in order. */
+  steps: Type.Array(text),
   checked: Type.Array(text),
   assumed: Type.Array(text),
 });
@@ -97,7 +99,10 @@ export const incidentReportSchema = createDocumentSchema(
     gaps: Type.Array(statement),
     /** What may cause an outage, and the stalls and lost connections that no other field has. */
     warnings: Type.Array(statement),
+    /** What to change, and what to do at once if a member still has no leader. */
     fixes: Type.Array(text),
+    /** The way to that change, in order. They are the precautions without which its restarts can do harm. */
+    steps: Type.Array(text),
     /** What each member logged last. It is empty if all ended with the same leader. */
     lastFacts: Type.Array(statement),
     outages: Type.Array(outage),
@@ -122,6 +127,6 @@ export const incidentReportSchema = createDocumentSchema(
     /** It is null without a match, or if no remedy applies to the cause. */
     remedies: orNull(remedies),
   },
-  10,
+  11,
 );
 export type IncidentReport = InferReadonly<typeof incidentReportSchema>;

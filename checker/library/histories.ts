@@ -102,7 +102,7 @@ const validateIncidentOptions = createOptionsValidator("options", {
  * @example
  * ```ts
  * const { report, traces } = await incident(["logs/"]);
- * console.log(report.title, report.fixes, traces["trace"]?.steps.length);
+ * console.log(report.title, report.fixes, report.steps, traces["trace"]?.steps.length);
  * ```
  */
 export async function incident(

@@ -59,7 +59,7 @@ export async function runIncident(
   const { incident, writeError } = await explainAndCompare(history, options, limits, out);
   const { report } = incident;
   if (format === "json") out(serializeQuorateDocument(report).trimEnd());
-  else if (report.match !== null) out(`\n${formatModelResults(report)}`);
+  else if (report.match !== null || report.steps.length > 0) out(`\n${formatModelResults(report)}`);
 
   if (writeError !== null) throw writeError;
   if (directory !== false) {

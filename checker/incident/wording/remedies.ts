@@ -12,7 +12,7 @@ import {
   formatWithThousandsSeparators,
   toPlainLine,
 } from "#traces/util/format.ts";
-import { describeRollout } from "./fix.ts";
+import { describeChanges } from "./advice.ts";
 
 /**
  * @param remedies - The first is the cluster as it was.
@@ -33,12 +33,14 @@ export function describeRemedies(
   const timersHelp = doDefaultTimersHelp(remedies);
   const advisesTimers =
     timersHelp && cluster.hasPreVote && !cluster.isCauseUnknown && cluster.fixes.length === 0;
+  const advice = advisesTimers ? describeChanges([{ kind: "defaultTimers" }]) : null;
   return {
     rows: remedies.map(toRow),
     safety: safety.verdict,
     chance: describeChance(asItWas),
     warning: timersHelp && !cluster.hasPreVote ? warningAboutTimers : null,
-    fix: advisesTimers ? describeRollout([{ kind: "defaultTimers" }]) : null,
+    fix: advice && advice.fixes.join(" "),
+    steps: advice?.steps ?? [],
     checked: [
       describeExtent(asItWas),
       compact([safety.text, describeLivelock(asItWas)]).join(" "),

@@ -27,7 +27,7 @@ const outage: OutageSummary = {
 };
 const quiet: IncidentReport = {
   format: "quorate-incident",
-  version: 10,
+  version: 11,
   quorateVersion: "1",
   title: "Title",
   files: ["logs/a.log"],
@@ -35,6 +35,7 @@ const quiet: IncidentReport = {
   gaps: [],
   warnings: [],
   fixes: [],
+  steps: [],
   lastFacts: [],
   outages: [],
   explained: null,
@@ -52,6 +53,11 @@ test.for<[string, Partial<IncidentReport>, string[]]>([
   ["only a title if nothing happened", {}, []],
   ["a hanging indent in the title", { title: `Title ${wide}` }, [`  ${wide}`]],
   ["no room for absent labels", { fixes: ["One.", "Two."] }, ["", "Fix  One.", "     Two."]],
+  [
+    "a reference to the steps",
+    { fixes: ["One.", "Two."], steps: ["Go."] },
+    ["", "Fix  One.", "     Two.", "     The steps are below."],
+  ],
   [
     "the indent of its longest label",
     { outages: [outage], explained: 0, warnings: [say("Slow.", 3), say("Full.")] },
@@ -133,12 +139,18 @@ const remedies: RemedyTable = {
   chance: null,
   warning: "Wait.",
   fix: "Upgrade.",
+  steps: ["Restart."],
   checked: ["Searched."],
   assumed: ["No loss."],
 };
 
 test.for<[string, Partial<IncidentReport>, string[]]>([
   ["no outage", { assumed: ["3 members."] }, [""]],
+  [
+    "steps, but no outage",
+    { steps: ["Wait.", `Go ${wide}`] },
+    ["How to get there", "  1. Wait.", "  2. Go", `     ${wide}`],
+  ],
   ["only a match", { match }, ["Checked  Matched. [line 1]"]],
   [
     "remedies",
@@ -150,6 +162,9 @@ test.for<[string, Partial<IncidentReport>, string[]]>([
       "",
       "Warning  Wait.",
       "Fix      Upgrade.",
+      "",
+      "How to get there",
+      "  1. Restart.",
       "",
       "Checked  Searched.",
       "         Matched. [line 1]",

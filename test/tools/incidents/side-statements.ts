@@ -21,7 +21,7 @@ export function listFalseSideStatements(
   { truth, logs }: IncidentRecording,
   given: Logs,
 ): string[] {
-  const { circumstances, warnings, lastFacts, story, gaps, fixes, remedies } = report;
+  const { circumstances, warnings, lastFacts, story, gaps, fixes, steps, remedies } = report;
   const isWhole = given === logs;
   const evidence = compact(report.outages.map((outage) => outage.evidence));
   const statements = [...evidence, ...circumstances, ...warnings, ...lastFacts, ...story].filter(
@@ -32,7 +32,8 @@ export function listFalseSideStatements(
   );
   return [
     ...[...statements, ...(isWhole ? gaps : [])].map(({ text }) => text),
-    ...compact([...fixes, remedies?.fix]).filter((fix) => isBadAdvice(fix, truth)),
+    ...fixes.filter((fix) => isBadAdvice(fix, steps, truth)),
+    ...(remedies?.fix && isBadAdvice(remedies.fix, remedies.steps, truth) ? [remedies.fix] : []),
   ];
 }
 
@@ -85,11 +86,15 @@ function deniesEvidence({ text }: Statement, report: IncidentReport, logs: Logs)
     .some((line) => line.timeMs > startMs && line.timeMs < endMs && electionLine.test(line.text));
 }
 
-function isBadAdvice(fix: string, { schedule, faults }: IncidentGroundTruth): boolean {
+function isBadAdvice(
+  fix: string,
+  steps: readonly string[],
+  { schedule, faults }: IncidentGroundTruth,
+): boolean {
   const hasSlowDisks = faults.some(({ fault }) => fault.kind === "slowDisks");
   if (fix.includes("wait for the disk")) return !hasSlowDisks;
-  if (!/one member at a time.* Before each restart, wait until every member is healthy/.test(fix))
-    return true;
+  const safeWay = /one member at a time.* Before each restart, wait until every member is healthy/;
+  if (!safeWay.test(steps.join(" "))) return true;
   if (fix.includes("Enable PreVote")) return schedule.preVote;
   // All members of a recording have the same timers.
   if (fix.includes("the same --heartbeat-interval")) return true;

@@ -116,26 +116,25 @@ test("two members that start are no majority of the five that they list", async 
 
 describe("causes", () => {
   test("a rejoin gets PreVote as its advice, without any trace", async () => {
-    const { title, fixes } = await explain(
+    const { title, fixes, steps } = await explain(
       ...rejoin,
       [13.9, "a", ["peer $c became active"]],
       ...elect(15, "a", 6, "c"),
     );
     expect(title).toMatch(/no stable leader for 1\.0 s after c rejoined$/);
-    expect(fixes.join()).toMatch(
-      /^Enable PreVote.*Set --pre-vote on every member\. Restart one member at a time, ending with the leader\./,
-    );
+    expect(fixes.join()).toMatch(/^Enable PreVote.*Set --pre-vote on every member\.$/);
+    expect(steps[0]).toBe("Restart one member at a time with --pre-vote, and the leader last.");
   });
 
   const slow = (member: string): Step => [0.1, member, ["election = 5000ms"]];
   test.for<[string, Step[], string, RegExp]>([
-    ["one fast member", [slow("a"), slow("b")], "", /Give c the same .* beginning with c and/],
-    ["two fast members", [slow("a")], "", /Once every member has PreVote.* with b and c and/],
+    ["one fast member", [slow("a"), slow("b")], "", /Give c the same .* Begin with c, and/],
+    ["two fast members", [slow("a")], "", /Once every member has PreVote.* with b and c, and/],
     ["a missing log", [slow("a"), slow("b")], "b.log", /Once every member has PreVote/],
   ])("timers change before PreVote only in one restart: %s", async ([, steps, missing, advice]) => {
     const logs = writeLogs(...bootstrap, ...steps, ...rejoin, ...elect(15, "a", 6, "c"));
-    const { fixes } = await explainLogs(logs.filter(({ name }) => name !== missing));
-    expect(fixes.join()).toMatch(advice);
+    const report = await explainLogs(logs.filter(({ name }) => name !== missing));
+    expect([...report.fixes, ...report.steps].join()).toMatch(advice);
   });
 
   test.for([[["a.log", "b.log"]], [["a.log"]]])(
@@ -285,8 +284,8 @@ describe("causes", () => {
   });
 
   test("an upgrade names the patch releases without the stale read", async () => {
-    const { fixes } = await explain([8, "c", start(2, "3.3.15")], ...lonelyCampaigns, leaderLogsOn);
-    expect(fixes.join()).toMatch(/3\.4\.42.*3\.5\.28.*3\.6\.9/);
+    const { steps } = await explain([8, "c", start(2, "3.3.15")], ...lonelyCampaigns, leaderLogsOn);
+    expect(steps.join()).toMatch(/3\.4\.42.*3\.5\.28.*3\.6\.9/);
   });
 });
 

@@ -23,9 +23,9 @@ import { readLogs } from "#traces/logs/parse/read-logs.ts";
 async function summarize(logs: readonly RecordedLogFile[]): Promise<string> {
   try {
     const report = await explainLogs(logs);
-    const { title, unexplained, gaps, warnings, story, fixes } = report;
+    const { title, unexplained, gaps, warnings, story, fixes, steps } = report;
     const statements = [...unexplained, ...gaps, ...listCauses(report), ...warnings, ...story];
-    return [title, ...statements.map(({ text }) => text), ...fixes].join("\n");
+    return [title, ...statements.map(({ text }) => text), ...fixes, ...steps].join("\n");
   } catch (error) {
     if (error instanceof UnreadableLogsError) return error.message;
     throw error;
@@ -48,13 +48,13 @@ test.for([
   ["next-log-missing", /m3 had no leader/, /no stable leader/],
   [
     "blocker-without-leader",
-    /restart m3 with the change as soon as.*wait until every member/,
+    /restart m3 with the change as soon as.*wait until every member/s,
     /Begin only when/,
   ],
   ["only-startup-lines", /cp1 and cp2 started, and found no leader/, /second cluster/],
   [
     "follower-still-cut-off",
-    /--pre-vote.* Begin only when cp2 has a leader again.* Before each restart, wait until every member is healthy/,
+    /--pre-vote.*^Begin only when cp2 has a leader again.*^Before each restart, wait until every member is healthy/ms,
     /do not show wh(ich|ether)/,
   ],
   [

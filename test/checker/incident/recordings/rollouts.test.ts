@@ -14,7 +14,7 @@ import { expect } from "vitest";
 
 import { analyzeLogs } from "#checker/incident/explain/analysis.ts";
 import type { CheckedRemedy } from "#checker/incident/types.ts";
-import { hasPreVoteEverywhere, listFixes } from "#checker/incident/wording/fix.ts";
+import { composeAdvice, hasPreVoteEverywhere } from "#checker/incident/wording/fix.ts";
 import { describeRemedies } from "#checker/incident/wording/remedies.ts";
 import { findSituation } from "#test/checker/incident/helpers.ts";
 import { slowTest } from "#test/support/suite.ts";
@@ -42,9 +42,10 @@ const remedies = Object.entries({ none: 10_000, timers: 1500 }).map(([id, value]
 
 const advise = memoize(async (situation: string) => {
   const analysis = analyzeLogs(await readLogs(findSituation(situation)));
-  const fixes = listFixes(analysis);
+  const { fixes, steps } = composeAdvice(analysis);
   const hasPreVote = hasPreVoteEverywhere(analysis.logs);
-  return compact([...fixes, describeRemedies(remedies, { fixes, hasPreVote }).fix]).join(" ");
+  const table = describeRemedies(remedies, { fixes, hasPreVote });
+  return compact([...fixes, ...steps, table.fix, ...table.steps]).join(" ");
 });
 
 /** Reads the advice as an operator would, who may do whatever it does not rule out. */
@@ -58,7 +59,7 @@ function describes(advice: string, rollout: (typeof rollouts)[number]): boolean 
         );
   if (!namesChange) return false;
 
-  const [, first = firstMember] = /beginning with (\w+)/.exec(advice) ?? [];
+  const [, first = firstMember] = /Begin with (\w+)/.exec(advice) ?? [];
   if (first !== firstMember) return false;
   if (restartedWhen === "noLeader") return advice.includes("still has no stable leader");
   return restartedWhen === "healthy" || !advice.includes("Before each restart, wait");

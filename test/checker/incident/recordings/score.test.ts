@@ -26,7 +26,7 @@ test.for<[string, Partial<IncidentReport>]>([
     "logs that are said to be silent",
     { circumstances: say("The logs do not show whether the other members had a leader.") },
   ],
-  ["restarts at once", { fixes: ["Set --pre-vote on every member."] }],
+  ["restarts at once", { fixes: ["Set --pre-vote on every member."], steps: [] }],
 ])("%s is false", ([, change]) => {
   expect(gradeReport({ ...report, ...change }, recording)).toBe("false");
 });

@@ -9,7 +9,7 @@ import { check, type CheckOptions } from "#checker/api.ts";
 import { summarizeRow } from "#checker/check/report/json.ts";
 import type { RowSummary } from "#checker/check/report/schema.ts";
 import { findVariant } from "#checker/incident/explain/models.ts";
-import type { Change } from "#checker/incident/wording/fix.ts";
+import type { Change } from "#checker/incident/wording/advice.ts";
 import { buildRollout } from "#checker/options/build-rollout.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { planFor, runPlan, selectTasks } from "#test/support/plan.ts";

@@ -13,7 +13,7 @@ import {
   listCauses,
   listNumberedOutages,
 } from "#checker/incident/wording/explanation.ts";
-import { listFixes } from "#checker/incident/wording/fix.ts";
+import { composeAdvice } from "#checker/incident/wording/fix.ts";
 import { describeMatch, listAssumptions } from "#checker/incident/wording/match.ts";
 import { listUnexplained } from "#checker/incident/wording/unexplained.ts";
 import { listWarnings } from "#checker/incident/wording/warnings.ts";
@@ -300,9 +300,9 @@ test.for<[string, boolean]>([
 ])("a fix need not wait for a leader that may never come: %s", ([timeline, expected]) => {
   const analysis = analyze(timeline);
   vi.spyOn(settings, "resolveSettings").mockReturnValue(analysis.settings);
-  expect(listFixes(analysis)[0]!.includes("reach each other. The rest applies once")).toBe(
-    expected,
-  );
+  const { fixes, steps } = composeAdvice(analysis);
+  expect(fixes.at(-1)!.includes("restart c with the change as soon as")).toBe(expected);
+  expect(steps[0]!.includes("apply once there is a leader")).toBe(expected);
 });
 
 const obstructions = `${obstruct(2000, 3)}; ${obstruct(3000, 4)}; 4000 a elected 5`;
@@ -317,7 +317,7 @@ test.for<[string, string, object, RegExp]>([
     "one without it",
     disrupt,
     { version: "3.3" },
-    /Upgrade to etcd 3\.4\.\d+ with --pre-vote, or to 3\.5\.\d+ or 3\.6\.\d+\. These patches fix a bug that served stale reads.* Begin only when the cluster has a leader again\..* wait until/,
+    /needs etcd 3\.4 with --pre-vote, or 3\.5 or later\. Begin only when the cluster has a leader again\..* Upgrade one .* wait until.* stale reads/,
   ],
   ["it may have followed a newer leader", "10 a deposed 2→8 d; 20 a follows 8 b", {}, /^$/],
   ["repeated obstructions", `10 a exited; ${obstructions}`, {}, /^Enable PreVote/],
@@ -351,22 +351,23 @@ test.for<[string, string, object, RegExp]>([
 ])("advice on PreVote: %s", ([, timeline, latest, expected]) => {
   const analysis = analyze(timeline, {}, latest);
   vi.spyOn(settings, "resolveSettings").mockReturnValue(analysis.settings);
-  expect(listFixes(analysis).join(" ")).toMatch(expected);
+  const { fixes, steps } = composeAdvice(analysis);
+  expect([...fixes, ...steps].join(" ")).toMatch(expected);
 });
 
-test.for<[string, string[], number | null, number]>([
-  ["one of two differences", ["mixedPreVote", "unequalTimers"], 2000, 1],
-  ["no part in the outage", ["mixedPreVote"], 2000, 0],
-  ["a timeout that is no longer stated", ["unequalTimers"], null, 0],
+test.for<[string, string[], number | null, boolean]>([
+  ["one of two differences", ["mixedPreVote", "unequalTimers"], 2000, true],
+  ["no part in the outage", ["mixedPreVote"], 2000, false],
+  ["a timeout that is no longer stated", ["unequalTimers"], null, false],
 ])("advice on unequal timers: %s", ([, kinds, electionMs, expected]) => {
   const analysis = analyze(timeOut, {}, runWith({ a: { electionMs: 1000 }, b: { electionMs } }));
   vi.spyOn(settings, "resolveSettings").mockReturnValue(analysis.settings);
   const differences = kinds.map((kind) => ({ kind }) as settings.Difference);
-  expect(listFixes({ ...analysis, differences })).toHaveLength(expected);
+  expect(composeAdvice({ ...analysis, differences }).fixes.length > 0).toBe(expected);
 });
 
 test("a disruption before a reset gets no advice", () => {
-  expect(listFixes(analyze(disrupt, { reset }))).toEqual([]);
+  expect(composeAdvice(analyze(disrupt, { reset }))).toEqual({ fixes: [], steps: [] });
 });
 
 const start = { parsed: { kind: "newRaft" } };
