@@ -36,6 +36,15 @@ export const listInvariants = (mask: InvariantBitmask): ClusterInvariant[] =>
 /** Numbers an *observation*, which is the part of a node that state invariants read. */
 type ObservationNumber = number;
 
+/**
+ * Hides a member's ID and vote, and makes all non-leaders alike, which leaves fewer pairs to check.
+ * `SafetyDefinition` in invariants.ts keeps a state invariant from depending on any of that.
+ */
+export function hideUnreadFields(member: ObservableMemberState): ObservableMemberState {
+  const role = member.role === "leader" ? "leader" : "follower";
+  return { ...member, id: asNodeId(1), vote: noNode, role };
+}
+
 export class PairChecker {
   /** The invariants that some node or pair of nodes has exercised. The others are vacuous. */
   exercised: InvariantBitmask = 0;
@@ -53,12 +62,9 @@ export class PairChecker {
   );
 
   readonly #observe = memoizeByIds((nodeNumber): ObservationNumber => {
-    const node = this.nodes.valueOf(nodeNumber);
-    const observed = observeNode(node);
+    const observed = observeNode(this.nodes.valueOf(nodeNumber));
     this.#noteExercised([observed]);
-    // State invariants ignore IDs and votes, and treat all non-leaders alike. That leaves fewer pairs.
-    const role = node.role === "leader" ? "leader" : "follower";
-    return this.#observations.idOf({ ...observed, id: asNodeId(1), vote: noNode, role });
+    return this.#observations.idOf(hideUnreadFields(observed));
   });
 
   /** Returns the state invariants that two members violate, given a set of observations of each. */
