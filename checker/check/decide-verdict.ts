@@ -14,6 +14,7 @@ import {
   describeReason,
   stopDescriptions,
   vacuityDescriptions,
+  type Reason,
 } from "#checker/core/findings/reasons.ts";
 import type { MethodKind } from "#checker/core/findings/search-statistics.ts";
 import { toPlainLine } from "#traces/util/format.ts";
@@ -127,7 +128,7 @@ export function decideVerdict(
 /** Decides about a search that has done what it could, without covering its scope. */
 function decideIncomplete(task: Task, { reasons }: Undecided, run: MethodRun): Decision {
   const gap = reasons.find((each) => !allowsPass(each) && !task.tolerates?.includes(each.kind));
-  const reason = describeReason(gap ?? reasons[0]);
+  const reason = describeWithAdvice(gap ?? reasons[0], task);
   if (gap !== undefined) return { verdict: "unknown", reason };
   if (task.mustDecide) {
     const cause = run.stopReason === "states" && { cause: run.stopReason };
@@ -137,6 +138,13 @@ function decideIncomplete(task: Task, { reasons }: Undecided, run: MethodRun): D
   // A proof that fails has looked at no real execution, and a simulation looks for no violation.
   const hasSearched = run.kind !== "proof" && task.scope.kind !== "latency";
   return { verdict: hasSearched ? "none found" : "not checked", reason };
+}
+
+/** The capacity of a channel grows with the delay, so a fixed number could be lower than the one in effect. */
+function describeWithAdvice(reason: Reason, { setup }: Task): string {
+  if (reason.kind !== "capacity") return describeReason(reason);
+  const { capacity } = setup.searchConfig.bounds;
+  return `${describeReason(reason)}. To allow more than ${capacity}, add --set capacity=${4 * capacity}`;
 }
 
 // A task that did not run to its end

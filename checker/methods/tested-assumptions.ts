@@ -11,7 +11,7 @@ export const comparesOnly =
   "the module only compares terms and indexes, and never depends on their size";
 /** See proofs/untimed/module.ts. The proof on any network forgets timers and IDs too, and what a leader has in flight. */
 export const hasNoRareRule =
-  "it has no bug that shows only at one particular timer value, term, member ID or number of appends in flight";
+  "the module has no bug that shows only at one particular timer value, term, member ID or number of appends in flight";
 
 /** Returns undefined if the rules are built in, or the run took every step that it speaks of. */
 export function findTestedAssumptions(

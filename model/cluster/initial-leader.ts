@@ -75,7 +75,11 @@ function findPendingConfIndex(node: NodeState, rules: RaftRules): LogIndex {
 }
 
 /** Returns a leader's record of a peer: the one that its spec gives, or else one derived from the logs. */
-function createInitialProgress(id: NodeId, peer: MemberSpec, leader: MemberSpec): PeerProgress {
+export function createInitialProgress(
+  id: NodeId,
+  peer: MemberSpec,
+  leader: MemberSpec,
+): PeerProgress {
   const given = leader.progress?.find(({ member }) => member === id);
   if (given !== undefined) {
     const progress = createReplicatingProgress(id, asLogIndex(given.match), given.recentActive);

@@ -5,15 +5,29 @@
  *                             means, a latency of 100 ms, 3 members). Better: if …
  */
 
-import { compact } from "es-toolkit";
+import { compact, uniq } from "es-toolkit";
 
 import { formatBounds } from "#checker/check/bounds.ts";
 import type { Result, Row } from "#checker/check/result.ts";
 import type { Comparison, Difference, Measure } from "#checker/methods/stories/figures.ts";
-import { formatWithThousandsSeparators as formatCount } from "#traces/util/format.ts";
+import { formatList, formatWithThousandsSeparators as formatCount } from "#traces/util/format.ts";
 
 export const findComparison = ({ results, besideBase }: Row): Result | undefined =>
   [...results, ...besideBase].find(({ comparison }) => comparison !== undefined);
+
+/** Names each measure within the claim that a change is no worse, so a new one cannot be left out of it. */
+const figureNames: Record<Measure, string> = {
+  write: "waiting times",
+  read: "waiting times",
+  catchUp: "waiting times",
+  laterWrite: "waiting times",
+  laterRead: "waiting times",
+  elections: "elections",
+  failedTransfers: "failed transfers",
+};
+
+/** All that the comparison measures. A change that floods its followers with snapshots is no worse in these. */
+export const comparedFigures = formatList(uniq(Object.values(figureNames)), "or");
 
 /** Gives the largest loss and the largest gain. If the user has not asked for the comparison, one is enough. */
 export function describeComparison({ comparison, bounds }: Result, isAsked = true) {
@@ -35,11 +49,10 @@ export function describeComparison({ comparison, bounds }: Result, isAsked = tru
   }
 
   const sizes = formatBounds({ members: bounds!.members! });
-  const extent = `${formatCount(stories)} simulated stories with ${sizes}`;
-  if (gain === undefined)
-    return { status: "no loss", text: [`found in ${extent}`, ...gaps].join("; ") };
-  const clauses = [`${describeMeans(gain)}. No loss found in ${extent}`, ...gaps];
-  return { status: "better", text: clauses.join("; ") };
+  const extent = [`${formatCount(stories)} simulated stories with ${sizes}`, ...gaps].join("; ");
+  const scope = `in ${comparedFigures}, over ${extent}. Messages and snapshots were not counted`;
+  if (gain === undefined) return { status: "no worse", text: scope };
+  return { status: "better", text: `${describeMeans(gain)}. No worse ${scope}` };
 }
 
 /** Says how much was compared, and then lists each difference, for `--verbose`. */

@@ -5,6 +5,7 @@
  *     report.json   the results, for a script
  *     junit.xml     the results, for a CI
  *     trace.json    the first counterexample or, without one, the way into a suspected state, or a worst case
+ *     stuck.json    the way into a state from which only lucky timeouts led out, unless that is trace.json
  *     worse.html    a run in which a change does worse than its base, and that as a trace in worse.json
  *
  * A comparison adds row-2.json, row-1.html, row-1-loop-1.html and so on. Before a check begins, it empties
@@ -17,8 +18,9 @@ import { basename, dirname, join } from "node:path";
 import { attempt, omit, uniq } from "es-toolkit";
 
 import type { Question } from "#checker/check/question.ts";
-import { isViolation, sortResults, type Row } from "#checker/check/result.ts";
+import { isViolation, sortResults, type Result, type Row } from "#checker/check/result.ts";
 import { findCulprit } from "#checker/check/decide-answer.ts";
+import { eventuallyRecovers } from "#checker/core/properties/recovery.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import {
   isReportFile,
@@ -40,7 +42,7 @@ type RenderTracePage = (trace: Trace, options?: ReportPageOptions) => Promise<st
 
 /** Every name that a check can write. */
 const checkFileName =
-  /^(index\.html|report\.json|junit\.xml|trace\.json|(row-\d+-)?worse\.(html|json)|row-\d+\.json|row-\d+(-loop-\d+)?\.html)$/;
+  /^(index\.html|report\.json|junit\.xml|trace\.json|(row-\d+-)?(worse\.(html|json)|stuck\.json)|row-\d+\.json|row-\d+(-loop-\d+)?\.html)$/;
 
 export const namesTraceFile = (out: string): boolean => /\.json$/i.test(out);
 
@@ -53,11 +55,23 @@ export function nameDirectory(rows: readonly { readonly question: Question }[]):
 /** Returns the first counterexample or, without one, any other trace. */
 export function selectTrace(rows: readonly Row[]): Trace | undefined {
   const [counterexample] = rows.flatMap((row) => findCounterexample(row) ?? []);
-  return (
-    counterexample ??
-    sortResults(rows.flatMap(({ results }) => results)).find(({ trace }) => trace)?.trace
+  if (counterexample !== undefined) return counterexample;
+
+  const traced = sortResults(rows.flatMap(({ results }) => results)).filter(({ trace }) => trace);
+  // A note on the screen speaks of a stuck run, so that matters more than the worst case of a count.
+  const preferred = traced.find(
+    (result) => isViolation(result) || result.verdict === "unknown" || hasStuckRun(result),
   );
+  return (preferred ?? traced[0])?.trace;
 }
+
+/** Tests whether a random search has found no violation, but has met a state that only lucky timeouts ended. */
+const hasStuckRun = ({ property, cause, trace }: Result): boolean =>
+  property === eventuallyRecovers.name && cause !== "suspicion" && trace?.claim.kind === "walk";
+
+/** Returns the way into such a state. Beside a counterexample, there is no note on it. */
+export const findStuckRun = (row: Row): Trace | undefined =>
+  findCounterexample(row) ? undefined : sortResults(row.results).find(hasStuckRun)?.trace;
 
 export function findCounterexample(row: Row): Trace | undefined {
   const culprit = findCulprit(row);
@@ -100,6 +114,10 @@ export async function saveDirectory(
       if (loss !== main) traces.set(loss, `${name}.json`);
       pages.set(loss, `${name}.html`);
     }
+
+    const stuck = findStuckRun(row);
+    if (stuck !== undefined && stuck !== main)
+      traces.set(stuck, rows.length === 1 ? "stuck.json" : `${stem}-stuck.json`);
 
     const trace = findShownTrace(row);
     if (trace === undefined) continue;

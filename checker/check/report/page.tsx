@@ -15,8 +15,8 @@ import { stateHeadline, stateRowAnswer } from "./answer.ts";
 import { describeExtent, describeFigures, findComparison } from "./comparison.ts";
 import { describeDifferences } from "./differences.ts";
 import {
-  describeAssumptions,
   describeScenarioBounds,
+  explainStar,
   introduceDefaultScenario,
   listDetails,
   listNotes,
@@ -41,7 +41,7 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
     ...describeDifferences(rows),
     ...rows.flatMap(listNotes),
     rows.length > 1 && recommendPlainCheck(rows),
-    describeAssumptions(rows.flatMap(({ results }) => results)),
+    explainStar(rows.flatMap(({ results }) => results)),
   ]);
 
   return await renderDocument(

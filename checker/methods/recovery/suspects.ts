@@ -35,7 +35,7 @@ export interface Suspect {
 }
 
 /** The further election timeouts that a suspect gets, unless a search shows that it is trapped. */
-export const maxProlongation = 256;
+const maxProlongation = 256;
 /** The same for each attempt in which one member has all the luck. It gains a term in about three timeouts. */
 const maxLuckyProlongation = 64;
 /** With seven members, a prolongation for every candidate of shrinking would take minutes. */
@@ -134,11 +134,38 @@ export async function shrinkAndRecord(
  * a suspect too. No search has shown it to be a trap, so its trace claims nothing.
  */
 export async function recordSuspicion(
-  { run, goal }: Suspect,
+  suspect: Suspect,
   options: SamplingOptions,
   variantSteps: VariantSteps,
   limits: Limits,
 ): Promise<Finding> {
+  const { doubt, trace } = await recordWayIn(suspect, ["none"], options, variantSteps, limits);
+  return { ...leaveUndecided(eventuallyRecovers, doubt), trace };
+}
+
+/**
+ * Shortens the way into a suspect that has a way out, but which more time has not helped. That violates nothing,
+ * so the finding allows a PASS. Its note and its trace let the user judge whether so long an outage matters.
+ */
+export async function recordLuckyRecovery(
+  suspect: Suspect,
+  options: SamplingOptions,
+  variantSteps: VariantSteps,
+  limits: Limits,
+): Promise<Finding> {
+  const { trace } = await recordWayIn(suspect, ["luck", "none"], options, variantSteps, limits);
+  const note = `a random run was stuck for ${maxProlongation} timeouts, and only lucky ones freed it`;
+  return { ...leaveUndecided(eventuallyRecovers, { kind: "sampled" }), notes: [note], trace };
+}
+
+/** @param stuckOutcomes - A shorter execution is kept only if {@link prolongAttempt} gives it one of these. */
+async function recordWayIn(
+  { run, goal }: Suspect,
+  stuckOutcomes: readonly WayOut[],
+  options: SamplingOptions,
+  variantSteps: VariantSteps,
+  limits: Limits,
+) {
   const toSuspect = ({ runner, execution, down }: Failure): Suspect => ({
     run: new RandomRun(runner, run.dice, execution, down),
     goal,
@@ -148,7 +175,7 @@ export async function recordSuspicion(
   function staysStuck(failure: Failure): boolean {
     if (prolongations === maxShrinkingProlongations || !seemsStuck(failure)) return false;
     prolongations += 1;
-    return prolongAttempt(toSuspect(failure), variantSteps, limits) === "none";
+    return stuckOutcomes.includes(prolongAttempt(toSuspect(failure), variantSteps, limits));
   }
   const runner = new ScheduleRunner(run.runner.start, variantSteps.unchecked, []);
   const original = { runner, execution: run.execution, down: run.down };
@@ -160,7 +187,7 @@ export async function recordSuspicion(
   const followed = followSchedule(shrunk, variantSteps.checked);
   const claim = { kind: "walk", property: eventuallyRecovers.name } as const;
   const trace = recordFollowed(followed, { claim, reason: describeReason(doubt) }, variantSteps);
-  return { ...leaveUndecided(eventuallyRecovers, doubt), trace };
+  return { doubt, trace };
 }
 
 /** Tests whether a new attempt from the end of an execution misses the same goal. */

@@ -198,7 +198,7 @@ test.for<[string, Trace, Result[], RegExp]>([
     "gives the worst case, notes and assumptions of the first result",
     example,
     [{ ...oneRound, bounds, notes: ["it is slow"], assumes: ["it is pure"] }, safe],
-    /Checked ElectionRounds: at most 1\* in every interleaving\. Bounds: 3 members\. It is slow\. \* If it is pure/,
+    /Checked ElectionRounds: at most 1\* in every interleaving\. Bounds: 3 members\. It is slow\. \* Assumes that it is pure/,
   ],
   [
     "gives only the bounds of what is undecided",

@@ -26,7 +26,7 @@ const shortfalls: Row[] = [
   ],
   [{ kind: "undecided", method: "trap-search" }, "the search for traps could not decide"],
   [{ kind: "rejectedDeadlock", objection: "it ends", wasViolation: false }, /^it ends$/],
-  [{ kind: "capacity", hits: 1 }, "full once; raise its size with --set capacity=N"],
+  [{ kind: "capacity", hits: 1 }, "more messages queued up"],
   [{ kind: "campaigns", hits: 2 }, "2 times; raise it with --set maxCampaigns=N"],
   [{ kind: "ownEntries" }, "entries of its own"],
   [{ kind: "largeGap", hits: 3 }, "so far apart"],

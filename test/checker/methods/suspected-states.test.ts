@@ -33,7 +33,18 @@ extendedTest("a suspicion shows a short execution that claims nothing", async (c
   expect([...saved.traces.values()]).toEqual(["trace.json", "row-2.json"]);
 });
 
-extendedTest("a way out that needs great luck is mentioned", async () => {
+extendedTest("a way out that needs great luck is mentioned, and saved", async (context) => {
   const outcome = await checkPart(findCase("needs-luck"), part);
   expect(formatScreen(outcome)).toContain("stuck for 256 timeouts, and only lucky ones freed it");
+
+  const trace = selectTrace([outcome])!;
+  expect(trace.claim).toEqual({ kind: "walk", property: "EventuallyRecovers" });
+  expect(verifyTrace(trace)).toMatchObject({ ok: true, isViolation: false });
+  // This module is slow only after a snapshot, so a trace without one would not lead to its weakness.
+  expect(JSON.stringify(trace.steps.map(({ action }) => action))).toContain("MsgSnap");
+
+  const saved = await saveDirectory([outcome], createTempDirectory(context), () =>
+    Promise.resolve(""),
+  );
+  expect(saved.traces.get(trace)).toBe("trace.json");
 });

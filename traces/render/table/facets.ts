@@ -18,6 +18,7 @@ import { selectMainDifferences } from "#traces/render/differing-steps.ts";
 import { computeMembership } from "#traces/render/member-state.ts";
 import type { TimelineStep } from "#traces/render/timeline.ts";
 import { formatLog } from "#traces/render/values.ts";
+import { formatList } from "#traces/util/format.ts";
 import { computeMaxCellWidth, cutBeginning, type Facet } from "./layout.ts";
 
 /** A facet that the table does not show is null. */
@@ -127,7 +128,8 @@ function createMembershipFacet(
   names: readonly string[],
 ): Facet {
   let legend =
-    "<vl-> is a member's view of the cluster. Each column's member is a voter, a learner or neither.";
+    `A cell such as <vl-> shows the membership as that column's member sees it. It has one letter for each of ${formatList(names)}, ` +
+    "in that order: v is a voter, l a learner, and - is not a member.";
   if (states.some((state) => computeMembership(state)?.outgoing))
     legend += " In joint consensus, o is only an old voter, and n only a new one.";
   return {

@@ -62,11 +62,11 @@ test.for([
     compared([gain, loss, smallLoss]),
   ],
   [
-    "better | if story of read, a read takes 0.2 s instead of 2.1 s (simulated means, a latency of 100 ms, 3 members). No loss found in 72 simulated stories with 2 or 3 members",
+    "better | if story of read, a read takes 0.2 s instead of 2.1 s (simulated means, a latency of 100 ms, 3 members). No worse in waiting times, elections or failed transfers, over 72 simulated stories with 2 or 3 members. Messages and snapshots were not counted",
     compared([gain]),
   ],
   [
-    "no loss | found in 72 simulated stories with 2 or 3 members; 7 undecided, which a higher --effort may decide",
+    "no worse | in waiting times, elections or failed transfers, over 72 simulated stories with 2 or 3 members; 7 undecided, which a higher --effort may decide. Messages and snapshots were not counted",
     compared([], 7),
   ],
 ] as const)("the line says %s", ([expected, result]) => {

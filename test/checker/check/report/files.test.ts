@@ -244,7 +244,7 @@ test("a page has the answer, every search, the assumptions and all bounds, and n
   const html = await renderResultPage([buildRow({ ...mine, name: "<u>" }, results)], new Map());
   expect(html).not.toContain("<u>");
   expect(html.replaceAll(/<[^>]*>/g, "").replaceAll(/\s/g, " ")).toMatch(
-    /UNKNOWN.*holds\*unknown.*3 members.*Random searches.*a trifle.*If it is pure.*5 ticks/,
+    /UNKNOWN.*holds\*unknown.*3 members.*Random searches.*a trifle.*Assumes that it is pure.*5 ticks/,
   );
 });
 

@@ -37,7 +37,7 @@ test("one check has its answer and a line for each search, but no empty table", 
     "none found · in 50,000 steps that avoid etcd's known bugs",
     "not proved · it is incomplete",
   ]);
-  expect(html).not.toMatch(/<table|searches far more/);
+  expect(html).not.toMatch(/<table|This was one scenario/);
 });
 
 test("a comparison has its finding, and the remarks and details of every row", async () => {
@@ -52,8 +52,8 @@ test("a comparison has its finding, and the remarks and details of every row", a
     expect.stringMatching(/^In rejoin, a follower/),
     "mine is a module that extends etcd-3.4.",
     "mine: a trifle.",
-    "A plain check of mine searches far more.",
-    "* If it is pure. That was tested on a sample, which can miss a single rare value.",
+    expect.stringMatching(/^This was one scenario\. .* on the file of mine/),
+    "* Assumes that it is pure. That was tested on samples, which can miss a rare value.",
     "etcd-3.4 in the scenario rejoin",
     "mine in the scenario rejoin",
   ]);

@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 
 import {
   countStates,
-  describeAssumptions,
   describeScenarioBounds,
+  explainStar,
   introduceDefaultScenario,
   listDetails,
   listNotes,
@@ -135,8 +135,8 @@ test("a cell and its footnote have each assumption once", () => {
   expect(tabulate([buildRow(mine, results)]).rows).toMatchObject([
     { cells: [{ assumes: ["A", "B"] }] },
   ]);
-  expect(describeAssumptions(results)).toBe(
-    "* If A, and if B. That was tested on a sample, which can miss a single rare value.",
+  expect(explainStar(results)).toBe(
+    "* Assumes that A. Also assumes that B. That was tested on samples, which can miss a rare value.",
   );
 });
 
@@ -305,7 +305,9 @@ test("a comparison has a row's problems, then its known bug, then its notes", ()
 
 test("a plain check is recommended once for each change, and never for a release", () => {
   const rows = [mine, mine, { ...mine, name: "yours" }].map((variant) => buildRow(variant, []));
-  expect(recommendPlainCheck(rows)).toBe("A plain check of mine or yours searches far more.");
+  expect(recommendPlainCheck(rows)).toBe(
+    'This was one scenario. For the whole suite, run "quorate check" on the file of mine or yours, without options.',
+  );
   expect(recommendPlainCheck([buildRow("etcd-3.4", [])])).toBeNull();
 });
 
