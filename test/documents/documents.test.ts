@@ -1,6 +1,6 @@
 /** Checks what the documents refer to. run-transcripts.ts runs their commands. */
 
-import { existsSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 import { expect, test } from "vitest";
@@ -79,6 +79,32 @@ test("every folder and test that the limits name exists", () => {
   expect(names.length).toBeGreaterThan(20);
   expect(names.filter((name) => !exists(name) && !exists(join("checker", name)))).toEqual([]);
 });
+
+test("each claim about a variant names the folders that its code imports", () => {
+  const rows = readDocument("checker/docs/limits.md")
+    .split("\n")
+    .filter((line) => line.startsWith("| "))
+    .map((row) => findAll(row.split(" | ")[2] ?? "", /`([\w./-]+\/)`/g))
+    .filter((folders) => folders.length > 0)
+    .filter((folders) => folders.every((name) => /^(core|methods|variants)\//.test(name)));
+  expect(rows.length).toBeGreaterThan(8);
+
+  for (const folders of rows) {
+    const lacking = folders
+      .flatMap(listImportedFolders)
+      .filter((imported) => !folders.some((name) => imported.startsWith(name)));
+    expect([...new Set(lacking)], folders.join()).toEqual([]);
+  }
+});
+
+/** Lists the folders of core/ and methods/ from which a folder of checker/ imports code, and not just types. */
+function listImportedFolders(folder: string): string[] {
+  const directory = join("checker", folder);
+  const valueImport = /^import (?!type)[^;]* from "#checker\/((?:core|methods)\/.+\/)[^/]+";/gm;
+  return readdirSync(join(repositoryRoot, directory), { recursive: true, encoding: "utf8" })
+    .filter((name) => name.endsWith(".ts"))
+    .flatMap((name) => findAll(readDocument(join(directory, name)), valueImport));
+}
 
 test("every npm script that a document names exists", () => {
   const { scripts } = JSON.parse(readDocument("package.json")) as { scripts: object };
