@@ -23,8 +23,10 @@ import {
   isViolation,
   sortResults,
   verdicts,
+  type Coverage,
   type Result,
   type Row,
+  type Statement,
 } from "./result.ts";
 
 // The answer of a check
@@ -156,14 +158,18 @@ export function assessCoverage(row: Row): Result[] {
     return [{ search, property: codeCoverage, verdict: "unknown", reason }];
   }
 
-  const unreached = coverages
-    .map((each) => each.unreached)
-    .reduce((a, b) => intersectionBy(a, b, ({ id }) => id));
+  const unreached = listUnreached(coverages);
   if (unreached.length === 0) return [];
   const reason = `a statement, branch or operand at ${formatLocations(unreached)} never ran`;
   return [
     { search, property: codeCoverage, verdict: mustRunAll ? "unknown" : "not checked", reason },
   ];
+}
+
+/** Lists the statements that none of some tasks has run. */
+export function listUnreached(coverages: readonly Coverage[]): readonly Statement[] {
+  const [first = [], ...others] = coverages.map(({ unreached }) => unreached);
+  return others.reduce((a, b) => intersectionBy(a, b, ({ id }) => id), first);
 }
 
 /** Stands for the coverage of a module that a script has passed as an object. It does not prevent a PASS. */

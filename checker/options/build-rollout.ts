@@ -3,7 +3,7 @@
 import { isEqual } from "es-toolkit";
 
 import { loadVariant } from "#checker/variants/load.ts";
-import { hashRollout } from "#checker/variants/join-variants.ts";
+import { joinRules } from "#checker/variants/join-variants.ts";
 import { versionField } from "#model/cluster/upgrades.ts";
 import { findModule } from "#model/cluster/variant-modules.ts";
 import type { RaftVariant, Release } from "#model/cluster/variants.ts";
@@ -25,7 +25,7 @@ export function buildRollout(from: RaftVariant, to: RaftVariant): RaftVariant {
   return loadVariant({
     name: `${rollout.from.name}-to-${to.name}`,
     description: `the rollout from ${rollout.from.name} to ${to.name}`,
-    rules: { ...to.rules, module: hashRollout(rollout) },
+    rules: joinRules(rollout),
     // The searches then leave out what the model lacks of an early release.
     release: selectEarlier(from.release, to.release),
     base: to,

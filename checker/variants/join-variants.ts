@@ -21,13 +21,14 @@ import {
   type InputWithChosenTimeouts as Input,
 } from "#checker/core/variant-steps/step-call.ts";
 import { listDrawnNodes, mergeDrawnNodes } from "#model/cluster/open-timeouts.ts";
+import { declareUnsupported, listUnsupported } from "#model/cluster/unsupported.ts";
 import { versionField, versionOf, type Version } from "#model/cluster/upgrades.ts";
 import type { ModuleStart } from "#model/cluster/variant-modules.ts";
 import type { RaftVariant, Rollout } from "#model/cluster/variants.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { stepWithoutOutput } from "#model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
-import { listDifferingRules, type RaftRules } from "#model/raft/rules.ts";
+import { listDifferingRules, type RaftRules, type VersionRules } from "#model/raft/rules.ts";
 import { copyNode, copyWith } from "#model/raft/update.ts";
 import { formatList } from "#traces/util/format.ts";
 import { createCheckedVariantTransitions } from "./audited-transitions.ts";
@@ -47,6 +48,15 @@ export const hashRollout = ({
   to,
 }: Record<keyof Rollout, Pick<RaftVariant, "rules">>): string =>
   hashSourceTexts([from, to].map(({ rules }) => JSON.stringify(Object.entries(rules).sort())));
+
+/** Returns the rules of a rollout: those of its new variant, without the features that either variant lacks. */
+export const joinRules = (
+  rollout: Record<keyof Rollout, Pick<RaftVariant, "rules">>,
+): VersionRules => ({
+  ...rollout.to.rules,
+  ...declareUnsupported([rollout.from, rollout.to].flatMap(({ rules }) => listUnsupported(rules))),
+  module: hashRollout(rollout),
+});
 
 /** @param load - Returns the module of a variant, or null if it has built-in rules. */
 export function joinVariants(
@@ -145,7 +155,11 @@ class End {
     const builtIn = { checked: stepWithBoundedTimer, unchecked: stepWithBoundedTimer };
     this.steps = module ? steps : { ...builtIn, base: steps.base };
 
-    const names = [...listDifferingRules(variant.rules, newVariant.rules), "module" as const];
+    const names = [
+      ...listDifferingRules(variant.rules, newVariant.rules),
+      "module" as const,
+      "unsupported" as const,
+    ];
     this.adaptRules = memoizeByObject((rules: RaftRules) =>
       resolveModule({ ...omit(rules, names), ...pick(variant.rules, names) }),
     );

@@ -7,6 +7,7 @@ import { connectToRedis } from "#checker/check/executors/queue-connection.ts";
 import { serveQueue } from "#checker/check/executors/queue-worker.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { runInterruptibly } from "#checker/cli/interrupt.ts";
+import { isModulePath } from "#checker/variants/compile.ts";
 import { hasUserModule } from "#checker/variants/mutants.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
@@ -36,7 +37,7 @@ export function addWorkerCommand(program: Command, { err }: CommandContext): voi
     )
     .option("--jobs <n>", "most threads to use; default: one per core", createIntegerParser(1))
     .action(async ({ queue, variant: files = [], jobs }: WorkerFlags) => {
-      const modules = loadWithTimeout(() => files.map(loadModule));
+      const modules = loadWithTimeout(() => files.flatMap(loadModule));
       const connection = await connectToRedis(queue, log);
       await runInterruptibly((signal) =>
         serveQueue(connection, { modules, threads: jobs, signal, log }),
@@ -44,9 +45,11 @@ export function addWorkerCommand(program: Command, { err }: CommandContext): voi
     });
 }
 
-function loadModule(file: string): RaftVariant {
+/** Returns nothing for a module that has only declarations, which every worker can check. */
+function loadModule(file: string): RaftVariant[] {
   const variant = resolveVariant(file);
-  if (hasUserModule(variant.rules)) return variant;
+  if (hasUserModule(variant.rules)) return [variant];
+  if (isModulePath(file)) return [];
   throw new UsageError(
     `--variant ${file}: expected a .ts or .mjs module. Every worker can check the other variants.`,
   );

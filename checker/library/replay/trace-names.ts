@@ -2,7 +2,7 @@
 
 import { compact } from "es-toolkit";
 
-import { hashRollout } from "#checker/variants/join-variants.ts";
+import { joinRules } from "#checker/variants/join-variants.ts";
 import { findReservedScenario } from "#model/cluster/scenarios.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { findClosestVariant } from "#traces/render/configuration.ts";
@@ -27,7 +27,7 @@ export function findMisusedName({
     if (builtIn !== null && !hasUserModule(named.rules) && !isJsonEqual(builtIn.rules, named.rules))
       return `the trace's rules do not match the variant ${named.name}; correct either "rules" or "variant".`;
   }
-  if (rollout && !isJsonEqual(rules, { ...rollout.to.rules, module: hashRollout(rollout) }))
+  if (rollout && !isJsonEqual(rules, joinRules(rollout)))
     return `"rules" does not match "rollout"; expected the rules of the new variant, with the hash of both.`;
   const scenario = findReservedScenario(scenarioSettings.name);
   const field =

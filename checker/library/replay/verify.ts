@@ -92,14 +92,17 @@ export const usesModule = (
 export function assertTraceUsesVariantModule(trace: Trace, variant: RaftVariant): void {
   const { name, rules } = variant;
   if (trace.rollout !== undefined) {
-    if (usesModule(trace, variant)) return;
     const { from, to } = trace.rollout;
+    if (usesModule(trace, variant) || [from, to].some((end) => hasOnlyRulesOf(end, variant)))
+      return;
     throw new UsageError(
       `--variant: ${name} is no module of the rollout from ${from.name} to ${to.name}. Specify each of those that is a module, as it was when the trace was recorded.`,
     );
   }
 
   const expected = trace.rules.module;
+  if (expected === rules.module && isChangeWithoutCode(variant))
+    return assertSameRules(trace, variant);
   if (expected === undefined) {
     throw new UsageError(
       `--variant ${name}: the trace was not recorded with a module. Use --on with "quorate replay" to try it on another variant.`,
@@ -111,6 +114,13 @@ export function assertTraceUsesVariantModule(trace: Trace, variant: RaftVariant)
     `--variant: ${name} ${actual}. Specify the module that recorded the trace (${trace.variant}, hash ${expected}). Use --on with "quorate replay" to try it on another variant.`,
   );
 }
+
+/** A module that has only declarations leaves no hash in a trace. Its rules identify it, like a JSON variant's. */
+const isChangeWithoutCode = ({ base, rules }: RaftVariant): boolean =>
+  base !== undefined && rules.module === undefined;
+
+const hasOnlyRulesOf = (end: Pick<RaftVariant, "rules">, variant: RaftVariant): boolean =>
+  isChangeWithoutCode(variant) && describeDifference(end.rules, variant.rules) === null;
 
 /** A module fixes its rules. Only a suffix or option can change them, and the variant's name then says so. */
 function assertSameRules(trace: Trace, given: RaftVariant): void {

@@ -104,8 +104,8 @@ function tryLateMessage(
   nemesis: Nemesis,
   message: Message,
 ): Nemesis | null {
-  const differingBefore = source.watcher.differingSteps;
-  const hasDifferedFromBase = () => source.watcher.differingSteps > differingBefore;
+  const differingBefore = source.watcher.changedSteps;
+  const hasDifferedFromBase = () => source.watcher.changedSteps > differingBefore;
 
   const trial = nemesis.fork(source.observeAndSave);
   deliverAndFollowUp(trial, message, hasDifferedFromBase);

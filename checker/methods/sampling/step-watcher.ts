@@ -27,6 +27,8 @@ export class StepWatcher {
   // About the whole search
   steps = 0;
   differingSteps = 0;
+  /** The same, but a step also counts if only a rule that a module declares has changed it. */
+  changedSteps = 0;
   /** The first panic. An execution that does not test NoPanic only leaves out that step. */
   panic: string | null = null;
   hasAnsweredRead = false;
@@ -47,7 +49,7 @@ export class StepWatcher {
   constructor(readonly variantSteps: VariantSteps) {}
 
   readonly step: ConcreteTimeoutStepFunction = (node, input, rules) => {
-    const { unchecked, base } = this.variantSteps;
+    const { unchecked, base, extended } = this.variantSteps;
     this.steps += 1;
     const result = unchecked(node, input, rules);
     this.panic ??= result.panic;
@@ -56,9 +58,14 @@ export class StepWatcher {
     this.isRisky ||= node.role === "leader" && result.node.commit > node.commit;
     this.rarity = describeRarity(node, result) ?? this.rarity;
 
-    const baseResult = base?.(node, input, rules) ?? result;
-    if (result !== baseResult && listDifferences(result, baseResult).length > 0) {
-      this.differingSteps += 1;
+    // The coverage of a module is about its code alone, but the search is guided by its declared rules too.
+    const ofBase = base?.(node, input, rules) ?? result;
+    const differsFromBase = result !== ofBase && listDifferences(result, ofBase).length > 0;
+    if (differsFromBase) this.differingSteps += 1;
+
+    const baseResult = extended?.(node, input, rules) ?? ofBase;
+    if (extended ? listDifferences(result, baseResult).length > 0 : differsFromBase) {
+      this.changedSteps += 1;
       this.hasChangedRead ||= answersRead && !isJsonEqual(result.readStates, baseResult.readStates);
       this.isRisky ||= result.node.log !== node.log;
       this.difference = { node, input, rules, result, baseResult };
