@@ -2,7 +2,8 @@
  * Finds out from logs alone why a cluster had no leader:
  *
  *     read-facts.ts          lines → facts
- *     outages.ts             facts → outages, of which one is chosen
+ *     outages.ts             facts → outages
+ *     choose-outage.ts       outages → the one that cost the most
  *     cause.ts, settings.ts  outage → its cause, and the settings that had a part in it
  *
  * The result has no words. ../wording/ turns it into statements.
@@ -12,13 +13,14 @@ import type { LogHistory } from "#traces/logs/history/history.ts";
 import { resolveTimers, type TimerOptions } from "#traces/logs/history/timers.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
+import { chooseOutage } from "./choose-outage.ts";
 import { findPendingDisruptions, type PendingDisruption } from "./disruption.ts";
 import { prepareLogs, type Logs } from "./logs.ts";
-import { chooseOutage, findOutages, type ExplainedOutage } from "./outages.ts";
+import { findOutages, type ExplainedOutage } from "./outages.ts";
 import { findDifferences, resolveSettings, type Difference, type Settings } from "./settings.ts";
 
 export interface AnalysisOptions extends TimerOptions {
-  /** The one-based number of the outage to explain. The default is an ongoing one, or the longest. */
+  /** The one-based number of the outage to explain. The default is an ongoing one, or the one that cost the most. */
   readonly outage?: number;
 }
 
@@ -37,7 +39,7 @@ export interface Analysis {
 export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}): Analysis {
   const logs = prepareLogs(history, options);
   const outages = findOutages(logs);
-  const outage = selectOutage(outages, options.outage);
+  const outage = selectOutage(outages, options.outage, logs);
 
   const settings = resolveSettings(outage?.last.timeMs ?? Infinity, logs);
   rejectContradictingTimers(options, settings);
@@ -55,8 +57,9 @@ const leavesNoLeader = ({ isOngoing, isClusterWide, cause }: ExplainedOutage): b
 function selectOutage(
   outages: readonly ExplainedOutage[],
   number: number | undefined,
+  logs: Logs,
 ): ExplainedOutage | null {
-  if (number === undefined) return chooseOutage(outages) ?? null;
+  if (number === undefined) return chooseOutage(outages, logs) ?? null;
   if (number <= outages.length) return outages[number - 1]!;
   throw new UsageError(
     `--outage ${number}: the logs contain ${formatCountWithNoun(outages.length, "outage")}. Omit the option to list them.`,

@@ -3,8 +3,8 @@
  *
  *     a became follower at term 8        the leader says that it has stepped down, exited or restarted
  *
- *     b became candidate at term 8       so many others say that they have no leader, or have exited,
- *     c became follower at term 8        that it can have no quorum
+ *     b became candidate at term 8       so many others say that they have no leader, or have exited or
+ *     c became follower at term 8        died, that it can have no quorum
  *
  * Such an outage ends with the next fact that names a leader.
  */
@@ -12,6 +12,7 @@
 import { uniq, uniqBy } from "es-toolkit";
 
 import { listExits, listRunning, selectAbsences } from "./absences.ts";
+import { listDeaths } from "./deaths.ts";
 import { isKind, lacksLeader, leaderOf, sliceByTime, type Fact, type FactOf } from "./facts.ts";
 import { leaveNoQuorum, type Logs } from "./logs.ts";
 import {
@@ -29,6 +30,7 @@ export function findClusterOutages(logs: Logs): Outage[] {
   for (const fact of logs.facts) scanner.read(fact);
 
   return mergeLoops(scanner.finish(), logs)
+    .filter((span) => !mayHaveResumed(span, logs))
     .map((span) => toOutage(span, logs))
     .filter(({ members }) => members.length > 0);
 }
@@ -85,11 +87,9 @@ class LeaderScanner {
     // Old facts expire, so that a log that ends early cannot vote for an outage.
     const quietMs = maxQuietTimeouts * this.#logs.timeoutMsOf(fact);
     this.#losses = [...this.#losses.filter(({ timeMs }) => timeMs >= fact.timeMs - quietMs), fact];
-    // An exit counts only if it lasts. A leader stays in office if the member is back before it steps down.
-    const exits = listExits(this.#logs.absences, fact.timeMs, fact.timeMs + quietMs).filter(
-      (exit) => !mayHaveReturned(exit, this.#leader, this.#logs),
+    const losers = [...this.#losses, ...this.#listGone(fact.timeMs, quietMs)].map(
+      ({ member }) => member,
     );
-    const losers = [...this.#losses, ...exits].map(({ member }) => member);
     if (!resigns && !leaveNoQuorum(losers, fact.timeMs, this.#logs)) return;
 
     // Earlier campaigns have disturbed nobody if the leader was still at work, to hand over or to be deposed.
@@ -99,6 +99,18 @@ class LeaderScanner {
     const first = fact.kind === "deposed" && fact.isReply ? fact : (transfer ?? this.#losses[0]!);
     const formerLeader = resigns ? fact.member : this.#leader;
     this.#open = { first, trigger: fact, last: fact, formerLeader };
+  }
+
+  /** An absence counts only if it lasts, because a leader stays in office if the member is back before it steps down. */
+  #listGone(timeMs: number, quietMs: number): { readonly member: string }[] {
+    const logs = this.#logs;
+    const exits = listExits(logs.absences, timeMs, timeMs + quietMs).filter(
+      (exit) => !mayHaveReturned(exit, this.#leader, logs),
+    );
+    // A dead leader has no office to stay in.
+    const deaths = listDeaths(timeMs, timeMs, logs);
+    const isLeaderDead = deaths.some(({ member }) => member === this.#leader);
+    return [...exits, ...(isLeaderDead ? deaths : listDeaths(timeMs, timeMs + quietMs, logs))];
   }
 
   /** A leader that was cut off or paused steps down late, when its successor is already in office. */
@@ -133,6 +145,20 @@ function mayHaveReturned(exit: Fact, leader: string | null, logs: Logs): boolean
       fact.peer === exit.member,
   );
   return !isBorneOut && !isWatchedByLeader;
+}
+
+/**
+ * A leader that resumes after a pause logs no election. So if it has not stepped down, and its log goes on
+ * long after the last campaign, the cluster is not shown to be down at the end. Only the campaigners were.
+ */
+function mayHaveResumed({ first, last, formerLeader }: Span, logs: Logs): boolean {
+  if (formerLeader === null || leaderOf(last) !== null) return false;
+  const own = sliceByTime(logs.listFactsOf(formerLeader), first.timeMs);
+  const quietMs = maxQuietTimeouts * logs.timeoutMsOf(last);
+  return (
+    own.some(({ timeMs }) => timeMs > last.timeMs + quietMs) &&
+    !own.some((fact) => lacksLeader(fact) || isKind(fact, "stopped", "exited", "failed"))
+  );
 }
 
 /** A leader that a reply deposes before it is stable has not ended the outage. */
@@ -208,5 +234,6 @@ function listWitnesses({ trigger, last }: Span, facts: readonly Fact[], logs: Lo
   const signs = [...earlierExits, ...latestOfEach, ...facts].filter(
     (fact) => lacksLeader(fact) || isKind(fact, "exited", "failed"),
   );
-  return uniq(signs.filter(coversSpan).map(({ member }) => member));
+  const deaths = listDeaths(trigger.timeMs, trigger.timeMs, logs);
+  return uniq([...signs.filter(coversSpan), ...deaths].map(({ member }) => member));
 }

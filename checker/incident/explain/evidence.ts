@@ -10,6 +10,7 @@
 
 import { compact } from "es-toolkit";
 
+import { selectAbsences } from "./absences.ts";
 import type { Cause } from "./cause.ts";
 import {
   isKind,
@@ -20,7 +21,7 @@ import {
   sliceByTime,
   type FactOf,
 } from "./facts.ts";
-import type { Logs } from "./logs.ts";
+import { leaveNoQuorum, type Logs } from "./logs.ts";
 import { findLeadInMs, listStalls, type Outage } from "./outage.ts";
 
 /** One fact, or several reports of closed connections. It is empty if the logs have none, or the cause needs none. */
@@ -36,7 +37,8 @@ export function findEvidence(cause: Cause, outage: Outage, logs: Logs): Evidence
   const stalls = listStalls(first.timeMs - timeoutMs, trigger.timeMs, logs);
   const ownStalls = stalls.filter(({ member }) => member === leader);
   if (cause.kind === "higherTerm") return compact([selectWorstStall(ownStalls)]);
-  if (cause.kind === "leaderHeardNoQuorum") return compact([selectWorstStall(stalls)]);
+  if (cause.kind === "leaderHeardNoQuorum")
+    return compact([selectWorstStall(selectDecisiveStalls(stalls, outage, logs))]);
   if (!isSilenceOf(leader, cause)) return [];
 
   // If others have followed it since it was stopped, it has started again, and that log is missing.
@@ -47,7 +49,11 @@ export function findEvidence(cause: Cause, outage: Outage, logs: Logs): Evidence
   if (state !== undefined && isKind(state, "stopped")) return [state];
 
   // A leader that closes its connections after the timeout was silent before it was killed.
-  const reports = sliceByTime(logs.listFacts("disconnected"), findLeadInMs(outage), trigger.timeMs);
+  const reports = sliceByTime(
+    logs.listFacts("disconnected"),
+    findStartOfSilenceMs(outage, logs),
+    trigger.timeMs,
+  );
   const closed = selectFirstReports(reports).filter(
     ({ isClosedByPeer, peer }) => isClosedByPeer && peer === leader,
   );
@@ -63,6 +69,31 @@ export function findEvidence(cause: Cause, outage: Outage, logs: Logs): Evidence
     timeMs + (durationMs >= timeoutMs ? slackMs : 0) >= first.timeMs;
   const stall = selectWorstStall(ownStalls.filter(lasts));
   return [compact([stall]), closed, stepDown].find((facts) => facts.length > 0) ?? [];
+}
+
+/** A follower whose own disk is slow can time out long after the leader has gone. */
+function findStartOfSilenceMs(outage: Outage, logs: Logs): number {
+  const { trigger, formerLeader } = outage;
+  const absence = selectAbsences(logs.absences, trigger.timeMs, trigger.timeMs).find(
+    ({ member }) => member === formerLeader,
+  );
+  return Math.min(findLeadInMs(outage), absence?.evidence.timeMs ?? Infinity);
+}
+
+/**
+ * Selects the stalls that can have cost a leader its office: its own, and those of its followers if they left
+ * it no quorum. One slow follower of two is a bystander while the other runs.
+ */
+export function selectDecisiveStalls(
+  stalls: readonly FactOf<"stalled">[],
+  { formerLeader, trigger }: Outage,
+  logs: Logs,
+): readonly FactOf<"stalled">[] {
+  const gone = selectAbsences(logs.absences, trigger.timeMs, trigger.timeMs);
+  const silent = [...stalls, ...gone].map(({ member }) => member);
+  const followers = silent.filter((member) => member !== formerLeader);
+  if (leaveNoQuorum(followers, trigger.timeMs, logs)) return stalls;
+  return stalls.filter(({ member }) => member === formerLeader);
 }
 
 /** Tests whether others timed out on a known leader. */

@@ -5,7 +5,11 @@
  * real outage may have begun earlier, and most lengths are lower bounds.
  */
 
+import { sortBy } from "es-toolkit";
+
 import { processOf } from "#traces/logs/history/settings.ts";
+import { selectAbsences, type Absence } from "./absences.ts";
+import { listDeaths } from "./deaths.ts";
 import {
   isKind,
   leaderOf,
@@ -15,7 +19,7 @@ import {
   type Fact,
   type FactOf,
 } from "./facts.ts";
-import type { Logs } from "./logs.ts";
+import { leaveNoQuorum, type Logs } from "./logs.ts";
 import { readFormerLeader } from "./read-facts.ts";
 
 /** The ends of an outage. */
@@ -94,6 +98,35 @@ export function beganWithTimeout({ trigger, facts }: Outage): boolean {
   return selectFacts(leadIn, "campaign", "preCampaign").some(({ by }) => by === "timeout");
 }
 
+/**
+ * If a majority dies at once, no survivor may be left to campaign, and the outage first shows in a start.
+ * Returns the absences that had by then left no quorum for a timeout or more, in the order of their lines.
+ */
+export function findSilentLossOfQuorum({ trigger, timeoutMs }: Outage, logs: Logs): Absence[] {
+  if (trigger.kind !== "started") return [];
+  const [startMs, endMs] = [trigger.timeMs - timeoutMs, trigger.timeMs];
+  const deaths = listDeaths(startMs, endMs, logs);
+  // After an exit, a member may have run again without a log.
+  const exits = selectAbsences(logs.absences, startMs, endMs).filter(
+    ({ member, evidence }) =>
+      isKind(evidence, "exited", "failed") &&
+      sliceByTime(logs.listFactsOf(member), endMs)[0]?.kind === "started",
+  );
+
+  const gone = sortBy([...deaths, ...exits], [({ evidence }) => evidence.timeMs]);
+  const members = gone.map(({ member }) => member);
+  const last = members.findIndex((_, i) => leaveNoQuorum(members.slice(0, i + 1), endMs, logs));
+  return gone.slice(0, last + 1);
+}
+
+/** Returns the fact from which an outage is counted: the one that shows the loss of the quorum, or its trigger. */
+export const findBeginning = (outage: Outage, logs: Logs): Fact =>
+  findSilentLossOfQuorum(outage, logs).at(-1)?.evidence ?? outage.trigger;
+
+/** Returns for how long before its trigger the lines show that an outage had no quorum. */
+export const measureSilenceMs = (outage: Outage, logs: Logs): number =>
+  outage.trigger.timeMs - findBeginning(outage, logs).timeMs;
+
 export interface Length {
   readonly ms: number;
   /** Whether lines mark both ends. Otherwise `ms` is a lower bound. */
@@ -119,7 +152,9 @@ export function measureOutage(outage: Outage, logs: Logs): Length | null {
   if (isExact)
     return { ms: Math.round(measureLoggedMs(outage) / resolutionMs) * resolutionMs, isExact };
 
-  const waitMs = beganWithTimeout(outage) ? measureMinWaitMs(trigger) : 0;
+  const waitMs = beganWithTimeout(outage)
+    ? measureMinWaitMs(trigger)
+    : measureSilenceMs(outage, logs);
   return { ms: Math.max(0, measureLoggedMs(outage) - resolutionMs) + waitMs, isExact };
 }
 

@@ -4,6 +4,7 @@ import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import {
   beganWithTimeout,
+  findBeginning,
   measureOutage,
   type Length,
   type Outage,
@@ -39,7 +40,7 @@ export function summarizeOutage(
 
   return {
     text: toPlainLine(text),
-    time: formatTime(trigger),
+    time: formatTime(findBeginning(outage, logs)),
     members: members.toSorted(),
     isClusterWide,
     isOngoing,

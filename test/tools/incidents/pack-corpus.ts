@@ -1,8 +1,8 @@
 /**
- * Adds recorded incidents to the corpus on which `npm test` measures the accuracy of `incident`.
+ * Adds recorded incidents to the corpus on which the tests judge `incident` and `validate`.
  * Usage: `tsx pack-corpus.ts DIRECTORY…`.
  */
 
-import { addToIncidentCorpus, readIncidentRecording } from "./recording.ts";
+import { addToCorpus, readStoredRecording } from "./corpus.ts";
 
-addToIncidentCorpus(process.argv.slice(2).map(readIncidentRecording));
+addToCorpus(process.argv.slice(2).map(readStoredRecording));

@@ -6,7 +6,6 @@
 
 import { mkdirSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { brotliCompressSync, brotliDecompressSync } from "node:zlib";
 
 import type { ScheduledFault, FaultInjectionSchedule } from "./schedule.ts";
 
@@ -93,27 +92,12 @@ export function writeIncidentRecording(batch: string, { truth, logs }: IncidentR
   writeFileSync(join(directory, "truth.json"), `${JSON.stringify(truth, null, 2)}\n`);
 }
 
-export function readIncidentRecording(directory: string): IncidentRecording {
+/** Reads the truth.json and the logs in a directory. corpus.ts tells which form that truth has. */
+export function readRecordingFiles(directory: string): { truth: unknown; logs: RecordedLogFile[] } {
   const read = (name: string): string => readFileSync(join(directory, name), "utf8");
   const names = readdirSync(directory).filter((name) => name.endsWith(".log"));
   return {
-    truth: JSON.parse(read("truth.json")) as IncidentGroundTruth,
+    truth: JSON.parse(read("truth.json")),
     logs: names.sort().map((name) => ({ name, text: read(name) })),
   };
-}
-
-const corpusFile = new URL("../../checker/incident/recordings/incidents.json.br", import.meta.url);
-
-/** Returns the recordings that are committed as regression tests. */
-export function readIncidentCorpus(): IncidentRecording[] {
-  return JSON.parse(
-    brotliDecompressSync(readFileSync(corpusFile)).toString(),
-  ) as IncidentRecording[];
-}
-
-export function addToIncidentCorpus(recordings: readonly IncidentRecording[]): void {
-  writeFileSync(
-    corpusFile,
-    brotliCompressSync(JSON.stringify([...readIncidentCorpus(), ...recordings])),
-  );
 }

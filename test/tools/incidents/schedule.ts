@@ -64,18 +64,24 @@ const releases = [
 const versionsWithoutTransfer = ["3.1.12", "3.2.21"];
 
 /**
- * Returns a function that picks a random item from a non-empty list. The seed determines the
- * sequence of choices. The generator is mulberry32, and must stay so: recordings name their
- * schedules by seed.
+ * Returns a function that draws a number from 0 up to, but not including, 1. The generator is
+ * mulberry32, and must stay so: recordings name their schedules by seed.
  */
-export function createSeededPicker(seed: number): <Item>(items: readonly Item[]) => Item {
+export function createSeededRandom(seed: number): () => number {
   let state = seed >>> 0;
-  return (items) => {
+  return () => {
     state = (state + 0x6d2b79f5) >>> 0;
     let mixed = Math.imul(state ^ (state >>> 15), state | 1);
     mixed ^= mixed + Math.imul(mixed ^ (mixed >>> 7), mixed | 61);
-    const fraction = ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
-    const item = items[Math.floor(fraction * items.length)];
+    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32;
+  };
+}
+
+/** Returns a function that picks a random item from a non-empty list. The seed determines its choices. */
+export function createSeededPicker(seed: number): <Item>(items: readonly Item[]) => Item {
+  const random = createSeededRandom(seed);
+  return (items) => {
+    const item = items[Math.floor(random() * items.length)];
     if (item === undefined) throw new Error("nothing to pick from");
     return item;
   };

@@ -3,11 +3,12 @@
 import { expect, test } from "vitest";
 
 import { findAbsences, isLateMessage } from "#checker/incident/explain/absences.ts";
+import { chooseOutage } from "#checker/incident/explain/choose-outage.ts";
 import { findClusterOutages } from "#checker/incident/explain/cluster-outages.ts";
 import { leaveNoQuorum } from "#checker/incident/explain/logs.ts";
 import { findMemberOutages } from "#checker/incident/explain/member-outages.ts";
 import { beganWithTimeout, listStalls, measureOutage } from "#checker/incident/explain/outage.ts";
-import { chooseOutage, findOutages } from "#checker/incident/explain/outages.ts";
+import { findOutages } from "#checker/incident/explain/outages.ts";
 import {
   continueTerm2,
   disrupt,
@@ -419,8 +420,19 @@ test.for<[string, string, number]>([
     `${timeOut}; 5100 b elected 3; 9000 b exited; 9001 c campaign 4; 10101 c elected 4`,
     9000,
   ],
+  [
+    "a member's that only an election ends",
+    `${timeOut}; 5100 b elected 3; 9000 c campaign 4; 11000 c campaign 5; 11010 c elected 5`,
+    9000,
+  ],
+  [
+    "a member's during a longer pause of the leader",
+    `${timeOut}; 5100 b elected 3; 5101 c follows 3 b; 9000 c preCampaign 3; 11000 c preCampaign 3; 13000 b stalled 5000; 13001 c follows 3 b`,
+    9000,
+  ],
 ])("the chosen outage begins: %s", ([, timeline, expected]) => {
-  expect(chooseOutage(findOutages(continueTerm2(timeline)))!.trigger.timeMs).toBe(expected);
+  const logs = continueTerm2(timeline);
+  expect(chooseOutage(findOutages(logs), logs)!.trigger.timeMs).toBe(expected);
 });
 
 test.for<[string, string, object]>([
@@ -531,9 +543,8 @@ test.for<[string, string, number]>([
   ],
 ])("a slow first election %s", ([, later, expected]) => {
   const first = "1 a started 0; 2 b started 0; 2500 b campaign 2; 5000 a elected 3";
-  expect(chooseOutage(findOutages(parseTimeline(`${first}; ${later}`)))!.trigger.timeMs).toBe(
-    expected,
-  );
+  const logs = parseTimeline(`${first}; ${later}`);
+  expect(chooseOutage(findOutages(logs), logs)!.trigger.timeMs).toBe(expected);
 });
 
 test.for<[string, string, string]>([

@@ -74,14 +74,11 @@ test("reports a violation if a restart loses a term that a peer has already seen
   ).toStrictEqual(["TermMonotonic"]);
 });
 
-test("reports a violation if the term decreases without a restart", async () => {
-  expect(
-    await findViolations([
-      ...startupLines(2),
-      candidate,
-      `${sampleMemberId} became follower at term 2`,
-    ]),
-  ).toStrictEqual(["TermMonotonic"]);
+test("is undecided if the term decreases without a restart", async () => {
+  const lines = [...startupLines(2), candidate, `${sampleMemberId} became follower at term 2`];
+  const { violations, doubt } = findInvariantViolationsInLogs(await readHistory(lines));
+  expect(violations).toStrictEqual([]);
+  expect(doubt).toContain("the log shows no start between them");
 });
 
 const otherId = "c1c2c3d4e5f60718";
@@ -146,10 +143,10 @@ test.for<[string, string[], string[], string[]]>([
     ["VoteOncePerTerm"],
   ],
   [
-    "a term that fell within one process",
+    "a term that fell where the log may lack another start",
     [...hear(4), ...hear(3).slice(1), ...startupLines(2)],
     [],
-    ["TermMonotonic"],
+    [],
   ],
   [
     "a term, with which it rejected a pre-vote",

@@ -6,18 +6,15 @@ import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
 import { formatExplanation } from "#checker/cli/output/incident-screen.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { compareRemedies, explainIncident } from "#checker/incident/incident.ts";
-import { validateLogs } from "#checker/incident/invariants/validate.ts";
 import { renderReportFiles } from "#checker/incident/report/files.tsx";
 import { listCauses } from "#checker/incident/wording/explanation.ts";
 import { explainLogs, findSituation, readSituations } from "#test/checker/incident/helpers.ts";
 import { assertTraceMatchesLogs } from "#test/checker/incident/reproduction/matching.ts";
 import { readRecordedClusterRuns } from "#test/support/recorded-clusters.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
-import { generateRearrangedLogs } from "#test/tools/incidents/collections.ts";
-import { generateLogExcerpts } from "#test/tools/incidents/excerpts.ts";
-import { readIncidentCorpus, type RecordedLogFile } from "#test/tools/incidents/recording.ts";
-import { listFalseStatements } from "#test/tools/incidents/score.ts";
-import { NoLogError, UnreadableLogsError } from "#traces/logs/parse/errors.ts";
+import { readCorpus } from "#test/tools/incidents/corpus.ts";
+import type { RecordedLogFile } from "#test/tools/incidents/recording.ts";
+import { UnreadableLogsError } from "#traces/logs/parse/errors.ts";
 import { readLogs } from "#traces/logs/parse/read-logs.ts";
 
 async function summarize(logs: readonly RecordedLogFile[]): Promise<string> {
@@ -115,6 +112,12 @@ test.for([
   expect(answer).not.toMatch(unwanted);
 });
 
+test("an outage that only the starts reveal is dated from the loss of the quorum", async () => {
+  const { logs } = readCorpus().find(({ name }) => name === "powertogether-3.4")!;
+  const { outages, explained } = await explainLogs(logs);
+  expect(outages[explained!]).toMatchObject({ time: "22:10:24", cause: { kind: "noQuorum" } });
+});
+
 test("the election after a power loss is the end of the survivors' outage", async () => {
   expect((await explainLogs(findSituation("majority-loses-power"))).outages).toHaveLength(1);
 });
@@ -170,33 +173,6 @@ slowTest("each situation gets the answer that was reviewed", async () => {
   for (const [name, logs] of Object.entries(readSituations()))
     answers.push(`# ${name}\n${await summarize(logs)}\n`);
   await expect(answers.join("\n")).toMatchFileSnapshot("answers.txt");
-});
-
-slowTest("no answer contradicts the faults that were injected", async () => {
-  for (const recording of readIncidentCorpus()) {
-    const { logs, truth } = recording;
-    const seed = String(truth.schedule.seed);
-    expect(listFalseStatements(await explainLogs(logs), recording), seed).toEqual([]);
-    expect(validateLogs(await readLogs(logs)).verdict, seed).toBe("consistent");
-  }
-});
-
-extendedTest("fewer lines, or other clocks and files, may only weaken an answer", async () => {
-  const problems: string[] = [];
-  for (const recording of readIncidentCorpus()) {
-    const { truth } = recording;
-    for (const { label, logs } of [
-      ...generateLogExcerpts(recording),
-      ...generateRearrangedLogs(recording),
-    ]) {
-      const statements = await explainLogs(logs).then(
-        (report) => listFalseStatements(report, recording, logs),
-        (error: unknown) => (error instanceof NoLogError ? [] : [String(error)]),
-      );
-      problems.push(...statements.map((text) => `${truth.schedule.seed}, ${label}: ${text}`));
-    }
-  }
-  expect(problems).toEqual([]);
 });
 
 extendedTest("each recorded rejoin has its measured length, and a trace", async () => {

@@ -126,10 +126,16 @@ test.for<[string, string, string | undefined]>([
   ["a stall that began later", `${timeOut}; 7000 a stalled 1500 disk`, undefined],
   ["a follower's stall", `4500 c stalled 1500 disk; ${timeOut}`, undefined],
   [
-    "a follower's stall before a step-down",
-    "4500 c stalled 1500 disk; 5000 a lostQuorum 2",
+    "both followers' stalls before a step-down",
+    "4400 b stalled 1000 disk; 4500 c stalled 1500 disk; 5000 a lostQuorum 2",
     "c waited for its disk for 1.5 s.",
   ],
+  [
+    "the stall of the only follower that is left",
+    "10 b exited; 4500 c stalled 1500 disk; 5000 a lostQuorum 2",
+    "c waited for its disk for 1.5 s.",
+  ],
+  ["a bystander's stall", "4500 c stalled 1500 disk; 5000 a lostQuorum 2", undefined],
   ["a kill", `4000 b disconnected a closed; ${timeOut}`, "a closed or refused connections from b."],
   [
     "a kill after the timeout",

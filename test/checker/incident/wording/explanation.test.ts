@@ -338,15 +338,21 @@ test.for<[string, string, object, RegExp]>([
   ],
   [
     "obstructions after a slow disk",
-    `5 b stalled 2000 disk; 10 a lostQuorum 2; ${obstructions}`,
+    `4 c stalled 1000 disk; 5 b stalled 2000 disk; 10 a lostQuorum 2; ${obstructions}`,
     {},
     /^Find out why b [^]*without PreVote\.$/,
   ],
   [
     "a slow disk during a disruption",
+    `${disrupt}; 7000 a stalled 1000 disk; 7500 a elected 4`,
+    {},
+    /^Find out why a .* Enable PreVote/,
+  ],
+  [
+    "that of a bystander",
     `${disrupt}; 7000 b stalled 1000 disk; 7500 a elected 4`,
     {},
-    /^Find out why b .* Enable PreVote/,
+    /^Enable PreVote/,
   ],
 ])("advice on PreVote: %s", ([, timeline, latest, expected]) => {
   const analysis = analyze(timeline, {}, latest);

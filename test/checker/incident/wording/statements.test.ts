@@ -313,7 +313,8 @@ test.for<[string, string, RegExp]>([
   ["renewed contact", "10 b disconnected c; 20 a connected c", /^$/],
   ["contact before and after", "5 a connected c; 10 b disconnected c; 20 a connected c", /^$/],
   ["a line of its own", "10 b disconnected c; 10 c connected a", /^$/],
-  ["following while it stops", "10 c stopped; 20 c follows 2 a", /c was stopped\.$/],
+  ["following while it stops", "10 c stopped; 20 c follows 2 a; 30 c exited", /c was stopped\.$/],
+  ["following after a stop that no exit bears out", "10 c stopped; 20 c follows 2 a", /^$/],
   ["following after a restart", "10 c stopped; 15 c started 2; 20 c follows 2 a", /^$/],
   [
     "no leader at all",

@@ -1,0 +1,136 @@
+/**
+ * Chooses the outage to explain: one that goes on, or else the one that cost the most. Length alone does not
+ * tell that. Here the second cost more, because the others served while c was cut off:
+ *
+ *     10:41:08  c had no leader for 12 s, and then followed a again, in the same term
+ *     10:41:30  no stable leader for 1 s
+ *
+ * But if c is the only survivor of a power loss, its outage is all that the logs show of the cluster's. So a
+ * member's outage counts like the cluster's, unless the logs show that the leader stayed at work.
+ */
+
+import { maxBy } from "es-toolkit";
+
+import { isKind, lacksLeader, leaderOf, selectFacts, sliceByTime } from "./facts.ts";
+import { leaveNoQuorum, type Logs } from "./logs.ts";
+import {
+  beganWithTimeout,
+  maxQuietTimeouts,
+  measureLoggedMs,
+  measureSilenceMs,
+  type Outage,
+} from "./outage.ts";
+import { isBrief, type ExplainedOutage } from "./outages.ts";
+
+export function chooseOutage(
+  all: readonly ExplainedOutage[],
+  logs: Logs,
+): ExplainedOutage | undefined {
+  // A member that was cut off lacks a leader for longer than the cluster does, and would hide its outage.
+  const ofMembers = all.filter(({ isClusterWide }) => !isClusterWide);
+  const ofCluster = all.filter((outage) => outage.isClusterWide && isLossOfLeader(outage));
+  const outages = all.filter(
+    (outage) => outage.isClusterWide || !ofCluster.some((loss) => includesStart(outage, loss)),
+  );
+
+  const ongoing = outages.filter(({ isOngoing, last }) => isOngoing && last.kind !== "exited");
+  const weigh = (outage: ExplainedOutage) => estimateLengthMs(outage, logs);
+  if (ongoing.length > 0)
+    return ongoing.find(({ isClusterWide }) => isClusterWide) ?? maxBy(ongoing, weigh);
+
+  const cost = (outage: ExplainedOutage) => estimateCostMs(outage, ofMembers, logs);
+  const costly = outages.filter((outage) => cost(outage) > 0);
+  return maxBy(costly, cost) ?? maxBy(outages, weigh);
+}
+
+/** Tests whether a leader was lost, which it is not in a handover or a follower's quick restart. */
+function isLossOfLeader(outage: ExplainedOutage): boolean {
+  return outage.cause.kind !== "handover" && !isQuickRestart(outage);
+}
+
+function isQuickRestart(outage: Outage): boolean {
+  const { trigger, last, formerLeader } = outage;
+  const keepsLeader = last.kind === "follows" && last.leader === formerLeader;
+  return trigger.kind === "started" && keepsLeader && isBrief(outage);
+}
+
+/** Tests whether a member's outage contains the start of the cluster's, or is its late notice of that. */
+function includesStart(ofMember: Outage, ofCluster: Outage): boolean {
+  const { trigger, last, formerLeader, timeoutMs } = ofMember;
+  const isSameLoss =
+    formerLeader === ofCluster.formerLeader && formerLeader !== leaderOf(ofCluster.last);
+  const fromMs = trigger.timeMs - (isSameLoss ? maxQuietTimeouts * timeoutMs : 0);
+  return fromMs <= ofCluster.trigger.timeMs && ofCluster.trigger.timeMs <= last.timeMs;
+}
+
+/** Estimates for how long an outage kept a cluster that had been serving from doing so. It may be 0 or less. */
+function estimateCostMs(
+  outage: ExplainedOutage,
+  ofMembers: readonly ExplainedOutage[],
+  logs: Logs,
+): number {
+  // The members of a new cluster are often started minutes apart, which must not hide a later outage.
+  if (outage.precedesFirstLeader || isQuickRestart(outage)) return 0;
+
+  const lengthMs = estimateLengthMs(outage, logs);
+  if (outage.isClusterWide) {
+    const earlier = ofMembers.filter((ofMember) => isEarlySign(ofMember, outage, logs));
+    return Math.max(lengthMs, ...earlier.map((each) => estimateCostMs(each, [], logs)));
+  }
+  if (!keepsOffice(outage, logs)) return lengthMs;
+
+  // A leader that is paused together with a follower stays in office, but serves nobody meanwhile.
+  const [stall] = selectFacts(outage.evidence, "stalled");
+  return Math.min(lengthMs, stall?.durationMs ?? 0);
+}
+
+/** This only ranks outages, so unlike the length that is printed, it need not be a lower bound. */
+function estimateLengthMs(outage: ExplainedOutage, logs: Logs): number {
+  const { cause, trigger, facts, timeoutMs } = outage;
+  const loggedMs = measureLoggedMs(outage);
+  // A handover loses any near tie.
+  if (cause.kind === "handover") return loggedMs - timeoutMs / 2;
+  if (beganWithTimeout(outage)) return loggedMs + timeoutMs;
+
+  const silenceMs = measureSilenceMs(outage, logs);
+  if (silenceMs > 0) return loggedMs + silenceMs;
+
+  // If no line shows when a majority died, its outage counts as longer than an ordinary election.
+  const restarted = selectFacts(facts, "started").map(({ member }) => member);
+  const hasUnseenStart =
+    trigger.kind === "started" && leaveNoQuorum(restarted, trigger.timeMs, logs);
+  return loggedMs + (hasUnseenStart ? maxQuietTimeouts * timeoutMs : 0);
+}
+
+/**
+ * Tests whether a member's outage is the beginning of the cluster's. A leader that is paused or loses power
+ * logs nothing until it is back, so only the survivor's campaigns show for how long it was away.
+ */
+function isEarlySign(ofMember: ExplainedOutage, ofCluster: Outage, logs: Logs): boolean {
+  const { formerLeader, evidence } = ofMember;
+  if (formerLeader !== ofCluster.formerLeader || !includesStart(ofMember, ofCluster)) return false;
+  return (
+    evidence[0]?.kind === "stalled" || findNextFactOfLeader(ofMember, logs)?.kind === "started"
+  );
+}
+
+/** Tests whether the logs show that the cluster's leader was still in office at the end of a member's outage. */
+function keepsOffice(outage: Outage, logs: Logs): boolean {
+  const { trigger, last, formerLeader } = outage;
+  const known = selectFacts(sliceByTime(logs.facts, 0, trigger.timeMs), "elected", "follows").at(
+    -1,
+  );
+  const [next] = selectFacts(sliceByTime(logs.facts, last.timeMs), "elected", "follows");
+  const isSameOffice = known ? next?.term === known.term : next && leaderOf(next) === formerLeader;
+  if (isSameOffice && next!.kind === "follows") return true;
+  if (leaderOf(last) !== null) return false;
+
+  // The member was stopped before it found a leader. One that was at work has reported the lost member.
+  const sign = findNextFactOfLeader(outage, logs);
+  return sign !== undefined && !lacksLeader(sign) && !isKind(sign, "stalled");
+}
+
+const findNextFactOfLeader = ({ formerLeader, trigger }: Outage, logs: Logs) =>
+  formerLeader === null
+    ? undefined
+    : sliceByTime(logs.listFactsOf(formerLeader), trigger.timeMs)[0];

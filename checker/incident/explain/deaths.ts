@@ -1,0 +1,28 @@
+/**
+ * Finds the *deaths*: the absences that no exit announced, but that a member's own log bears out.
+ *
+ *     b.log   10:41:07  failed to read a1 on stream Message (… EOF)
+ *     a.log   10:41:31  etcd Version: 3.4.23
+ *
+ * The first line alone proves no death, since a firewall can close connections too. But a member behind a
+ * firewall would report its lost peers. Here a's log has nothing between that line and its next start.
+ */
+
+import { selectAbsences, type Absence } from "./absences.ts";
+import { sliceByTime } from "./facts.ts";
+import type { Logs } from "./logs.ts";
+
+/** Lists the deaths that last from `startMs` to `endMs`, or longer. */
+export const listDeaths = (startMs: number, endMs: number, logs: Logs): Absence[] =>
+  selectAbsences(logs.absences, startMs, endMs).filter((absence) => isDeath(absence, logs));
+
+function isDeath({ member, evidence }: Absence, logs: Logs): boolean {
+  if (evidence.kind !== "disconnected") return false;
+  const next = sliceByTime(logs.listFactsOf(member), evidence.timeMs).find(
+    ({ source }) => source.position > evidence.source.position,
+  );
+  if (next?.kind !== "started") return false;
+
+  // A log that begins with that start does not show what the member did before it.
+  return logs.order.byMember.get(next.source.member.id)![0]!.position < evidence.source.position;
+}

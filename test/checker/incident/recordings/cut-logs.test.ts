@@ -1,0 +1,41 @@
+/** Tests the answers on real logs that were cut as operators cut them, and on their nearest whole ones. */
+
+import { expect, test } from "vitest";
+
+import { validateLogs } from "#checker/incident/invariants/validate.ts";
+import { listCauses } from "#checker/incident/wording/explanation.ts";
+import { explainLogs, findSituation } from "#test/checker/incident/helpers.ts";
+import { readLogs } from "#traces/logs/parse/read-logs.ts";
+
+const validateSituation = async (name: string) => validateLogs(await readLogs(findSituation(name)));
+
+test("a fallen term is undecided if --tail has dropped the restart", async () => {
+  const validation = await validateSituation("tail-lacks-restart");
+  expect(validation.violations).toEqual([]);
+  expect(validation.verdict).not.toBe("consistent");
+  expect(JSON.stringify(validation)).toContain("the log shows no start between them");
+});
+
+test("a data directory that was reverted to an old copy is a violation", async () => {
+  const { violations } = await validateSituation("reverted-data-directory");
+  expect(violations.map(({ invariant }) => invariant)).toEqual(["TermMonotonic"]);
+});
+
+test("files that share less than a second are refused", async () => {
+  await expect(validateSituation("overlapping-files")).rejects.toThrow(
+    "m1-later.log:1: m1.log has lines of the same member from the same time",
+  );
+});
+
+test("a rolling restart without its start-up lines has only handovers", async () => {
+  const { outages } = await explainLogs(findSituation("rolling-restart-without-starts"));
+  expect(outages.map(({ cause, isOngoing }) => [cause.kind, isOngoing])).toEqual(
+    Array.from({ length: 4 }, () => ["handover", false]),
+  );
+});
+
+test("closed connections explain a silence, even if a slow follower times out late", async () => {
+  const causes = listCauses(await explainLogs(findSituation("kill-and-slow-follower")));
+  expect(causes[0]!.text).toMatch(/^m1 closed or refused connections from m2 and m3/);
+  expect(causes.map(({ text }) => text).join(" ")).not.toContain("do not show");
+});
